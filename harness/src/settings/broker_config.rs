@@ -1,9 +1,9 @@
-//! `--broker-config`: settings of the broker's own, by its names, as Kafka's
-//! tools take them: `NAME=VALUE,NAME=[VALUE,VALUE]`.
+//! `--broker-config` and `--topic-config`: settings in the form that Kafka's
+//! tools take: `NAME=VALUE,NAME=[VALUE,VALUE]`.
 
 use std::fmt;
 
-/// Settings that are written into each broker's configuration.
+/// Broker or topic settings, in the order given.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BrokerConfig(Vec<(String, String)>);
 

@@ -97,6 +97,10 @@ pub struct TestArgs {
     #[arg(long, value_name = "PAIRS", default_value = "", hide_default_value = true, help_heading = SETTINGS,
           value_parser = BrokerConfig::parse)]
     pub broker_config: BrokerConfig,
+    /// Topic settings, such as retention.ms=4000,cleanup.policy=[compact,delete]
+    #[arg(long, value_name = "PAIRS", default_value = "", hide_default_value = true, help_heading = SETTINGS,
+          value_parser = BrokerConfig::parse)]
+    pub topic_config: BrokerConfig,
     /// Eligible leader replicas, KIP-966 [default: off; Kafka: as that version has it]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, help_heading = SETTINGS,
           default_missing_value = "true")]

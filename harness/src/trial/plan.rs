@@ -135,6 +135,7 @@ impl Plan<'_> {
             ),
             ("flush.messages", flush.to_owned()),
         ];
+        let given = args.topic_config.clone().pairs();
         NewTopic {
             name: args.topic.clone(),
             partitions: i32::from(args.partitions),
@@ -143,6 +144,8 @@ impl Plan<'_> {
                 .map(|(name, value)| (name.to_owned(), value))
                 .into_iter()
                 .chain(args.mode.topic_settings())
+                .filter(|(name, _)| given.iter().all(|(other, _)| other != name))
+                .chain(given.iter().cloned())
                 .collect(),
         }
     }

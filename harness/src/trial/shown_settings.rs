@@ -48,6 +48,7 @@ pub fn of(args: &TestArgs, scenario: Option<&Scenario>, found: &Found) -> Vec<(S
         ),
         ("session timeout", args.session_timeout.to_string()),
         ("broker config", args.broker_config.to_string()),
+        ("topic config", args.topic_config.to_string()),
         (
             "client",
             match &found.library {
