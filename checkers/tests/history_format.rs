@@ -28,6 +28,7 @@ fn settings() -> Settings {
         elr: false,
         idempotent: false,
         retries: 0,
+        max_in_flight: None,
         mode: Replication::Isr,
     }
 }

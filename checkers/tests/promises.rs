@@ -23,6 +23,7 @@ fn settings(acks: Acks, min_insync: u16, unclean: bool) -> Settings {
         elr: false,
         idempotent: false,
         retries: 0,
+        max_in_flight: None,
         mode: Replication::Isr,
     }
 }

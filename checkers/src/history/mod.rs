@@ -16,6 +16,7 @@ mod op;
 mod process;
 mod read_info;
 mod reader;
+mod stored_batch;
 mod validate;
 mod value;
 pub mod words;
@@ -31,6 +32,7 @@ pub(crate) use process::Who;
 pub use read_info::ReadInfo;
 pub use reader::HistoryReader;
 pub(crate) use reader::{estimated_size, looks_like_header, read_header, read_op};
+pub use stored_batch::StoredBatch;
 pub use value::{Mop, Records, SendMop, Txn, Value};
 
 /// The other end of an op: the completion of an invoke, the invoke of a

@@ -126,6 +126,10 @@ pub struct Settings {
     /// How often a producer sends a record again.
     #[serde(default)]
     pub retries: u32,
+    /// `max.in.flight.requests.per.connection`. `None` is the client library's default, which is
+    /// assumed to be more than 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_in_flight: Option<u32>,
     /// `replication.mode` of the built-in broker.
     #[serde(default, skip_serializing_if = "Replication::is_isr")]
     pub mode: Replication,

@@ -448,6 +448,7 @@ pub fn settings(acks: Acks) -> Settings {
         elr: false,
         idempotent: false,
         retries: 0,
+        max_in_flight: None,
         mode: Replication::Isr,
     }
 }

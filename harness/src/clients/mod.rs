@@ -6,6 +6,8 @@ pub mod library;
 pub mod outcome;
 pub mod registers;
 
+use plimsoll_checkers::history::StoredBatch;
+
 /// A producer's identity and the sequence number of one batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sequence {
@@ -131,6 +133,8 @@ pub struct Fetched {
     pub log_start: i64,
     /// (offset, value) in the reply's order, from the offset asked for.
     pub records: Vec<(i64, i64)>,
+    /// Headers of the batches that hold `records`.
+    pub batches: Vec<StoredBatch>,
     /// Where the next read goes on.
     pub next_offset: i64,
 }

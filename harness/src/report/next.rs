@@ -69,6 +69,7 @@ mod tests {
             elr: false,
             idempotent: false,
             retries: 0,
+            max_in_flight: None,
             mode: Replication::Isr,
         };
         change(&mut settings);

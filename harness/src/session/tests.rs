@@ -94,6 +94,7 @@ impl Fake {
                     high_watermark,
                     log_start: 0,
                     records,
+                    batches: Vec::new(),
                     next_offset,
                 };
                 Response::Fetched { code: 0, fetched }

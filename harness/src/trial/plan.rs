@@ -190,6 +190,7 @@ impl Plan<'_> {
             elr: self.found.elr,
             idempotent: args.idempotent,
             retries: self.retries(),
+            max_in_flight: None,
             mode: match args.mode.mode {
                 Mode::PrimarySync => Replication::PrimarySync,
                 Mode::PrimaryAsync => Replication::PrimaryAsync,

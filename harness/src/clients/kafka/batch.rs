@@ -5,9 +5,10 @@
 use bytes::Bytes;
 use plimsoll_broker::kafka::batch::{BatchBuilder, BatchHeader, batches, check_crc};
 use plimsoll_broker::kafka::compression::OpenedBatch;
+use plimsoll_checkers::history::StoredBatch;
 
 use super::reader::Malformed;
-use crate::clients::Sequence;
+use crate::clients::{Fetched, Sequence};
 
 const CONTROL_FLAG: i16 = 0x20;
 /// Stands for a value that is no decimal number; nobody ever sent it.
@@ -25,22 +26,26 @@ pub fn encode_batch(value: i64, timestamp_ms: i64, sequence: Option<Sequence>) -
 }
 
 /// The records of a fetch response from an offset on, and the next offset. A
-/// batch that the byte limit has cut off is left for the next read.
-pub fn read_batches(bytes: &Bytes, from: i64) -> Result<(Vec<(i64, i64)>, i64), Malformed> {
-    let (mut read, mut next) = (Vec::new(), from);
+/// batch that the byte limit has cut off is left for the next read. The caller
+/// fills in the high watermark and the log start offset.
+pub fn read_batches(bytes: &Bytes, from: i64) -> Result<Fetched, Malformed> {
+    let mut read = Fetched {
+        next_offset: from,
+        ..Fetched::default()
+    };
     for batch in batches(bytes) {
         let (header, batch) = batch.map_err(|e| Malformed(format!("a batch: {e}")))?;
         read_batch(&header, &batch, from, &mut read)?;
-        next = next.max(header.last_offset().saturating_add(1));
+        read.next_offset = read.next_offset.max(header.last_offset().saturating_add(1));
     }
-    Ok((read, next))
+    Ok(read)
 }
 
 fn read_batch(
     header: &BatchHeader,
     batch: &Bytes,
     from: i64,
-    read: &mut Vec<(i64, i64)>,
+    read: &mut Fetched,
 ) -> Result<(), Malformed> {
     let broken = |why: String| Malformed(format!("the batch at {}: {why}", header.base_offset));
     check_crc(batch).map_err(|e| broken(e.to_string()))?;
@@ -51,7 +56,15 @@ fn read_batch(
     let opened = OpenedBatch::of(header, batch)
         .ok_or_else(|| broken(format!("its {} records cannot be read", header.count)))?;
     let wanted = opened.iter().filter(|record| record.offset >= from);
-    read.extend(wanted.map(|record| (record.offset, number(record.value.as_deref()))));
+    read.records
+        .extend(wanted.map(|record| (record.offset, number(record.value.as_deref()))));
+    read.batches.push(StoredBatch {
+        base_offset: header.base_offset,
+        last_offset: header.last_offset(),
+        producer_id: header.producer_id,
+        producer_epoch: header.producer_epoch,
+        base_sequence: header.base_sequence,
+    });
     Ok(())
 }
 

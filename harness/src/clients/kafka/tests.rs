@@ -101,6 +101,17 @@ fn a_batch_of_ours_is_read_by_the_crate_too() {
 }
 
 #[test]
+fn a_fetched_batch_keeps_its_producer_id_epoch_and_sequence() {
+    let sequence = Sequence {
+        producer_id: 9,
+        producer_epoch: 2,
+        sequence: 5,
+    };
+    let read = read_batches(&encode_batch(7, 0, Some(sequence)), 0).expect("a valid batch");
+    assert_eq!(read.batches, [(0, 0, 9, 2, 5).into()]);
+}
+
+#[test]
 fn a_fetch_is_trimmed_to_the_offset_asked_for() {
     let records = [at_offset(100, 10), at_offset(101, 11)].concat();
     in_every_version(
@@ -120,8 +131,8 @@ fn a_fetch_is_trimmed_to_the_offset_asked_for() {
 fn a_batch_cut_off_by_the_byte_limit_is_left_for_the_next_read() {
     let mut records = [at_offset(100, 10), at_offset(101, 11)].concat();
     records.truncate(records.len() - 3);
-    let (read, next) = read_batches(&Bytes::from(records), 10).expect("the first is whole");
-    assert_eq!((read, next), (vec![(10, 100)], 11));
+    let read = read_batches(&Bytes::from(records), 10).expect("the first is whole");
+    assert_eq!((read.records, read.next_offset), (vec![(10, 100)], 11));
 }
 
 #[test]
@@ -130,7 +141,11 @@ fn a_batch_that_the_broker_has_compressed_is_read_like_any_other() {
         let sent = Bytes::from(at_offset(100, 10));
         let kept = recompressed(&sent, codec).expect("a sound batch");
         let read = read_batches(&kept, 10).expect("readable");
-        assert_eq!(read, (vec![(10, 100)], 11), "{codec:?}");
+        assert_eq!(
+            (read.records, read.next_offset),
+            (vec![(10, 100)], 11),
+            "{codec:?}"
+        );
     }
 }
 

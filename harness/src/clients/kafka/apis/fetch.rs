@@ -121,14 +121,12 @@ pub fn response(
     }
     let partition = partition(reader, version)?;
     let records = Bytes::copy_from_slice(partition.records);
-    let (records, next_offset) = read_batches(&records, asked.offset)?;
     Ok(Response::Fetched {
         code: partition.code,
         fetched: Fetched {
             high_watermark: partition.high_watermark,
             log_start: partition.log_start,
-            records,
-            next_offset,
+            ..read_batches(&records, asked.offset)?
         },
     })
 }
