@@ -17,8 +17,10 @@ mod measures;
 pub mod models;
 pub mod promise;
 pub mod search;
+mod stored;
 pub mod stores;
 pub mod stream;
+mod totals;
 mod validity;
 mod verdict;
 
@@ -31,5 +33,7 @@ pub use measures::{
     AtPlace, Availability, FaultWindowMeasures, Lag, Latency, LostRecord, Measures,
     PROOF_MARGIN_NS, Unavailable, Unseen, realtime_lag, unseen_series,
 };
+pub use stored::{Stored, StoredFinding, StoredVerdict};
+pub use totals::Totals;
 pub use validity::Validity;
-pub use verdict::{Judged, LookedFor, Verdict, judge};
+pub use verdict::{Detail, Judged, LogDetail, LookedFor, Verdict, judge};

@@ -1,6 +1,7 @@
 //! The answer to every question that this crate is asked.
 
-use serde::{Serialize, Serializer};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// Whether the run kept its promise.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,6 +20,19 @@ impl Serialize for Validity {
             Validity::Valid => serializer.serialize_bool(true),
             Validity::Invalid => serializer.serialize_bool(false),
             Validity::Unknown => serializer.serialize_str("unknown"),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Validity {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        match serde_json::Value::deserialize(deserializer)? {
+            serde_json::Value::Bool(true) => Ok(Validity::Valid),
+            serde_json::Value::Bool(false) => Ok(Validity::Invalid),
+            other if other == "unknown" => Ok(Validity::Unknown),
+            other => Err(D::Error::custom(format!(
+                "expected true, false or \"unknown\", found {other}"
+            ))),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Findings held against a promise.
+//! The verdict of every workload, and how a log's findings become one.
 //!
 //! A finding that the promise does not permit makes a run invalid, whatever
 //! else is unknown. Without one, any doubt makes it unknown: silence is no
@@ -6,8 +6,9 @@
 //! test bed failed is unknown and accuses nobody.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Deref, DerefMut};
 
-use serde::{Serialize, Serializer};
+use serde::{Deserialize, Serialize, Serializer};
 
 use crate::anomalies::{CHECKERS, not_recovered, stale_read};
 use crate::check::{Findings, NO_ACCUSATION};
@@ -15,6 +16,7 @@ use crate::consistency::Consistency;
 use crate::finding::Finding;
 use crate::measures::Measures;
 use crate::promise::Promise;
+use crate::totals::Totals;
 use crate::validity::Validity;
 
 /// Findings that are kept in a verdict's JSON; all of them are counted.
@@ -39,21 +41,38 @@ pub struct Judged {
 }
 
 /// One anomaly that was looked for, found or not.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct LookedFor {
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LookedFor<Name = &'static str> {
     /// Its name.
-    pub anomaly: &'static str,
+    pub anomaly: Name,
     /// What it is.
-    pub definition: &'static str,
+    pub definition: Name,
     /// How often it was found.
     pub found: u64,
     /// How many of those the promise does not permit.
     pub violations: u64,
 }
 
-/// verdict.json.
-#[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct Verdict {
+/// The workload-specific part of a [`Verdict`].
+pub trait Detail: Serialize {
+    /// One finding with its evidence.
+    type Finding: Serialize;
+    /// The name of an anomaly or a count: static in a checker, owned when read from a file.
+    type Name: Serialize + Ord;
+    /// The maximum number of findings listed in JSON. All of them are counted.
+    const FINDINGS_IN_JSON: usize = usize::MAX;
+}
+
+/// The result of checking one history of any workload: the contents of `verdict.json`.
+///
+/// The fields of the workload's detail `D` are at the top level of the JSON object. They are reachable the
+/// same way in Rust, through `Deref`. Use [`StoredVerdict`](crate::StoredVerdict) to read the JSON back.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(bound(
+    serialize = "",
+    deserialize = "D: Deserialize<'de>, D::Finding: Deserialize<'de>, D::Name: Deserialize<'de>"
+))]
+pub struct Verdict<D: Detail = LogDetail> {
     /// The answer.
     pub valid: Validity,
     /// Why it is unknown.
@@ -63,41 +82,104 @@ pub struct Verdict {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stopped: Option<String>,
     /// Anomalies that were seen and are permitted.
-    pub permitted: Vec<&'static str>,
+    pub permitted: Vec<D::Name>,
     /// Anomalies that were seen and are not.
-    pub violations: Vec<&'static str>,
+    pub violations: Vec<D::Name>,
     /// All anomalies, permitted or not.
-    pub anomaly_counts: BTreeMap<&'static str, u64>,
+    pub anomaly_counts: BTreeMap<D::Name, u64>,
     /// The findings, violations first.
-    #[serde(serialize_with = "head_of")]
-    pub anomalies: Vec<Judged>,
+    #[serde(default, serialize_with = "head_of::<D, _>")]
+    pub anomalies: Vec<D::Finding>,
     /// Findings that are counted but left out of `anomalies`.
     pub anomalies_omitted: u64,
-    /// The strongest consistency level that was not refuted.
+    /// Counts, availability and latency that mean the same for every workload.
     #[serde(flatten)]
-    pub consistency: Consistency,
-    /// Counts under the names that all models share.
-    pub counts: BTreeMap<&'static str, u64>,
-    /// Numbers of the run.
+    pub totals: Totals,
+    /// Further counts, under Jepsen's names.
+    pub counts: BTreeMap<D::Name, u64>,
+    /// What only this workload has.
     #[serde(flatten)]
-    pub measures: Measures,
-    /// Fields that stay empty, and why is said elsewhere: the run was judged as a stream.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub unmeasured: Vec<&'static str>,
+    pub detail: D,
     /// Seed of the run.
     pub seed: Option<u64>,
     /// Folder of the run.
     pub run: Option<String>,
     /// Command that repeats it.
     pub replay: Option<String>,
-    /// What it was held against.
-    pub promise: Promise,
-    /// Everything that was looked for.
-    pub looked_for: Vec<LookedFor>,
+    /// Everything that was looked for, if the checker has a fixed list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub looked_for: Vec<LookedFor<D::Name>>,
 }
 
-fn head_of<S: Serializer>(anomalies: &[Judged], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(anomalies.iter().take(ANOMALIES_IN_JSON))
+impl<D: Detail> Verdict<D> {
+    /// Returns a verdict with no findings and no measurements.
+    pub fn new(valid: Validity, detail: D) -> Self {
+        Self {
+            valid,
+            reason: None,
+            stopped: None,
+            permitted: Vec::new(),
+            violations: Vec::new(),
+            anomaly_counts: BTreeMap::new(),
+            anomalies: Vec::new(),
+            anomalies_omitted: 0,
+            totals: Totals::default(),
+            counts: BTreeMap::new(),
+            detail,
+            seed: None,
+            run: None,
+            replay: None,
+            looked_for: Vec::new(),
+        }
+    }
+
+    /// Returns whether the run is valid although it lost acknowledged writes.
+    pub fn has_permitted_loss(&self) -> bool {
+        self.valid == Validity::Valid && self.totals.lost_acked.is_some_and(|lost| lost > 0)
+    }
+}
+
+impl<D: Detail> Deref for Verdict<D> {
+    type Target = D;
+
+    fn deref(&self) -> &D {
+        &self.detail
+    }
+}
+
+impl<D: Detail> DerefMut for Verdict<D> {
+    fn deref_mut(&mut self) -> &mut D {
+        &mut self.detail
+    }
+}
+
+fn head_of<D: Detail, S: Serializer>(
+    anomalies: &[D::Finding],
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(anomalies.iter().take(D::FINDINGS_IN_JSON))
+}
+
+/// The part of a verdict that only the log workload has.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct LogDetail {
+    /// The strongest consistency level that was not refuted.
+    #[serde(flatten)]
+    pub consistency: Consistency,
+    /// Numbers of the run.
+    #[serde(flatten)]
+    pub measures: Measures,
+    /// Fields that stay empty, and why is said elsewhere: the run was judged as a stream.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unmeasured: Vec<&'static str>,
+    /// What it was held against.
+    pub promise: Promise,
+}
+
+impl Detail for LogDetail {
+    type Finding = Judged;
+    type Name = &'static str;
+    const FINDINGS_IN_JSON: usize = ANOMALIES_IN_JSON;
 }
 
 /// Holds findings against a promise.
@@ -139,15 +221,18 @@ pub fn judge(mut findings: Findings, promise: &Promise) -> Verdict {
         anomaly_counts: count(&judged),
         looked_for: looked_for(&judged, promise),
         counts: shared_counts(&findings.measures, &judged),
-        consistency: findings.consistency,
+        totals: Totals::of_log(&findings.measures, promise),
         anomalies_omitted: judged.len().saturating_sub(ANOMALIES_IN_JSON) as u64,
         anomalies: judged,
-        measures: findings.measures,
-        unmeasured: Vec::new(),
         seed: findings.seed,
         run: None,
         replay: None,
-        promise: promise.clone(),
+        detail: LogDetail {
+            consistency: findings.consistency,
+            measures: findings.measures,
+            unmeasured: Vec::new(),
+            promise: promise.clone(),
+        },
     }
 }
 

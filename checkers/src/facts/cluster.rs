@@ -25,6 +25,11 @@ impl Cluster {
         watch.cluster
     }
 
+    /// Whether any leader was observed.
+    pub(crate) fn has_leaders(&self) -> bool {
+        !self.leaders.is_empty()
+    }
+
     /// Whether the node may have led the partition in that epoch: it was seen
     /// to, or nobody watched the partition.
     pub(crate) fn may_lead(&self, key: &str, epoch: i64, node: i64) -> bool {

@@ -1,12 +1,12 @@
 //! How long acknowledged sends took.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// Latencies in microseconds below this are counted, longer ones kept.
 const COUNTED_US: u64 = 1 << 20;
 
 /// Quantiles in milliseconds; absent when nothing was acknowledged.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct Latency {
     /// The median.
     pub p50: Option<f64>,

@@ -26,22 +26,29 @@ use crate::facts::Facts;
 use crate::facts::cluster::Cluster;
 use crate::facts::records::Send;
 
-/// Numbers of a run.
+/// Raw counts of a log run. Fields that are skipped in JSON are reported through [`crate::Totals`], which
+/// distinguishes zero from not measured.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub struct Measures {
     /// Sends that were begun; the next five add up to it.
+    #[serde(skip)]
     pub attempted: u64,
     /// Acknowledged.
+    #[serde(skip)]
     pub acked: u64,
     /// Certainly not done.
+    #[serde(skip)]
     pub failed: u64,
     /// Unknown.
+    #[serde(skip)]
     pub indeterminate: u64,
     /// Sent with acks=0: no answer was asked for.
     pub unacknowledged: u64,
     /// Acknowledged records that are gone.
+    #[serde(skip)]
     pub lost_acked: u64,
     /// Values at more than one offset.
+    #[serde(skip)]
     pub duplicates: u64,
     /// Records sent with acks=0 that are not in the final logs.
     pub missing_unacknowledged: u64,
@@ -52,24 +59,35 @@ pub struct Measures {
     /// Acknowledged records of which nothing can be told.
     pub unverified: u64,
     /// Reads that missed what had been acknowledged before they began.
+    #[serde(skip)]
     pub stale_reads: u64,
     /// The furthest that a consumer was behind real time when it polled.
     pub worst_realtime_lag: Option<Lag>,
     /// Ok reads, final ones included.
     pub reads: u64,
     /// Faults that took hold.
+    #[serde(skip)]
     pub faults: u64,
     /// Changes of leader that the monitor saw.
+    #[serde(skip)]
     pub leader_changes: u64,
+    /// Whether the monitor saw any leader.
+    #[serde(skip)]
+    pub leaders_observed: bool,
+    /// Whether some partition was not read to its end, so that a loss could have gone unnoticed.
+    #[serde(skip)]
+    pub final_read_incomplete: bool,
     /// Shrinks of in-sync sets that the monitor saw.
     pub isr_shrinks: u64,
     /// Acknowledgements that arrived while a fault was on.
     pub acks_in_fault_windows: u64,
     /// How long the worst partition acknowledged nothing though asked to.
+    #[serde(skip)]
     pub unavailable_ms: u64,
     /// The same by partition, for writes and reads.
     pub unavailable: Availability,
     /// Of acknowledged sends.
+    #[serde(skip)]
     pub latency_ms: Latency,
     /// Whether the cluster recovered before the settle limit, where that was
     /// tried.
@@ -85,6 +103,8 @@ pub(crate) fn measure(facts: &Facts<'_>) -> Measures {
     let cluster = Cluster::new(facts);
     let (availability, outages) = availability::measure(facts);
     measures.leader_changes = cluster.leader_changes;
+    measures.leaders_observed = cluster.has_leaders();
+    measures.final_read_incomplete = final_read_incomplete(facts, &measures);
     measures.isr_shrinks = cluster.isr_shrinks;
     measures.faults = facts.windows.len() as u64;
     measures.settled = facts.settled.as_ref().map(|settled| settled.settled);
@@ -98,6 +118,16 @@ pub(crate) fn measure(facts: &Facts<'_>) -> Measures {
     measures.fault_windows = by_window(&facts.windows, &acks[..], &measures.lost, &outages);
     measures.acks_in_fault_windows = acks.within_any(&facts.windows);
     measures
+}
+
+fn final_read_incomplete(facts: &Facts<'_>, measures: &Measures) -> bool {
+    // Third-party histories have no final read; their ordinary polls verify the records.
+    if !facts.has_final_reads && facts.history.header().is_none() {
+        return measures.unverified > 0;
+    }
+    let mut partitions = facts.partitions.iter();
+    partitions
+        .any(|partition| !partition.verified() && partition.sends.iter().any(|send| !send.barrier))
 }
 
 fn acked<'f>(facts: &'f Facts<'_>) -> impl Iterator<Item = &'f Send> {

@@ -106,7 +106,7 @@ pub(super) fn judge_each(
         for (count, number) in verdict.counts {
             *all.counts.entry(count).or_insert(0) += number;
         }
-        for note in verdict.notes {
+        for note in verdict.detail.notes {
             all.notes.push(format!("key {name}: {note}"));
         }
         match verdict.valid {

@@ -30,7 +30,7 @@ use serde_json::Value as Json;
 
 pub(crate) use cells::{Cell, Outcomes, Values, judge_cells};
 pub use choice::{Asked, Choice, Said};
-pub use verdict::{Anomaly, Level, ModelVerdict};
+pub use verdict::{Anomaly, Level, ModelDetail, ModelVerdict};
 pub(crate) use vocabulary::only;
 
 use crate::history::{History, HistoryError, Op, OpType, Value};
@@ -224,6 +224,7 @@ pub fn judge_model(
         verdict.doubt(reason);
         verdict.level = Level::Unknown;
     }
+    verdict.summarize();
     Ok(verdict)
 }
 

@@ -6,7 +6,9 @@ use serde::{Serialize, Serializer};
 use serde_json::Value as Json;
 
 use super::Model;
+use crate::totals::{Totals, measured};
 use crate::validity::Validity;
+use crate::verdict::{Detail, Verdict};
 
 /// The strongest consistency level that was not refuted.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,49 +59,59 @@ pub struct Anomaly {
     pub details: BTreeMap<&'static str, Json>,
 }
 
-/// What a judgement says.
+/// The verdict on a history that was checked against a model.
+pub type ModelVerdict = Verdict<ModelDetail>;
+
+/// The part of a verdict that only models have.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct ModelVerdict {
-    /// The answer.
-    pub valid: Validity,
-    /// Why it is unknown.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub reason: Option<String>,
+pub struct ModelDetail {
     /// As what it was judged.
     pub model: Model,
     /// The strongest level that was not refuted.
     pub level: Level,
     /// Reads that could have refuted it.
     pub refutable_reads: u64,
-    /// Anomalies by name.
-    pub anomaly_counts: BTreeMap<&'static str, u64>,
-    /// Each with its proof.
-    pub anomalies: Vec<Anomaly>,
     /// What else a reader must know, each a sentence without its full stop.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
-    /// Numbers, each ending in `_count`.
-    pub counts: BTreeMap<&'static str, u64>,
     /// Jepsen's other result fields for this model, such as `lost` or `reads`.
     #[serde(flatten)]
     pub details: BTreeMap<&'static str, Json>,
 }
 
+impl Detail for ModelDetail {
+    type Finding = Anomaly;
+    type Name = &'static str;
+}
+
 impl ModelVerdict {
     /// A valid verdict without numbers.
     pub(crate) fn valid(model: Model) -> Self {
-        Self {
-            valid: Validity::Valid,
-            reason: None,
+        let detail = ModelDetail {
             model,
             level: Level::Unknown,
             refutable_reads: 0,
-            anomaly_counts: BTreeMap::new(),
-            anomalies: Vec::new(),
             notes: Vec::new(),
-            counts: BTreeMap::new(),
             details: BTreeMap::new(),
-        }
+        };
+        Self::new(Validity::Valid, detail)
+    }
+
+    /// Derives the fields that all workloads share from the model's findings and counts.
+    pub(super) fn summarize(&mut self) {
+        self.violations = self.anomaly_counts.keys().copied().collect();
+        let count = |name: &str| self.counts.get(name).copied();
+        let conclusive = self.valid != Validity::Unknown;
+        // In a truncated history, elements can be missing without being proved lost.
+        let is_proved = |lost: &u64| *lost == 0 || self.violations.contains(&"lost-write");
+        let found = |name: &str| measured(count(name)?, conclusive);
+        self.totals = Totals {
+            attempted: count("attempt_count"),
+            acked: count("acknowledged_count"),
+            lost_acked: found("lost_count").filter(is_proved),
+            duplicates: found("duplicated_count"),
+            ..Totals::default()
+        };
     }
 
     /// Adds a proved anomaly, which makes the verdict invalid.

@@ -4,13 +4,13 @@
 //! nobody wrote it any more when the last round began. Measured beside it: how long after the last
 //! fault the replicas agreed for good.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::found::{Found, Of, Said};
 use super::recorded::{NEVER, Recorded, Round, texts};
 
 /// Whether and when replicas came to agree.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Convergence {
     /// Whether they did at the end; absent where no round was whole.
     pub agreed: Option<bool>,

@@ -18,6 +18,7 @@ mod registers;
 mod sets;
 mod staleness;
 mod tally;
+mod totals;
 mod verdict;
 mod windows;
 
@@ -29,7 +30,7 @@ pub use promises::{PromisedLevel, StorePromises, is_store};
 pub use recorded::ReadLevel;
 pub use registers::Siblings;
 pub use staleness::{Age, Staleness};
-pub use verdict::StoreVerdict;
+pub use verdict::{StoreDetail, StoreVerdict};
 pub use windows::{AtSide, Lane, Series, Service, Side, StoreWindow, When};
 
 use crate::history::{History, HistoryError};
@@ -63,6 +64,8 @@ struct Look {
     siblings: Siblings,
     /// Acknowledged writes that are gone; of a counter, by how much it is off.
     gone: u64,
+    /// For counters: the fewest lost adds that explain `gone`.
+    lost_adds: Option<u64>,
 }
 
 /// Judges the history of a store under the promises in its header.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::recorded::{ReadLevel, Recorded};
 
@@ -15,7 +15,7 @@ pub(super) struct Stale {
 }
 
 /// The reads of one level.
-#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Staleness {
     /// Reads that were answered.
     pub reads: u64,
@@ -28,7 +28,7 @@ pub struct Staleness {
 }
 
 /// In milliseconds.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Age {
     /// The median.
     pub p50: u64,

@@ -14,12 +14,12 @@ use super::recorded::{Ended, Recorded};
 use super::tally::Tally;
 use super::{
     Convergence, Look, PromisedLevel, ReadLevel, Series, Siblings, Staleness, StorePromises,
-    StoreWindow, doubts,
+    StoreWindow, doubts, totals,
 };
 use crate::check::{NO_ACCUSATION, stopped, test_bed_failed};
 use crate::models::{Level, Model};
 use crate::validity::Validity;
-use crate::verdict::{Judged, LookedFor};
+use crate::verdict::{Detail, Judged, Verdict};
 
 /// Anomalies that no order of the operations explains, whatever clients see.
 const BREAK_EVERY_LEVEL: [&str; 5] = [
@@ -39,17 +39,12 @@ pub(super) struct Measured {
     pub series: Series,
 }
 
-/// verdict.json of a store.
+/// The verdict on a run against a key-value store.
+pub type StoreVerdict = Verdict<StoreDetail>;
+
+/// The part of a verdict that only the register, set and counter workloads have.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct StoreVerdict {
-    /// The answer.
-    pub valid: Validity,
-    /// Why it is unknown.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub reason: Option<String>,
-    /// That the run was stopped before its time, where it was.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub stopped: Option<String>,
+pub struct StoreDetail {
     /// What the store holds.
     pub model: Model,
     /// How it replicates, in its own words.
@@ -60,20 +55,6 @@ pub struct StoreVerdict {
     pub level: Level,
     /// The same for each level of reads that was asked.
     pub levels: BTreeMap<ReadLevel, Kept>,
-    /// Anomalies that were seen and are permitted.
-    pub permitted: Vec<&'static str>,
-    /// Anomalies that were seen and are not.
-    pub violations: Vec<&'static str>,
-    /// All anomalies, permitted or not.
-    pub anomaly_counts: BTreeMap<&'static str, u64>,
-    /// The findings, violations first.
-    pub anomalies: Vec<Judged>,
-    /// Findings that are counted but left out of `anomalies`.
-    pub anomalies_omitted: u64,
-    /// Everything that was looked for.
-    pub looked_for: Vec<LookedFor>,
-    /// Operations by outcome, and what became of acknowledged writes.
-    pub counts: BTreeMap<&'static str, u64>,
     /// Whether and when replicas came to agree.
     pub convergence: Convergence,
     /// Stale reads by level.
@@ -86,12 +67,11 @@ pub struct StoreVerdict {
     pub windows: Vec<StoreWindow>,
     /// The same over time.
     pub series: Series,
-    /// Seed of the run.
-    pub seed: Option<u64>,
-    /// Folder of the run.
-    pub run: Option<String>,
-    /// Command that repeats it.
-    pub replay: Option<String>,
+}
+
+impl Detail for StoreDetail {
+    type Finding = Judged;
+    type Name = &'static str;
 }
 
 pub(super) fn judge(
@@ -138,10 +118,7 @@ pub(super) fn judge(
         valid,
         reason,
         stopped: stopped(recorded.history),
-        model: recorded.model,
-        mode: store.mode,
-        promises,
-        level: told(about, &look.levels),
+        totals: totals::measure(recorded, &look, &promises),
         permitted: tally.permitted.iter().copied().collect(),
         violations: tally.violations.keys().copied().collect(),
         anomalies_omitted: found.saturating_sub(anomalies.len() as u64),
@@ -149,13 +126,19 @@ pub(super) fn judge(
         looked_for: tally.looked_for(recorded.model),
         anomaly_counts: tally.counts,
         counts: counts(recorded, &look),
-        levels: look.levels,
-        convergence: measured.convergence,
-        staleness: measured.staleness,
-        siblings: look.siblings,
-        deadline_ms: measured.deadline_ms,
-        windows: measured.windows,
-        series: measured.series,
+        detail: StoreDetail {
+            model: recorded.model,
+            mode: store.mode,
+            promises,
+            level: told(about, &look.levels),
+            levels: look.levels,
+            convergence: measured.convergence,
+            staleness: measured.staleness,
+            siblings: look.siblings,
+            deadline_ms: measured.deadline_ms,
+            windows: measured.windows,
+            series: measured.series,
+        },
         seed: recorded.history.header().map(|header| header.seed),
         run: None,
         replay: None,

@@ -97,6 +97,7 @@ impl LogStream {
         Measures {
             worst_realtime_lag: worst,
             faults: windows.len() as u64,
+            leaders_observed: self.cluster.watch.cluster.has_leaders(),
             leader_changes: self.cluster.watch.cluster.leader_changes,
             isr_shrinks: self.cluster.watch.cluster.isr_shrinks,
             settled: self.cluster.settled.map(|(_, settled)| settled),

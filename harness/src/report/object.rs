@@ -257,17 +257,19 @@ mod tests {
             message: "4 was read, which nobody wrote ".repeat(6),
             details: [].into(),
         };
-        ModelVerdict {
-            valid,
-            reason: (valid == Validity::Unknown).then(|| "the budget ran out".to_owned()),
+        let detail = plimsoll_checkers::models::ModelDetail {
             model: Model::Register,
             level: Level::Sessions(vec!["monotonic-reads"]),
             refutable_reads: 1,
+            notes: Vec::new(),
+            details: [].into(),
+        };
+        ModelVerdict {
+            reason: (valid == Validity::Unknown).then(|| "the budget ran out".to_owned()),
             anomaly_counts: [("nonlinearizable", 7)].into(),
             anomalies: vec![anomaly; 7],
-            notes: Vec::new(),
             counts: [("never_read_count", 12_345)].into(),
-            details: [].into(),
+            ..ModelVerdict::new(valid, detail)
         }
     }
 

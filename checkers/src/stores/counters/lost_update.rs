@@ -12,8 +12,8 @@ use crate::history::OpType;
 use crate::stores::found::{Found, Of, Said};
 use crate::stores::recorded::{Recorded, Round, json};
 
-/// Gives by how much the best replica is off.
-pub(super) fn find(recorded: &Recorded<'_>, counter: &Counter, found: &mut Found) -> u64 {
+/// Returns how far the closest replica is below the expected range; negative if it is above.
+pub(super) fn find(recorded: &Recorded<'_>, counter: &Counter, found: &mut Found) -> i64 {
     let Some(round) = recorded.replicas.last() else {
         return 0;
     };
@@ -59,7 +59,15 @@ pub(super) fn find(recorded: &Recorded<'_>, counter: &Counter, found: &mut Found
             sentence: format!("What was added to {key} comes to {bounds}, and no replica holds that: the closest has {closest}."),
         }
     });
-    by.unsigned_abs()
+    if *closest < least { by } else { -by }
+}
+
+/// Returns a lower bound on the number of lost adds. A counter shows only their sum.
+pub(super) fn fewest_adds(counter: &Counter, shortfall: i64) -> u64 {
+    let amounts = counter.adds.iter().map(|add| add.by);
+    let candidates = amounts.filter(|by| *by != 0 && by.signum() == shortfall.signum());
+    let largest = candidates.map(i64::unsigned_abs).max();
+    largest.map_or(0, |largest| shortfall.unsigned_abs().div_ceil(largest))
 }
 
 /// Whether the bounds are right, by the recorded lines in their order, and all replicas beyond them.

@@ -26,7 +26,9 @@ pub(super) fn look(recorded: &Recorded<'_>) -> Result<Look, HistoryError> {
     let counters = counters.map(|(key, accesses)| Counter::new(recorded, key, accesses));
     let counters = counters.collect::<Result<Vec<Counter>, HistoryError>>()?;
     for counter in &counters {
-        look.gone += lost_update::find(recorded, counter, &mut look.found);
+        let shortfall = lost_update::find(recorded, counter, &mut look.found);
+        look.gone += shortfall.unsigned_abs();
+        *look.lost_adds.get_or_insert(0) += lost_update::fewest_adds(counter, shortfall);
     }
     for level in ReadLevel::ALL {
         let reads = counters.iter().flat_map(|counter| &counter.reads);

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::proof;
 use super::table::{Register, Shown};
@@ -14,7 +14,7 @@ use crate::stores::found::{Found, Of, Said};
 use crate::stores::recorded::Recorded;
 
 /// Concurrent values that were seen side by side.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Siblings {
     /// Reads that showed several values.
     pub reads: u64,

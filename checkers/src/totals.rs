@@ -1,0 +1,68 @@
+//! The measurements that every workload reports under the same names.
+
+use serde::{Deserialize, Serialize};
+
+use crate::measures::{Latency, Measures};
+use crate::promise::{Promise, Scope};
+
+/// Counts, availability and latency of one run. `None` (JSON `null`) means not measured, never zero.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+pub struct Totals {
+    /// Writes that were invoked.
+    pub attempted: Option<u64>,
+    /// Writes that were acknowledged.
+    pub acked: Option<u64>,
+    /// Writes that were definitely not applied.
+    pub failed: Option<u64>,
+    /// Writes whose outcome is unknown.
+    pub indeterminate: Option<u64>,
+    /// Acknowledged writes that were proved lost. For registers and counters this is a lower bound.
+    /// `None` if no loss was found and the final read did not finish.
+    pub lost_acked: Option<u64>,
+    /// Whether the configuration permits losing acknowledged writes.
+    pub loss_permitted: Option<bool>,
+    /// Values that were stored more than once. Registers and counters cannot show duplicates.
+    pub duplicates: Option<u64>,
+    /// Reads that missed a write acknowledged before they began.
+    pub stale_reads: Option<u64>,
+    /// Faults that were injected and verified.
+    pub faults: Option<u64>,
+    /// Observed leader changes. `None` if no leader was ever observed.
+    pub leader_changes: Option<u64>,
+    /// Milliseconds in which writes were attempted and none succeeded: on the worst partition of a log, or on
+    /// a key-value store as a whole. `None` with acks=0.
+    pub unavailable_ms: Option<u64>,
+    /// The same for reads.
+    pub reads_unavailable_ms: Option<u64>,
+    /// Latency of acknowledged writes.
+    #[serde(default)]
+    pub latency_ms: Latency,
+}
+
+impl Totals {
+    pub(crate) fn of_log(measures: &Measures, promise: &Promise) -> Self {
+        let was_read = !measures.final_read_incomplete;
+        let awaited_acks = measures.attempted > 0 && measures.unacknowledged == 0;
+        let read_outage_ms = measures.unavailable.reads.worst_ms;
+        Self {
+            attempted: Some(measures.attempted),
+            acked: Some(measures.acked),
+            failed: Some(measures.failed),
+            indeterminate: Some(measures.indeterminate),
+            lost_acked: measured(measures.lost_acked, was_read),
+            loss_permitted: Some(promise.permits("lost-write", Scope::Any).is_some()),
+            duplicates: measured(measures.duplicates, was_read),
+            stale_reads: measured(measures.stale_reads, measures.reads > 0),
+            faults: Some(measures.faults),
+            leader_changes: measured(measures.leader_changes, measures.leaders_observed),
+            unavailable_ms: awaited_acks.then_some(measures.unavailable_ms),
+            reads_unavailable_ms: measured(read_outage_ms, measures.reads > 0),
+            latency_ms: measures.latency_ms,
+        }
+    }
+}
+
+/// Whatever was found counts, but zero is a result only if the run could have found something.
+pub(crate) fn measured(found: u64, could_find: bool) -> Option<u64> {
+    (found > 0 || could_find).then_some(found)
+}
