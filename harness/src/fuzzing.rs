@@ -13,7 +13,8 @@ use crate::clients::registers::{
     protocol_for_roles,
 };
 use crate::clients::{
-    Fetch, HighWatermarks, LogEnds, NewTopic, Produce, Request, library::said as producer_said,
+    ConfigResource, Fetch, HighWatermarks, LogEnds, NewTopic, Produce, Request,
+    library::said as producer_said,
 };
 use crate::evidence::{DiskEvidence, read_batches};
 use crate::explore::Record;
@@ -54,7 +55,7 @@ pub enum Written {
 }
 
 /// Every request that a Kafka broker is asked.
-static KAFKA_REQUESTS: LazyLock<[Request; 9]> = LazyLock::new(|| {
+static KAFKA_REQUESTS: LazyLock<[Request; 11]> = LazyLock::new(|| {
     let partitions = vec![0];
     let ends = LogEnds { partitions };
     let from = vec![(0, 1)];
@@ -86,6 +87,8 @@ static KAFKA_REQUESTS: LazyLock<[Request; 9]> = LazyLock::new(|| {
             max_wait_ms: 0,
             max_bytes: 1,
         }),
+        Request::DescribeConfigs(ConfigResource::Topic),
+        Request::Features,
     ]
 });
 

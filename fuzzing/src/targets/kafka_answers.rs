@@ -3,6 +3,9 @@
 use bytes::BytesMut;
 use kafka_protocol::messages::api_versions_response::ApiVersion;
 use kafka_protocol::messages::create_topics_response::CreatableTopicResult;
+use kafka_protocol::messages::describe_configs_response::{
+    DescribeConfigsResourceResult, DescribeConfigsResponse, DescribeConfigsResult,
+};
 use kafka_protocol::messages::describe_log_dirs_response::{
     DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
@@ -58,6 +61,12 @@ fn body(key: ApiKey, version: i16) -> Option<Vec<u8>> {
         ApiKey::ListOffsets => offsets().encode(into, version),
         // The encoder knows the oldest version, which has the same form, by the next one's number only.
         ApiKey::DescribeLogDirs => directories().encode(into, version.max(1)),
+        ApiKey::DescribeConfigs => {
+            let entries = vec![DescribeConfigsResourceResult::default()];
+            let result = DescribeConfigsResult::default().with_configs(entries);
+            let body = DescribeConfigsResponse::default().with_results(vec![result]);
+            body.encode(into, version)
+        }
         ApiKey::DescribeQuorum => {
             // The header of a flexible answer has tagged fields, too.
             into.extend_from_slice(&[0]);

@@ -98,8 +98,7 @@ fn measure(
         state: StateSource::default(),
         places: Vec::new(),
         topic: TOPIC.to_owned(),
-        registers: None,
-        library: None,
+        ..Wiring::default()
     };
     let ended = real::run(Run {
         session: Box::new(session),

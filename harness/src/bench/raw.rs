@@ -100,8 +100,7 @@ pub fn round(
             state: StateSource::Protocol(layout.nodes.iter().map(|node| node.id).collect()),
             places: Vec::new(),
             topic: topic.to_owned(),
-            registers: None,
-            library: None,
+            ..Wiring::default()
         },
         recorder: Recorder::create(journal, &header())?,
         live: None,

@@ -68,6 +68,26 @@ pub struct LogDirs {
     pub failed: Vec<String>,
 }
 
+/// The subject of a DescribeConfigs request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ConfigResource {
+    /// The node that receives the request, by its own `node.id`. KRaft controllers respond from
+    /// Kafka 3.7 on (KIP-919).
+    Broker(i32),
+    /// The run's topic.
+    Topic,
+}
+
+/// One setting as a node reports it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConfigEntry {
+    pub name: String,
+    /// `None` if the value is unset, empty or secret.
+    pub value: Option<String>,
+    /// False for a property that the node was given but does not define.
+    pub recognized: bool,
+}
+
 /// A request to one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
@@ -80,6 +100,9 @@ pub enum Request {
     DescribeQuorum,
     /// Asks a node what of these partitions lies in its log directories.
     LogDirs(LogEnds),
+    DescribeConfigs(ConfigResource),
+    /// Asks for the cluster's finalized feature levels.
+    Features,
     CreateTopic(NewTopic),
     InitProducerId,
     Produce(Produce),
@@ -143,6 +166,12 @@ pub struct Fetched {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Response {
     Metadata(Metadata),
+    Configs {
+        code: i16,
+        entries: Vec<ConfigEntry>,
+    },
+    /// Finalized feature levels by name. Empty if the cluster has none.
+    Features(std::collections::BTreeMap<String, i16>),
     TopicCreated {
         code: i16,
         message: String,

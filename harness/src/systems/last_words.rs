@@ -4,6 +4,8 @@ use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::Path;
 
+use anstream::adapter::strip_str;
+
 use crate::escape::terminal::one_line;
 
 const LINES: usize = 15;
@@ -15,11 +17,12 @@ const COMPLAINTS: [&str; 4] = ["ERROR", "FATAL", "panicked at", "Exception in th
 /// A complaint goes on for a line or two.
 const LINES_OF_A_COMPLAINT: usize = 3;
 
-/// Fit for a terminal: control characters, which might clear it, are shown as what they are. What a
+/// Fit for a terminal: color codes and other escape sequences are removed. What a
 /// program complained of before it shut down in many words is put first.
 pub fn last_words(log: &Path) -> String {
     let text = tail(log).unwrap_or_else(|e| format!("({e})").into_bytes());
     let text = String::from_utf8_lossy(&text);
+    let text = strip_str(&text).to_string();
     let lines: Vec<&str> = text.lines().collect();
     let (before, last) = lines.split_at(lines.len().saturating_sub(LINES));
     let complains = |line: &&str| COMPLAINTS.iter().any(|word| line.contains(word));
@@ -90,7 +93,7 @@ mod tests {
         std::fs::write(&log, text).expect("room");
         let words = last_words(&log);
         assert_eq!(words.lines().count(), LINES);
-        assert!(words.ends_with("\u{fffd}\\u{1b}[2Jlast words"), "{words}");
+        assert!(words.ends_with("\u{fffd}last words"), "{words}");
         assert_eq!(
             last_words(Path::new("/dev/zero")),
             "(it is no regular file)"

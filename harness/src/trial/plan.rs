@@ -16,7 +16,7 @@ use super::shown_settings;
 use super::system::Found;
 use crate::clients::NewTopic;
 use crate::clients::library::{Hello, PROTOCOL, Tuning, config};
-use crate::runner::real::{KnownNodes, LibraryPlan, StateSource, Wiring};
+use crate::runner::real::{KnownNodes, LibraryPlan, StateSource, VersionFallback, Wiring};
 use crate::session::objects::ObjectSession;
 use crate::session::{Driver, NodeInfo, SendBy, SendPolicy, Session, SessionConfig, key};
 use crate::settings::{self, FlushPolicy, TestArgs};
@@ -317,6 +317,7 @@ impl Plan<'_> {
                 .map(place)
                 .collect::<Result<_, _>>()?,
             topic: self.args().topic.clone(),
+            versions: VersionFallback::default(),
             registers: self.args().workload.objects().map(|_| self.speech()),
             library: self.library_plan(clients),
         })

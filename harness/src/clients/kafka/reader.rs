@@ -98,12 +98,21 @@ impl<'a> Reader<'a> {
 
     /// Tagged fields, all of which are passed over.
     pub fn tags(&mut self) -> Result<(), Malformed> {
+        self.tagged(0).map(drop)
+    }
+
+    /// Consumes all tagged fields (KIP-482) and returns the one with the tag `wanted`.
+    pub fn tagged(&mut self, wanted: u32) -> Result<Option<Reader<'a>>, Malformed> {
+        let mut found = None;
         for _ in 0..self.varint()? {
-            self.varint()?;
+            let tag = self.varint()?;
             let length = usize::try_from(self.varint()?).unwrap_or(usize::MAX);
-            self.take(length)?;
+            let bytes = self.take(length)?;
+            if tag == wanted {
+                found = Some(Reader { bytes });
+            }
         }
-        Ok(())
+        Ok(found)
     }
 
     fn varint(&mut self) -> Result<u32, Malformed> {

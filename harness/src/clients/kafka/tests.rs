@@ -20,7 +20,8 @@ use plimsoll_broker::kafka::compression::{Codec, recompressed};
 
 use super::*;
 use crate::clients::{
-    Fetch, HighWatermarks, LogDirs, LogEnds, NewTopic, Produce, Request, Response, Sequence,
+    ConfigResource, Fetch, HighWatermarks, LogDirs, LogEnds, NewTopic, Produce, Request, Response,
+    Sequence,
 };
 
 /// What a response says must not depend on the version in which it is said.
@@ -340,7 +341,7 @@ fn create_request() -> Request {
     })
 }
 
-fn every_request() -> [Request; 9] {
+fn every_request() -> [Request; 11] {
     let partitions = vec![0];
     [
         produce_request(),
@@ -354,6 +355,8 @@ fn every_request() -> [Request; 9] {
         }),
         Request::HighWatermarks(HighWatermarks { from: vec![(0, 1)] }),
         Request::LogDirs(LogEnds { partitions }),
+        Request::DescribeConfigs(ConfigResource::Topic),
+        Request::Features,
     ]
 }
 
@@ -394,4 +397,50 @@ fn every_request_can_be_encoded_in_every_version_that_is_spoken() {
             assert_eq!(usize::try_from(length).expect("small"), bytes.len() - 4);
         }
     }
+}
+
+#[test]
+fn distinguishes_an_undefined_setting_from_a_secret() {
+    use kafka_protocol::messages::describe_configs_response::{
+        DescribeConfigsResourceResult, DescribeConfigsResponse, DescribeConfigsResult,
+    };
+    let hidden = |name, kind| {
+        DescribeConfigsResourceResult::default()
+            .with_name(StrBytes::from_static_str(name))
+            .with_value(None)
+            .with_is_sensitive(true)
+            .with_config_type(kind)
+    };
+    let configs = vec![
+        hidden("min.insync.replica", 0),
+        hidden("ssl.key.password", 9),
+    ];
+    let result = DescribeConfigsResult::default().with_configs(configs);
+    let message = DescribeConfigsResponse::default().with_results(vec![result]);
+    let request = Request::DescribeConfigs(ConfigResource::Broker(1));
+    in_every_version(&request, &message, |version, response| {
+        let Response::Configs { entries, .. } = response else {
+            panic!("{response:?}")
+        };
+        let recognized: Vec<bool> = entries.iter().map(|entry| entry.recognized).collect();
+        assert_eq!(recognized, [false, true], "v{version}");
+    });
+}
+
+#[test]
+fn reads_finalized_feature_levels() {
+    use kafka_protocol::messages::api_versions_response::{
+        ApiVersion, ApiVersionsResponse, FinalizedFeatureKey,
+    };
+    let feature = FinalizedFeatureKey::default()
+        .with_name(StrBytes::from_static_str("metadata.version"))
+        .with_max_version_level(27);
+    let message = ApiVersionsResponse::default()
+        .with_api_keys(vec![ApiVersion::default()])
+        .with_finalized_features_epoch(5)
+        .with_finalized_features(vec![feature]);
+    in_every_version(&Request::Features, &message, |_, response| {
+        let levels = [("metadata.version".to_owned(), 27)].into();
+        assert_eq!(response, Response::Features(levels));
+    });
 }

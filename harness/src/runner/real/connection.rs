@@ -14,7 +14,7 @@ use super::Wiring;
 use super::frames::{read_frame, write};
 use super::known_nodes::{Renumbering, renumber};
 use super::own_failure::{NoAnswer, is_own, own};
-use crate::clients::kafka::{self, Api, Asking, Need, Offer, api_versions};
+use crate::clients::kafka::{self, Api, Asking, Malformed, Need, Offer, api_versions};
 use crate::clients::{Broken, Request, Response};
 use crate::session::{ClientId, NodeIndex};
 
@@ -76,10 +76,16 @@ impl Connection {
             self.write(&bytes, deadline).await?;
             return Ok(Response::Written);
         }
-        self.exchange(&bytes, deadline).await?;
+        let framed = self.exchange(&bytes, deadline).await?;
         let (topic, correlation) = (&self.wiring.topic, self.correlation);
-        let answer = kafka::decode(&call.request, version, topic, correlation, &self.frame);
-        let mut answer = answer.map_err(|e| Broken::Lost(e.to_string()))?;
+        let decode = |()| kafka::decode(&call.request, version, topic, correlation, &self.frame);
+        let (api, versions) = (Api::of(&call.request), &self.wiring.versions);
+        // The request is not repeated here: the broker may have applied it.
+        let mut answer = framed.and_then(decode).map_err(|error| {
+            versions.failed(self.node, api, version, &error.0);
+            Broken::Lost(format!("{api:?} v{version}: {error}"))
+        })?;
+        versions.worked(self.node, api);
         self.learn(&mut answer);
         Ok(answer)
     }
@@ -92,12 +98,14 @@ impl Connection {
 
     /// The version in which to ask. What is not offered is never sent.
     fn version(&self, request: &Request) -> Result<i16, NoAnswer> {
-        if let Some(why) = self.offer.misfit() {
+        let api = Api::of(request);
+        // Controllers support only administrative APIs.
+        if let Some(why) = self.offer.misfit().filter(|_| api.need() == Need::Always) {
             return Err(NoAnswer::Misfit(format!("{} {why}", self.node_name())));
         }
-        let api = Api::of(request);
-        self.offer.version(api).ok_or_else(|| {
-            let why = format!("{} {}", self.node_name(), self.offer.lacks(api));
+        let chosen = self.wiring.versions.choose(self.node, api, &self.offer);
+        chosen.map_err(|why| {
+            let why = format!("{} {why}", self.node_name());
             match api.need() {
                 Need::Report(_) => NoAnswer::NotOffered(why),
                 Need::Always | Need::With(_) => NoAnswer::Misfit(why),
@@ -137,8 +145,12 @@ impl Connection {
         write(stream, bytes, deadline).await
     }
 
-    /// Writes a request; the frame of its answer is then in `self.frame`.
-    async fn exchange(&mut self, bytes: &[u8], deadline: Instant) -> Result<(), NoAnswer> {
+    /// Writes a request; the response is then in `self.frame`, unless its length was malformed.
+    async fn exchange(
+        &mut self,
+        bytes: &[u8],
+        deadline: Instant,
+    ) -> Result<Result<(), Malformed>, NoAnswer> {
         self.write(bytes, deadline).await?;
         let lost = |e: String| NoAnswer::Broken(Broken::Lost(e));
         let Some(stream) = &mut self.stream else {
@@ -147,8 +159,11 @@ impl Connection {
         match timeout_at(deadline, read_frame(stream, &mut self.frame)).await {
             Err(_) => Err(lost("no answer in time".to_owned())),
             Ok(Err(e)) if is_own(&e) => Err(own("read an answer", &e)),
+            Ok(Err(e)) if e.kind() == io::ErrorKind::InvalidData => {
+                Ok(Err(Malformed(e.to_string())))
+            }
             Ok(Err(e)) => Err(lost(format!("the connection broke: {e}"))),
-            Ok(Ok(())) => Ok(()),
+            Ok(Ok(())) => Ok(Ok(())),
         }
     }
 
@@ -216,12 +231,17 @@ impl Connection {
         };
         self.correlation = self.correlation.wrapping_add(1);
         let asked = api_versions::encode(self.correlation, CLIENT).map_err(Broken::NotSent)?;
-        match self.exchange(&asked, deadline).await {
+        let framed = match self.exchange(&asked, deadline).await {
             Err(NoAnswer::Broken(broken)) => return Err(not_sent(broken.text()).into()),
             other => other?,
-        }
-        let offer = api_versions::decode(self.correlation, &self.frame);
-        self.offer = offer.map_err(|e| not_sent(&e.to_string()))?;
+        };
+        let offer = framed.and_then(|()| api_versions::decode(self.correlation, &self.frame));
+        self.offer = offer.map_err(|error| {
+            NoAnswer::Misfit(format!(
+                "ApiVersions v0 from {}: {error}; check that this is a PLAINTEXT Kafka listener",
+                self.node_name()
+            ))
+        })?;
         Ok(())
     }
 

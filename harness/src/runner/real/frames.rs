@@ -40,11 +40,14 @@ pub async fn write(
 }
 
 pub async fn read_frame(stream: &mut TcpStream, frame: &mut Vec<u8>) -> io::Result<()> {
-    let length = stream.read_i32().await?;
-    let length = usize::try_from(length)
+    let announced = stream.read_i32().await?;
+    let length = usize::try_from(announced)
         .ok()
         .filter(|length| *length <= FRAME_BYTES_MAX);
-    let length = length.ok_or_else(|| io::Error::other("an impossible frame length"))?;
+    let length = length.ok_or_else(|| {
+        let why = format!("impossible frame length {announced}");
+        io::Error::new(io::ErrorKind::InvalidData, why)
+    })?;
     frame.clear();
     // Grows with what arrives, not with what was announced.
     let got = stream

@@ -14,6 +14,7 @@ mod producers;
 mod registers;
 mod roles;
 pub mod stop;
+mod version_fallback;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -28,6 +29,7 @@ pub use self::connection::{Call, Connection};
 pub use self::known_nodes::KnownNodes;
 pub use self::own_failure::NoAnswer;
 pub use self::producers::LibraryPlan;
+pub use self::version_fallback::VersionFallback;
 
 use self::connections::Connections;
 use self::injector::Injector;
@@ -76,6 +78,8 @@ impl Default for StateSource {
 pub struct Wiring {
     /// The nodes with the ports at which clients are served.
     pub nodes: KnownNodes,
+    /// API versions that the nodes turned out not to implement correctly.
+    pub versions: VersionFallback,
     /// Where the state of the nodes is seen.
     pub state: StateSource,
     /// The place of each client of the session, where it has one.

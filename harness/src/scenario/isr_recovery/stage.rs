@@ -83,8 +83,7 @@ impl Stage {
             state: StateSource::default(),
             places: vec![place; 16],
             topic: TOPIC.to_owned(),
-            registers: None,
-            library: None,
+            ..Wiring::default()
         });
         let timeout = Duration::from_secs(2);
         let mut stage = Stage {

@@ -4,8 +4,10 @@
 
 pub mod api_versions;
 mod create_topics;
+mod describe_configs;
 mod describe_log_dirs;
 mod describe_quorum;
+mod features;
 mod fetch;
 mod init_producer_id;
 mod list_offsets;
@@ -34,6 +36,9 @@ pub enum Api {
     InitProducerId,
     DescribeQuorum,
     DescribeLogDirs,
+    DescribeConfigs,
+    #[expect(clippy::enum_variant_names, reason = "Kafka's name")]
+    ApiVersions,
 }
 
 /// What an API is to a run.
@@ -48,7 +53,7 @@ pub enum Need {
 }
 
 impl Api {
-    pub const ALL: [Api; 8] = [
+    pub const ALL: [Api; 10] = [
         Api::Metadata,
         Api::CreateTopics,
         Api::Produce,
@@ -57,6 +62,8 @@ impl Api {
         Api::InitProducerId,
         Api::DescribeQuorum,
         Api::DescribeLogDirs,
+        Api::DescribeConfigs,
+        Api::ApiVersions,
     ];
 
     pub fn of(request: &Request) -> Api {
@@ -69,6 +76,8 @@ impl Api {
             Request::LogEnds(_) => Api::ListOffsets,
             Request::DescribeQuorum => Api::DescribeQuorum,
             Request::LogDirs(_) => Api::DescribeLogDirs,
+            Request::DescribeConfigs(_) => Api::DescribeConfigs,
+            Request::Features => Api::ApiVersions,
         }
     }
 
@@ -82,6 +91,8 @@ impl Api {
             Api::InitProducerId => ApiKey::InitProducerId,
             Api::DescribeQuorum => ApiKey::DescribeQuorum,
             Api::DescribeLogDirs => ApiKey::DescribeLogDirs,
+            Api::DescribeConfigs => ApiKey::DescribeConfigs,
+            Api::ApiVersions => ApiKey::ApiVersions,
         }
     }
 
@@ -96,6 +107,8 @@ impl Api {
             Api::InitProducerId => init_producer_id::VERSIONS,
             Api::DescribeQuorum => describe_quorum::VERSIONS,
             Api::DescribeLogDirs => describe_log_dirs::VERSIONS,
+            Api::DescribeConfigs => describe_configs::VERSIONS,
+            Api::ApiVersions => features::VERSIONS,
         }
     }
 
@@ -112,6 +125,8 @@ impl Api {
             Api::InitProducerId => Need::With("--idempotent"),
             Api::DescribeQuorum => Need::Report("the controllers' leader"),
             Api::DescribeLogDirs => Need::Report("sizes on disk and failed log directories"),
+            Api::DescribeConfigs => Need::Report("the effective configuration"),
+            Api::ApiVersions => Need::Report("feature levels"),
         }
     }
 }
@@ -135,6 +150,10 @@ pub(super) fn encode(
         Request::HighWatermarks(asked) => fetch::empty_request(asked, topic).encode(out, version),
         Request::LogEnds(asked) => list_offsets::request(asked, topic).encode(out, version),
         Request::DescribeQuorum => describe_quorum::request().encode(out, version),
+        Request::DescribeConfigs(resource) => {
+            describe_configs::request(*resource, topic).encode(out, version)
+        }
+        Request::Features => features::request().encode(out, version),
         Request::LogDirs(asked) => {
             describe_log_dirs::request(asked, topic).encode(out, describe_log_dirs::FORM)
         }
@@ -158,6 +177,8 @@ pub(super) fn decode(
         Request::LogEnds(_) => list_offsets::response(reader, version),
         Request::DescribeQuorum => describe_quorum::response(reader),
         Request::LogDirs(_) => describe_log_dirs::response(reader),
+        Request::DescribeConfigs(_) => describe_configs::response(reader, version),
+        Request::Features => features::response(reader),
     }
 }
 
