@@ -52,6 +52,7 @@ impl Maker {
             acks: Some(-1),
             barrier: value < 0,
             place: 0,
+            producer: None,
             attempts: 1,
             value,
             offset,

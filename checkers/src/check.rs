@@ -1,6 +1,7 @@
 //! From a history to everything that was found in it.
 
-use crate::anomalies::CHECKERS;
+use crate::anomalies::{CHECKERS, producer_order};
+use crate::attribution::Provenance;
 use crate::consistency::{self, Consistency};
 use crate::facts::Facts;
 use crate::finding::{Finding, Found};
@@ -14,6 +15,8 @@ use crate::stream::LogStream;
 pub struct Findings {
     /// Proved anomalies.
     pub findings: Vec<Finding>,
+    /// The evidence for attributing them.
+    pub provenance: Provenance,
     /// The strongest level that was not refuted.
     pub consistency: Consistency,
     /// Numbers of the run.
@@ -63,6 +66,13 @@ pub fn explain(history: &History) -> Findings {
     let mut measures = measure(&facts);
     let duplicates = found.findings.iter().filter(|f| f.anomaly == "duplicate");
     measures.duplicates = duplicates.count() as u64;
+    let reordered = found
+        .findings
+        .iter()
+        .filter(|f| f.anomaly == producer_order::NAME);
+    measures.reordered = facts
+        .has_producer_instances
+        .then(|| reordered.count() as u64);
     let mut doubts = doubts(&facts, &measures);
     if !found.unproved.is_empty() {
         let (count, mut names) = (found.unproved.len(), found.unproved);
@@ -75,6 +85,7 @@ pub fn explain(history: &History) -> Findings {
     }
     Findings {
         consistency: consistency::measure(&facts, &found.findings),
+        provenance: Provenance::collect(&facts, &found.findings),
         findings: found.findings,
         doubts,
         measures,

@@ -7,6 +7,7 @@
 //! the same promise always gives the same verdict.
 
 mod anomalies;
+mod attribution;
 mod check;
 mod consistency;
 mod facts;
@@ -25,6 +26,7 @@ mod validity;
 mod verdict;
 
 pub use anomalies::anomaly_names;
+pub use attribution::{Attribution, Component, Provenance};
 pub use check::{Findings, TEST_BED_FAILED, check, explain};
 pub use consistency::Consistency;
 pub use facts::faults::FaultWindow;

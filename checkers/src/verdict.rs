@@ -10,7 +10,8 @@ use std::ops::{Deref, DerefMut};
 
 use serde::{Deserialize, Serialize, Serializer};
 
-use crate::anomalies::{CHECKERS, not_recovered, stale_read};
+use crate::anomalies::{CHECKERS, not_recovered, producer_order, stale_read};
+use crate::attribution::Attribution;
 use crate::check::{Findings, NO_ACCUSATION};
 use crate::consistency::Consistency;
 use crate::finding::Finding;
@@ -38,6 +39,9 @@ pub struct Judged {
     /// Why, where they do.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub because: Option<String>,
+    /// The responsible component, with the evidence.
+    #[serde(flatten)]
+    pub attribution: Attribution,
 }
 
 /// One anomaly that was looked for, found or not.
@@ -189,10 +193,21 @@ pub fn judge(mut findings: Findings, promise: &Promise) -> Verdict {
         Some(_) => Some(NO_ACCUSATION),
         None => promise.permits(finding.anomaly, finding.scope),
     };
+    let configured = promise.without_strict();
+    let attribute = |finding: &Finding| match &failed {
+        Some(_) => Attribution::of_failed_harness(),
+        None => findings.provenance.attribute(finding, &configured),
+    };
     let mut judged: Vec<Judged> = findings
         .findings
         .into_iter()
-        .map(|finding| Judged::new(price(&finding).map(str::to_owned), finding))
+        .map(|finding| {
+            Judged::new(
+                price(&finding).map(str::to_owned),
+                attribute(&finding),
+                finding,
+            )
+        })
         .collect();
     // The sort is stable: within each half the order of the checkers stays.
     judged.sort_by_key(|one| one.permitted);
@@ -219,7 +234,7 @@ pub fn judge(mut findings: Findings, promise: &Promise) -> Verdict {
         permitted: named(|one| one.permitted),
         violations: named(is_violation),
         anomaly_counts: count(&judged),
-        looked_for: looked_for(&judged, promise),
+        looked_for: looked_for(&judged, promise, &findings.measures),
         counts: shared_counts(&findings.measures, &judged),
         totals: Totals::of_log(&findings.measures, promise),
         anomalies_omitted: judged.len().saturating_sub(ANOMALIES_IN_JSON) as u64,
@@ -243,10 +258,11 @@ fn is_violation(judged: &Judged) -> bool {
 
 impl Judged {
     /// A finding with the price that permits it, if one does.
-    pub(crate) fn new(price: Option<String>, finding: Finding) -> Self {
+    pub(crate) fn new(price: Option<String>, attribution: Attribution, finding: Finding) -> Self {
         Self {
             permitted: price.is_some(),
             because: price,
+            attribution,
             kind: finding.anomaly,
             message: finding.sentence.clone(),
             finding,
@@ -282,10 +298,11 @@ fn shared_counts(measures: &Measures, judged: &[Judged]) -> BTreeMap<&'static st
     ])
 }
 
-fn looked_for(judged: &[Judged], promise: &Promise) -> Vec<LookedFor> {
+fn looked_for(judged: &[Judged], promise: &Promise, measures: &Measures) -> Vec<LookedFor> {
     // What is only measured under this promise was not looked for.
     let accused = |anomaly: &str| match anomaly {
         stale_read::NAME | "monotonic-reads" | "read-your-writes" => promise.linearizable_reads,
+        producer_order::NAME => measures.reordered.is_some(),
         "never-converged" => promise.eventual,
         _ => true,
     };

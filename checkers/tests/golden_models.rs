@@ -69,6 +69,10 @@ fn proofs(verdict: &Json, anomaly: &str) -> Json {
 
 /// One line for each field that is not as expected, or that nobody would look at.
 fn differences(verdict: &Json, expected: &Json) -> Vec<String> {
+    for finding in verdict["anomalies"].as_array().unwrap() {
+        assert_eq!(finding["attribution"], "unknown");
+        assert!(finding["evidence"].is_string());
+    }
     let mut wrong = Vec::new();
     let mut compare = |field: &str, got: &Json, wanted: &Json| {
         if got != wanted {

@@ -63,6 +63,7 @@ fn polls_with_their_circumstances_survive_a_round_trip() {
             incarnation: 1,
             leader_epoch: 9,
             is_final: true,
+            batches: Vec::new(),
         },
     );
     let mut line = Vec::new();

@@ -85,6 +85,7 @@ impl Events {
             acks: Some(-1),
             barrier: value < 0,
             place: 0,
+            producer: None,
             attempts: 1,
             value,
             offset,

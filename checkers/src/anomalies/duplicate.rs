@@ -108,9 +108,9 @@ fn report(
     let proved = observers.len() > 1 && observers.iter().all(places);
     let offsets: Vec<String> = observers.iter().map(|seen| seen.0.to_string()).collect();
     let tries = match send.attempts {
-        0 => "was sent an unknown number of times".to_owned(),
-        1 => "was sent once".to_owned(),
-        tries => format!("was sent {tries} times"),
+        0 => String::new(),
+        1 => " It was sent once.".to_owned(),
+        tries => format!(" It was sent {tries} times."),
     };
     let mut ops: Vec<u64> = observers.iter().map(|seen| facts.index(seen.1)).collect();
     ops.dedup();
@@ -124,7 +124,7 @@ fn report(
             ops,
             time_ns: facts.op(send.invoke).time,
             sentence: format!(
-                "{} of {} {tries} and is at offsets {}.",
+                "Record {} appears in {} at offsets {}.{tries}",
                 shown(send.value),
                 partition.key,
                 offsets.join(" and "),

@@ -23,6 +23,7 @@ pub(crate) mod not_recovered;
 mod phantom_read;
 mod poll_skip;
 mod precommitted_read;
+pub(crate) mod producer_order;
 mod read_above_hw;
 mod realtime_order;
 mod send_order;
@@ -54,7 +55,7 @@ pub(crate) enum Find {
 }
 
 /// Every checker, in the order of reports: the gravest first.
-pub(crate) const CHECKERS: [Checker; 33] = [
+pub(crate) const CHECKERS: [Checker; 34] = [
     lost_write::CHECKER,
     vanished_read::CHECKER,
     phantom_read::CHECKER,
@@ -63,6 +64,7 @@ pub(crate) const CHECKERS: [Checker; 33] = [
     never_converged::CHECKER,
     inconsistent_offsets::CHECKER,
     duplicate::CHECKER,
+    producer_order::CHECKER,
     realtime_order::CHECKER,
     sessions::MONOTONIC_READS,
     sessions::READ_YOUR_WRITES,

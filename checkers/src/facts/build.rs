@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::producers::ProducerInstances;
 use super::records::{Barrier, Ended, Event, NEVER, Read, Send};
 use super::{Facts, Partition, faults, holes};
 use crate::history::{History, Op, OpType, Process, SendMop};
@@ -10,6 +11,7 @@ pub(super) fn facts(history: &History) -> Facts<'_> {
     let mut builder = Builder {
         history,
         partitions: Vec::new(),
+        producers: ProducerInstances::new(history.header()),
         by_key: BTreeMap::new(),
         rows: Vec::new(),
         rows_at: vec![(0, 0); history.ops().len()],
@@ -28,6 +30,7 @@ pub(super) fn facts(history: &History) -> Facts<'_> {
     let mut facts = Facts {
         history,
         has_final_reads: false,
+        has_producer_instances: builder.producers.are_recorded(),
         windows: faults::Windows::of(nemesis.iter().map(|&at| &history.ops()[at as usize])),
         settled: faults::settled(history, &nemesis),
         nemesis,
@@ -60,6 +63,7 @@ enum Row {
 struct Builder<'h> {
     history: &'h History,
     partitions: Vec<Partition<'h>>,
+    producers: ProducerInstances,
     by_key: BTreeMap<&'h str, u32>,
     /// (partition, row) of every part of every op, and where those of the op at
     /// each position lie: (first, number). One op has nearly always one part,
@@ -97,7 +101,7 @@ impl<'h> Builder<'h> {
 
     fn invoke(&mut self, position: usize, op: &'h Op, process: u64) {
         let first = self.rows.len() as u32;
-        self.begin_send(position, op, op.value.sends());
+        self.begin_send(position, op, process);
         if op.value.polls() {
             self.begin_polls(position, process);
         }
@@ -105,7 +109,8 @@ impl<'h> Builder<'h> {
         self.rows_at[position] = (first, self.rows.len() as u32 - first);
     }
 
-    fn begin_send(&mut self, position: usize, op: &'h Op, mops: &'h [SendMop]) {
+    fn begin_send(&mut self, position: usize, op: &'h Op, process: u64) {
+        let mops = op.value.sends();
         let ret = self.history.partner(position);
         let end = ret.map(|end| &self.history.ops()[end]);
         let answers = end.map_or(&[][..], |end| end.value.sends());
@@ -118,6 +123,7 @@ impl<'h> Builder<'h> {
             // Foreign recorders name the record only in the completion.
             let mop = answered.get(which).unwrap_or(asked);
             let mut send = Send::new(mop, position as u32, barrier);
+            send.producer = self.producers.of(process, op.client.as_deref());
             if let (Some(end), Some(ret)) = (end, ret) {
                 send.ret = ret as u32;
                 end_send(&mut send, op, end, mop);

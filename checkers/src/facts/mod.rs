@@ -5,10 +5,12 @@
 
 mod build;
 pub(crate) mod cluster;
+pub(crate) mod copies;
 pub(crate) mod faults;
 mod final_log;
 pub(crate) mod holes;
 mod partition;
+pub(crate) mod producers;
 pub(crate) mod ranks;
 pub(crate) mod records;
 
@@ -32,6 +34,8 @@ pub(crate) struct Facts<'h> {
     pub settled: Option<Settled>,
     /// The harness marked final reads somewhere.
     pub has_final_reads: bool,
+    /// The header says which producer instance sends for each client.
+    pub has_producer_instances: bool,
     /// Some op writes to several partitions, or writes and reads: no other can close a cycle.
     pub may_cycle: bool,
     /// Consumers that get partitions assigned may move between replies.

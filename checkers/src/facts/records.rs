@@ -30,6 +30,8 @@ pub(crate) struct Send {
     /// Requests, as far as its end says; 0 where nobody knows: without an end, or sent by a library.
     pub attempts: u32,
     pub barrier: bool,
+    /// The producer instance that the record was handed to.
+    pub producer: Option<u16>,
     /// An op without an answer of which another record was read: it must have
     /// been done as a whole.
     pub proven: bool,
@@ -55,6 +57,7 @@ impl Send {
             acks: None,
             attempts: 0,
             barrier,
+            producer: None,
             proven: false,
             first_read: NEVER,
             last_read: NEVER,

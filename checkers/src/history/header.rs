@@ -32,6 +32,13 @@ pub struct Header {
     pub extra: Map<String, Value>,
 }
 
+impl Header {
+    /// Returns the name of the producer instance that sends for `client`, if one is recorded.
+    pub fn producer_of(&self, client: &str) -> Option<&str> {
+        self.clients.get(client)?.get("producer")?.as_str()
+    }
+}
+
 /// What is known of one partition.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct TopicInfo {

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::StoredBatch;
+
 /// Circumstances of one partition's read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReadInfo {
@@ -26,6 +28,10 @@ pub struct ReadInfo {
     /// Whether this belongs to the final read of everything.
     #[serde(default, rename = "final")]
     pub is_final: bool,
+    /// Headers of the returned batches, in offset order. Those that an earlier read recorded may
+    /// be left out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub batches: Vec<StoredBatch>,
 }
 
 impl Default for ReadInfo {
@@ -39,6 +45,7 @@ impl Default for ReadInfo {
             incarnation: 0,
             leader_epoch: unknown_replica(),
             is_final: false,
+            batches: Vec::new(),
         }
     }
 }

@@ -307,7 +307,11 @@ pub(crate) fn estimated_size(op: &Op) -> u64 {
         }
         Value::Other(value) => estimated_json_size(value),
     };
-    let reads = 160 * op.reads.len();
+    let reads = op
+        .reads
+        .values()
+        .map(|read| 184 + size_of_val(&read.batches[..]));
+    let reads: usize = reads.sum();
     let attempts = 96 * op.attempts.as_ref().map_or(0, Vec::len);
     let extra: usize = op.extra.values().map(estimated_json_size).sum();
     (size_of::<Op>() + op.f.len() + payload + reads + attempts + extra) as u64

@@ -50,6 +50,9 @@ pub struct Measures {
     /// Values at more than one offset.
     #[serde(skip)]
     pub duplicates: u64,
+    /// Records stored after one that the same producer received later. `None` if the history
+    /// records no producer instances, as with the raw client.
+    pub reordered: Option<u64>,
     /// Records sent with acks=0 that are not in the final logs.
     pub missing_unacknowledged: u64,
     /// Indeterminate records that are in the final logs.

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 use serde_json::Value as Json;
 
 use super::Model;
+use crate::attribution::Attribution;
 use crate::totals::{Totals, measured};
 use crate::validity::Validity;
 use crate::verdict::{Detail, Verdict};
@@ -41,10 +43,9 @@ impl Serialize for Level {
 }
 
 /// One proved anomaly of an object.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct Anomaly {
     /// Its name.
-    #[serde(rename = "type")]
     pub kind: &'static str,
     /// The key in question, where a history has several.
     pub key: Option<String>,
@@ -55,7 +56,6 @@ pub struct Anomaly {
     /// For a person.
     pub message: String,
     /// What else is known: the earliest violating op, the longest linearizable prefix, values.
-    #[serde(flatten)]
     pub details: BTreeMap<&'static str, Json>,
 }
 
@@ -63,6 +63,32 @@ pub struct Anomaly {
 pub type ModelVerdict = Verdict<ModelDetail>;
 
 /// The part of a verdict that only models have.
+impl Anomaly {
+    /// Always unknown: a model sees only what clients reported, and none of the settings.
+    pub fn attribution(&self) -> Attribution {
+        Attribution::of_third_party_history()
+    }
+}
+
+impl Serialize for Anomaly {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let attribution = self.attribution();
+        let mut map = serializer.serialize_map(None)?;
+        map.serialize_entry("type", self.kind)?;
+        map.serialize_entry("key", &self.key)?;
+        map.serialize_entry("ops", &self.ops)?;
+        map.serialize_entry("time_ns", &self.time_ns)?;
+        map.serialize_entry("message", &self.message)?;
+        map.serialize_entry("attribution", &attribution.component)?;
+        map.serialize_entry("evidence", &attribution.evidence)?;
+        for (name, value) in &self.details {
+            map.serialize_entry(name, value)?;
+        }
+        map.end()
+    }
+}
+
+/// What a judgement says.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ModelDetail {
     /// As what it was judged.

@@ -5,10 +5,13 @@
 //! restarted. D: a disk wiped, or an unsynced tail lost. The resolution is a
 //! table, follows docs/PROMISES.md, and knows nothing about what happened.
 
+mod order;
 mod permitted;
 mod settings;
 
 use serde::{Deserialize, Serialize};
+
+use crate::anomalies::producer_order;
 
 pub use permitted::{Permitted, Scope};
 pub use settings::{Acks, Flush, Replication, Settings};
@@ -84,6 +87,15 @@ impl Promise {
             .retain(|permitted| !permitted::is_loss(&permitted.anomaly));
     }
 
+    /// Returns what the settings alone guarantee. `--strict` changes the verdict on a loss, but
+    /// not its cause.
+    pub(crate) fn without_strict(&self) -> Self {
+        match &self.settings {
+            Some(settings) if self.strict => Self::resolve(settings, self.classes, false),
+            _ => self.clone(),
+        }
+    }
+
     /// Why a finding of this scope is permitted, if it is. What follows from a
     /// loss is permitted under every promise: the loss itself is judged.
     pub fn permits(&self, anomaly: &str, scope: Scope) -> Option<&str> {
@@ -92,6 +104,9 @@ impl Promise {
         }
         if scope == Scope::Expected {
             return Some(permitted::EXPECTED);
+        }
+        if anomaly == producer_order::NAME {
+            return order::permits(self, scope);
         }
         self.permitted
             .iter()

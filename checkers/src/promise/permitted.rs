@@ -19,6 +19,10 @@ pub enum Scope {
     Lost,
     /// Only those of records that were sent more than once.
     Retried,
+    /// Only those of records that the producer never reported as acknowledged.
+    Unacknowledged,
+    /// Only those that the truncation of committed records could explain.
+    Truncation,
     /// Only those of consumers whose partitions are assigned to them.
     Subscribed,
     /// Those that every log of this kind shows; no promise is against them.

@@ -74,6 +74,7 @@ pub fn judge_store(
     options: &StoreOptions,
 ) -> Result<StoreVerdict, HistoryError> {
     let mut store = Store::of(history)?;
+    let configured = store.promises;
     store.promises.keeps_acknowledged |= options.strict;
     let deadline_ms = options
         .deadline_ms
@@ -96,7 +97,9 @@ pub fn judge_store(
         windows,
         series,
     };
-    Ok(verdict::judge(&recorded, store, look, measured, doubts))
+    Ok(verdict::judge(
+        &recorded, store, configured, look, measured, doubts,
+    ))
 }
 
 /// A value for a sentence, without the rest of a long one.

@@ -16,6 +16,7 @@ use super::{
     Convergence, Look, PromisedLevel, ReadLevel, Series, Siblings, Staleness, StorePromises,
     StoreWindow, doubts, totals,
 };
+use crate::attribution::Attribution;
 use crate::check::{NO_ACCUSATION, stopped, test_bed_failed};
 use crate::models::{Level, Model};
 use crate::validity::Validity;
@@ -74,9 +75,11 @@ impl Detail for StoreDetail {
     type Name = &'static str;
 }
 
+/// `configured` is what the store guarantees without `--strict`, which decides attribution.
 pub(super) fn judge(
     recorded: &Recorded<'_>,
     store: Store,
+    configured: StorePromises,
     mut look: Look,
     measured: Measured,
     mut doubts: Vec<String>,
@@ -109,7 +112,16 @@ pub(super) fn judge(
         .found
         .kept
         .drain(..)
-        .map(|(of, finding)| Judged::new(price(finding.anomaly, of), finding))
+        .map(|(of, finding)| {
+            let permitted = price(finding.anomaly, of);
+            let attribution = match &failed {
+                Some(_) => Attribution::of_failed_harness(),
+                None => {
+                    Attribution::of_store(configured.permits(finding.anomaly, of, about).as_deref())
+                }
+            };
+            Judged::new(permitted, attribution, finding)
+        })
         .collect();
     // The sort is stable: within each half the order in which they were found stays.
     anomalies.sort_by_key(|one| one.permitted);

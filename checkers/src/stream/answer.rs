@@ -1,5 +1,6 @@
 //! What a stream says.
 
+use crate::attribution::Provenance;
 use crate::check::Findings;
 use crate::consistency::Consistency;
 use crate::history::{Header, Op};
@@ -44,6 +45,7 @@ impl Streamed {
         }
         Ok(Findings {
             findings: Vec::new(),
+            provenance: Provenance::default(),
             consistency: self.consistency,
             measures: self.measures,
             doubts: Vec::new(),

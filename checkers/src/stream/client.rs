@@ -1,6 +1,7 @@
 //! What each process is doing.
 
 use super::floors::Floors;
+use super::order::HandOver;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Doing {
@@ -27,6 +28,8 @@ pub(super) struct Client {
     pub unasked: bool,
     /// Where its client lives.
     pub place: u8,
+    /// The producer instance that received its record.
+    pub producer: Option<u16>,
 }
 
 impl Client {
@@ -41,5 +44,12 @@ impl Client {
         barrier: false,
         unasked: false,
         place: 0,
+        producer: None,
     };
+
+    #[inline]
+    pub(super) fn hand_over(&self) -> Option<HandOver> {
+        let stamp = self.began;
+        self.producer.map(|producer| HandOver { producer, stamp })
+    }
 }

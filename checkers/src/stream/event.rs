@@ -36,7 +36,9 @@ pub struct Event {
     pub barrier: bool,
     /// Where the client lives, as the stream numbers places.
     pub place: u8,
-    /// Requests of a send that was tried more than once; else 1.
+    /// The producer instance that receives the record, at the start of a send.
+    pub producer: Option<u16>,
+    /// Requests of a send, or 0 if a client library did not say.
     pub attempts: u16,
     /// Value of a send.
     pub value: i64,

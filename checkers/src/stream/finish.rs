@@ -95,6 +95,7 @@ impl LogStream {
         let availability = Availability::of(&all, places);
         let outages: Vec<_> = all.writes.into_values().collect();
         Measures {
+            reordered: self.producers.are_recorded().then_some(0),
             worst_realtime_lag: worst,
             faults: windows.len() as u64,
             leaders_observed: self.cluster.watch.cluster.has_leaders(),

@@ -19,6 +19,7 @@ mod floors;
 mod lags;
 mod offsets;
 mod ops;
+mod order;
 mod partition;
 mod places;
 mod reader;
@@ -46,6 +47,7 @@ use self::places::Places;
 use self::reads::{Read, Shared};
 use self::tally::Tally;
 use self::values::Values;
+use crate::facts::producers::ProducerInstances;
 use crate::history::{Header, HistoryError, words};
 use crate::promise::{Promise, Scope};
 
@@ -61,6 +63,7 @@ pub struct LogStream {
     names: Vec<String>,
     partitions: Vec<Partition>,
     places: Places,
+    producers: ProducerInstances,
     clients: Vec<Client>,
     values: Values,
     tally: Tally,
@@ -80,6 +83,7 @@ impl LogStream {
     pub fn new(header: Option<Header>) -> Self {
         let mut stream = Self {
             places: Places::new(header.as_ref()),
+            producers: ProducerInstances::new(header.as_ref()),
             header,
             keys: BTreeMap::new(),
             names: Vec::new(),
@@ -242,6 +246,7 @@ impl LogStream {
         client.barrier = event.barrier;
         client.unasked = event.acks == Some(0);
         client.place = event.place;
+        client.producer = event.producer.filter(|_| !event.barrier);
         client.began = self.stamp;
         client.time = event.time;
         self.tally.attempted += u64::from(sends && !event.barrier);

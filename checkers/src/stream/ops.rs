@@ -43,6 +43,7 @@ impl LogStream {
             acks: op.acks.and_then(|acks| i8::try_from(acks).ok()),
             barrier: op.f == "barrier",
             place: self.place(op.client.as_deref()),
+            producer: self.producers.of(process, op.client.as_deref()),
             attempts: op
                 .attempts
                 .as_ref()
@@ -67,6 +68,7 @@ impl LogStream {
             acks: None,
             barrier: false,
             place: self.place(op.client.as_deref()),
+            producer: None,
             attempts: 1,
             value: 0,
             offset: -1,

@@ -12,6 +12,7 @@ use super::event::{Event, Kind};
 use super::firsts::Firsts;
 use super::floors::{Floors, MAX_OFFSET};
 use super::offsets::{Offsets, Slot};
+use super::order::{HandOver, ProducerOrder};
 use super::reigns::Reigns;
 use super::replicas::{Cursor, FinalLog};
 use super::service::Service;
@@ -32,6 +33,7 @@ pub(super) enum Trouble {
 pub(super) struct Unplaced {
     pub(super) reached: i64,
     pub(super) answered: Answered,
+    pub(super) hand_over: Option<HandOver>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,6 +60,7 @@ pub(super) struct Partition {
     /// Ended sends without a place, by value.
     pub(super) unplaced: BTreeMap<i64, Unplaced>,
     pub(super) barriers: BTreeSet<i64>,
+    pub(super) order: ProducerOrder,
     pub(super) reigns: Reigns,
     pub(super) finals: Vec<FinalLog>,
     /// Readers by process that begin below what is open.
@@ -82,6 +85,7 @@ impl Partition {
             firsts: Firsts::default(),
             unplaced: BTreeMap::new(),
             barriers: BTreeSet::new(),
+            order: ProducerOrder::default(),
             reigns: Reigns::default(),
             finals: Vec::new(),
             cursors: BTreeMap::new(),
@@ -156,7 +160,8 @@ impl Partition {
         values: &mut Values,
         tally: &mut Tally,
     ) -> Result<(), Trouble> {
-        if event.attempts != 1 {
+        // A library's hidden retries matter only if they leave a second copy, which is detected.
+        if event.attempts > 1 {
             return Err(Trouble::Beyond("a send that was tried more than once"));
         }
         if event.acks.is_some_and(|acks| (acks == 0) != client.unasked) {
@@ -228,6 +233,8 @@ impl Partition {
                 Slot::Absent => return Err(Trouble::Anomaly("poll-skip", offset, value)),
                 _ => return Err(Trouble::Anomaly("inconsistent-offsets", offset, value)),
             }
+            self.order
+                .place(client.hand_over(), (offset, value), true)?;
             values.place(value);
         }
         if event.barrier {
@@ -258,6 +265,7 @@ impl Partition {
         }
         let unplaced = Unplaced {
             reached: client.floors.reached,
+            hand_over: client.hand_over(),
             answered,
         };
         self.unplaced.insert(client.value, unplaced);

@@ -4,7 +4,7 @@
 //! that both ways say the same of every file.
 
 use super::scan::{self, Scanned};
-use super::{LogStream, Streamed, at_line};
+use super::{Kind, LogStream, Streamed, at_line};
 use crate::history::{
     HistoryError, Lines, Op, Process, estimated_size, looks_like_header, read_header, read_op,
 };
@@ -143,6 +143,9 @@ fn feed(
         event.partition = stream.partition(key);
     }
     event.place = stream.place(scanned.client);
+    if event.kind == Kind::SendInvoked {
+        event.producer = stream.producers.of(event.process.into(), scanned.client);
+    }
     match &scanned.answer {
         Some(answer) => stream.step_read(&event, scanned.index, answer, records),
         None => stream.step(&event, scanned.index),

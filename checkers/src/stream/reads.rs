@@ -185,7 +185,7 @@ impl Partition {
             return Ok(());
         }
         let phantom = Trouble::Anomaly("phantom-read", offset, value);
-        let reached = match shared.values.state(value) {
+        let (reached, hand_over) = match shared.values.state(value) {
             State::Unsent => return Err(phantom),
             State::Settled => return Err(Trouble::Anomaly("duplicate", offset, value)),
             State::Open(process) => {
@@ -193,17 +193,18 @@ impl Partition {
                 let sender = sender.filter(|sender| sender.partition == read.number);
                 let sender = sender.ok_or(phantom)?;
                 sender.placed = offset;
-                sender.floors.reached
+                (sender.floors.reached, sender.hand_over())
             }
             State::Left => {
                 let send = self.unplaced.remove(&value).ok_or(phantom)?;
                 shared.tally.placed(send.answered == Answered::Unknown);
-                send.reached
+                (send.reached, send.hand_over)
             }
         };
         if offset <= reached {
             return Err(Trouble::Anomaly("realtime-order", offset, value));
         }
+        self.order.place(hand_over, (offset, value), false)?;
         if self.barrier.is_some_and(|barrier| offset > barrier) {
             self.late.insert(value);
         }

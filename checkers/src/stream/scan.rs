@@ -43,6 +43,7 @@ pub(super) fn line<'l>(bytes: &'l [u8], records: &mut Vec<(i64, i64)>) -> Option
         acks: None,
         barrier: f == b"barrier",
         place: 0,
+        producer: None,
         attempts: 1,
         value: 0,
         offset: -1,
@@ -97,6 +98,9 @@ fn scan_send<'l>(scan: &mut Scan<'l>, kind: &[u8], event: &mut Event) -> Option<
     let client = scan.texts()?;
     if scan.skip(b",\"acks\":").is_some() {
         event.acks = i8::try_from(scan.signed()?).ok();
+    }
+    if scan.skip(b",\"attempts\":[]").is_some() {
+        event.attempts = 0;
     }
     scan.skip(b"}")?;
     Some(Parts {
@@ -234,6 +238,24 @@ impl<'l> Scan<'l> {
         }
     }
 
+    /// Validates and skips batch headers, which only attribution needs.
+    fn skip_batches(&mut self) -> Option<()> {
+        loop {
+            self.skip(b"[")?;
+            for _ in 0..3 {
+                self.signed()?;
+                self.skip(b",")?;
+            }
+            i16::try_from(self.signed()?).ok()?;
+            self.skip(b",")?;
+            i32::try_from(self.signed()?).ok()?;
+            self.skip(b"]")?;
+            if self.skip(b",").is_none() {
+                return self.skip(b"]");
+            }
+        }
+    }
+
     fn answer(&mut self) -> Option<Answer> {
         self.skip(b"{\"from\":")?;
         let from = self.signed()?;
@@ -252,6 +274,9 @@ impl<'l> Scan<'l> {
             Some(()) => true,
             None => self.skip(b"false").map(|()| false)?,
         };
+        if self.skip(b",\"batches\":[").is_some() {
+            self.skip_batches()?;
+        }
         self.skip(b"}")?;
         Some(Answer {
             from,

@@ -38,6 +38,7 @@ impl Feed {
             acks: Some(-1),
             barrier,
             place: 0,
+            producer: None,
             attempts: 1,
             value,
             offset,

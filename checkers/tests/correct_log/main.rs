@@ -9,9 +9,12 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on ends")]
 
+mod attribution;
+mod library_run;
 mod measured;
 mod model;
 mod mutations;
+mod producer_order;
 mod streams;
 
 use plimsoll_checkers::promise::Acks;

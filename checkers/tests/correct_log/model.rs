@@ -285,6 +285,7 @@ impl Model {
                 -1
             },
             is_final,
+            batches: Vec::new(),
         };
         let op = self.record(
             process,

@@ -45,7 +45,7 @@ fn is_clean(findings: &Findings) -> bool {
     findings.findings.is_empty() && findings.doubts.is_empty()
 }
 
-fn compare(name: &str, history: &History) -> (bool, bool) {
+pub fn compare(name: &str, history: &History) -> (bool, bool) {
     let findings = explain(history);
     let streamed = streamed(history);
     let passed = streamed.suspicions.is_empty();

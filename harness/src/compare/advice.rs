@@ -59,7 +59,7 @@ pub fn recommendation(cells: &[Value]) -> String {
     sentences.join(" ")
 }
 
-const BUG: &str = ": that is a bug of the system, and no setting to choose.";
+const BUG: &str = ": see the attribution in the reports of those runs.";
 
 /// Why no cell can be recommended.
 fn none_safe(cells: &[Value]) -> String {

@@ -1,8 +1,9 @@
 //! The verdict in plain words: one sentence, and why.
 
 use plimsoll_checkers::promise::{Acks, Promise, Replication};
-use plimsoll_checkers::{Validity, Verdict};
+use plimsoll_checkers::{Component, Validity, Verdict};
 
+use super::attribution::sole_component;
 use super::numbers::count;
 
 const VALID: &str = "Valid";
@@ -91,7 +92,7 @@ fn broken(verdict: &Verdict) -> Headline {
     };
     let sentence = match lost {
         Some(_) => format!("{} {}", are_gone(verdict), forbids(&verdict.promise)),
-        None => format!("The log broke its promise: {}.", violations(verdict)),
+        None => format!("{}: {}.", what_was_violated(verdict), violations(verdict)),
     };
     Headline {
         outcome: Outcome::Broken,
@@ -99,6 +100,26 @@ fn broken(verdict: &Verdict) -> Headline {
         lost,
         sentence,
         why,
+    }
+}
+
+/// Names a component only if every violation is attributed to it.
+fn what_was_violated(verdict: &Verdict) -> String {
+    let subject = match verdict.violations[..] {
+        ["producer-order"] => "Producer order",
+        [_] => "Guarantee",
+        _ => "Guarantees",
+    };
+    let findings = verdict
+        .anomalies
+        .iter()
+        .filter(|one| !one.permitted && verdict.violations.contains(&one.kind));
+    match sole_component(findings) {
+        Some(Component::Configuration) => {
+            format!("{subject} violated because of the configuration")
+        }
+        Some(component) => format!("{subject} violated by the {}", component.name()),
+        None => format!("{subject} violated"),
     }
 }
 

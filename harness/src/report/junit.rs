@@ -7,8 +7,8 @@ use std::fmt::Write;
 
 use plimsoll_checkers::{LookedFor, Validity, Verdict};
 
-use super::RunMeta;
 use super::headline::headline;
+use super::{RunMeta, attribution};
 use crate::escape::xml::escaped;
 
 /// Sentences of one failure.
@@ -71,20 +71,22 @@ fn case(verdict: &Verdict, one: &LookedFor) -> String {
         "    <testcase classname=\"plimsoll.anomalies\" name=\"no {}\"",
         escaped(one.anomaly)
     );
+    let of = verdict
+        .anomalies
+        .iter()
+        .filter(|judged| judged.kind == one.anomaly);
     if one.violations == 0 {
         return match one.found {
             0 => format!("{head}/>\n"),
             found => format!(
-                "{head}><system-out>{found} found, permitted by the settings</system-out></testcase>\n"
+                "{head}><system-out>{found} found, permitted by the settings. {}</system-out></testcase>\n",
+                escaped(&attribution::summarize(of).join("\n"))
             ),
         };
     }
-    let of = verdict.anomalies.iter();
-    let of = of.filter(|judged| !judged.permitted && judged.finding.anomaly == one.anomaly);
-    let sentences: Vec<&str> = of
-        .take(SENTENCES)
-        .map(|judged| judged.finding.sentence.as_str())
-        .collect();
+    let of = of.filter(|judged| !judged.permitted);
+    let mut sentences = attribution::summarize(of.clone());
+    sentences.extend(of.take(SENTENCES).map(|judged| judged.message.clone()));
     format!(
         "{head}><failure message=\"{} found: {}\" type=\"{}\">{}</failure></testcase>\n",
         one.violations,

@@ -5,13 +5,13 @@ use std::fmt::Write;
 
 use plimsoll_checkers::Verdict;
 
-use super::RunMeta;
 use super::headline::{Outcome, headline, never_began};
 use super::losses::{COUNTED_TWICE, LossReport, after, outage};
 use super::lost::{ranges, span};
 use super::numbers::{at, count, duration_ms, outage_ms, share};
 use super::sides::sides;
 use super::terminal::{LOST_COUNT_AS_WRITES, in_the_log};
+use super::{RunMeta, attribution};
 use crate::escape::markdown::{block, escaped};
 
 /// Rows of one table.
@@ -62,7 +62,8 @@ pub fn markdown(verdict: &Verdict, meta: &RunMeta, losses: &LossReport) -> Strin
     if never_began(verdict).is_none() {
         text.push_str(&numbers(verdict, losses));
         text.push_str(&lost(verdict, losses));
-        text.push_str(&violations(verdict));
+        text.push_str(&findings(verdict, false));
+        text.push_str(&findings(verdict, true));
         text.push_str(&faults(verdict, losses));
         text.push_str(&places(verdict, losses));
         text.push_str(&resolved(losses));
@@ -177,7 +178,8 @@ fn numbers(verdict: &Verdict, losses: &LossReport) -> String {
 }
 
 /// Anomalies in which records stand in another order than they must.
-pub const REORDERED: [&str; 5] = [
+pub const REORDERED: [&str; 6] = [
+    "producer-order",
     "realtime-order",
     "nonmonotonic-send",
     "int-nonmonotonic-send",
@@ -231,23 +233,41 @@ fn lost(verdict: &Verdict, losses: &LossReport) -> String {
     text
 }
 
-fn violations(verdict: &Verdict) -> String {
+/// The violations, or the permitted anomalies: an example of each kind, and its attribution.
+fn findings(verdict: &Verdict, permitted: bool) -> String {
     let mut text = String::new();
-    for one in verdict.looked_for.iter().filter(|one| one.violations > 0) {
-        let mut of = verdict.anomalies.iter();
-        let first = of.find(|judged| !judged.permitted && judged.finding.anomaly == one.anomaly);
-        let sentence = first.map_or(one.definition, |judged| &judged.finding.sentence);
+    for one in &verdict.looked_for {
+        let of = verdict
+            .anomalies
+            .iter()
+            .filter(|judged| judged.permitted == permitted && judged.kind == one.anomaly);
+        let number = if permitted {
+            one.found - one.violations
+        } else {
+            one.violations
+        };
+        let Some(first) = of.clone().next().filter(|_| number > 0) else {
+            continue;
+        };
         let _ = writeln!(
             text,
             "- **{}** ({}): {}",
             one.anomaly,
-            count(one.violations),
-            escaped(sentence)
+            count(number),
+            escaped(&first.message)
         );
+        for line in attribution::summarize(of) {
+            let _ = writeln!(text, "  - {}", escaped(&line));
+        }
     }
+    let title = if permitted {
+        "Permitted anomalies"
+    } else {
+        "Violations"
+    };
     match text.is_empty() {
         true => text,
-        false => format!("### Violations\n\n{text}\n"),
+        false => format!("### {title}\n\n{text}\n"),
     }
 }
 

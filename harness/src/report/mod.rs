@@ -5,6 +5,7 @@
 //! the run (`RunMeta`), so that a stored history can be reported again. Nothing
 //! here judges.
 
+mod attribution;
 pub mod environment;
 mod fault_class;
 mod faults;

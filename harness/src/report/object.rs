@@ -7,6 +7,7 @@ use plimsoll_checkers::models::{Anomaly, Level, Model, ModelVerdict};
 use tabled::settings::object::Columns;
 use tabled::settings::{Alignment, Modify, Style};
 
+use super::attribution::describe;
 use super::numbers::{count, counted};
 use super::terminal::{Screen, fitted, paragraph};
 use crate::escape::json::printable as printable_json;
@@ -171,6 +172,7 @@ fn shown(history: &History, anomaly: &Anomaly, columns: usize) -> String {
     };
     let line = format!("{}{key}: {}", anomaly.kind, anomaly.message);
     let mut text = format!("\n{}", paragraph(&line, columns));
+    text.push_str(&paragraph(&describe(&anomaly.attribution()), columns));
     if anomaly.ops.is_empty() {
         return text;
     }

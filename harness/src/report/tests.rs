@@ -64,7 +64,7 @@ fn the_first_line_says_the_verdict_in_plain_words() {
         ),
         (
             "g1a-invalid",
-            "INVALID: The log broke its promise: G1a (1).",
+            "INVALID: Guarantee violated by the broker: G1a (1).",
         ),
     ] {
         assert_eq!(first_line(name), expected, "{name}");

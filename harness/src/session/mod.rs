@@ -66,6 +66,8 @@ pub struct Session {
     faults: Faults,
     setup: set_up::Setup,
     endgame: Endgame,
+    /// By partition, the last offset whose batch header a consumer has recorded.
+    batches_recorded: std::collections::BTreeMap<i32, i64>,
     next_process: u64,
     stats: Stats,
     stopping: bool,
@@ -188,6 +190,7 @@ impl Session {
             faults: Faults::new(schedule),
             setup: set_up::Setup::default(),
             endgame: Endgame::default(),
+            batches_recorded: std::collections::BTreeMap::new(),
             next_process,
             stats: Stats::default(),
             stopping: false,

@@ -3,7 +3,7 @@
 
 use plimsoll_checkers::history::ReadInfo;
 
-use super::config::key;
+use super::config::{SendBy, key};
 use super::messages::{Command, NodeIndex};
 use super::worker::{PollOp, State};
 use super::{Out, Reply, Session, record};
@@ -105,13 +105,25 @@ impl Session {
         self.workers[worker]
             .positions
             .insert(op.partition, fetched.next_offset);
-        let read = self.read_info(op.node, op.from, op.leader_epoch, &fetched, false);
+        let mut read = self.read_info(op.node, op.from, op.leader_epoch, &fetched, false);
+        self.keep_new_batches(op.partition, &mut read);
         let node = self.cluster.name(op.node);
         let key = key(&self.config.topic.name, op.partition);
         let line = record::poll_ok(&self.actor(worker, Some(node)), &key, fetched, read);
         out.push(Command::Record(Box::new(line)));
         self.stats.reads += 1;
         self.make_free(worker, out);
+    }
+
+    /// Every consumer reads every batch, so only the first records its header. Final reads are
+    /// not enough, because retention or compaction may remove the batch before then.
+    fn keep_new_batches(&mut self, partition: i32, read: &mut ReadInfo) {
+        let recorded = self.batches_recorded.entry(partition).or_insert(-1);
+        read.batches.retain(|batch| batch.last_offset > *recorded);
+        *recorded = read
+            .batches
+            .last()
+            .map_or(*recorded, |batch| batch.last_offset);
     }
 
     pub(super) fn fail_poll(
@@ -144,6 +156,11 @@ impl Session {
             incarnation: self.cluster.incarnation(node),
             leader_epoch,
             is_final,
+            batches: match self.config.send.by {
+                // One record per batch and no producer id: the headers would add nothing.
+                SendBy::Request if !self.config.send.idempotent => Vec::new(),
+                _ => fetched.batches.clone(),
+            },
         }
     }
 }

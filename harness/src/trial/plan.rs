@@ -230,7 +230,12 @@ impl Plan<'_> {
                     .get(node)
                     .map_or_else(String::new, |n| n.name.clone()),
             };
-            (client.name.clone(), json!({ "role": role, "place": place }))
+            let mut fields = json!({ "role": role, "place": place });
+            // The producers of one place share one instance of the client library.
+            if client.role == Role::Producer && self.found.library.is_some() {
+                fields["producer"] = json!(place);
+            }
+            (client.name.clone(), fields)
         });
         let mut extra = Map::new();
         extra.insert("nodes".to_owned(), json!(self.layout.names()));

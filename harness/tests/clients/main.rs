@@ -5,6 +5,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod order;
+
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -105,6 +107,9 @@ fn a_client_that_acknowledges_what_it_never_sent_is_caught() {
     assert_eq!(output.status.code(), Some(1), "{}", said(&output));
     assert!(verdict["acked"].as_u64().unwrap() > 50, "{verdict:#}");
     assert_eq!(verdict["lost_acked"], verdict["acked"], "{verdict:#}");
+    for finding in verdict["anomalies"].as_array().unwrap() {
+        assert_eq!(finding["attribution"], "unknown", "{finding}");
+    }
 }
 
 #[test]

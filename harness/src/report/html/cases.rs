@@ -1,13 +1,15 @@
 //! Findings one by one: the first of each kind drawn, the rest as sentences.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use plimsoll_checkers::FaultWindow;
 use plimsoll_checkers::history::History;
+use plimsoll_checkers::{Attribution, FaultWindow};
 
 use super::escape::escaped;
 use super::scene::figure;
+use crate::report::attribution::describe;
 use crate::report::numbers::count;
 use crate::report::scene::focus::cut;
 use crate::report::scene::{Focus, Scene};
@@ -24,10 +26,11 @@ const OPS_NAMED: usize = 12;
 const SENTENCE_CHARS: usize = 1_500;
 
 /// What a log's finding and an object's anomaly have in common.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub struct Case<'a> {
     pub kind: &'a str,
     pub sentence: &'a str,
+    pub attribution: Cow<'a, Attribution>,
     pub ops: &'a [u64],
     pub focus: Focus<'a>,
     /// What else is to be said about it, such as that it is permitted.
@@ -113,10 +116,8 @@ impl<'a> Cases<'a> {
             Some(scene) => figure(scene, case.focus, &sentence),
             None => format!("<p class=\"cap\">{}</p>", named(case.ops)),
         };
-        let note = match case.note {
-            "" => String::new(),
-            note => format!("<p class=\"cap\">{}</p>", escaped(note)),
-        };
+        let note = format!("{} {}", case.note, describe(&case.attribution));
+        let note = format!("<p class=\"cap\">{}</p>", escaped(note.trim_start()));
         format!(
             "<details class=\"fd\" id=\"finding-{}\"{open}><summary>{}</summary>{note}{figure}</details>",
             index + 1,
@@ -127,8 +128,9 @@ impl<'a> Cases<'a> {
     fn item(&self, index: usize) -> String {
         let case = &self.cases[index];
         format!(
-            "<li>{} <span class=\"cap\">{}</span></li>",
+            "<li>{} <span class=\"cap\">Attribution: {}. {}</span></li>",
             escaped(&cut(case.sentence, SENTENCE_CHARS)),
+            case.attribution.component.name(),
             named(case.ops)
         )
     }

@@ -1,5 +1,6 @@
 //! What was found beside lost records, with its proof, and what was looked for and not found.
 
+use std::borrow::Cow;
 use std::fmt::Write;
 
 use plimsoll_checkers::history::History;
@@ -64,6 +65,7 @@ fn case<'a>(verdict: &Verdict, judged: &'a Judged) -> Case<'a> {
     Case {
         kind: finding.anomaly,
         sentence: &finding.sentence,
+        attribution: Cow::Borrowed(&judged.attribution),
         ops: &finding.ops,
         focus: Focus {
             key: (!finding.key.is_empty()).then_some(&finding.key),

@@ -9,6 +9,7 @@ use plimsoll_checkers::{LostRecord, Verdict};
 use super::cases::Cases;
 use super::escape::escaped;
 use super::scene::{LEGEND, LOG_LEGEND};
+use crate::report::attribution;
 use crate::report::losses::{LastSeen, LossReport, Stage};
 use crate::report::lost::{Range, by_partition, faults_of, follows_from_a_loss, now_there, span};
 use crate::report::numbers::{at, count, counted};
@@ -56,11 +57,12 @@ pub fn section(
 fn why(verdict: &Verdict) -> String {
     let of = verdict.anomalies.iter();
     let mut of = of.filter(|judged| judged.finding.anomaly == LOST_WRITE);
+    let components = attribution::components(of.clone());
     match of.next() {
         None => String::new(),
         Some(judged) => match &judged.because {
-            Some(because) => format!(" Permitted: {because}."),
-            None => " The settings forbid this.".to_owned(),
+            Some(because) => format!(" Permitted: {because}. Attribution: {components}."),
+            None => format!(" This is a violation. Attribution: {components}."),
         },
     }
 }

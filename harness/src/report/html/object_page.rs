@@ -1,6 +1,8 @@
 //! The page of a register, a queue, a set and so on: the verdict, the numbers, and each anomaly
 //! with its timeline.
 
+use std::borrow::Cow;
+
 use plimsoll_checkers::Validity;
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::models::{Anomaly, ModelVerdict};
@@ -111,6 +113,7 @@ fn case(anomaly: &Anomaly) -> Case<'_> {
     Case {
         kind: anomaly.kind,
         sentence: &anomaly.message,
+        attribution: Cow::Owned(anomaly.attribution()),
         ops: &anomaly.ops,
         focus: Focus {
             key: anomaly.key.as_deref(),

@@ -1,11 +1,12 @@
 //! What a store kept and what it gave up, in sentences with their numbers, and the verdict above them.
 
-use plimsoll_checkers::Validity;
 use plimsoll_checkers::models::{Level, Model};
 use plimsoll_checkers::stores::{
     Kept, PromisedLevel, ReadLevel, Service, Side, StoreVerdict, StoreWindow,
 };
+use plimsoll_checkers::{Component, Validity};
 
+use crate::report::attribution::sole_component;
 use crate::report::headline::{Headline, Outcome, sentence_of};
 use crate::report::numbers::{count, counted, duration_ms, share};
 use crate::settings::ModeChoice;
@@ -272,7 +273,12 @@ pub fn headline(verdict: &StoreVerdict) -> Headline {
                 .filter(|one| one.violations > 0)
                 .map(|one| format!("{} ({})", one.anomaly, count(one.violations)))
                 .collect();
-            let sentence = format!("{store} broke its promise: {}.", violations.join(", "));
+            let findings = verdict.anomalies.iter().filter(|one| !one.permitted);
+            let what = match sole_component(findings) {
+                Some(Component::Configuration) => "failed --strict because of its configuration",
+                _ => "violated its guarantees",
+            };
+            let sentence = format!("{store} {what}: {}.", violations.join(", "));
             (Outcome::Broken, "Invalid", sentence)
         }
         Validity::Unknown => (

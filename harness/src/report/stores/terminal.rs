@@ -11,6 +11,7 @@ use tabled::settings::{Alignment, Modify, Style};
 use super::account::{Account, Item, headline};
 use super::rows::{answered, lasted, rows, side, stale, took, when};
 use crate::escape::terminal::{Colour, printable};
+use crate::report::attribution;
 use crate::report::headline::Outcome;
 use crate::report::numbers::count;
 use crate::report::terminal::places;
@@ -123,12 +124,23 @@ fn findings(verdict: &StoreVerdict, columns: usize) -> String {
         text.push('\n');
         text.push_str(&entry(&title, "", columns));
         let of = |judged: &&Judged| !judged.permitted && judged.kind == one.anomaly;
+        for line in attribution::summarize(verdict.anomalies.iter().filter(of)) {
+            text.push_str(&entry(&line, "  ", columns));
+        }
         for judged in verdict.anomalies.iter().filter(of).take(SHOWN) {
             text.push_str(&entry(&judged.message, "  ", columns));
         }
     }
     for (because, names) in prices(verdict) {
-        let line = format!("Permitted, as {because}: {}.", names.join(", "));
+        let permitted = verdict
+            .anomalies
+            .iter()
+            .filter(|judged| judged.because.as_deref() == Some(because));
+        let line = format!(
+            "Permitted, as {because}: {}. Attribution: {}.",
+            names.join(", "),
+            attribution::components(permitted)
+        );
         text.push('\n');
         text.push_str(&entry(&line, "", columns));
     }

@@ -148,7 +148,7 @@ fn a_loss_is_a_violation_or_a_price_as_the_store_promises() {
     let text = store_terminal(&judge(&broken), &meta, Screen::PLAIN);
     assert!(
         text.starts_with(
-            "INVALID: Mode primary-async with local reads broke its promise: lost-write (1)."
+            "INVALID: Mode primary-async with local reads violated its guarantees: lost-write (1)."
         ),
         "{text}"
     );
@@ -165,6 +165,29 @@ fn a_loss_is_a_violation_or_a_price_as_the_store_promises() {
         text.contains("Of 50 acknowledged writes, 30 left no trace, 29 of them replaced"),
         "{text}"
     );
+}
+
+#[test]
+fn a_loss_is_attributed_by_what_the_store_guarantees_even_under_strict() {
+    for (keeps, strict, component) in [
+        (true, false, "broker"),
+        (false, false, "configuration"),
+        (false, true, "configuration"),
+    ] {
+        let history = history("primary-async", keeps, "20");
+        let options = StoreOptions {
+            strict,
+            ..StoreOptions::default()
+        };
+        let verdict = judge_store(&history, &options).expect("a verdict");
+        let loss = verdict
+            .anomalies
+            .iter()
+            .find(|one| one.kind == "lost-write");
+        assert_eq!(serde_json::json!(loss)["attribution"], component);
+        let page = store_page(&history, &verdict, &RunMeta::default());
+        assert!(page.contains(&format!("Attribution: {component}.")));
+    }
 }
 
 #[test]

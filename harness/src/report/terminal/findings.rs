@@ -4,9 +4,9 @@ use plimsoll_checkers::{Judged, Validity, Verdict};
 
 use super::SHOWN;
 use super::layout::entry;
-use crate::report::RunMeta;
 use crate::report::lost::follows_from_a_loss;
 use crate::report::numbers::count;
+use crate::report::{RunMeta, attribution};
 
 /// Ops whose numbers a finding names.
 const OPS: usize = 12;
@@ -23,6 +23,9 @@ pub(super) fn findings(verdict: &Verdict, meta: &RunMeta, columns: usize) -> Str
         );
         text.push('\n');
         text.push_str(&entry(&title, "", columns));
+        for line in attribution::summarize(verdict.anomalies.iter().filter(of)) {
+            text.push_str(&entry(&line, "  ", columns));
+        }
         for judged in verdict.anomalies.iter().filter(of).take(SHOWN) {
             text.push_str(&entry(&sentence(judged), "  ", columns));
         }
@@ -32,13 +35,17 @@ pub(super) fn findings(verdict: &Verdict, meta: &RunMeta, columns: usize) -> Str
         .iter()
         .partition(|name| follows_from_a_loss(verdict, name));
     for name in own {
-        let mut of = verdict.anomalies.iter();
-        let first = of.find(|judged| judged.permitted && judged.finding.anomaly == name);
+        let permitted = verdict
+            .anomalies
+            .iter()
+            .filter(|judged| judged.permitted && judged.kind == name);
+        let first = permitted.clone().next();
         let because = first.and_then(|judged| judged.because.as_deref());
         let line = format!(
-            "Permitted: {}: {}.",
+            "Permitted: {}: {}. Attribution: {}.",
             counted_name(verdict, name),
-            because.unwrap_or("the settings say so")
+            because.unwrap_or("the settings say so"),
+            attribution::components(permitted)
         );
         text.push('\n');
         text.push_str(&entry(&line, "", columns));

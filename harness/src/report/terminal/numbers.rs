@@ -60,6 +60,13 @@ fn rows(verdict: &Verdict, losses: &LossReport) -> Vec<[String; 3]> {
         count(measures.duplicates),
         permission(verdict, "duplicate"),
     ));
+    if let Some(reordered) = measures.reordered {
+        rows.push(row(
+            "reordered",
+            count(reordered),
+            permission(verdict, "producer-order"),
+        ));
+    }
     // What was not measured is left out: a zero would be taken for a result.
     let is_measured = |field: &str| !verdict.unmeasured.contains(&field);
     if is_measured("unavailable") {

@@ -1,5 +1,6 @@
 //! What was found, each with its proof, and what was looked for and not found.
 
+use std::borrow::Cow;
 use std::fmt::Write;
 
 use plimsoll_checkers::history::History;
@@ -47,6 +48,7 @@ fn case(judged: &Judged) -> Case<'_> {
     Case {
         kind: judged.kind,
         sentence: &judged.message,
+        attribution: Cow::Borrowed(&judged.attribution),
         ops: &judged.finding.ops,
         focus: Focus {
             key: Some(judged.finding.key.as_str()).filter(|key| !key.is_empty()),

@@ -1,0 +1,240 @@
+//! `producer-order`: a record is stored after one that was handed to the same producer later.
+//!
+//! Kafka guarantees this order per partition with `enable.idempotence=true` (KIP-98) or
+//! `max.in.flight.requests.per.connection=1`. There is one finding per overtaken record. Its
+//! `values` are that record and the one that overtook it, and its `offset` is the former's.
+//!
+//! Only positions that a read returned count, and only the first copy of a duplicate. Lost records
+//! and failed sends have checks of their own. The raw client waits for each response, so
+//! `realtime-order` covers it.
+
+use super::{Checker, Find, witness};
+use crate::facts::copies::{self, StoredCopy};
+use crate::facts::records::{Ended, Event, Send};
+use crate::facts::{Facts, Partition};
+use crate::finding::{Finding, Found};
+use crate::history::words::shown;
+use crate::promise::Scope;
+
+pub(crate) const NAME: &str = "producer-order";
+
+pub(super) const CHECKER: Checker = Checker {
+    anomaly: NAME,
+    definition: "a record is stored after one that was handed to the same producer later",
+    find: Find::Partition(find),
+};
+
+/// The first copy of a record.
+#[derive(Clone, Copy)]
+struct Position<'p> {
+    row: usize,
+    send: &'p Send,
+    offset: i64,
+}
+
+/// Two records, named by the order in which the producer received them.
+struct Inversion<'p> {
+    earlier: Position<'p>,
+    later: Position<'p>,
+}
+
+fn find(facts: &Facts<'_>, partition: &Partition<'_>, found: &mut Found) {
+    if !facts.has_producer_instances {
+        return;
+    }
+    let inversions = inversions(partition);
+    if inversions.is_empty() {
+        return;
+    }
+    let coverage = Coverage::new(partition);
+    let records = inversions
+        .iter()
+        .flat_map(|pair| [pair.earlier, pair.later]);
+    let copies = copies::find(partition, records.map(|record| record.send.value));
+    let copy =
+        |record: Position<'_>| StoredCopy::at(copies.get(&record.send.value)?, record.offset);
+    for pair in inversions
+        .iter()
+        .filter(|pair| coverage.rules_out_an_earlier_copy(pair))
+    {
+        let scope = scope(pair, copy(pair.earlier).zip(copy(pair.later)));
+        report(facts, partition, pair, scope, found);
+    }
+}
+
+/// Walks the sends backward, tracking the lowest offset among each producer's later records.
+fn inversions<'p>(partition: &'p Partition<'_>) -> Vec<Inversion<'p>> {
+    let mut lowest: Vec<Option<Position<'p>>> = Vec::new();
+    let mut inversions = Vec::new();
+    for (row, send) in partition.sends.iter().enumerate().rev() {
+        let (Some(producer), Some(offset)) = (
+            send.producer.map(usize::from),
+            first_offset(partition, send),
+        ) else {
+            continue;
+        };
+        if producer >= lowest.len() {
+            lowest.resize(producer + 1, None);
+        }
+        let earlier = Position { row, send, offset };
+        match lowest[producer] {
+            Some(later) if later.offset < offset => inversions.push(Inversion { earlier, later }),
+            _ => lowest[producer] = Some(earlier),
+        }
+    }
+    inversions.reverse();
+    inversions
+}
+
+/// The lowest offset at which a record was read, unless that copy was later truncated: offsets
+/// from before and after a truncation cannot be compared.
+fn first_offset(partition: &Partition<'_>, send: &Send) -> Option<i64> {
+    let (offset, _) = send
+        .read_at
+        .filter(|_| !send.barrier && send.ended != Ended::Fail)?;
+    let survived = match partition.known[partition.offsets.of(offset)?] {
+        Some(value) => value == send.value,
+        // Retention and compaction leave an offset empty, whereas truncation reuses it or ends
+        // the log below it.
+        None => partition
+            .barrier
+            .is_some_and(|barrier| offset < barrier.offset),
+    };
+    survived.then_some(offset)
+}
+
+/// The offsets that were read.
+///
+/// A retry can store `a b a`. If compaction or retention removes the first `a` before anyone reads
+/// it, the rest looks reordered although it is not.
+struct Coverage {
+    /// Sorted and distinct.
+    read: Vec<i64>,
+    /// For each send, the lowest offset that was still free when it began.
+    floors: Vec<i64>,
+}
+
+impl Coverage {
+    fn new(partition: &Partition<'_>) -> Self {
+        let mut is_read = vec![false; partition.offsets.len()];
+        let records = partition
+            .reads
+            .iter()
+            .filter(|read| read.ok)
+            .flat_map(|read| read.records);
+        for rank in records.filter_map(|record| partition.offsets.of(record.0)) {
+            is_read[rank] = true;
+        }
+        let ranks = (0..is_read.len()).filter(|&rank| is_read[rank]);
+        Self {
+            read: ranks.map(|rank| partition.offsets.number(rank)).collect(),
+            floors: floors(partition),
+        }
+    }
+
+    fn rules_out_an_earlier_copy(&self, pair: &Inversion<'_>) -> bool {
+        let end = pair.later.offset;
+        let start = self.floors[pair.earlier.row].min(end);
+        let below = |limit: i64| self.read.partition_point(|&offset| offset < limit) as u64;
+        pair.earlier.send.attempts == 1 || below(end) - below(start) == end.abs_diff(start)
+    }
+}
+
+fn floors(partition: &Partition<'_>) -> Vec<i64> {
+    let (mut floors, mut free) = (vec![0; partition.sends.len()], 0);
+    for &event in &partition.events {
+        match event {
+            Event::SendInvoked(row) => floors[row as usize] = free,
+            Event::SendReturned(row) => {
+                let send = &partition.sends[row as usize];
+                if let Some(offset) = first_offset(partition, send).filter(|_| is_confirmed(send)) {
+                    free = offset.saturating_add(1).max(free);
+                }
+            }
+            Event::ReadInvoked(_) | Event::ReadReturned(_) => {}
+        }
+    }
+    floors
+}
+
+/// Whether a read returned the record at the offset that its acknowledgment named.
+fn is_confirmed(send: &Send) -> bool {
+    let offsets = send.offset.zip(send.read_at);
+    send.acked() && offsets.is_some_and(|(acked, (low, high))| acked == low || acked == high)
+}
+
+/// What could explain the inversion even though the settings guarantee order.
+fn scope(pair: &Inversion<'_>, copies: Option<(StoredCopy, StoredCopy)>) -> Scope {
+    let (earlier, later) = (pair.earlier.send, pair.later.send);
+    let is_idempotent = copies.is_some_and(|(copy, _)| copy.producer().is_some());
+    if !earlier.acked() {
+        Scope::Unacknowledged
+    } else if copies.is_some_and(|(earlier, later)| later.was_produced_before(&earlier)) {
+        Scope::Any
+    } else if !is_confirmed(earlier) {
+        Scope::Claims
+    } else if is_idempotent || earlier.kept_at.is_none() || later.kept_at.is_none() {
+        Scope::Truncation
+    } else {
+        Scope::Any
+    }
+}
+
+fn report(
+    facts: &Facts<'_>,
+    partition: &Partition<'_>,
+    pair: &Inversion<'_>,
+    scope: Scope,
+    found: &mut Found,
+) {
+    let Inversion { earlier, later } = *pair;
+    let (first, second) = (facts.op(earlier.send.invoke), facts.op(later.send.invoke));
+    let [producer, other] =
+        [first, second].map(|op| facts.history.header()?.producer_of(op.client.as_deref()?));
+    let reads = [earlier, later].map(|record| read_returning(facts, partition, record));
+    let proved = producer == other
+        && first.index <= second.index
+        && witness::names(first, partition.key, earlier.send.value)
+        && witness::names(second, partition.key, later.send.value)
+        && reads.iter().all(Option::is_some);
+    let mut ops = vec![first.index, second.index];
+    ops.extend(reads.into_iter().flatten());
+    ops.sort_unstable();
+    ops.dedup();
+    let sentence = format!(
+        "Record {} was handed to producer \"{}\" before record {}, but {} stores them at offsets {} and {}.",
+        shown(earlier.send.value),
+        producer.unwrap_or_default(),
+        shown(later.send.value),
+        partition.key,
+        earlier.offset,
+        later.offset,
+    );
+    let finding = Finding {
+        anomaly: NAME,
+        key: partition.key.to_owned(),
+        offset: Some(earlier.offset),
+        values: vec![earlier.send.value, later.send.value],
+        ops,
+        time_ns: first.time,
+        sentence,
+        scope,
+    };
+    found.add(proved, finding);
+}
+
+/// The index of an operation that returned `record`. It is nearly always the record's first read.
+fn read_returning(
+    facts: &Facts<'_>,
+    partition: &Partition<'_>,
+    record: Position<'_>,
+) -> Option<u64> {
+    let first = partition.reads.get(record.send.first_read as usize);
+    let mut reads = first
+        .into_iter()
+        .chain(&partition.reads)
+        .map(|read| facts.op(read.ret));
+    let read =
+        reads.find(|op| witness::shows(op, partition.key, record.offset, record.send.value))?;
+    Some(read.index)
+}

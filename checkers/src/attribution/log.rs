@@ -1,0 +1,168 @@
+//! Attribution for the log workload.
+//!
+//! plimsoll reads with its raw client, so what reads alone prove is due to the broker. The same
+//! holds for raw sends. A delivery report from a client library is second-hand and may be wrong.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Component::{Broker, Unknown};
+use super::{Attribution, batches};
+use crate::anomalies::{not_recovered, producer_order};
+use crate::facts::Facts;
+use crate::facts::copies::{self, Copies, StoredCopy};
+use crate::finding::Finding;
+use crate::history::Header;
+use crate::promise::{Promise, Scope};
+
+/// Anomalies that some Kafka configuration permits.
+const CONFIGURABLE: [&str; 4] = [
+    "lost-write",
+    "vanished-read",
+    "inconsistent-offsets",
+    "duplicate",
+];
+
+/// Who sent the records that findings name, and how those records are stored.
+#[derive(Debug, Clone, Default)]
+pub struct Provenance {
+    sender: Sender,
+    /// By partition and value.
+    copies: BTreeMap<String, BTreeMap<i64, Copies>>,
+    /// Indices of the sends that findings cite.
+    sends: BTreeSet<u64>,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum Sender {
+    Raw,
+    Library,
+    /// Another tool recorded the history.
+    #[default]
+    Unrecorded,
+}
+
+impl Provenance {
+    pub(crate) fn collect(facts: &Facts<'_>, findings: &[Finding]) -> Self {
+        if findings.is_empty() {
+            return Self::default();
+        }
+        let mut values: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
+        for finding in findings {
+            values
+                .entry(&finding.key)
+                .or_default()
+                .extend(&finding.values);
+        }
+        let copies = facts.partitions.iter().filter_map(|partition| {
+            let values = values.remove(partition.key)?.into_iter();
+            Some((partition.key.to_owned(), copies::find(partition, values)))
+        });
+        let ops = facts.history.ops();
+        let is_send = |index: &u64| {
+            ops.binary_search_by_key(index, |op| op.index)
+                .is_ok_and(|at| ops[at].f == "send")
+        };
+        let cited = findings.iter().flat_map(|finding| &finding.ops);
+        Self {
+            sender: sender(facts),
+            copies: copies.collect(),
+            sends: cited.copied().filter(is_send).collect(),
+        }
+    }
+
+    /// Attributes `finding`. `promise` is what the settings guarantee, regardless of `--strict`.
+    pub(crate) fn attribute(&self, finding: &Finding, promise: &Promise) -> Attribution {
+        let permitted = match finding.scope {
+            Scope::Expected => {
+                return Unknown
+                    .because("This is normal Kafka behavior, so no component is at fault.");
+            }
+            Scope::Lost => promise.permits("lost-write", Scope::Any),
+            // It is the missing acknowledgment that permits this, not necessarily a setting.
+            Scope::Unacknowledged => promise.permits(finding.anomaly, Scope::Any),
+            scope => promise.permits(finding.anomaly, scope),
+        };
+        if let Some(reason) = permitted.filter(|_| promise.settings.is_some()) {
+            return Attribution::of_settings(reason);
+        }
+        match self.by_batches(finding) {
+            Some(attribution) => attribution,
+            None if self.sender == Sender::Unrecorded => Attribution::of_third_party_history(),
+            None if promise.settings.is_none() && CONFIGURABLE.contains(&finding.anomaly) => {
+                Unknown.because(
+                    "The history does not record the settings, and some settings permit this.",
+                )
+            }
+            None => self.by_observers(finding),
+        }
+    }
+
+    fn by_batches(&self, finding: &Finding) -> Option<Attribution> {
+        let copies = |value| self.copies.get(&finding.key)?.get(value);
+        let first = |value| {
+            let copies: &Copies = copies(value)?;
+            StoredCopy::at(copies, *copies.keys().next()?)
+        };
+        match (finding.anomaly, &finding.values[..]) {
+            ("duplicate", [value]) => {
+                let copies = copies(value)?;
+                let stored = copies
+                    .keys()
+                    .filter_map(|&offset| StoredCopy::at(copies, offset));
+                batches::duplicate(&stored.collect::<Vec<_>>())
+            }
+            (producer_order::NAME, [earlier, later]) => {
+                Some(batches::reordering(first(earlier)?, first(later)?))
+            }
+            _ => None,
+        }
+    }
+
+    fn by_observers(&self, finding: &Finding) -> Attribution {
+        let read_at = |value| self.copies.get(&finding.key)?.get(value)?.keys().next();
+        let all_read = finding.values.iter().all(|value| read_at(value).is_some());
+        let cites_send = finding.ops.iter().any(|op| self.sends.contains(op));
+        match finding.anomaly {
+            not_recovered::NAME => Unknown.because("The cluster may be stuck, or it may need longer than the settle limit."),
+            "phantom-read" => Unknown.because("The record may have been corrupted, or another producer may have written it."),
+            _ if self.sender == Sender::Raw => Attribution::of_direct_observation(),
+            "duplicate" | producer_order::NAME => Unknown.because("No read recorded the batch headers at all of these offsets."),
+            "lost-write" if all_read => Broker.because("A broker returned this record to a consumer, so it had been committed before it was lost."),
+            "lost-write" => Unknown.because(
+                "Only the client's delivery report shows that a broker accepted this record. Repeat the run with --client raw to test the broker alone.",
+            ),
+            _ if all_read && !cites_send => Attribution::of_direct_observation(),
+            _ => Unknown.because(
+                "This depends on the client's delivery reports; the broker's responses to it were not recorded. Repeat the run with --client raw to test the broker alone.",
+            ),
+        }
+    }
+}
+
+fn sender(facts: &Facts<'_>) -> Sender {
+    let Some(header) = facts.history.header() else {
+        return Sender::Unrecorded;
+    };
+    // An empty list of attempts means that a library did the retrying.
+    let hides_attempts = || {
+        facts
+            .history
+            .ops()
+            .iter()
+            .any(|op| op.attempts.as_ref().is_some_and(Vec::is_empty))
+    };
+    match client_setting(header) {
+        _ if facts.has_producer_instances => Sender::Library,
+        Some("raw") => Sender::Raw,
+        Some(_) => Sender::Library,
+        None if facts.partitions.iter().all(|partition| partition.foreign) => Sender::Unrecorded,
+        None if hides_attempts() => Sender::Library,
+        None => Sender::Raw,
+    }
+}
+
+/// The run's `--client`, for histories that predate producer instances.
+fn client_setting(header: &Header) -> Option<&str> {
+    let settings = header.extra.get("settings")?.as_array()?;
+    settings.iter().find(|pair| pair[0] == "client")?[1].as_str()
+}

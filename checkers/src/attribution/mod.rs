@@ -1,0 +1,83 @@
+//! Names the component that is responsible for a finding.
+//!
+//! A component is named only on evidence from the history. Otherwise the attribution is
+//! [`Component::Unknown`], and the evidence says what is missing. Attribution never changes a verdict.
+
+mod batches;
+mod log;
+
+use serde::{Deserialize, Serialize};
+
+pub use log::Provenance;
+
+/// What can be responsible for a finding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Component {
+    /// The servers under test, including those of a key-value store.
+    Broker,
+    /// The producer process: the client library and the program that wraps it.
+    Client,
+    /// Code that processes records on top of a client library. No workload runs such code yet.
+    Application,
+    /// The settings in force permit the anomaly.
+    Configuration,
+    /// The history does not single out a component.
+    Unknown,
+}
+
+impl Component {
+    /// The name used in JSON and in reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Broker => "broker",
+            Self::Client => "client",
+            Self::Application => "application",
+            Self::Configuration => "configuration",
+            Self::Unknown => "unknown",
+        }
+    }
+
+    fn because(self, evidence: impl Into<String>) -> Attribution {
+        Attribution {
+            component: self,
+            evidence: evidence.into(),
+        }
+    }
+}
+
+/// The responsible component and the evidence for naming it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Attribution {
+    /// The responsible component.
+    #[serde(rename = "attribution")]
+    pub component: Component,
+    /// One or more complete sentences.
+    pub evidence: String,
+}
+
+impl Attribution {
+    /// For a run in which the harness itself failed.
+    pub(crate) fn of_failed_harness() -> Self {
+        Component::Unknown
+            .because("The harness failed during this run, so its observations are not reliable.")
+    }
+
+    /// For a history that another tool recorded.
+    pub(crate) fn of_third_party_history() -> Self {
+        Component::Unknown.because("The history records only what clients reported, which cannot separate a client defect from a server defect.")
+    }
+
+    /// For a finding on a key-value store. `permitted` is why its guarantees allow the finding.
+    pub(crate) fn of_store(permitted: Option<&str>) -> Self {
+        permitted.map_or_else(Self::of_direct_observation, Self::of_settings)
+    }
+
+    fn of_settings(reason: &str) -> Self {
+        Component::Configuration.because(format!("The settings permit this: {reason}."))
+    }
+
+    fn of_direct_observation() -> Self {
+        Component::Broker.because("The servers' own responses show this; it does not depend on any report from a client library.")
+    }
+}

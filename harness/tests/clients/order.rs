@@ -1,0 +1,72 @@
+//! Producer order and attribution, with confluent-kafka as the client library.
+
+use super::{Path, Value, run, said, verdict};
+
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+
+/// Runs `real-world/producer.py` with the Python that `.ci/run` installs.
+fn run_producer(directory: &Path, argument: &str, options: &str) -> Value {
+    let python = std::env::var("PLIMSOLL_TEST_PYTHON")
+        .unwrap_or_else(|_| format!("{ROOT}/../.venv/bin/python"));
+    let client = format!("exec:{python} {ROOT}/tests/real-world/producer.py {argument}");
+    verdict(&run(
+        directory,
+        &client,
+        &format!("--idempotent --clients everywhere --seed 1 {options}"),
+    ))
+}
+
+/// Asserts that `anomaly` is a violation and that every report attributes it to the client.
+fn assert_due_to_the_client(directory: &Path, verdict: &Value, anomaly: &str) {
+    assert_eq!(verdict["violations"], serde_json::json!([anomaly]));
+    let findings = verdict["anomalies"].as_array().unwrap();
+    for finding in findings.iter().filter(|one| one["type"] == anomaly) {
+        assert_eq!(finding["attribution"], "client", "{finding}");
+    }
+    let run = directory.join("results/latest");
+    let checked = std::process::Command::new(env!("CARGO_BIN_EXE_plimsoll"))
+        .args(["check", "--stream"])
+        .arg(&run)
+        .output()
+        .unwrap();
+    assert_eq!(checked.status.code(), Some(1), "{}", said(&checked));
+    let files = ["report.html", "report.md", "junit.xml"]
+        .map(|name| std::fs::read(run.join(name)).unwrap());
+    for report in files.into_iter().chain([checked.stdout]) {
+        let text = String::from_utf8(report).unwrap();
+        assert!(text.contains("violated by the client"), "{text}");
+        assert!(text.contains("Attribution: client"), "{text}");
+    }
+}
+
+fn only_the_swapping_producer_violates_order(system: &str) {
+    let options = format!("{system} --faults none --partitions 1 --time-limit 2");
+    let directory = tempfile::tempdir().unwrap();
+    let correct = run_producer(directory.path(), "", &options);
+    assert_eq!(correct["valid"], true, "{correct:#}");
+    assert_eq!(correct["reordered"], 0);
+    let swapped = run_producer(directory.path(), "swap", &options);
+    assert_due_to_the_client(directory.path(), &swapped, "producer-order");
+}
+
+#[test]
+fn a_producer_that_reverses_its_batches_violates_order() {
+    only_the_swapping_producer_violates_order("--where local");
+}
+
+#[test]
+#[ignore = "nightly: starts Apache Kafka twice"]
+fn a_producer_that_reverses_its_batches_violates_order_on_kafka() {
+    only_the_swapping_producer_violates_order("--system kafka");
+}
+
+#[test]
+#[ignore = "nightly: the scenario takes 45 s"]
+fn duplicates_after_an_epoch_bump_are_attributed_to_the_client() {
+    let options = format!(
+        "--scenario {ROOT}/tests/real-world/freeze-two-brokers.toml --concurrency 400 --rate 40"
+    );
+    let directory = tempfile::tempdir().unwrap();
+    let verdict = run_producer(directory.path(), "", &options);
+    assert_due_to_the_client(directory.path(), &verdict, "duplicate");
+}
