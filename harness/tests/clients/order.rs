@@ -32,7 +32,7 @@ fn assert_due_to_the_client(directory: &Path, verdict: &Value, anomaly: &str) {
     assert_eq!(checked.status.code(), Some(1), "{}", said(&checked));
     let files = ["report.html", "report.md", "junit.xml"]
         .map(|name| std::fs::read(run.join(name)).unwrap());
-    for report in files.into_iter().chain([checked.stdout]) {
+    for report in files.into_iter().chain([checked.stderr]) {
         let text = String::from_utf8(report).unwrap();
         assert!(text.contains("violated by the client"), "{text}");
         assert!(text.contains("Attribution: client"), "{text}");
