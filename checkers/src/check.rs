@@ -3,6 +3,7 @@
 use crate::anomalies::{CHECKERS, producer_order};
 use crate::attribution::Provenance;
 use crate::consistency::{self, Consistency};
+use crate::exercised::Exercised;
 use crate::facts::Facts;
 use crate::finding::{Finding, Found};
 use crate::history::{History, Op, Process, Value};
@@ -134,6 +135,8 @@ fn doubts(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
         doubts.push("the history holds no send and no read of a log".to_owned());
     } else if measures.acked == 0 && !shows_unacknowledged(facts) {
         doubts.push("nothing was acknowledged, so nothing was put to the test".to_owned());
+    } else if measures.lost_acked == 0 && test_bed_failed(facts.history).is_none() {
+        doubts.extend(Exercised::of_log(measures).missed_goal(facts.history.header()));
     }
     if let Some(settled) = facts.settled.as_ref().filter(|settled| !settled.settled) {
         doubts.push(format!(

@@ -10,6 +10,7 @@ mod anomalies;
 mod attribution;
 mod check;
 mod consistency;
+pub mod exercised;
 mod facts;
 mod finding;
 pub mod formats;

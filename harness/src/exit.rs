@@ -88,8 +88,19 @@ pub fn explain(error: &anyhow::Error) -> Exit {
     say!("plimsoll: {}", sentence(error));
     match error.downcast_ref::<BrokerError>() {
         Some(BrokerError::Usage(_)) => Exit::Usage,
+        _ if is_interruption(error) => Exit::Unknown,
         _ => Exit::TestBed,
     }
+}
+
+/// A signal ended the run while the cluster was starting.
+#[derive(Debug, thiserror::Error)]
+#[error("interrupted before the workload started, so nothing was tested")]
+pub struct Interrupted;
+
+/// Whether `error` was caused by [`Interrupted`].
+pub fn is_interruption(error: &anyhow::Error) -> bool {
+    error.chain().any(|cause| cause.is::<Interrupted>())
 }
 
 /// The error and its causes; errors that name their cause themselves do not have it twice.

@@ -39,8 +39,8 @@ fn three_kafka_brokers_keep_what_they_acknowledged_when_their_leader_is_killed()
     std::fs::write(&scenario, kill).unwrap();
     // Longer than the default, for machines that are busy.
     let words = [
-        "--session-timeout",
-        "3s",
+        "--broker-config",
+        "broker.session.timeout.ms=3000,min.insync.replicas=1",
         "--time-limit",
         "16",
         "--seed",
@@ -55,8 +55,35 @@ fn three_kafka_brokers_keep_what_they_acknowledged_when_their_leader_is_killed()
     assert_eq!(verdict["faults"], 1, "{said}");
     assert!(verdict["acked"].as_u64().unwrap() > 100, "{said}");
     assert!(verdict["leader_changes"].as_u64().unwrap() > 0, "{said}");
+    let settings = &verdict["promise"]["settings"];
+    assert_eq!(
+        (&settings["min_insync"], &settings["elr"]),
+        (&1.into(), &true.into())
+    );
+    let test = std::fs::read_to_string(out.path().join("latest/test.json")).unwrap();
+    assert!(!test.contains("assumed"), "{test}");
     let log = out.path().join("latest/nodes/n2/broker.log");
     assert!(std::fs::read_to_string(log).unwrap().contains("Kafka"));
+}
+
+#[test]
+fn a_setting_that_kafka_ignores_is_a_usage_error() {
+    if !can_run() {
+        return;
+    }
+    let out = tempfile::tempdir().unwrap();
+    let words = [
+        "--nodes=1",
+        "--replication-factor=1",
+        "--broker-config=min.insync.replica=3,ssl.key.password=x",
+    ];
+    let output = plimsoll(&words, out.path());
+    let said = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_eq!(output.status.code(), Some(64), "{said}");
+    assert!(
+        said.contains("recognize min.insync.replica (did you mean min.insync.replicas?);"),
+        "{said}"
+    );
 }
 
 #[test]

@@ -265,3 +265,20 @@ fn what_only_real_runs_know_is_refused_by_name() {
         assert!(said(&output).contains(hint), "{options}: {}", said(&output));
     }
 }
+
+#[test]
+fn faults_at_leaders_without_a_failover_are_inconclusive() {
+    let folder = tempfile::tempdir().expect("a directory");
+    let options =
+        "--simulate --faults pause --fault-target leader --session-timeout 9s --rate 20 --seed 1";
+    let too_short = format!("test {options} --time-limit 8");
+    for line in [&too_short, "check results/latest"] {
+        let output = plimsoll(folder.path(), &format!("{line} --format json"));
+        assert_eq!(output.status.code(), Some(2), "{line}: {}", said(&output));
+        let verdict = String::from_utf8_lossy(&output.stdout);
+        assert!(verdict.contains("no failover happened"), "{verdict}");
+        assert!(verdict.contains("--time-limit 108"), "{verdict}");
+    }
+    let sized = plimsoll(folder.path(), &format!("test {options}"));
+    assert_eq!(sized.status.code(), Some(0), "{}", said(&sized));
+}

@@ -20,6 +20,8 @@ use crate::faults::{
 
 /// The multiples of a timer at which durations are drawn.
 pub const TIMER_MULTIPLES: [f64; 3] = [0.3, 1.2, 3.0];
+/// The multiple at which a fault reliably outlasts its timer. Kafka checks replica lag only every half period.
+const LONG_MULTIPLE: f64 = 2.0;
 /// The length of a fault that is never healed.
 pub const FOREVER_MS: u64 = u64::MAX;
 /// The least time between the end of one fault and the start of the next, ms.
@@ -33,15 +35,22 @@ pub struct Timers {
 }
 
 impl Timers {
-    fn aimed_at(&self, fault: &Fault) -> u64 {
-        match fault {
-            Fault::Partition(Partition { plane, .. }) | Fault::Impair(Impair { plane, .. })
-                if *plane == Plane::Replication =>
-            {
-                self.replica_lag_time_max_ms
-            }
+    /// How long a fault must last before the cluster reacts to it, in milliseconds.
+    pub fn detection_ms(&self, kind: FaultKind, plane: Plane) -> u64 {
+        match plane {
+            Plane::Replication if kind.is_of_links() => self.replica_lag_time_max_ms,
             _ => self.session_timeout_ms,
         }
+    }
+
+    fn aimed_at(&self, fault: &Fault) -> u64 {
+        let plane = match fault {
+            Fault::Partition(Partition { plane, .. }) | Fault::Impair(Impair { plane, .. }) => {
+                *plane
+            }
+            _ => Plane::All,
+        };
+        self.detection_ms(fault.kind(), plane)
     }
 }
 
@@ -99,6 +108,9 @@ enum Source {
 
 #[derive(Debug)]
 struct Drawn {
+    seed: u64,
+    /// How many of the next faults are long, whatever the seed says.
+    long_faults: usize,
     settings: ScheduleSettings,
     rng: ChaCha8Rng,
     /// The kinds that are still to come before any comes again.
@@ -123,6 +135,8 @@ impl Schedule {
         losses.sort_unstable_by(|a, b| b.cmp(a));
         let drawn = Drawn {
             losses,
+            seed,
+            long_faults: 0,
             settings,
             rng,
             deck: Vec::new(),
@@ -134,6 +148,32 @@ impl Schedule {
         Schedule {
             source: Source::Drawn(Box::new(drawn)),
         }
+    }
+
+    /// Makes the first random fault of each kind outlast its timer.
+    #[must_use]
+    pub fn with_long_first_round(mut self) -> Schedule {
+        if let Source::Drawn(drawn) = &mut self.source {
+            drawn.long_faults = drawn.settings.kinds.len();
+        }
+        self
+    }
+
+    /// Makes the first random fault outlast its timer if no other fault reliably would.
+    #[must_use]
+    pub fn with_a_long_fault(mut self) -> Schedule {
+        if let Source::Drawn(drawn) = &mut self.source {
+            let (mut preview, timers) = (
+                Schedule::drawn(drawn.seed, drawn.settings.clone()),
+                drawn.settings.timers,
+            );
+            let is_long = |planned: Planned| {
+                planned.lasts_ms >= scale(timers.aimed_at(&planned.fault), LONG_MULTIPLE)
+            };
+            let has_one = std::iter::from_fn(|| preview.next_fault()).any(is_long);
+            drawn.long_faults = usize::from(!has_one);
+        }
+        self
     }
 
     /// Faults at set times, as a scenario gives them.
@@ -174,7 +214,8 @@ impl Drawn {
         let gap = GAP_MS_MIN + self.rng.random_range(0..=interval / 2);
         let first = self.next_id == 1;
         let at_ms = if first {
-            wait / 2
+            // Even a short run gets a fault.
+            (wait / 2).min(self.settings.end_ms / 2)
         } else {
             (self.last_start_ms + wait).max(self.free_from_ms + gap)
         };
@@ -187,6 +228,12 @@ impl Drawn {
         if at_ms >= self.settings.end_ms {
             return None;
         }
+        let multiple = if self.long_faults > 0 {
+            LONG_MULTIPLE
+        } else {
+            multiple
+        };
+        self.long_faults = self.long_faults.saturating_sub(1);
         let lasts_ms = scale(timer, multiple).min(self.settings.end_ms - at_ms);
         let planned = Planned {
             id: self.next_id,
@@ -364,6 +411,22 @@ mod tests {
         for round in kinds.chunks_exact(FaultKind::ALL.len()) {
             let distinct: std::collections::BTreeSet<_> = round.iter().collect();
             assert_eq!(distinct.len(), FaultKind::ALL.len(), "{round:?}");
+        }
+    }
+
+    #[test]
+    fn long_faults_outlast_the_session_timeout_on_every_seed() {
+        let durations = |mut schedule: Schedule| {
+            std::iter::from_fn(move || Some(schedule.next_fault()?.lasts_ms))
+        };
+        for seed in 0..200 {
+            let schedule = || Schedule::drawn(seed, settings());
+            assert!(durations(schedule().with_a_long_fault()).any(|ms| ms >= 3000));
+            assert!(
+                durations(schedule().with_long_first_round())
+                    .take(3)
+                    .eq([3000; 3])
+            );
         }
     }
 

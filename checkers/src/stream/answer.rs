@@ -3,6 +3,7 @@
 use crate::attribution::Provenance;
 use crate::check::Findings;
 use crate::consistency::Consistency;
+use crate::exercised::Exercised;
 use crate::history::{Header, Op};
 use crate::measures::Measures;
 
@@ -43,12 +44,13 @@ impl Streamed {
         if !self.suspicions.is_empty() {
             return Err(self.suspicions);
         }
+        let missed_goal = Exercised::of_log(&self.measures).missed_goal(self.header.as_ref());
         Ok(Findings {
             findings: Vec::new(),
             provenance: Provenance::default(),
             consistency: self.consistency,
             measures: self.measures,
-            doubts: Vec::new(),
+            doubts: missed_goal.into_iter().collect(),
             test_bed_failed: None,
             stopped: None,
             seed: self.header.map(|header| header.seed),

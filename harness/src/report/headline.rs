@@ -56,6 +56,10 @@ pub fn headline(verdict: &Verdict, what_happened: &str) -> Headline {
     // A finding that is no loss tells for itself what happened.
     if headline.why.is_empty() {
         what_happened.clone_into(&mut headline.why);
+    } else if headline.outcome == Outcome::Permitted {
+        headline.why = format!("{} {what_happened}", headline.why)
+            .trim_end()
+            .to_owned();
     }
     if let Some(stopped) = &verdict.stopped {
         if headline.tag == VALID {
@@ -244,7 +248,7 @@ fn unknown(verdict: &Verdict) -> Headline {
         outcome: Outcome::Unknown,
         tag: "Unknown",
         lost: None,
-        sentence: "It cannot be told whether the promise was kept.".to_owned(),
+        sentence: "The run is inconclusive.".to_owned(),
         why: sentence_of(&reason),
     }
 }

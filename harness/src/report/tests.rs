@@ -60,7 +60,7 @@ fn the_first_line_says_the_verdict_in_plain_words() {
         ),
         (
             "lost-write-unknown-without-final-reads",
-            "UNKNOWN: It cannot be told whether the promise was kept.",
+            "UNKNOWN: The run is inconclusive.",
         ),
         (
             "g1a-invalid",

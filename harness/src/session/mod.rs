@@ -27,6 +27,7 @@ mod set_up;
 mod settle;
 mod stats;
 mod timers;
+mod topic_creation;
 mod worker;
 
 pub use config::{NodeInfo, SendBy, SendPolicy, SessionConfig, key};
@@ -34,6 +35,7 @@ pub use driver::Driver;
 pub use messages::{ClientId, Command, Event, FaultStep, NodeIndex, NodeReport, ReplicaReport};
 pub use phase::Phase;
 pub use stats::Stats;
+pub use topic_creation::{CreationError, TopicCreation};
 
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;

@@ -6,23 +6,19 @@ use super::config::key;
 use super::messages::{ClientId, Command, NodeIndex};
 use super::phase::Phase;
 use super::timers::TimerKind;
-use super::{Out, Reply, Session, record};
-use crate::clients::{Broken, Metadata, Request, Response, outcome};
+use super::{CreationError, Out, Reply, Session, TopicCreation, record};
+use crate::clients::{Metadata, Request, Response, outcome};
 
 const MS: u64 = 1_000_000;
 const RETRY_NS: u64 = 15 * MS;
 const TIMEOUT_MS: u64 = 3000;
-const TOPIC_EXISTS: i16 = 36;
-/// Too few brokers yet, and no controller.
-const CERTAINLY_NOT_CREATED: [i16; 2] = [38, 41];
 
 /// What the set-up needs to remember.
 #[derive(Debug, Default)]
 pub struct Setup {
     begun: bool,
     topic_exists: bool,
-    /// An attempt to make the topic ended so that it may be there.
-    may_have_created: bool,
+    creation: TopicCreation,
     attempts: usize,
     /// The node that answered last, or did not, and how.
     last: Option<(NodeIndex, String)>,
@@ -30,6 +26,11 @@ pub struct Setup {
 }
 
 impl Session {
+    /// Tells the session that its topic has been created already.
+    pub fn skip_topic_creation(&mut self) {
+        self.setup.topic_exists = true;
+    }
+
     pub(super) fn setup_client(&self) -> ClientId {
         self.workers.len() + self.sides.len()
     }
@@ -178,38 +179,19 @@ impl Session {
             return self.topic_made_again(&result, out);
         }
         let node = self.setup_node(self.setup.attempts.saturating_sub(1));
-        let said = match result {
-            // An earlier attempt of ours may have made it, though its answer was lost; otherwise it
-            // was there before, and whatever is in it would be taken for what this run did.
-            Ok(Response::TopicCreated {
-                code: TOPIC_EXISTS, ..
-            }) if !self.setup.may_have_created => {
-                let topic = &self.config.topic.name;
-                let why = format!(
-                    "the cluster already has a topic {topic}, of an earlier run or somebody else's: give another \
-                     name with --topic, or delete it"
-                );
+        let said = match self
+            .setup
+            .creation
+            .interpret(&self.config.topic.name, result)
+        {
+            Ok(()) => {
+                self.setup.topic_exists = true;
+                return (0..self.sides.len()).for_each(|side| self.want_refresh(side));
+            }
+            Err(CreationError::InvalidOptions(why) | CreationError::Permanent(why)) => {
                 return out.push(Command::GiveUp { why, node: None });
             }
-            Ok(Response::TopicCreated {
-                code: 0 | TOPIC_EXISTS,
-                ..
-            }) => {
-                self.setup.topic_exists = true;
-                for side in 0..self.sides.len() {
-                    self.want_refresh(side);
-                }
-                return;
-            }
-            Ok(Response::TopicCreated { code, message }) => {
-                self.setup.may_have_created |= !CERTAINLY_NOT_CREATED.contains(&code);
-                format!("{}: {message}", outcome::name(code))
-            }
-            Ok(_) => "an answer of another kind".to_owned(),
-            Err(broken) => {
-                self.setup.may_have_created |= matches!(broken, Broken::Lost(_));
-                broken.text().to_owned()
-            }
+            Err(CreationError::Retriable(why)) => why,
         };
         self.setup.last = Some((node, said));
         let client = self.setup_client();

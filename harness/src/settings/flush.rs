@@ -10,6 +10,15 @@ pub enum FlushPolicy {
 }
 
 impl FlushPolicy {
+    /// The policy for a value of `flush.messages`. Only 1 syncs every record before it is acknowledged.
+    pub fn of_interval(messages: &str) -> FlushPolicy {
+        if messages == "1" {
+            FlushPolicy::Batch
+        } else {
+            FlushPolicy::Never
+        }
+    }
+
     pub fn name(self) -> &'static str {
         match self {
             FlushPolicy::Never => "never",

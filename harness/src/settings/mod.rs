@@ -6,6 +6,7 @@ mod acks;
 mod broker_config;
 mod client;
 mod command;
+pub mod config_names;
 mod conflicts;
 mod duration;
 mod fabric;
@@ -23,6 +24,7 @@ mod test_args;
 mod workload;
 
 pub use acks::Acks;
+pub use broker_config::BrokerConfig;
 pub use client::{ClientChoice, DELIVERY_TIMEOUT_MS};
 pub use command::{given, option_text, option_word, take_out, test_command, usage, was_given};
 pub use conflicts::NOTHING_TO_COUNT;

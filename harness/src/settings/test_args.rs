@@ -58,7 +58,7 @@ pub struct TestArgs {
     /// When a send is acknowledged
     #[arg(long, value_enum, default_value = "all", allow_negative_numbers = true, help_heading = SETTINGS)]
     pub acks: Acks,
-    /// min.insync.replicas [default: 2, or the replication factor if that is less]
+    /// min.insync.replicas [default: the cluster's own; 2 in a cluster that plimsoll configures]
     #[arg(long, value_name = "N", help_heading = SETTINGS, value_parser = clap::value_parser!(u16).range(1..))]
     pub min_insync: Option<u16>,
     /// Replicas of each partition
@@ -84,13 +84,13 @@ pub struct TestArgs {
     /// When a broker syncs its log to disk: when the system sees fit, or before each batch is acknowledged
     #[arg(long, value_enum, default_value = "never", help_heading = SETTINGS)]
     pub flush: FlushPolicy,
-    /// replica.lag.time.max.ms
+    /// replica.lag.time.max.ms of a cluster that plimsoll configures; other clusters report their own
     #[arg(long, default_value = "2s", value_parser = parse_duration, value_name = "TIME", help_heading = SETTINGS)]
     pub replica_lag_time_max: Duration,
     /// replica.lag.max.messages, as before Kafka 0.9; the built-in broker only [default: off]
     #[arg(long, value_name = "N", help_heading = SETTINGS, value_parser = clap::value_parser!(u32).range(1..))]
     pub replica_lag_max_messages: Option<u32>,
-    /// broker.session.timeout.ms
+    /// broker.session.timeout.ms of a cluster that plimsoll configures; other clusters report their own
     #[arg(long, default_value = "1500ms", value_parser = parse_duration, value_name = "TIME", help_heading = SETTINGS)]
     pub session_timeout: Duration,
     /// More settings of the broker's own: NAME=VALUE,... (a list of values in brackets)
@@ -101,6 +101,9 @@ pub struct TestArgs {
     #[arg(long, value_name = "PAIRS", default_value = "", hide_default_value = true, help_heading = SETTINGS,
           value_parser = BrokerConfig::parse)]
     pub topic_config: BrokerConfig,
+    /// Accept broker, topic and client settings that are not recognized, such as those of plugins
+    #[arg(long, help_heading = SETTINGS)]
+    pub allow_unknown_config: bool,
     /// Eligible leader replicas, KIP-966 [default: off; Kafka: as that version has it]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, help_heading = SETTINGS,
           default_missing_value = "true")]
@@ -140,7 +143,7 @@ pub struct TestArgs {
     /// slow-disk, bit-flip, clock-drift, clock-jump; machine for all of these eight
     #[arg(long, default_value = "kill,pause,partition", value_parser = parse_faults, help_heading = FAULTS)]
     pub faults: FaultSet,
-    /// Mean time from one fault to the next
+    /// Mean time from one fault to the next; the default grows to the failover time
     #[arg(long, default_value = "5s", value_parser = parse_duration, value_name = "TIME", help_heading = FAULTS)]
     pub fault_interval: Duration,
     /// Whom faults are aimed at
@@ -164,10 +167,10 @@ pub struct TestArgs {
     #[arg(long, value_name = "FILE.toml", help_heading = FAULTS)]
     pub scenario: Option<PathBuf>,
 
-    /// How long clients and faults run
+    /// How long clients and faults run; the default grows to 12 failover times
     #[arg(long, default_value = "30s", value_parser = parse_duration, value_name = "TIME", help_heading = RUN)]
     pub time_limit: Duration,
-    /// How long the cluster may take to settle afterwards [default: 30s; Kafka: 90s]
+    /// How long the cluster may take to settle afterwards [default: 30s; Kafka: 90s; more with long timers]
     #[arg(long, value_parser = parse_duration, value_name = "TIME", help_heading = RUN)]
     pub settle_limit: Option<Duration>,
     /// Seed of everything random [default: a random one, which is printed]

@@ -1,5 +1,7 @@
 //! A run as far as it can be made smaller: its faults, one by one, and its settings.
 
+use std::collections::BTreeSet;
+
 use plimsoll_nemesis::faults::AimAt;
 use plimsoll_nemesis::schedule::Planned;
 
@@ -74,6 +76,8 @@ impl Case {
             scenario: Some(scenario),
             words: Vec::new(),
             needs_lab: false,
+            set_by_user: BTreeSet::new(),
+            set: self.given.iter().map(|(name, _)| name.clone()).collect(),
         }
     }
 

@@ -1,6 +1,7 @@
 //! A run against containers: on the host itself, since the cluster has its own
 //! network; healed and taken down whatever the run came to.
 
+use std::borrow::Cow;
 use std::path::Path;
 
 use anyhow::Context;
@@ -8,6 +9,7 @@ use plimsoll_nemesis::inject::{
     Composed, CutNemesis, ImpairNemesis, KillNemesis, Nemesis, Netem, PauseNemesis, RuleTable,
 };
 
+use super::effective::EffectiveConfig;
 use super::invocation::Invocation;
 use super::plan::Plan;
 use super::system::Found;
@@ -70,8 +72,9 @@ fn run_in<'a>(
     found.version = String::new();
     let (folder, started_utc) = RunFolder::create(&args.out, args.workload.name(), seed)
         .with_context(|| format!("making a folder for the run in {}", args.out.display()))?;
-    let plan = Plan {
-        invocation,
+    let mut plan = Plan {
+        invocation: Cow::Borrowed(invocation),
+        effective: EffectiveConfig::default(),
         found,
         seed,
         layout: cluster.layout.clone(),
@@ -87,7 +90,7 @@ fn run_in<'a>(
         lab: None,
         title: cluster.title.clone(),
     };
-    let ended = carry_out(&plan, ground);
+    let ended = carry_out(&mut plan, ground);
     let kept = keep_logs(&cluster.containers, &plan.folder.nodes())
         .context("fetching the containers' logs");
     // Why the run failed matters more than what is missing of it.

@@ -8,11 +8,14 @@ use plimsoll_checkers::{check, judge};
 use super::conclude::meta;
 use super::plan::Plan;
 use crate::check::read_history;
-use crate::exit::sentence;
+use crate::exit::{is_interruption, sentence};
 use crate::report;
 
 /// Leaves a report of what there is and says where it is; the error's own words are for the cause.
 pub fn reported(plan: &Plan<'_>, error: anyhow::Error) -> anyhow::Error {
+    if error.is::<clap::Error>() || is_interruption(&error) {
+        return error;
+    }
     let folder = plan.folder.path().display();
     let where_to_look = match report(plan, &sentence(&error)) {
         Ok(()) => format!("{folder}/report.html"),

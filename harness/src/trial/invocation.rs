@@ -1,11 +1,15 @@
 //! From words to a checked invocation of `test`: a scenario's options are
 //! defaults, what the user wrote wins, and conflicts are usage errors.
 
+use std::collections::BTreeSet;
+
 use clap::{ArgMatches, FromArgMatches};
+use plimsoll_broker::core::metadata::configs::KEYS;
 use plimsoll_nemesis::faults::FaultKind;
 
 use crate::scenario::{self, Scenario, Stage};
 use crate::session::key;
+use crate::settings::config_names::{implied_options, suggestion};
 use crate::settings::{
     Placement, SystemChoice, TestArgs, Where, given, option_word, test_command, usage, was_given,
 };
@@ -20,9 +24,18 @@ pub struct Invocation {
     pub words: Vec<String>,
     /// Something was asked for by name that only a lab has.
     pub needs_lab: bool,
+    /// Long names of the options on the command line.
+    pub set_by_user: BTreeSet<String>,
+    /// The same, plus the options that a scenario, a system description or a setting supplied.
+    pub set: BTreeSet<String>,
 }
 
 impl Invocation {
+    /// Whether the option with this long name was set rather than left at its default.
+    pub fn is_set(&self, option: &str) -> bool {
+        self.set.contains(option)
+    }
+
     /// Whether any fault of this run may be of a kind.
     fn has_fault(&self, is: impl Fn(FaultKind) -> bool) -> bool {
         match &self.scenario {
@@ -42,6 +55,7 @@ impl Invocation {
     pub fn parse(words: &[String]) -> Result<Invocation, clap::Error> {
         let matches = test_command().try_get_matches_from(words)?;
         let args = TestArgs::from_arg_matches(&matches)?;
+        let by_user = matches.clone();
         let mut merged = words.to_vec();
         let mut scenario = None;
         if let Some(path) = &args.scenario {
@@ -56,9 +70,13 @@ impl Invocation {
         let matches = test_command().try_get_matches_from(&merged)?;
         let args = TestArgs::from_arg_matches(&matches)?;
         let described = Description::of(&args.system).map_err(|e| usage(&e.to_string()))?;
-        let merged = with_defaults(&described.options, &matches, &merged);
+        let mut merged = with_defaults(&described.options, &matches, &merged);
         let matches = test_command().try_get_matches_from(&merged)?;
         let args = TestArgs::from_arg_matches(&matches)?;
+        merged.extend(implied_options(&args, &by_user).map_err(|why| usage(&why))?);
+        let matches = test_command().try_get_matches_from(&merged)?;
+        let args = TestArgs::from_arg_matches(&matches)?;
+        check_builtin_topic_config(&args)?;
         if !args.broker_config.is_empty() && !described.uses("broker_config") {
             if args.system == SystemChoice::Builtin {
                 return Err(usage(
@@ -74,7 +92,26 @@ impl Invocation {
         if let Some(scenario) = &mut scenario {
             scenario.name_partitions(&args.topic);
         }
-        checked(matches, args, scenario, words)
+        let mut invocation = checked(matches, &by_user, args, scenario, words)?;
+        invocation.size_limits(0);
+        Ok(invocation)
+    }
+}
+
+fn option_names(matches: &ArgMatches) -> BTreeSet<String> {
+    given(matches).into_iter().map(|(name, _)| name).collect()
+}
+
+/// The built-in broker's settings are known in advance, and a simulated run has no preflight step.
+fn check_builtin_topic_config(args: &TestArgs) -> Result<(), clap::Error> {
+    let known = || KEYS.iter().map(|key| key.name);
+    let mut names = args.topic_config.iter().map(|(name, _)| name);
+    match names.find(|name| !known().any(|known| known == *name)) {
+        Some(name) if args.system == SystemChoice::Builtin => Err(usage(&format!(
+            "--topic-config: the built-in broker does not support {name}{}; docs/BROKER.md lists its settings",
+            suggestion(name, known())
+        ))),
+        _ => Ok(()),
     }
 }
 
@@ -105,6 +142,7 @@ fn with_defaults(
 
 fn checked(
     matches: ArgMatches,
+    by_user: &ArgMatches,
     mut args: TestArgs,
     scenario: Option<Scenario>,
     words: &[String],
@@ -151,6 +189,8 @@ fn checked(
         scenario,
         words: words.to_vec(),
         needs_lab,
+        set_by_user: option_names(by_user),
+        set: option_names(&matches),
     })
 }
 

@@ -4,6 +4,7 @@
 mod conclude;
 mod conclude_objects;
 mod containers;
+mod effective;
 mod failure;
 mod invocation;
 mod lab;
@@ -12,12 +13,14 @@ mod plan;
 mod progress;
 mod shown_settings;
 pub mod simulated;
+mod sizing;
 mod system;
 
 pub use invocation::Invocation;
 pub use plan::quoted;
 pub use system::{Found, find};
 
+use std::borrow::Cow;
 use std::hash::{BuildHasher, Hasher};
 use std::sync::Arc;
 use std::time::Instant;
@@ -26,6 +29,7 @@ use anyhow::Context;
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::lab::{Lab, LabError};
 
+use self::effective::EffectiveConfig;
 use self::plan::Plan;
 use self::progress::Progress;
 use crate::descriptors;
@@ -86,8 +90,9 @@ fn run(invocation: &Invocation, found: Found, lab: Option<&Lab>) -> anyhow::Resu
             layout.on_loopback(ports).map_err(anyhow::Error::msg)?
         }
     };
-    let plan = Plan {
-        invocation,
+    let mut plan = Plan {
+        invocation: Cow::Borrowed(invocation),
+        effective: EffectiveConfig::default(),
         found,
         seed,
         layout,
@@ -96,12 +101,12 @@ fn run(invocation: &Invocation, found: Found, lab: Option<&Lab>) -> anyhow::Resu
         network: lab.map_or("the host's loopback", |lab| lab.fabric().name()),
     };
     plan.folder.write_json("test.json", &plan.test_json())?;
-    run_processes(&plan, lab)
+    run_processes(&mut plan, lab)
         .and_then(|ended| conclude::conclude(&plan, ended))
         .map_err(|error| failure::reported(&plan, error))
 }
 
-fn run_processes(plan: &Plan<'_>, lab: Option<&Lab>) -> anyhow::Result<Ended> {
+fn run_processes(plan: &mut Plan<'_>, lab: Option<&Lab>) -> anyhow::Result<Ended> {
     let nodes_folder = plan.folder.nodes();
     let system: Arc<dyn System> = Arc::new(plan.found.system(
         &plan.layout,
@@ -141,9 +146,15 @@ struct Ground<'a> {
     title: String,
 }
 
-fn carry_out(plan: &Plan<'_>, ground: Ground<'_>) -> anyhow::Result<Ended> {
+fn carry_out(plan: &mut Plan<'_>, ground: Ground<'_>) -> anyhow::Result<Ended> {
     let start = Instant::now();
     let running = ground.nodes.start_all().context("starting the nodes")?;
+    if plan.args().workload.objects().is_none() {
+        let reading = effective::preflight(plan, ground.nodes)?;
+        let mut test = plan.test_json();
+        test["config_read_ms"] = serde_json::json!(reading.as_millis());
+        plan.folder.write_json("test.json", &test)?;
+    }
     let (session, clients) = plan.session();
     let header = plan.header(&clients, &ground.title);
     let recorder =

@@ -51,10 +51,7 @@ impl Plan<'_> {
             request_timeout_ms: REQUEST_TIMEOUT_MS,
             time_limit_ms: args.time_limit.ms,
             setup_limit_ms: self.found.description.start_limit.ms,
-            settle_limit_ms: args
-                .settle_limit
-                .unwrap_or(self.found.description.settle_limit)
-                .ms,
+            settle_limit_ms: self.settle_limit_ms(),
             schedule: self.schedule(),
         }
     }

@@ -1,16 +1,19 @@
 //! From options to what each part needs to know: the session's configuration,
 //! the promise in the history's header, the brokers' settings.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use plimsoll_broker::core::metadata::Mode;
+use plimsoll_checkers::exercised;
 use plimsoll_checkers::history::{Header, TopicInfo};
 use plimsoll_checkers::promise::{Acks, FaultClasses, Flush, Promise, Replication, Settings};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::lab::{Lab, PLACE_EVERYWHERE, pinned_place};
-use plimsoll_nemesis::schedule::{Schedule, ScheduleSettings, Timers};
+use plimsoll_nemesis::schedule::Schedule;
 use serde_json::{Map, json};
 
+use super::effective::EffectiveConfig;
 use super::invocation::Invocation;
 use super::shown_settings;
 use super::system::Found;
@@ -24,14 +27,15 @@ use crate::store::RunFolder;
 use crate::systems::{ClusterSettings, Layout, State};
 use crate::workload::{ClientPlan, ObjectKind, Role, Side, plan_clients};
 
-const STREAM_FAULTS: u64 = 0x6661_756c_7473;
 /// A broker may take longer than the slowest ISR change over an acks=all
 /// request, yet a client must not be stuck for good.
 pub(super) const REQUEST_TIMEOUT_MS: u64 = 1500;
 
 /// One run, laid out.
 pub struct Plan<'a> {
-    pub invocation: &'a Invocation,
+    /// The options. The preflight step replaces them by the values in force.
+    pub invocation: Cow<'a, Invocation>,
+    pub effective: EffectiveConfig,
     pub found: Found,
     pub seed: u64,
     pub layout: Layout,
@@ -75,7 +79,10 @@ impl Plan<'_> {
     pub fn session(&self) -> (Box<dyn Driver>, Vec<ClientPlan>) {
         match self.args().workload.objects() {
             None => {
-                let session = Session::new(self.session_config());
+                let mut session = Session::new(self.session_config());
+                if self.effective.topic_created {
+                    session.skip_topic_creation();
+                }
                 let clients = session.workers().cloned().collect();
                 (Box::new(session), clients)
             }
@@ -116,17 +123,24 @@ impl Plan<'_> {
             time_limit_ms: args.time_limit.ms,
             starts_settled: self.found.description.state == State::Protocol,
             setup_limit_ms: self.found.description.start_limit.ms,
-            settle_limit_ms: args
-                .settle_limit
-                .unwrap_or(self.found.description.settle_limit)
-                .ms,
+            settle_limit_ms: self.settle_limit_ms(),
             schedule: self.schedule(),
         }
     }
 
     pub(super) fn topic(&self) -> NewTopic {
         let args = self.args();
-        let flush = flush_messages(args.flush);
+        let inherited = self
+            .effective
+            .default_flush_interval()
+            .map(|messages| messages.to_string());
+        let fits = |messages: &&str| {
+            !self.invocation.is_set("flush") || FlushPolicy::of_interval(messages) == args.flush
+        };
+        let flush = inherited
+            .as_deref()
+            .filter(fits)
+            .unwrap_or(flush_messages(args.flush));
         let configs = [
             ("min.insync.replicas", args.min_insync().to_string()),
             (
@@ -151,25 +165,10 @@ impl Plan<'_> {
     }
 
     pub fn schedule(&self) -> Schedule {
-        let args = self.args();
         if let Some(scenario) = &self.invocation.scenario {
             return Schedule::set(scenario.faults.clone());
         }
-        let settings = ScheduleSettings {
-            kinds: args.faults.kinds.clone(),
-            impairments: args.faults.impairments.clone(),
-            lost_nodes: args.lost_nodes,
-            target: args.fault_target.aim(),
-            plane: args.fault_plane.plane(),
-            interval_ms: args.fault_interval.ms,
-            aimed: args.aimed,
-            end_ms: args.time_limit.ms,
-            timers: Timers {
-                session_timeout_ms: args.session_timeout.ms,
-                replica_lag_time_max_ms: args.replica_lag_time_max.ms,
-            },
-        };
-        Schedule::drawn(self.seed ^ STREAM_FAULTS, settings)
+        self.random_schedule()
     }
 
     pub fn promise(&self) -> Promise {
@@ -255,6 +254,9 @@ impl Plan<'_> {
                     "expect_loss": scenario.expect_loss, "faults": scenario.faults.len() }),
             ),
         };
+        if let Some(goal) = self.fault_goal() {
+            extra.insert(exercised::HEADER_FIELD.to_owned(), json!(goal));
+        }
         extra.insert("replay".to_owned(), json!(self.replay()));
         if let Some(kind) = args.workload.objects() {
             let model = match kind {
@@ -358,7 +360,7 @@ impl Plan<'_> {
     /// What the report shows of the settings, in reading order.
     pub fn settings(&self) -> Vec<(String, String)> {
         let scenario = self.invocation.scenario.as_ref();
-        let own = shown_settings::of(self.args(), scenario, &self.found);
+        let own = shown_settings::of(self.args(), scenario, &self.found, &self.effective);
         let made = [
             ("network", self.network.to_owned()),
             ("seed", self.seed.to_string()),
@@ -372,9 +374,14 @@ impl Plan<'_> {
         let Ok(default) = Invocation::parse(&[]) else {
             return Vec::new();
         };
-        let defaults = shown_settings::of(&default.args, None, &self.found);
+        let defaults = shown_settings::of(
+            &default.args,
+            None,
+            &self.found,
+            &EffectiveConfig::default(),
+        );
         let scenario = self.invocation.scenario.as_ref();
-        let own = shown_settings::of(self.args(), scenario, &self.found);
+        let own = shown_settings::of(self.args(), scenario, &self.found, &self.effective);
         // A scenario has no interval between its faults, and says so by its name.
         let is_told = |pair: &(String, String)| pair.0 != "fault interval" || pair.1 != "none";
         let changed = own.into_iter().filter(|pair| !defaults.contains(pair));

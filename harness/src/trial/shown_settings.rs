@@ -1,10 +1,16 @@
 //! The settings of a run as its report names them, in reading order.
 
+use super::effective::EffectiveConfig;
 use super::system::Found;
 use crate::scenario::Scenario;
 use crate::settings::{self, TestArgs};
 
-pub fn of(args: &TestArgs, scenario: Option<&Scenario>, found: &Found) -> Vec<(String, String)> {
+pub fn of(
+    args: &TestArgs,
+    scenario: Option<&Scenario>,
+    found: &Found,
+    effective: &EffectiveConfig,
+) -> Vec<(String, String)> {
     let acks = match args.acks {
         settings::Acks::None => "0",
         settings::Acks::Leader => "1",
@@ -34,21 +40,36 @@ pub fn of(args: &TestArgs, scenario: Option<&Scenario>, found: &Found) -> Vec<(S
         ("partitions", args.partitions.to_string()),
         ("replication factor", args.replication_factor.to_string()),
         ("acks", acks.to_owned()),
-        ("min.insync.replicas", args.min_insync().to_string()),
-        ("unclean elections", args.unclean_elections.to_string()),
-        ("flush", args.flush.name().to_owned()),
+        (
+            "min.insync.replicas",
+            effective.display("min-insync", args.min_insync()),
+        ),
+        (
+            "unclean elections",
+            effective.display("unclean-elections", args.unclean_elections),
+        ),
+        ("flush", effective.display("flush", args.flush.name())),
         (
             "replica.lag.time.max",
-            args.replica_lag_time_max.to_string(),
+            effective.display("replica-lag-time-max", args.replica_lag_time_max),
         ),
         (
             "replica.lag.max.messages",
             args.replica_lag_max_messages
                 .map_or_else(|| "off".to_owned(), |limit| limit.to_string()),
         ),
-        ("session timeout", args.session_timeout.to_string()),
-        ("broker config", args.broker_config.to_string()),
-        ("topic config", args.topic_config.to_string()),
+        (
+            "session timeout",
+            effective.display("session-timeout", args.session_timeout),
+        ),
+        (
+            "broker config",
+            effective.display("broker-config", &args.broker_config),
+        ),
+        (
+            "topic config",
+            effective.display("topic-config", &args.topic_config),
+        ),
         (
             "client",
             match &found.library {

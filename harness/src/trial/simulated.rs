@@ -1,6 +1,7 @@
 //! A run in virtual time: the same plan, session, judgement and report; the nodes are told what real
 //! ones are told.
 
+use std::borrow::Cow;
 use std::panic::AssertUnwindSafe;
 use std::sync::atomic::AtomicBool;
 
@@ -15,6 +16,7 @@ use plimsoll_checkers::stream::LogStream;
 use plimsoll_checkers::{Validity, Verdict, check, judge};
 use plimsoll_nemesis::schedule::Planned;
 
+use super::effective::EffectiveConfig;
 use super::invocation::Invocation;
 use super::plan::Plan;
 use super::system::Found;
@@ -55,7 +57,8 @@ fn plan(
 ) -> Plan<'_> {
     let args = &invocation.args;
     Plan {
-        invocation,
+        invocation: Cow::Borrowed(invocation),
+        effective: EffectiveConfig::default(),
         found,
         seed,
         layout: Layout::new(args.nodes, args.controllers).in_virtual_time(),
@@ -186,7 +189,14 @@ fn look_on(
     let ended = stage.play(&plan, &mut stream, None, watch);
     let outcome = match ended.failure.or(stream.malformed) {
         Some(why) => Outcome::Failed(why),
-        None if stream.stream.finish().suspicions.is_empty() => Outcome::Valid,
+        None if stream
+            .stream
+            .finish()
+            .findings()
+            .is_ok_and(|found| found.doubts.is_empty()) =>
+        {
+            Outcome::Valid
+        }
         // What the stream cannot tell, the whole history does.
         None => match judged(&plan, dropped)? {
             Ok((_, verdict)) => outcome_of(verdict),

@@ -133,6 +133,42 @@ fn a_broker_without_a_common_version_ends_the_run_at_once_with_what_is_missing()
 }
 
 #[test]
+fn a_malformed_response_is_retried_in_an_older_version() {
+    if !has_python() {
+        return;
+    }
+    let folder = old_broker("19=2..4 malformed=19:3");
+    let output = plimsoll(
+        folder.path(),
+        "test --system old.toml --faults none --time-limit 1",
+    );
+    let said = said(&output);
+    assert_eq!(output.status.code(), Some(0), "{said}");
+    assert!(said.contains("min.insync.replicas 1 (assumed)"), "{said}");
+}
+
+#[test]
+fn a_response_that_is_malformed_in_every_version_fails_the_run_with_the_api_and_the_error() {
+    if !has_python() {
+        return;
+    }
+    for (broker, hints) in [
+        (
+            "19=2..4 malformed=19:2",
+            ["CreateTopics v4: 4 bytes wanted", "CreateTopics v2"],
+        ),
+        ("malformed=0:3", ["Produce v3: 4 bytes wanted", "malformed"]),
+        ("malformed=18:0", ["ApiVersions v0", "PLAINTEXT"]),
+    ] {
+        let output = plimsoll(old_broker(broker).path(), OLD);
+        let said = said(&output);
+        assert_eq!(output.status.code(), Some(3), "{said}");
+        assert!(hints.iter().all(|hint| said.contains(hint)), "{said}");
+        assert!(!said.contains("within") && !said.contains("[32m"), "{said}");
+    }
+}
+
+#[test]
 fn a_start_that_fails_says_who_was_asked_last_and_what_that_node_printed() {
     if !has_python() {
         return;
@@ -147,7 +183,7 @@ fn a_start_that_fails_says_who_was_asked_last_and_what_that_node_printed() {
     let said = said(&output);
     assert_eq!(output.status.code(), Some(3), "{said}");
     for hint in [
-        "could not create a topic",
+        "did not start within 2 s",
         "n1",
         "refused",
         "broker.log",

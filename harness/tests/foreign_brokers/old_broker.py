@@ -3,9 +3,10 @@
 It keeps one copy of everything in memory, numbers itself 4711 whatever it is told, and closes the
 connection on anything that it did not offer, as brokers of its kind do.
 
-    old_broker.py ADDR PORT [API=VERSION ...]
+    old_broker.py ADDR PORT [API=VERSION[..NEWEST] ...] [malformed=API:VERSION]
 
-Versions that are given replace those below; 0 takes an API out.
+Versions that are given replace those below; 0 takes an API out. `malformed` truncates the responses
+of an API from that version on.
 """
 
 import socket
@@ -17,6 +18,8 @@ NODE = 4711
 PRODUCE, FETCH, LIST_OFFSETS, METADATA, CREATE_TOPICS, API_VERSIONS = 0, 1, 2, 3, 19, 18
 OFFERED = {PRODUCE: 3, FETCH: 4, LIST_OFFSETS: 1, METADATA: 1, CREATE_TOPICS: 2, API_VERSIONS: 0}
 UNKNOWN_TOPIC, TOPIC_EXISTS = 3, 36
+
+NEWEST, MALFORMED_FROM = {}, {}
 
 topics = {}  # name -> a list of (offset, batch) for each partition
 lock = threading.Lock()
@@ -55,7 +58,7 @@ def array(items):
 
 
 def api_versions(_):
-    return pack("h", 0) + array([pack("hhh", key, low, low) for key, low in OFFERED.items()])
+    return pack("h", 0) + array([pack("hhh", key, low, NEWEST.get(key, low)) for key, low in OFFERED.items()])
 
 
 def metadata(request):
@@ -161,11 +164,13 @@ def serve(connection):
         request = Reader(stream.read(struct.unpack(">i", head)[0]))
         key, version, correlation = request.number("h"), request.number("h"), request.number("i")
         request.text()
-        if OFFERED.get(key) != version:
+        if key not in OFFERED or not OFFERED[key] <= version <= NEWEST.get(key, OFFERED[key]):
             print(f"API {key} was asked in version {version}, which was not offered", flush=True)
             break
         with lock:
             answer = ANSWERS[key](request)
+        if key in MALFORMED_FROM and version >= MALFORMED_FROM[key]:
+            answer = answer[:3]
         if answer is not None:
             connection.sendall(pack("ii", len(answer) + 4, correlation) + answer)
     connection.close()
@@ -173,12 +178,17 @@ def serve(connection):
 
 address, port = sys.argv[1], int(sys.argv[2])
 for word in sys.argv[3:]:
-    api, version = map(int, word.split("="))
-    OFFERED[api] = version
+    name, value = word.split("=")
+    if name == "malformed":
+        MALFORMED_FROM.update([map(int, value.split(":"))])
+        continue
+    api, versions = int(name), [int(version) for version in value.split("..")]
+    version = versions[0]
+    OFFERED[api], NEWEST[api] = version, versions[-1]
     if version == 0:
         del OFFERED[api]
 listener = socket.create_server((address, port), backlog=64)
-print("serving", flush=True)
+print("\x1b[32mserving\x1b[0m", flush=True)
 while True:
     accepted, _ = listener.accept()
     accepted.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)

@@ -2,6 +2,7 @@
 //! decides nothing; it only does what the session says and tells it what
 //! happened, in the order in which it was seen.
 
+mod admin;
 mod connection;
 mod connections;
 mod frames;
@@ -25,6 +26,7 @@ use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::lab::Place;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
+pub use self::admin::{Admin, AdminError};
 pub use self::connection::{Call, Connection};
 pub use self::known_nodes::KnownNodes;
 pub use self::own_failure::NoAnswer;

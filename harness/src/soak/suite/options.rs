@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::scenario;
-use crate::settings::{option_text, option_word, test_command};
+use crate::settings::{SystemChoice, option_text, option_word, test_command};
 use crate::systems::Description;
 use crate::trial::Invocation;
 
@@ -140,7 +140,12 @@ pub(super) fn invocation_limit(words: &[String]) -> Result<Duration, String> {
     let settle = args.settle_limit.unwrap_or(described.settle_limit).ms;
     let own = args.time_limit.ms.saturating_add(settle);
     let own = own.saturating_add(described.start_limit.ms);
-    Ok(Duration::from_millis(own) + ALLOWANCE)
+    // A third-party cluster's timers, which are not known yet, may raise the default limits.
+    let slow_timers = match args.system {
+        SystemChoice::Builtin => Duration::ZERO,
+        _ => Duration::from_secs(20 * 60),
+    };
+    Ok(Duration::from_millis(own) + slow_timers + ALLOWANCE)
 }
 
 /// What a usage error says, without the usage.

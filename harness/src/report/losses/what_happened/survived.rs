@@ -24,7 +24,9 @@ pub fn survived(verdict: &Verdict, recoveries: &[Recovery]) -> String {
         .filter_map(|one| one.to_new_leader_ms)
         .collect();
     let leaders = match (moved.len(), moved.iter().max()) {
-        (0, _) | (_, None) if verdict.measures.leader_changes == 0 => " Leadership never moved.",
+        (0, _) | (_, None) if verdict.measures.leader_changes == 0 => {
+            " No leader changed, so failover was not tested."
+        }
         (0, _) | (_, None) => "",
         (1, Some(ms)) => &format!(" Another node took over as leader once, {}.", within(*ms)),
         (several, Some(ms)) => &format!(

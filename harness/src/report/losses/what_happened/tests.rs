@@ -95,7 +95,7 @@ fn faults_that_took_nothing_are_counted_and_none_is_said_to_say_little() {
     let text = told(&whole(acknowledged().fault(1000, "installed")));
     assert_eq!(
         text,
-        "1 kill was injected and verified. Leadership never moved."
+        "1 kill was injected and verified. No leader changed, so failover was not tested."
     );
 }
 

@@ -1,0 +1,93 @@
+//! Whether a run exercised what its faults were meant to test.
+//!
+//! Finding no anomaly says nothing about failover if no failover happened. The harness records the
+//! goal of its random faults in the history's header, and a run that missed the goal is unknown.
+
+use serde::{Deserialize, Serialize};
+
+use crate::history::Header;
+use crate::measures::Measures;
+
+/// The header field that holds the [`FaultGoal`].
+pub const HEADER_FIELD: &str = "fault_goal";
+
+/// What must happen at least once.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Requirement {
+    /// A fault is injected and verified.
+    Fault,
+    /// Another node becomes leader.
+    Failover,
+    /// Another node becomes leader, or a follower leaves the ISR.
+    FailoverOrIsrShrink,
+}
+
+/// The goal of a run's random faults.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FaultGoal {
+    /// What must happen.
+    pub requires: Requirement,
+    /// How long the cluster is expected to take to react to a fault, in milliseconds.
+    pub detection_ms: u64,
+    /// The time limit to suggest if the goal was missed, in milliseconds.
+    pub suggested_time_limit_ms: u64,
+}
+
+/// What a run exercised.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Exercised {
+    pub faults: u64,
+    pub longest_fault_ms: u64,
+    pub leader_changes: u64,
+    pub isr_shrinks: u64,
+}
+
+impl Exercised {
+    pub(crate) fn of_log(measures: &Measures) -> Self {
+        let windows = measures.fault_windows.iter().map(|fault| &fault.window);
+        let durations = windows.filter_map(|window| window.to_ns?.checked_sub(window.from_ns));
+        Self {
+            faults: measures.faults,
+            longest_fault_ms: durations.max().unwrap_or(0) / 1_000_000,
+            leader_changes: measures.leader_changes,
+            isr_shrinks: measures.isr_shrinks,
+        }
+    }
+
+    /// Explains how the run missed the goal in `header` and what to change, if it did.
+    pub(crate) fn missed_goal(self, header: Option<&Header>) -> Option<String> {
+        let goal = FaultGoal::deserialize(header?.extra.get(HEADER_FIELD)?).ok()?;
+        let longer = format!(
+            "--time-limit {}",
+            goal.suggested_time_limit_ms.div_ceil(1000)
+        );
+        if self.faults == 0 {
+            return Some(format!(
+                "no fault was injected, so nothing was tested. Run with {longer} or another --fault-target, or with --faults none for a baseline"
+            ));
+        }
+        let missing = match goal.requires {
+            Requirement::Failover if self.leader_changes == 0 => "failover",
+            Requirement::FailoverOrIsrShrink if self.leader_changes + self.isr_shrinks == 0 => {
+                "failover or ISR shrink"
+            }
+            _ => return None,
+        };
+        let advice = if self.longest_fault_ms / 2 < goal.detection_ms {
+            format!("Run with {longer}")
+        } else {
+            format!(
+                "Check that the controllers keep a majority without the leader. If the report marks the timers as assumed, set --session-timeout and --replica-lag-time-max. Otherwise run with {longer}"
+            )
+        };
+        let (longest, expected) = (seconds(self.longest_fault_ms), seconds(goal.detection_ms));
+        Some(format!(
+            "faults were aimed at leaders, but no {missing} happened. The longest fault lasted {longest}, and the cluster needs about {expected} to detect one. {advice}"
+        ))
+    }
+}
+
+fn seconds(ms: u64) -> String {
+    format!("{}.{} s", ms / 1000, ms % 1000 / 100)
+}
