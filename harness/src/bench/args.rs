@@ -27,6 +27,9 @@ pub struct ComparisonArgs {
     /// Seconds of a round
     #[arg(long, default_value = "4", value_parser = parse_seconds)]
     pub seconds: f64,
+    /// Seconds of the unmeasured round before each measurement, in which the JIT compiler does its work
+    #[arg(long, default_value = "40", value_parser = parse_seconds)]
+    pub warm_up: f64,
     /// Brokers of a cluster
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=9))]
     pub nodes: u16,
@@ -36,6 +39,17 @@ pub struct ComparisonArgs {
     /// An unpacked Kafka distribution, instead of one that Maven resolves
     #[arg(long, value_name = "DIR")]
     pub kafka_home: Option<PathBuf>,
+}
+
+impl ComparisonArgs {
+    /// The length of a round in seconds. Round 0 is the warm-up.
+    pub fn seconds_of(&self, round: u16) -> f64 {
+        if round == 0 {
+            self.warm_up
+        } else {
+            self.seconds
+        }
+    }
 }
 
 /// In no time at all nothing can be measured.

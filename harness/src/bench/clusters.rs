@@ -10,8 +10,26 @@ use nix::time::ClockId;
 use nix::unistd::Pid;
 
 use super::args::ComparisonArgs;
-use crate::systems::{ClusterSettings, Layout, NodeSet, System};
+use crate::systems::{ClusterSettings, Layout, NodeSet, System, Template};
 use crate::trial::{Invocation, find};
+
+/// The flags of kafka-server-start.sh and kafka-run-class.sh. Fault tests use smaller JVMs that start
+/// faster, which would understate Kafka's throughput.
+const KAFKA_JVM_FLAGS: &str = "-Xms1G -Xmx1G -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 \
+    -XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15 \
+    -Djava.awt.headless=true";
+/// Kafka's defaults for the settings that fault tests scale down.
+const KAFKA_DEFAULTS: &str = "num.network.threads=3 num.io.threads=8 replica.fetch.wait.max.ms=500 \
+    replica.fetch.backoff.ms=1000 replica.socket.timeout.ms=30000 controller.socket.timeout.ms=30000 \
+    broker.heartbeat.interval.ms=2000";
+
+/// The settings to print below a table of results.
+pub fn disclosure(on: &ComparisonArgs) -> String {
+    format!(
+        "Kafka JVM flags: {KAFKA_JVM_FLAGS}\nKafka settings: {KAFKA_DEFAULTS}\nWarm-up before each measurement: {} s",
+        on.warm_up
+    )
+}
 
 /// Brokers on loopback addresses of their own, as both measurements have them.
 pub struct Cluster {
@@ -37,7 +55,12 @@ impl Cluster {
         ];
         let mut invocation = Invocation::parse(&line)?;
         invocation.args.kafka_home.clone_from(&on.kafka_home);
-        let found = find(&invocation.args)?;
+        let mut found = find(&invocation.args)?;
+        if found.description.needs_kafka {
+            let command = &mut found.description.program.command;
+            command.retain(|word| !word.starts_with("-X"));
+            command.splice(1..1, KAFKA_JVM_FLAGS.split(' ').map(Template::plain));
+        }
         let ports = &found.description.ports;
         let layout = Layout::new(brokers, 0)
             .on_loopback(ports)
@@ -51,7 +74,7 @@ impl Cluster {
             min_insync: 1,
             replication_factor: brokers,
             elr: found.elr,
-            broker_config: String::new(),
+            broker_config: KAFKA_DEFAULTS.replace(' ', "\n"),
             bug: None,
             replica_lag_max_messages: None,
             seed: 1,

@@ -19,7 +19,7 @@ mod provisions;
 
 pub use compose::{Cluster, inspected, keep_logs};
 pub use described::{ClusterSettings, Described, admin_token};
-pub use description::{Description, State};
+pub use description::{Description, State, Template};
 pub use kafka::Kafka;
 pub use keeper::{KeeperPlan, KeptServer};
 pub use last_words::{last_words, shortened};

@@ -11,7 +11,7 @@ use tabled::builder::Builder;
 use tabled::settings::Style;
 
 use super::args::ComparisonArgs;
-use super::clusters::Cluster;
+use super::clusters::{Cluster, disclosure};
 use super::java::JavaBench;
 use super::raw::{self, Kind};
 use super::turns::{in_turns, median};
@@ -27,7 +27,7 @@ const ACKS_ALL: i16 = -1;
 /// How long and how wide to measure.
 #[derive(Debug, Args)]
 pub struct BrokerBenchArgs {
-    /// Rounds of each, of which the median counts; one more comes before them
+    /// Rounds of each, of which the median counts
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=100))]
     pub rounds: u16,
     /// Connections that send single records, each with one request in flight
@@ -66,7 +66,7 @@ impl Speed {
 /// Starts both clusters, measures, prints the table.
 pub fn broker(args: &BrokerBenchArgs) -> anyhow::Result<Exit> {
     in_folder("broker", |folder| {
-        println!("{}", measure(args, folder)?);
+        println!("{}\n\n{}", measure(args, folder)?, disclosure(&args.on));
         Ok(Exit::Valid)
     })
 }
@@ -145,6 +145,7 @@ impl Bench<'_> {
     fn single(&self, kind: Kind) -> anyhow::Result<[f64; 2]> {
         let seconds = self.args.on.seconds;
         let all = in_turns(self.args.rounds, |whose, number| {
+            let seconds = self.args.on.seconds_of(number);
             let cluster = &self.clusters[whose];
             let topic = topic(kind.connections, number);
             let round = raw::round(kind, seconds, cluster, &topic, &self.journal)?;
@@ -163,8 +164,8 @@ impl Bench<'_> {
         let [own, other] = self.clusters.each_ref().map(Cluster::bootstrap);
         let arguments = [&*topic, &raw::PARTITIONS.to_string(), &own, &other];
         let mut client = JavaBench::start(kafka, CLASS, SOURCE, &arguments)?;
-        let seconds = self.args.on.seconds;
-        let all = in_turns(self.args.rounds, |whose, _| {
+        let all = in_turns(self.args.rounds, |whose, number| {
+            let seconds = self.args.on.seconds_of(number);
             let write = json!({ "cluster": whose, "seconds": seconds, "write": RECORD_BYTES });
             let read = json!({ "cluster": whose, "seconds": seconds });
             let written = self.speed(&mut client, whose, &write)?;

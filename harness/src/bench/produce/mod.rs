@@ -12,7 +12,7 @@ use tabled::builder::Builder;
 use tabled::settings::Style;
 
 use super::args::ComparisonArgs;
-use super::clusters::Cluster;
+use super::clusters::{Cluster, disclosure};
 use super::in_folder;
 use super::java::JavaBench;
 use super::raw::{self, Kind};
@@ -26,7 +26,7 @@ const SOURCE: &str = include_str!("ProduceBench.java");
 /// How long and how wide to measure.
 #[derive(Debug, Args)]
 pub struct ProduceArgs {
-    /// Rounds of each client, of which the median counts; one more comes before them
+    /// Rounds of each client, of which the median counts
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..=100))]
     pub rounds: u16,
     /// Connections, each with one request in flight
@@ -39,7 +39,7 @@ pub struct ProduceArgs {
 /// Starts Kafka, measures, prints the table.
 pub fn produce(args: &ProduceArgs) -> anyhow::Result<Exit> {
     in_folder("produce", |folder| {
-        println!("{}", measure(args, folder)?);
+        println!("{}\n\n{}", measure(args, folder)?, disclosure(&args.on));
         Ok(Exit::Valid)
     })
 }
@@ -99,6 +99,7 @@ impl Bench<'_> {
     fn compare(&self, kind: Kind, java: &mut JavaBench) -> anyhow::Result<[f64; 2]> {
         let seconds = self.args.on.seconds;
         let all = in_turns(self.args.rounds, |whose, number| {
+            let seconds = self.args.on.seconds_of(number);
             let topic = |number: u16| format!("log-{}-{}-{number}", kind.acks, kind.connections);
             let (name, round) = match whose {
                 0 => {

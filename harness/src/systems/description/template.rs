@@ -54,6 +54,11 @@ impl Template {
         Template(vec![Part::Plain(text.to_owned())])
     }
 
+    /// Whether the text begins with `prefix`, whatever is substituted.
+    pub fn starts_with(&self, prefix: &str) -> bool {
+        matches!(self.0.first(), Some(Part::Plain(text)) if text.starts_with(prefix))
+    }
+
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.0.iter().filter_map(|part| match part {
             Part::Name(name) => Some(name.as_str()),
