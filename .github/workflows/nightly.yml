@@ -1,0 +1,20 @@
+# The gate plus the long tests on real Kafka, which `cargo test` ignores by default.
+name: nightly
+
+on:
+  schedule:
+    - cron: "43 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long-tests:
+    runs-on: ubuntu-latest
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v4
+      - name: Allow unprivileged user namespaces
+        run: sudo sysctl -e -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: sudo --preserve-env=PATH,HOME,CARGO_HOME,RUSTUP_HOME bash .ci/run --include-ignored --test-threads 1
