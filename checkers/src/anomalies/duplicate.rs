@@ -127,7 +127,7 @@ fn report(
                 "Record {} appears in {} at offsets {}.{tries}",
                 shown(send.value),
                 partition.key,
-                offsets.join(" and "),
+                offsets.join(", "),
             ),
             scope: match send.attempts {
                 1 => Scope::Any,

@@ -202,7 +202,7 @@ fn report(
     ops.sort_unstable();
     ops.dedup();
     let sentence = format!(
-        "Record {} was handed to producer \"{}\" before record {}, but {} stores them at offsets {} and {}.",
+        "Record {} was handed to producer instance \"{}\" before record {}, but {} stores them at offsets {} and {}.",
         shown(earlier.send.value),
         producer.unwrap_or_default(),
         shown(later.send.value),

@@ -14,8 +14,12 @@ use crate::facts::copies::StoredCopy;
 const COPIES_LISTED: usize = 4;
 
 /// Attributes a record with several `copies`. Returns `None` if fewer than two are known.
-pub(super) fn duplicate(copies: &[StoredCopy]) -> Option<Attribution> {
+///
+/// `follows_failure` is whether its producer had given up on a record, which is a client's own
+/// reason to bump its epoch.
+pub(super) fn duplicate(copies: &[StoredCopy], follows_failure: bool) -> Option<Attribution> {
     let (first, rest) = copies.split_first().filter(|(_, rest)| !rest.is_empty())?;
+    let spans_epochs = rest.iter().any(|copy| copy.producer() != first.producer());
     let mut seen = BTreeSet::new();
     let mut numbered = copies
         .iter()
@@ -40,7 +44,12 @@ pub(super) fn duplicate(copies: &[StoredCopy]) -> Option<Attribution> {
             Client,
             "The client resent the record under a different producer id, which a broker cannot deduplicate",
         )
-    } else if rest.iter().any(|copy| copy.producer() != first.producer()) {
+    } else if spans_epochs && !follows_failure {
+        (
+            Unknown,
+            "The client resent the record under a different producer epoch although no send had failed; a broker that has lost its producer state can force that",
+        )
+    } else if spans_epochs {
         (
             Client,
             "The client resent the record under a different producer epoch, which a broker cannot deduplicate",

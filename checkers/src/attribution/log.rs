@@ -10,6 +10,7 @@ use super::{Attribution, batches};
 use crate::anomalies::{not_recovered, producer_order};
 use crate::facts::Facts;
 use crate::facts::copies::{self, Copies, StoredCopy};
+use crate::facts::records::{Ended, Send};
 use crate::finding::Finding;
 use crate::history::Header;
 use crate::promise::{Promise, Scope};
@@ -30,6 +31,8 @@ pub struct Provenance {
     copies: BTreeMap<String, BTreeMap<i64, Copies>>,
     /// Indices of the sends that findings cite.
     sends: BTreeSet<u64>,
+    /// Duplicated values whose producer had a failed or timed-out send before they completed.
+    after_failure: BTreeSet<i64>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -65,6 +68,7 @@ impl Provenance {
         let cited = findings.iter().flat_map(|finding| &finding.ops);
         Self {
             sender: sender(facts),
+            after_failure: duplicates_after_failure(facts),
             copies: copies.collect(),
             sends: cited.copied().filter(is_send).collect(),
         }
@@ -109,7 +113,10 @@ impl Provenance {
                 let stored = copies
                     .keys()
                     .filter_map(|&offset| StoredCopy::at(copies, offset));
-                batches::duplicate(&stored.collect::<Vec<_>>())
+                batches::duplicate(
+                    &stored.collect::<Vec<_>>(),
+                    self.after_failure.contains(value),
+                )
             }
             (producer_order::NAME, [earlier, later]) => {
                 Some(batches::reordering(first(earlier)?, first(later)?))
@@ -137,6 +144,30 @@ impl Provenance {
             ),
         }
     }
+}
+
+fn duplicates_after_failure(facts: &Facts<'_>) -> BTreeSet<i64> {
+    // An epoch bump affects all partitions of a producer.
+    let sends = facts
+        .partitions
+        .iter()
+        .flat_map(|partition| &partition.sends);
+    let mut first_failure = BTreeMap::new();
+    for send in sends.clone().filter(|send| send.ended != Ended::Ok) {
+        let first = first_failure.entry(send.producer).or_insert(send.invoke);
+        *first = send.invoke.min(*first);
+    }
+    let is_duplicated = |send: &&Send| send.read_at.is_some_and(|(low, high)| low != high);
+    let follows = |send: &&Send| {
+        first_failure
+            .get(&send.producer)
+            .is_some_and(|first| *first < send.ret)
+    };
+    sends
+        .filter(is_duplicated)
+        .filter(follows)
+        .map(|send| send.value)
+        .collect()
 }
 
 fn sender(facts: &Facts<'_>) -> Sender {

@@ -3,8 +3,10 @@
 //! Offsets become known in any order, from acknowledgments and from reads. Each producer's recent
 //! records are kept sorted by hand-over, so a new one is compared only with its two neighbors.
 
+use std::collections::BTreeSet;
+
 use super::partition::Trouble;
-use crate::anomalies::producer_order;
+use crate::anomalies::producer_order::NAME;
 
 /// At least this many recent records are kept per producer.
 const WINDOW: usize = 1024;
@@ -31,13 +33,17 @@ struct Window {
     is_trimmed: bool,
 }
 
-/// Recent records by producer instance.
+/// The state of the check.
 #[derive(Default)]
-pub(super) struct ProducerOrder(Vec<Window>);
+pub(super) struct ProducerOrder {
+    /// Recent records by producer instance.
+    windows: Vec<Window>,
+    /// Values that were overtaken but not yet acknowledged. Until then they must not stop a run.
+    overtaken: BTreeSet<i64>,
+}
 
 impl ProducerOrder {
-    /// Checks a record whose offset has just become known. `acked` is whether it is known to have
-    /// been acknowledged.
+    /// Checks a record whose offset has just become known, from its acknowledgment or from a read.
     #[inline]
     pub(super) fn place(
         &mut self,
@@ -49,61 +55,73 @@ impl ProducerOrder {
             return Ok(());
         };
         let producer = usize::from(producer);
-        if producer >= self.0.len() {
-            self.0.resize_with(producer + 1, Window::default);
+        if producer >= self.windows.len() {
+            self.windows.resize_with(producer + 1, Window::default);
         }
-        self.0[producer].insert(Record {
+        let record = Record {
             stamp,
             offset,
             value,
             acked,
-        })
+        };
+        match self.windows[producer].insert(record)? {
+            Some(earlier) if earlier.acked => {
+                return Err(Trouble::Anomaly(NAME, earlier.offset, earlier.value));
+            }
+            Some(earlier) => _ = self.overtaken.insert(earlier.value),
+            None => {}
+        }
+        Ok(())
+    }
+
+    /// Checks the acknowledgment of a record that a read has already returned at `offset`.
+    #[inline]
+    pub(super) fn acknowledge(&self, offset: i64, value: i64) -> Result<(), Trouble> {
+        match self.overtaken.contains(&value) {
+            true => Err(Trouble::Anomaly(NAME, offset, value)),
+            false => Ok(()),
+        }
+    }
+
+    /// Leaves overtaken records that were never acknowledged to the whole-history checker.
+    pub(super) fn finish(&self) -> Result<(), Trouble> {
+        match self.overtaken.is_empty() {
+            true => Ok(()),
+            false => Err(Trouble::Beyond(
+                "unacknowledged records that were overtaken",
+            )),
+        }
     }
 }
 
 impl Window {
+    /// Adds `record`. If it is out of order with a neighbor, returns the one that was overtaken.
     #[inline]
-    fn insert(&mut self, record: Record) -> Result<(), Trouble> {
-        let previous = self
-            .records
-            .iter()
-            .rposition(|other| other.stamp < record.stamp);
-        match previous {
-            Some(previous) => in_order(&self.records[previous], &record)?,
+    fn insert(&mut self, record: Record) -> Result<Option<Record>, Trouble> {
+        let records = &mut self.records;
+        let at = match records.iter().rposition(|other| other.stamp < record.stamp) {
+            Some(previous) if records[previous].offset > record.offset => {
+                return Ok(Some(records[previous]));
+            }
+            Some(previous) => previous + 1,
             None if self.is_trimmed => {
                 return Err(Trouble::Beyond(
                     "a record whose offset became known long after it was sent",
                 ));
             }
-            None => {}
+            None => 0,
+        };
+        if records
+            .get(at)
+            .is_some_and(|next| next.offset < record.offset)
+        {
+            return Ok(Some(record));
         }
-        let at = previous.map_or(0, |previous| previous + 1);
-        if let Some(next) = self.records.get(at) {
-            in_order(&record, next)?;
-        }
-        self.records.insert(at, record);
-        if self.records.len() == 2 * WINDOW {
-            self.records.drain(..WINDOW);
+        records.insert(at, record);
+        if records.len() == 2 * WINDOW {
+            records.drain(..WINDOW);
             self.is_trimmed = true;
         }
-        Ok(())
-    }
-}
-
-#[inline]
-fn in_order(earlier: &Record, later: &Record) -> Result<(), Trouble> {
-    if earlier.offset < later.offset {
-        Ok(())
-    } else if earlier.acked {
-        Err(Trouble::Anomaly(
-            producer_order::NAME,
-            earlier.offset,
-            earlier.value,
-        ))
-    } else {
-        // This may be permitted, so it must not stop a run.
-        Err(Trouble::Beyond(
-            "a record that was overtaken and may not be acknowledged",
-        ))
+        Ok(None)
     }
 }

@@ -170,6 +170,9 @@ impl Partition {
         if !event.barrier && !client.unasked {
             self.answer(event, client.place);
         }
+        if client.placed >= 0 && event.kind == Kind::SendOk && !client.unasked {
+            self.order.acknowledge(client.placed, event.value)?;
+        }
         match event.kind {
             Kind::SendOk if event.offset >= 0 => self.acknowledge(event, client, values, tally),
             Kind::SendOk => {
@@ -290,6 +293,7 @@ impl Partition {
 
     /// What keeps the end of the run from being known, if anything.
     pub(super) fn finish(&mut self, tally: &mut Tally) -> Result<(), Trouble> {
+        self.order.finish()?;
         let unacked = self
             .unplaced
             .values()

@@ -21,7 +21,8 @@ fn component(verdict: &Verdict, anomaly: &str) -> Component {
 fn a_duplicate_is_attributed_by_producer_id_epoch_and_sequence() {
     for (fields, expected) in [
         (&[(7, 0, 4), (7, 0, 4)][..], Broker),
-        (&[(7, 0, 0), (7, 1, 0)], Client),
+        // No send failed, so the broker may have forced the epoch bump.
+        (&[(7, 0, 0), (7, 1, 0)], Unknown),
         (&[(7, 0, 0), (8, 0, 0)], Client),
         (&[(7, 0, 4), (7, 0, 5)], Client),
         (&[NO_ID, NO_ID], Unknown),
@@ -37,11 +38,12 @@ fn a_duplicate_is_attributed_by_producer_id_epoch_and_sequence() {
 }
 
 #[test]
-fn json_has_the_attribution_beside_its_evidence() {
+fn an_epoch_bump_after_a_timeout_is_attributed_to_the_client_with_evidence() {
     let mut run = LibraryRun::new(&[1, 2]);
     run.batches = vec![(0, 1, 7, 0, 40).into(), (2, 2, 7, 1, 0).into()];
     let verdict = run
-        .ack(&[(0, 1), (2, 2)])
+        .send(OpType::Info, None, 1)
+        .ack(&[(2, 2)])
         .verdict(&[(0, 1), (1, 2), (2, 2)]);
     let json = serde_json::to_value(&verdict.anomalies[0]).unwrap();
     assert_eq!(json["attribution"], "client");

@@ -138,10 +138,16 @@ fn unclean_elections_do_not_excuse_a_client_that_numbers_records_wrongly() {
 
 #[test]
 fn the_live_checker_stops_only_for_an_acknowledged_record() {
-    for (kind, offset) in [(OpType::Ok, Some(1)), (OpType::Info, None)] {
+    for (kind, consumed) in [
+        (OpType::Ok, 1),
+        (OpType::Ok, 2),
+        (OpType::Info, 1),
+        (OpType::Info, 2),
+    ] {
         let history = LibraryRun::new(&[1, 2])
+            .consume(&SWAPPED[..consumed])
             .ack(&[(0, 2)])
-            .send(kind, offset, 1)
+            .send(kind, (kind == OpType::Ok).then_some(1), 1)
             .history(SWAPPED);
         let mut stream = LogStream::new(history.header().cloned());
         history

@@ -15,7 +15,7 @@ pub fn next_step(outcome: Outcome, verdict: &Verdict, meta: &RunMeta) -> Option<
     match outcome {
         Outcome::Broken => Some(format!(
             "`plimsoll shrink {run}{}` finds the fewest faults that show this",
-            match meta.system.starts_with(BUILT_IN) {
+            match can_be_simulated(meta) {
                 true => "",
                 false => " --real 3",
             }
@@ -26,6 +26,12 @@ pub fn next_step(outcome: Outcome, verdict: &Verdict, meta: &RunMeta) -> Option<
         }
         _ => None,
     }
+}
+
+/// Only the built-in broker and the raw client run in virtual time.
+fn can_be_simulated(meta: &RunMeta) -> bool {
+    let is_library = |(name, value): &(String, String)| name == "client" && value != "raw";
+    meta.system.starts_with(BUILT_IN) && !meta.settings.iter().any(is_library)
 }
 
 /// The options under which the same faults may lose nothing, where there are any.

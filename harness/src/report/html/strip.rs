@@ -72,6 +72,9 @@ pub fn strip(verdict: &Verdict, losses: &LossReport) -> String {
             cells.push(cell("", name, &count(number), note));
         }
     };
+    if let Some(reordered) = measures.reordered {
+        further("Reordered", reordered, "within a producer");
+    }
     further("Unverified", measures.unverified, "acked, not read");
     further("Late", measures.late, "after the barrier");
     further(
