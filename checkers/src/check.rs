@@ -149,11 +149,14 @@ fn doubts(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
     } else if facts.history.header().is_some() && measures.attempted > 0 {
         doubts.push("the run ended before its final reads".to_owned());
     }
-    if measures.unverified > 0 {
-        doubts.push(format!(
-            "{} acknowledged records were read by nobody",
-            measures.unverified
-        ));
+    let unread = measures.unverified.saturating_sub(measures.removed.unread);
+    if unread > 0 {
+        doubts.push(format!("{unread} acknowledged records were read by nobody"));
+    } else if measures.acked > 0 && measures.unverified == measures.acked {
+        doubts.push(
+            "every acknowledged record was removed before it was read; raise the retention limits"
+                .to_owned(),
+        );
     }
     doubts
 }

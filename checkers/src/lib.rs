@@ -34,7 +34,7 @@ pub use facts::faults::FaultWindow;
 pub use finding::Finding;
 pub use measures::{
     AtPlace, Availability, FaultWindowMeasures, Lag, Latency, LostRecord, Measures,
-    PROOF_MARGIN_NS, Unavailable, Unseen, realtime_lag, unseen_series,
+    PROOF_MARGIN_NS, Removed, Unavailable, Unseen, realtime_lag, unseen_series,
 };
 pub use stored::{Stored, StoredFinding, StoredVerdict};
 pub use totals::Totals;

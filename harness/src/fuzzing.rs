@@ -13,7 +13,7 @@ use crate::clients::registers::{
     protocol_for_roles,
 };
 use crate::clients::{
-    ConfigResource, Fetch, HighWatermarks, LogEnds, NewTopic, Produce, Request,
+    ConfigResource, Fetch, HighWatermarks, LogEnds, NewTopic, Produce, RecordFormat, Request,
     library::said as producer_said,
 };
 use crate::evidence::{DiskEvidence, read_batches};
@@ -73,6 +73,7 @@ static KAFKA_REQUESTS: LazyLock<[Request; 11]> = LazyLock::new(|| {
         }),
         Request::InitProducerId,
         Request::Produce(Produce {
+            format: RecordFormat::default(),
             partition: 0,
             value: 1,
             acks: 1,

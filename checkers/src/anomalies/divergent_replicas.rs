@@ -2,7 +2,8 @@
 //! barrier.
 //!
 //! Only logs that were read are compared, over what both covered. Never
-//! permitted: after settling every replica follows one leader.
+//! permitted: after settling every replica follows one leader. Each replica
+//! compacts its own log, so either may lack a superseded record.
 
 use super::{Checker, Find, witness};
 use crate::facts::{Facts, FinalLog, Partition};
@@ -46,9 +47,19 @@ fn compare(
         let both = left.covers(record.0) && right.covers(record.0);
         record.0 >= start && record.0 < end && both
     };
-    let mut left = left.records(&partition.reads).filter(within);
-    let mut right = right.records(&partition.reads).filter(within);
+    let mut left = left.records(&partition.reads).filter(within).peekable();
+    let mut right = right.records(&partition.reads).filter(within).peekable();
+    let compacted = |&(offset, value): &(i64, i64), other: Option<&(i64, i64)>| {
+        other.is_none_or(|other| other.0 > offset)
+            && partition.cleaned.is_compacted()
+            && partition.is_removable(offset, value)
+    };
     loop {
+        if left.next_if(|one| compacted(one, right.peek())).is_some()
+            || right.next_if(|one| compacted(one, left.peek())).is_some()
+        {
+            continue;
+        }
         match (left.next(), right.next()) {
             (None, None) => return None,
             (one, other) if one == other => {}

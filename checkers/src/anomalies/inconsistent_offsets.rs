@@ -179,11 +179,14 @@ fn scope_of_claims(partition: &Partition<'_>, offset: i64, conflict: &Conflict) 
         .acks
         .iter()
         .filter(|(value, _)| !conflict.reads.contains_key(value));
+    // After cleanup it may be unknown which record was lost. No `lost-write` reports it then.
+    let removed = |(_, row): (&i64, &u32)| partition.sends[*row as usize].is_removed();
+    let loss_is_reported = partition.verified() && !beyond_reads.clone().any(removed);
     let stubborn = beyond_reads.filter(|(_, row)| confirmed(row)).count();
     // One confirmed ack is the offset's owner, unless a read shows another.
     match (
         stubborn > usize::from(conflict.reads.is_empty()),
-        partition.verified(),
+        loss_is_reported,
     ) {
         (true, _) => Scope::Any,
         (false, true) => Scope::Lost,

@@ -7,7 +7,8 @@
 //! passes over its offset and nobody sees it afterwards; and in histories of
 //! consumers that do not say where they begin, when a later record was read
 //! and it never was (Jepsen's `lost-write`, `jepsen.tests.kafka`).
-//! What no read covers is `unverified`, never lost.
+//! What no read covers is `unverified`, never lost. Neither is what retention
+//! or compaction removed (`facts::cleanup`).
 
 use super::{Checker, Find, witness};
 use crate::facts::records::{NEVER, Send};
@@ -26,7 +27,7 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, found: &mut Found) {
     if partition.verified() {
         let sends = partition.sends.iter();
         for send in sends.filter(|send| partition.is_lost(send)) {
-            if let Some(log) = partition.witnessing(send.offset) {
+            if let Some(log) = partition.witnessing(send, send.offset) {
                 absent(facts, partition, log, send, found);
             }
         }
@@ -60,6 +61,7 @@ fn absent(
         (Some(record), _) => format!("; that offset holds {}", partition.named(record.1)),
         // The barrier was the last record to be written.
         (None, Some(offset)) if offset > barrier => format!("; the log ends at {barrier}"),
+        (None, Some(offset)) if send.absence.is_some() => not_cleanup(partition, send, offset),
         (None, _) => String::new(),
     };
     let sentence = format!(
@@ -72,6 +74,18 @@ fn absent(
         proved,
         finding(facts, partition, send, read.index, sentence),
     );
+}
+
+/// Says why retention and compaction do not explain a missing record.
+fn not_cleanup(partition: &Partition<'_>, send: &Send, offset: i64) -> String {
+    let log_start = partition.cleaned.log_start;
+    if partition.is_removable(offset, send.value) {
+        "; a consumer read another record at that offset".to_owned()
+    } else if offset < log_start {
+        format!("; the log starts at {log_start}, but the record was within the retention limits")
+    } else {
+        "; neither retention nor compaction explains it".to_owned()
+    }
 }
 
 fn passed(facts: &Facts<'_>, partition: &Partition<'_>, send: &Send, row: u32, found: &mut Found) {

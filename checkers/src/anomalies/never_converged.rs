@@ -33,6 +33,7 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, found: &mut Found) {
 
 fn records(partition: &Partition<'_>, log: &FinalLog<'_>) -> Vec<(i64, i64)> {
     let mut records: Vec<(i64, i64)> = log.records(&partition.reads).collect();
+    records.retain(|&(offset, value)| !partition.is_removable(offset, value));
     records.sort_unstable();
     records.dedup();
     records

@@ -209,6 +209,7 @@ impl<'h> Builder<'h> {
         self.prove();
         for partition in &mut self.partitions {
             partition.complete();
+            partition.account_for_cleanup(self.history);
             partition.holes = holes::find(partition);
         }
         self.partitions.sort_by_key(|partition| partition.key);

@@ -83,7 +83,9 @@ fn walk(
         }
         while records.next_if(|record| record.0 < offset).is_some() {}
         let shown = records.peek().is_some_and(|record| record.0 == offset);
-        if let Some(value) = partition.known[place].filter(|_| !shown) {
+        if let Some(value) = partition.known[place].filter(|_| !shown)
+            && !partition.may_be_skipped(offset, value)
+        {
             let inner = offset > first_read;
             holes.push(Hole {
                 read: row,

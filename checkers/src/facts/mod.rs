@@ -4,6 +4,7 @@
 //! derived from those rows. Nothing here accuses.
 
 mod build;
+mod cleanup;
 pub(crate) mod cluster;
 pub(crate) mod copies;
 pub(crate) mod faults;

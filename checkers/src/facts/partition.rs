@@ -4,9 +4,10 @@
 
 use std::collections::BTreeMap;
 
+use super::cleanup::Cleaned;
 use super::final_log::FinalLog;
 use super::ranks::Ranks;
-use super::records::{Barrier, Ended, Event, Hole, NEVER, Read, Send, widen};
+use super::records::{Absence, Barrier, Ended, Event, Hole, NEVER, Read, Send, widen};
 use crate::history::words;
 
 /// One partition's tables.
@@ -32,6 +33,8 @@ pub(crate) struct Partition<'h> {
     pub holes: Vec<Hole>,
     /// (read, index of the record) of values that nobody sent here.
     pub strangers: Vec<(u32, u32)>,
+    /// What retention and compaction may have removed.
+    pub cleaned: Cleaned,
     values: Ranks,
     by_value: Vec<u32>,
 }
@@ -51,6 +54,7 @@ impl<'h> Partition<'h> {
             known: Vec::new(),
             holes: Vec::new(),
             strangers: Vec::new(),
+            cleaned: Cleaned::default(),
             values: Ranks::none(),
             by_value: Vec::new(),
         }
@@ -101,14 +105,17 @@ impl<'h> Partition<'h> {
         let consumed = self
             .sends
             .iter()
-            .filter(|send| send.first_consumed != NEVER);
-        let consumed = consumed.filter_map(|send| send.read_at.map(|at| at.0));
-        let kept = (0..self.known.len()).filter(|&place| self.known[place].is_some());
-        let kept = kept.map(|place| self.offsets.number(place));
+            .filter(|send| send.first_consumed != NEVER && send.absence.is_none());
+        let consumed = consumed.filter_map(|send| send.read_at.map(|at| (at.0, send.value)));
+        let kept = self.known.iter().enumerate();
+        let kept = kept.filter_map(|(place, value)| Some((self.offsets.number(place), (*value)?)));
         let mut open = self.complete_finals().filter(|log| log.is_broken());
         open.find_map(|log| {
             let mut known = consumed.clone().chain(kept.clone());
-            known.find(|&offset| offset < barrier && !log.covers(offset))
+            known.find_map(|(offset, value)| {
+                let unread = offset < barrier && !log.covers(offset);
+                (unread && !self.is_removable(offset, value)).then_some(offset)
+            })
         })
     }
 
@@ -133,7 +140,11 @@ impl<'h> Partition<'h> {
     }
 
     /// A final log up to the barrier that would show a record at this offset, or wherever it stood.
-    pub(crate) fn witnessing(&self, offset: Option<i64>) -> Option<&FinalLog<'h>> {
+    /// In a cleaned partition, any final log is a witness to what is gone, and none to what was removed.
+    pub(crate) fn witnessing(&self, send: &Send, offset: Option<i64>) -> Option<&FinalLog<'h>> {
+        if let Some(absence) = send.absence {
+            return self.reference().filter(|_| absence == Absence::Gone);
+        }
         self.complete_finals().find(|log| match offset {
             Some(offset) => log.covers(offset),
             None => log.gaps.is_empty(),
@@ -143,7 +154,7 @@ impl<'h> Partition<'h> {
     /// The value is certainly not in the partition any more, though its offset
     /// (where known) lies in what the final reads covered.
     pub(crate) fn is_gone(&self, send: &Send, offset: Option<i64>) -> bool {
-        send.kept_at.is_none() && self.witnessing(offset).is_some()
+        send.kept_at.is_none() && self.witnessing(send, offset).is_some()
     }
 
     /// The record may take part in checks of order: it is in the end's log, or

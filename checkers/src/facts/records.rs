@@ -16,6 +16,17 @@ pub(crate) enum Ended {
     Info,
 }
 
+/// Why a record is in no final log of a topic with retention or compaction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Absence {
+    /// Retention may have deleted it.
+    Expired,
+    /// A later record has the same key.
+    Compacted,
+    /// Neither explains it.
+    Gone,
+}
+
 /// One append of one value.
 #[derive(Debug, Clone)]
 pub(crate) struct Send {
@@ -40,10 +51,12 @@ pub(crate) struct Send {
     pub last_read: u32,
     /// First ok read outside the final reads.
     pub first_consumed: u32,
-    /// Lowest and highest offset at which final logs hold the value.
+    /// Lowest and highest offset at which final logs hold the value, or held it before cleanup.
     pub kept_at: Option<(i64, i64)>,
     /// Lowest and highest offset at which any ok read showed the value.
     pub read_at: Option<(i64, i64)>,
+    /// Set only in partitions that were cleaned.
+    pub absence: Option<Absence>,
 }
 
 impl Send {
@@ -64,12 +77,18 @@ impl Send {
             first_consumed: NEVER,
             kept_at: None,
             read_at: None,
+            absence: None,
         }
     }
 
     /// Whether the system took responsibility for the record.
     pub(crate) fn acked(&self) -> bool {
         (self.ended == Ended::Ok || self.proven) && self.acks != Some(0)
+    }
+
+    /// Retention or compaction explains why the record is in no final log.
+    pub(crate) fn is_removed(&self) -> bool {
+        matches!(self.absence, Some(Absence::Expired | Absence::Compacted))
     }
 
     /// A producer's acknowledged record.

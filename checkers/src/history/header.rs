@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use super::Cleanup;
 use crate::promise::Promise;
 
 /// Everything that the recorder knew before (and, for barriers, after) the ops.
@@ -49,6 +50,9 @@ pub struct TopicInfo {
     /// it; else the history's `barrier` ops say it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub barrier: Option<i64>,
+    /// What the broker may remove on purpose; `None` if the recorder did not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cleanup: Option<Cleanup>,
     /// Fields that this version does not know.
     #[serde(flatten)]
     pub extra: Map<String, Value>,

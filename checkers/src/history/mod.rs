@@ -8,6 +8,7 @@
 
 use std::borrow::Cow;
 
+mod cleanup;
 mod error;
 mod header;
 mod lines;
@@ -21,6 +22,7 @@ mod validate;
 mod value;
 pub mod words;
 
+pub use cleanup::{Cleanup, record_key};
 pub use error::HistoryError;
 pub use header::{Header, TopicInfo};
 pub(crate) use lines::Lines;

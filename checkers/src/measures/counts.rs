@@ -2,10 +2,40 @@
 
 use std::collections::BTreeSet;
 
+use serde::Serialize;
+
 use super::Measures;
 use crate::anomalies;
-use crate::facts::records::{Ended, Send};
+use crate::facts::records::{Absence, Ended, Send};
 use crate::facts::{Facts, Partition};
+
+/// Successful sends whose absence from the final logs is explained by the cleanup policy.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+pub struct Removed {
+    /// Below the log start offset.
+    pub by_retention: u64,
+    /// Superseded by a later record with the same key.
+    pub by_compaction: u64,
+    /// Those of both kinds that no consumer read first, so that a loss would have gone unnoticed.
+    /// If they were acknowledged, they also count as unverified.
+    pub unread: u64,
+}
+
+impl Removed {
+    /// Records removed by either mechanism.
+    pub fn total(&self) -> u64 {
+        self.by_retention + self.by_compaction
+    }
+
+    fn count(&mut self, send: &Send) {
+        match (send.ended, send.absence) {
+            (Ended::Ok, Some(Absence::Expired)) => self.by_retention += 1,
+            (Ended::Ok, Some(Absence::Compacted)) => self.by_compaction += 1,
+            _ => return,
+        }
+        self.unread += u64::from(send.read_at.is_none());
+    }
+}
 
 pub(super) fn count(facts: &Facts<'_>) -> Measures {
     let mut measures = Measures::default();
@@ -29,6 +59,7 @@ fn count_send(
     measures: &mut Measures,
 ) {
     measures.attempted += 1;
+    measures.removed.count(send);
     match (send.ended, send.acks) {
         (Ended::Ok, Some(0)) => {
             measures.unacknowledged += 1;

@@ -13,6 +13,7 @@ use serde::Serialize;
 
 pub use availability::{AtPlace, Availability, Unavailable};
 pub(crate) use availability::{Both, clients_by_place};
+pub use counts::Removed;
 pub(crate) use latency::Latencies;
 pub use latency::Latency;
 pub use lost::{LostRecord, PROOF_MARGIN_NS};
@@ -61,6 +62,8 @@ pub struct Measures {
     pub late: u64,
     /// Acknowledged records of which nothing can be told.
     pub unverified: u64,
+    /// Records that retention or compaction removed. They are not lost.
+    pub removed: Removed,
     /// Reads that missed what had been acknowledged before they began.
     #[serde(skip)]
     pub stale_reads: u64,

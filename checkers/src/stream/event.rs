@@ -32,7 +32,7 @@ pub struct Event {
     pub kind: Kind,
     /// acks of a send (0, 1 or -1), where it was said.
     pub acks: Option<i8>,
-    /// A barrier's send.
+    /// A barrier's send, or a final read.
     pub barrier: bool,
     /// Where the client lives, as the stream numbers places.
     pub place: u8,

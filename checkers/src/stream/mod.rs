@@ -170,6 +170,7 @@ impl LogStream {
         let replicas = topic.map_or(0, |topic| usize::from(topic.replication_factor));
         let mut partition = Partition::new(self.places.names.len());
         partition.replication_factor = (replicas > 0).then_some(replicas);
+        partition.cleanup = topic.and_then(|topic| topic.cleanup);
         partition.barrier = topic.and_then(|topic| topic.barrier);
         self.keys.insert(key.to_owned(), number);
         self.names.push(key.to_owned());
@@ -303,11 +304,12 @@ impl LogStream {
 
     fn fail_read(&mut self, event: &Event, index: u64) -> Result<(), String> {
         let asked = self.end_read(event)?;
+        let is_final = self.clients[event.process as usize].barrier;
         let Some(partition) = self.partitions.get_mut(asked as usize) else {
             return Ok(());
         };
         if !partition.tainted
-            && let Err(trouble) = partition.refuse_read(event, asked)
+            && let Err(trouble) = partition.refuse_read(event, asked, is_final)
         {
             self.taint(asked, index, trouble);
         }

@@ -66,7 +66,7 @@ impl LogStream {
                 OpType::Fail | OpType::Info => Kind::ReadFailed,
             },
             acks: None,
-            barrier: false,
+            barrier: known.is_some_and(|(_, info)| info.is_final),
             place: self.place(op.client.as_deref()),
             producer: None,
             attempts: 1,

@@ -18,6 +18,7 @@ use super::replicas::{Cursor, FinalLog};
 use super::service::Service;
 use super::tally::Tally;
 use super::values::Values;
+use crate::history::Cleanup;
 
 /// What is wrong, or cannot be told while the events go by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,6 +53,7 @@ pub(super) struct Partition {
     /// An op was begun that writes to it, or one was answered that reads it.
     pub named: bool,
     pub replication_factor: Option<usize>,
+    pub cleanup: Option<Cleanup>,
     pub floors: Floors,
     pub barrier: Option<i64>,
     pub records_sent: u64,
@@ -78,6 +80,7 @@ impl Partition {
             tainted: false,
             named: false,
             replication_factor: None,
+            cleanup: None,
             floors: Floors::NONE,
             barrier: None,
             records_sent: 0,
@@ -139,11 +142,19 @@ impl Partition {
     }
 
     /// A read that got no answer had `asked` for this partition.
-    pub(super) fn refuse_read(&mut self, event: &Event, asked: u32) -> Result<(), Trouble> {
+    pub(super) fn refuse_read(
+        &mut self,
+        event: &Event,
+        asked: u32,
+        is_final: bool,
+    ) -> Result<(), Trouble> {
         if event.partition != asked && event.partition != super::NOWHERE {
             return Err(Trouble::Beyond("a read whose ends do not agree"));
         }
         self.named |= event.partition == asked;
+        if is_final {
+            return self.forget_read(event.process, event.place);
+        }
         self.service.reads.refuse(event.process, event.time);
         if let Some(service) = self.at_place(event.place) {
             service.reads.refuse(event.process, event.time);
@@ -310,6 +321,9 @@ impl Partition {
             .unplaced
             .values()
             .any(|send| send.answered == Answered::Acked);
+        if self.cleanup.is_some() && self.finals.iter().any(|log| log.start > 0) {
+            return Err(Trouble::Beyond("records below the log start offset"));
+        }
         let whole = |log: &&FinalLog| {
             log.next > barrier && !log.stepped_over && log.start <= self.offsets.start()
         };

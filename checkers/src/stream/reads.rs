@@ -49,6 +49,10 @@ impl Partition {
         if answer.from < 0 || records.last().is_some_and(|record| record.0 > MAX_OFFSET) {
             return Err(Trouble::Beyond("an offset beyond all bounds"));
         }
+        let is_compacted = self.cleanup.is_some_and(|it| it.compacted_keys.is_some());
+        if is_compacted && has_gaps(answer.from, records) {
+            return Err(Trouble::Beyond("a read of a compacted part of the log"));
+        }
         if answer.is_final {
             self.follow_final(answer, records);
         }
@@ -79,14 +83,20 @@ impl Partition {
     /// Availability, to which final reads do not count.
     #[inline]
     fn serve(&mut self, read: &Read<'_>) -> Result<(), Trouble> {
-        let end = |service: &mut super::service::Service| match read.answer.is_final {
-            true => service.reads.forget(read.process),
-            false => {
-                service.reads.serve(read.time);
-                Ok(())
-            }
-        };
-        let at_place = self.at_place(read.place).map_or(Ok(()), end);
+        if read.answer.is_final {
+            return self.forget_read(read.process, read.place);
+        }
+        self.service.reads.serve(read.time);
+        if let Some(service) = self.at_place(read.place) {
+            service.reads.serve(read.time);
+        }
+        Ok(())
+    }
+
+    /// Takes a final read out of the availability figures.
+    pub(super) fn forget_read(&mut self, process: u32, place: u8) -> Result<(), Trouble> {
+        let end = |service: &mut super::service::Service| service.reads.forget(process);
+        let at_place = self.at_place(place).map_or(Ok(()), end);
         end(&mut self.service)
             .and(at_place)
             .map_err(|Mixed| Trouble::Beyond("final reads beside those of consumers"))
@@ -274,6 +284,11 @@ impl Partition {
         }
         Ok(rest)
     }
+}
+
+fn has_gaps(from: i64, records: &[(i64, i64)]) -> bool {
+    let last = records.last();
+    last.is_some_and(|last| last.0.abs_diff(from) >= records.len() as u64)
 }
 
 /// A batch may begin below the offset asked for; that is no answer.

@@ -141,6 +141,7 @@ fn scan_poll<'l>(
         scan.skip(b"}")?;
     }
     scan.skip(b"}")?;
+    event.barrier = read.is_some_and(|(_, answer)| answer.is_final);
     if event.kind != Kind::ReadOk {
         let key = read
             .map(|(key, _)| std::str::from_utf8(key))

@@ -10,6 +10,7 @@
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on ends")]
 
 mod attribution;
+mod cleanup;
 mod library_run;
 mod measured;
 mod model;

@@ -25,6 +25,7 @@ use plimsoll_nemesis::schedule::Schedule;
 use self::args::BenchWhat;
 use self::null_server::NullServer;
 use crate::clients::NewTopic;
+use crate::clients::RecordFormat;
 use crate::exit::Exit;
 use crate::journal::Recorder;
 use crate::runner::real::{self, KnownNodes, Run, StateSource, Watcher, Wiring};
@@ -136,6 +137,7 @@ fn config(args: &BenchArgs) -> SessionConfig {
         }],
         clients: plan_clients(args.concurrency, Placement::Everywhere, 1),
         send: SendPolicy {
+            format: RecordFormat::default(),
             by: SendBy::Request,
             acks: 1,
             retries: 0,

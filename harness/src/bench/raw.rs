@@ -14,6 +14,7 @@ use super::clusters::Cluster;
 use super::turns::median;
 use super::{Silent, count, header, millis};
 use crate::clients::NewTopic;
+use crate::clients::RecordFormat;
 use crate::journal::Recorder;
 use crate::runner::real::{self, KnownNodes, Run, StateSource, Wiring};
 use crate::session::{NodeInfo, SendBy, SendPolicy, Session, SessionConfig};
@@ -140,6 +141,7 @@ fn config(kind: Kind, seconds: f64, layout: &Layout, topic: &str) -> SessionConf
         nodes: layout.nodes.iter().map(node).collect(),
         clients: (1..=kind.connections).map(client).collect(),
         send: SendPolicy {
+            format: RecordFormat::default(),
             by: SendBy::Request,
             acks: kind.acks,
             retries: 0,

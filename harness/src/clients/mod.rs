@@ -4,7 +4,10 @@
 pub mod kafka;
 pub mod library;
 pub mod outcome;
+mod record_format;
 pub mod registers;
+
+pub use record_format::RecordFormat;
 
 use plimsoll_checkers::history::StoredBatch;
 
@@ -33,6 +36,7 @@ pub struct Produce {
     pub acks: i16,
     pub timeout_ms: i32,
     pub sequence: Option<Sequence>,
+    pub format: RecordFormat,
 }
 
 /// One read of one partition from an explicit offset.
@@ -94,6 +98,8 @@ pub enum Request {
     Metadata,
     /// Asks a replica itself, follower or leader, for its log end offsets.
     LogEnds(LogEnds),
+    /// Asks a replica for the log start offset of one partition.
+    LogStart(i32),
     /// Asks a replica itself for its high watermarks.
     HighWatermarks(HighWatermarks),
     /// Asks who leads the controllers.

@@ -107,13 +107,21 @@ pub fn read_batches(segment: &Bytes, found: &mut Vec<DiskRecord>) -> Result<(), 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::clients::RecordFormat;
     use crate::clients::kafka::encode_batch;
     use plimsoll_broker::kafka::batch::stamp;
 
     fn segment(folder: &Path, first: i64, values: &[i64]) -> PathBuf {
         let batches = (first..).zip(values);
         let bytes: Vec<u8> = batches
-            .flat_map(|(offset, value)| stamp(&encode_batch(*value, 1, None), offset, 4).to_vec())
+            .flat_map(|(offset, value)| {
+                stamp(
+                    &encode_batch(*value, 1, None, RecordFormat::default()),
+                    offset,
+                    4,
+                )
+                .to_vec()
+            })
             .collect();
         let path = folder.join(format!("{first:020}.log"));
         fs::write(&path, bytes).expect("room");

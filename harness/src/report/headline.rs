@@ -4,7 +4,7 @@ use plimsoll_checkers::promise::{Acks, Promise, Replication};
 use plimsoll_checkers::{Component, Validity, Verdict};
 
 use super::attribution::sole_component;
-use super::numbers::count;
+use super::numbers::{count, counted};
 
 const VALID: &str = "Valid";
 
@@ -60,6 +60,15 @@ pub fn headline(verdict: &Verdict, what_happened: &str) -> Headline {
         headline.why = format!("{} {what_happened}", headline.why)
             .trim_end()
             .to_owned();
+    }
+    let unread = verdict.measures.removed.unread;
+    if unread > 0 {
+        let why = format!(
+            "{} {} could not be verified because of retention or compaction.",
+            headline.why,
+            counted(unread, "record")
+        );
+        why.trim_start().clone_into(&mut headline.why);
     }
     if let Some(stopped) = &verdict.stopped {
         if headline.tag == VALID {
@@ -182,6 +191,9 @@ fn kept(verdict: &Verdict) -> Headline {
                 }
             ),
         },
+        acked if measures.unverified > 0 => {
+            format!("No loss was found ({} acknowledged).", count(acked))
+        }
         acked => format!(
             "No acknowledged record was lost ({} acknowledged).",
             count(acked)

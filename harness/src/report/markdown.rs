@@ -9,6 +9,7 @@ use super::headline::{Outcome, headline, never_began};
 use super::losses::{COUNTED_TWICE, LossReport, after, outage};
 use super::lost::{ranges, span};
 use super::numbers::{at, count, duration_ms, outage_ms, share};
+use super::removed;
 use super::sides::sides;
 use super::terminal::{LOST_COUNT_AS_WRITES, in_the_log};
 use super::{RunMeta, attribution};
@@ -133,6 +134,20 @@ fn numbers(verdict: &Verdict, losses: &LossReport) -> String {
             lost => format!("{} of acknowledged", share(lost, measures.acked)),
         },
     );
+    if measures.removed.total() > 0 {
+        row(
+            "removed",
+            count(measures.removed.total()),
+            removed::causes(measures),
+        );
+    }
+    if measures.unverified > 0 {
+        row(
+            "unverified",
+            count(measures.unverified),
+            removed::why_unverified(measures).to_owned(),
+        );
+    }
     row("duplicates", count(measures.duplicates), String::new());
     for (name, anomalies) in OTHER_FATES {
         let found: u64 = anomalies

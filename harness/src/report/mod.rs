@@ -19,6 +19,7 @@ mod meta;
 mod next;
 pub mod numbers;
 mod object;
+mod removed;
 mod scene;
 mod sides;
 mod staged;

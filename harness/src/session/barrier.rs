@@ -8,7 +8,7 @@ use super::endgame::{Open, RETRY_NS};
 use super::messages::{ClientId, Command, NodeIndex};
 use super::timers::TimerKind;
 use super::{Out, Reply, Session, record};
-use crate::clients::{Produce, Request, Response, outcome};
+use crate::clients::{Produce, RecordFormat, Request, Response, outcome};
 
 const BARRIER_TIMEOUT_MS: i32 = 3000;
 const ACKS_ALL: i16 = -1;
@@ -37,6 +37,11 @@ impl Session {
             acks: ACKS_ALL,
             timeout_ms: BARRIER_TIMEOUT_MS,
             sequence: None,
+            // A compacted topic rejects null keys.
+            format: RecordFormat {
+                keys: self.config.send.format.keys,
+                ..RecordFormat::default()
+            },
         });
         let timeout_ms = u64::try_from(BARRIER_TIMEOUT_MS).unwrap_or(0) + 500;
         out.push(Command::Send {

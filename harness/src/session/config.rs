@@ -3,7 +3,7 @@
 
 use plimsoll_nemesis::schedule::Schedule;
 
-use crate::clients::NewTopic;
+use crate::clients::{NewTopic, RecordFormat};
 use crate::workload::ClientPlan;
 
 /// A node that the session knows.
@@ -36,6 +36,7 @@ pub struct SendPolicy {
     pub idempotent: bool,
     /// How long a broker may take over one request.
     pub request_timeout_ms: u64,
+    pub format: RecordFormat,
 }
 
 /// Everything that a session needs.

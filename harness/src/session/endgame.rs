@@ -10,6 +10,7 @@ use plimsoll_checkers::history::OpType;
 use super::cluster::Agreement;
 use super::messages::{ClientId, Command, NodeIndex};
 use super::phase::Phase;
+use super::seek::SeekingFetch;
 use super::{Out, Reply, Session, record};
 
 const MS: u64 = 1_000_000;
@@ -27,6 +28,8 @@ pub(super) struct Open {
 #[derive(Clone, Debug, Default)]
 pub(super) struct FinalRead {
     pub(super) position: i64,
+    /// The poll in progress.
+    pub(super) poll: Option<SeekingFetch>,
     pub(super) done: bool,
     pub(super) process: Option<u64>,
 }
@@ -102,7 +105,7 @@ impl Session {
         match self.purpose(client) {
             (partition, None) => self.barrier_reply(client, partition, &open, result, out),
             (partition, Some(node)) => {
-                self.final_reply(client, partition, node, &open, result, out);
+                self.final_step(client, partition, node, &open, result, out);
             }
         }
     }

@@ -1,10 +1,13 @@
-//! The final read: every replica of every partition from its first offset,
+//! The final read: every replica of every partition from its log start offset,
 //! until it shows the acknowledged barrier.
+
+use std::ops::ControlFlow;
 
 use super::config::key;
 use super::endgame::{FinalRead, Open, RETRY_NS};
 use super::messages::{ClientId, Command, NodeIndex};
 use super::phase::Phase;
+use super::seek::SeekingFetch;
 use super::timers::TimerKind;
 use super::{Out, Reply, Session, record};
 use crate::clients::{Fetch, Request, Response, outcome};
@@ -48,9 +51,6 @@ impl Session {
         };
         let known = self.endgame.reads.get(&client).cloned().unwrap_or_default();
         let process = known.process.unwrap_or_else(|| self.take_process());
-        if let Some(read) = self.endgame.reads.get_mut(&client) {
-            read.process = Some(process);
-        }
         self.endgame.open.insert(
             client,
             Open {
@@ -71,19 +71,24 @@ impl Session {
             &actor,
             &key,
             known.position,
+            true,
         ))));
-        let request = Request::Fetch(Fetch {
+        let fetch = Fetch {
             partition,
             offset: known.position,
             leader_epoch,
             any_replica: node != leader,
             max_wait_ms: READ_WAIT_MS,
             max_bytes: READ_BYTES,
-        });
+        };
+        if let Some(read) = self.endgame.reads.get_mut(&client) {
+            read.process = Some(process);
+            read.poll = Some(SeekingFetch::new(fetch.clone()));
+        }
         out.push(Command::Send {
             client,
             node,
-            request,
+            request: Request::Fetch(fetch),
             timeout_ms: READ_TIMEOUT_MS,
         });
     }
@@ -93,7 +98,42 @@ impl Session {
         format!("final-{}-{key}", self.cluster.name(node))
     }
 
-    pub(super) fn final_reply(
+    /// Handles a response, which either ends the poll or moves it to the log start offset.
+    pub(super) fn final_step(
+        &mut self,
+        client: ClientId,
+        partition: i32,
+        node: NodeIndex,
+        open: &Open,
+        result: Reply,
+        out: Out<'_>,
+    ) {
+        let Some(FinalRead {
+            position,
+            poll: Some(poll),
+            ..
+        }) = self.endgame.reads.get_mut(&client)
+        else {
+            return;
+        };
+        match poll.step(result) {
+            ControlFlow::Continue(request) => {
+                self.endgame.open.insert(client, open.clone());
+                out.push(Command::Send {
+                    client,
+                    node,
+                    request,
+                    timeout_ms: READ_TIMEOUT_MS,
+                });
+            }
+            ControlFlow::Break(result) => {
+                *position = poll.fetch.offset;
+                self.final_reply(client, partition, node, open, result, out);
+            }
+        }
+    }
+
+    fn final_reply(
         &mut self,
         client: ClientId,
         partition: i32,

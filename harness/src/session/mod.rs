@@ -22,6 +22,7 @@ mod phase;
 mod polls;
 mod record;
 mod refresh;
+mod seek;
 mod sends;
 mod set_up;
 mod settle;

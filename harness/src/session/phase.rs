@@ -102,6 +102,9 @@ impl Session {
 
     /// Settling starts when no op is open and no fault is on.
     fn advance_heal(&mut self, out: Out<'_>) {
+        if self.now_ns >= self.endgame.deadline_ns {
+            self.abandon_overdue_sends(out);
+        }
         if self.workers.iter().all(super::worker::Worker::is_idle) && self.faults.all_healed() {
             self.enter(Phase::Settle, out);
             self.settle(out);

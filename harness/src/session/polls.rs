@@ -1,10 +1,13 @@
 //! Consumers: each read names its offset and its replica. A position moves
-//! only by what was read; it is never reset, for a reset would hide a loss.
+//! only forward, by what was read or what retention deleted: a reset would hide a loss.
+
+use std::ops::ControlFlow;
 
 use plimsoll_checkers::history::ReadInfo;
 
 use super::config::{SendBy, key};
 use super::messages::{Command, NodeIndex};
+use super::seek::SeekingFetch;
 use super::worker::{PollOp, State};
 use super::{Out, Reply, Session, record};
 use crate::clients::{Fetch, Request, Response, outcome};
@@ -13,6 +16,9 @@ use crate::workload::ReadFrom;
 /// How long a broker may hold a read that has nothing to give.
 const MAX_WAIT_MS: i32 = 50;
 const MAX_BYTES: i32 = 64 * 1024;
+/// Consumers fetch more bytes when records are large, to keep ahead of retention.
+const RECORDS_PER_POLL: i32 = 64;
+const MAX_BYTES_LARGE: i32 = 4 << 20;
 const READ_TIMEOUT_MS: u64 = 1500;
 
 impl Session {
@@ -31,31 +37,29 @@ impl Session {
             .copied()
             .unwrap_or(0);
         let key = key(&self.config.topic.name, partition);
-        let line = record::poll_invoke(&self.actor(worker, node.as_deref()), &key, offset);
+        let line = record::poll_invoke(&self.actor(worker, node.as_deref()), &key, offset, false);
         out.push(Command::Record(Box::new(line)));
         let Some((node, leader_epoch)) = target else {
             return self.fail_poll(worker, None, "no replica is known here".to_owned(), out);
         };
-        let offset = self.workers[worker]
-            .positions
-            .get(&partition)
-            .copied()
-            .unwrap_or(0);
-        self.workers[worker].state = State::Polling(PollOp {
-            partition,
-            from: offset,
-            node,
-            leader_epoch,
-        });
-        let (max_wait_ms, max_bytes) = (MAX_WAIT_MS, MAX_BYTES);
-        let request = Request::Fetch(Fetch {
+        let record_size = i32::try_from(self.config.send.format.size.unwrap_or(0)).unwrap_or(0);
+        let fetch = Fetch {
             partition,
             offset,
             leader_epoch,
             any_replica: matches!(from, ReadFrom::Any(_)),
-            max_wait_ms,
-            max_bytes,
-        });
+            max_wait_ms: MAX_WAIT_MS,
+            max_bytes: record_size
+                .saturating_mul(RECORDS_PER_POLL)
+                .clamp(MAX_BYTES, MAX_BYTES_LARGE),
+        };
+        let read = SeekingFetch::new(fetch.clone());
+        self.send_poll(worker, PollOp { node, read }, Request::Fetch(fetch), out);
+    }
+
+    fn send_poll(&mut self, worker: usize, op: PollOp, request: Request, out: Out<'_>) {
+        let node = op.node;
+        self.workers[worker].state = State::Polling(op);
         out.push(Command::Send {
             client: worker,
             node,
@@ -84,7 +88,18 @@ impl Session {
         Some((self.cluster.node_of_id(id)?, known.leader_epoch))
     }
 
-    pub(super) fn poll_reply(&mut self, worker: usize, op: PollOp, result: Reply, out: Out<'_>) {
+    pub(super) fn poll_reply(
+        &mut self,
+        worker: usize,
+        mut op: PollOp,
+        result: Reply,
+        out: Out<'_>,
+    ) {
+        let result = match op.read.step(result) {
+            ControlFlow::Continue(request) => return self.send_poll(worker, op, request, out),
+            ControlFlow::Break(result) => result,
+        };
+        let asked = op.read.fetch;
         let fetched = match result {
             Ok(Response::Fetched { code: 0, fetched }) => fetched,
             Ok(Response::Fetched { code, .. }) => {
@@ -104,11 +119,11 @@ impl Session {
         };
         self.workers[worker]
             .positions
-            .insert(op.partition, fetched.next_offset);
-        let mut read = self.read_info(op.node, op.from, op.leader_epoch, &fetched, false);
-        self.keep_new_batches(op.partition, &mut read);
+            .insert(asked.partition, fetched.next_offset);
+        let mut read = self.read_info(op.node, asked.offset, asked.leader_epoch, &fetched, false);
+        self.keep_new_batches(asked.partition, &mut read);
         let node = self.cluster.name(op.node);
-        let key = key(&self.config.topic.name, op.partition);
+        let key = key(&self.config.topic.name, asked.partition);
         let line = record::poll_ok(&self.actor(worker, Some(node)), &key, fetched, read);
         out.push(Command::Record(Box::new(line)));
         self.stats.reads += 1;

@@ -49,7 +49,7 @@ pub fn send(
 
 /// A read that is to begin at an offset; it is named here, since a failed one
 /// has no answer that could name it.
-pub fn poll_invoke(actor: &Actor<'_>, key: &str, from: i64) -> Op {
+pub fn poll_invoke(actor: &Actor<'_>, key: &str, from: i64, is_final: bool) -> Op {
     let mut op = op(actor, OpType::Invoke, "poll", Value::Poll(None));
     let read = ReadInfo {
         from,
@@ -57,6 +57,7 @@ pub fn poll_invoke(actor: &Actor<'_>, key: &str, from: i64) -> Op {
         log_start: -1,
         replica: -1,
         leader_epoch: -1,
+        is_final,
         ..ReadInfo::default()
     };
     op.reads = [(key.to_owned(), read)].into();

@@ -100,6 +100,7 @@ impl Session {
             acks: policy.acks,
             timeout_ms: i32::try_from(policy.request_timeout_ms).unwrap_or(i32::MAX),
             sequence: op.sequence,
+            format: policy.format,
         }
     }
 

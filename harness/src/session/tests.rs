@@ -9,7 +9,7 @@ use plimsoll_nemesis::schedule::{Planned, Schedule};
 
 use super::messages::ReplicaReport;
 use super::*;
-use crate::clients::{Fetched, Metadata, NewTopic, PartitionMetadata, Request};
+use crate::clients::{Fetched, Metadata, NewTopic, PartitionMetadata, RecordFormat, Request};
 use crate::settings::Placement;
 use crate::workload::plan_clients;
 
@@ -155,6 +155,7 @@ fn config(retries: u32, idempotent: bool) -> SessionConfig {
             .collect(),
         clients: plan_clients(8, Placement::Mixed, 3),
         send: SendPolicy {
+            format: RecordFormat::default(),
             by: SendBy::Request,
             acks: 1,
             retries,
@@ -281,7 +282,7 @@ fn a_sound_run_ends_read_and_its_journal_is_a_history() {
     assert_eq!(sends(&ops, OpType::Invoke), sends(&ops, OpType::Ok));
     let finals = ops
         .iter()
-        .filter(|op| op.reads.values().any(|read| read.is_final))
+        .filter(|op| op.kind == OpType::Ok && op.reads.values().any(|read| read.is_final))
         .count();
     assert!(
         finals >= 6,

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::history::{Attempt, Outcome};
 
 use super::messages::NodeIndex;
+use super::seek::SeekingFetch;
 use crate::clients::Sequence;
 use crate::workload::{ClientPlan, Role};
 
@@ -35,10 +36,8 @@ impl SendOp {
 /// A read on its way.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PollOp {
-    pub partition: i32,
-    pub from: i64,
     pub node: NodeIndex,
-    pub leader_epoch: i32,
+    pub read: SeekingFetch,
 }
 
 /// What a worker is doing.

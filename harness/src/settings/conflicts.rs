@@ -10,6 +10,7 @@ use super::faults::CutWith;
 use super::mode::ModeChoice;
 use super::place::Where;
 use super::reads::Reads;
+use super::records::Compression;
 use super::system::SystemChoice;
 use super::test_args::TestArgs;
 use super::workload::{ObjectKind, WorkloadChoice};
@@ -61,6 +62,13 @@ impl TestArgs {
             return (self.reads == Reads::Local).then(|| {
                 "--reads is for stores; add --workload register, set or counter".to_owned()
             });
+        }
+        if !self.client_config.is_empty()
+            || self.record_size.is_some()
+            || self.keys.is_some()
+            || self.compression != Compression::None
+        {
+            return Some("--client-config, --record-size, --keys and --compression apply only to --workload log".to_owned());
         }
         if self.acks != Acks::All || self.idempotent || self.retries.is_some() {
             return Some(
@@ -193,13 +201,13 @@ impl TestArgs {
                 self.client
             ));
         }
-        let least_ms = 2 * DELIVERY_TIMEOUT_MS;
+        let least_ms = 2 * DELIVERY_TIMEOUT_MS + self.client_config.extra_attempt_ms();
         match self.settle_limit {
             Some(limit) if limit.ms < least_ms => Some(format!(
                 "--client {} may hold a record back for {} s, so --settle-limit must be {} s or more",
                 self.client,
-                DELIVERY_TIMEOUT_MS / 1000,
-                least_ms / 1000
+                self.client_config.delivery_timeout_ms() / 1000,
+                least_ms.div_ceil(1000)
             )),
             _ => None,
         }

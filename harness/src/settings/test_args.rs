@@ -8,6 +8,7 @@ use clap::Args;
 use super::acks::Acks;
 use super::broker_config::BrokerConfig;
 use super::client::ClientChoice;
+use super::client_config::ClientConfig;
 use super::duration::{Duration, parse_duration};
 use super::fabric::FabricChoice;
 use super::faults::{CutWith, FaultPlane, FaultSet, Target, parse_faults};
@@ -17,6 +18,7 @@ use super::mode::ModeChoice;
 use super::place::Where;
 use super::placement::Placement;
 use super::reads::Reads;
+use super::records::{Compression, parse_record_size};
 use super::system::SystemChoice;
 use super::workload::WorkloadChoice;
 
@@ -136,6 +138,19 @@ pub struct TestArgs {
     /// Send with producer ids and sequence numbers
     #[arg(long, help_heading = CLIENTS)]
     pub idempotent: bool,
+    /// Producer settings: NAME=VALUE,... or a .properties file
+    #[arg(long, value_name = "PAIRS|FILE", default_value = "", hide_default_value = true, help_heading = CLIENTS,
+          value_parser = ClientConfig::parse)]
+    pub client_config: ClientConfig,
+    /// Size of each record's value, such as 500 or 16KiB [default: only the record's number]
+    #[arg(long, value_name = "BYTES", value_parser = parse_record_size, help_heading = CLIENTS)]
+    pub record_size: Option<u32>,
+    /// Number of distinct record keys; 0 sends null keys [default: 0; on a compacted topic: 100]
+    #[arg(long, value_name = "N", help_heading = CLIENTS)]
+    pub keys: Option<u32>,
+    /// The producer's compression.type
+    #[arg(long, value_enum, default_value = "none", help_heading = CLIENTS)]
+    pub compression: Compression,
 
     /// Kinds of faults, separated by commas: kill, pause, partition; for links that stay up delay, loss,
     /// reorder, duplicate, corrupt, bandwidth, flapping, also with a strength (delay=100ms/20ms, loss=5%);

@@ -7,6 +7,8 @@ use clap::{ArgMatches, FromArgMatches};
 use plimsoll_broker::core::metadata::configs::KEYS;
 use plimsoll_nemesis::faults::FaultKind;
 
+use super::effective::EffectiveConfig;
+use super::traffic::require_keys_if_compacted;
 use crate::scenario::{self, Scenario, Stage};
 use crate::session::key;
 use crate::settings::config_names::{implied_options, suggestion};
@@ -48,6 +50,10 @@ impl Invocation {
         self.has_fault(|kind| kind == FaultKind::Partition)
     }
 
+    pub(super) fn disturbs_clocks(&self) -> bool {
+        self.has_fault(|kind| matches!(kind, FaultKind::ClockDrift | FaultKind::ClockJump))
+    }
+
     pub fn impairs_links(&self) -> bool {
         self.has_fault(FaultKind::is_impairment)
     }
@@ -75,8 +81,11 @@ impl Invocation {
         let args = TestArgs::from_arg_matches(&matches)?;
         merged.extend(implied_options(&args, &by_user).map_err(|why| usage(&why))?);
         let matches = test_command().try_get_matches_from(&merged)?;
-        let args = TestArgs::from_arg_matches(&matches)?;
+        let mut args = TestArgs::from_arg_matches(&matches)?;
         check_builtin_topic_config(&args)?;
+        args.apply_client_config(|name| (was_given(&by_user, name), was_given(&matches, name)))
+            .map_err(|why| usage(&format!("--client-config: {why}")))?;
+        require_keys_if_compacted(&mut args, &EffectiveConfig::default())?;
         if !args.broker_config.is_empty() && !described.uses("broker_config") {
             if args.system == SystemChoice::Builtin {
                 return Err(usage(

@@ -15,6 +15,7 @@ mod shown_settings;
 pub mod simulated;
 mod sizing;
 mod system;
+mod traffic;
 
 pub use invocation::Invocation;
 pub use plan::quoted;

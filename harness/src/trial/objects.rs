@@ -4,10 +4,11 @@ use plimsoll_broker::core::metadata::Mode;
 use plimsoll_checkers::stores::{PromisedLevel, StorePromises};
 use serde_json::{Value as Json, json};
 
-use super::plan::{Plan, REQUEST_TIMEOUT_MS};
+use super::plan::Plan;
 use crate::clients::registers::{Consistency, RegisterSettings, Speaks};
 use crate::session::NodeInfo;
 use crate::session::objects::ObjectConfig;
+use crate::settings::REQUEST_TIMEOUT_MS;
 use crate::settings::{ModeChoice, Reads};
 use crate::workload::{ObjectKind, ObjectSettings, plan_clients};
 

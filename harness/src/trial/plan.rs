@@ -18,7 +18,7 @@ use super::invocation::Invocation;
 use super::shown_settings;
 use super::system::Found;
 use crate::clients::NewTopic;
-use crate::clients::library::{Hello, PROTOCOL, Tuning, config};
+use crate::clients::library::{Hello, PROTOCOL, config, report_limit};
 use crate::runner::real::{KnownNodes, LibraryPlan, StateSource, VersionFallback, Wiring};
 use crate::session::objects::ObjectSession;
 use crate::session::{Driver, NodeInfo, SendBy, SendPolicy, Session, SessionConfig, key};
@@ -26,10 +26,6 @@ use crate::settings::{self, FlushPolicy, TestArgs};
 use crate::store::RunFolder;
 use crate::systems::{ClusterSettings, Layout, State};
 use crate::workload::{ClientPlan, ObjectKind, Role, Side, plan_clients};
-
-/// A broker may take longer than the slowest ISR change over an acks=all
-/// request, yet a client must not be stuck for good.
-pub(super) const REQUEST_TIMEOUT_MS: u64 = 1500;
 
 /// One run, laid out.
 pub struct Plan<'a> {
@@ -117,7 +113,8 @@ impl Plan<'_> {
                 acks: args.acks.wire(),
                 retries: self.retries(),
                 idempotent: args.idempotent,
-                request_timeout_ms: REQUEST_TIMEOUT_MS,
+                request_timeout_ms: args.client_config.request_timeout_ms(),
+                format: self.record_format(),
             },
             rate: args.rate,
             time_limit_ms: args.time_limit.ms,
@@ -189,7 +186,7 @@ impl Plan<'_> {
             elr: self.found.elr,
             idempotent: args.idempotent,
             retries: self.retries(),
-            max_in_flight: None,
+            max_in_flight: args.client_config.max_in_flight(),
             mode: match args.mode.mode {
                 Mode::PrimarySync => Replication::PrimarySync,
                 Mode::PrimaryAsync => Replication::PrimaryAsync,
@@ -213,6 +210,7 @@ impl Plan<'_> {
         let args = self.args();
         let info = || TopicInfo {
             replication_factor: args.replication_factor,
+            cleanup: self.cleanup(),
             ..TopicInfo::default()
         };
         let topics = (0..i32::from(args.partitions)).map(|p| (key(&args.topic, p), info()));
@@ -336,12 +334,6 @@ impl Plan<'_> {
         let port = self.found.description.ports.client;
         let brokers = self.layout.nodes.iter().filter(|node| node.is_broker);
         let brokers: Vec<_> = brokers.map(|node| node.socket(port)).collect();
-        let tuning = Tuning {
-            acks: args.acks.wire(),
-            idempotent: args.idempotent,
-            retries: args.retries,
-            request_timeout_ms: REQUEST_TIMEOUT_MS,
-        };
         let workers = clients.iter().enumerate();
         let producers = workers.filter(|(_, client)| client.role == Role::Producer);
         Some(LibraryPlan {
@@ -349,8 +341,11 @@ impl Plan<'_> {
             hello: Hello {
                 plimsoll_producer: PROTOCOL,
                 topic: args.topic.clone(),
-                config: config(tuning, &brokers),
+                config: config(args, &brokers),
             },
+            format: self.record_format(),
+            report_limit: report_limit(args),
+            secrets: args.client_config.secrets(),
             one_attempt: self.retries() == 0,
             logs: self.folder.path().join("clients"),
             clients: producers.map(|(client, _)| client).collect(),

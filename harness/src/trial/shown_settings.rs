@@ -85,6 +85,19 @@ pub fn of(
             },
         ),
         ("idempotent", args.idempotent.to_string()),
+        ("client config", args.client_config.to_string()),
+        (
+            "record size",
+            args.record_size
+                .map_or("minimal".to_owned(), |size| format!("{size} bytes")),
+        ),
+        (
+            "keys",
+            args.keys
+                .filter(|keys| *keys > 0)
+                .map_or("none".to_owned(), |keys| keys.to_string()),
+        ),
+        ("compression", args.compression.name().to_owned()),
         (
             "eligible leader replicas",
             if found.elr { "on" } else { "off" }.to_owned(),

@@ -66,7 +66,8 @@ impl Plan<'_> {
             .description
             .settle_limit
             .ms
-            .max(SETTLE_LIMIT_FACTOR * recovery_ms);
+            .max(SETTLE_LIMIT_FACTOR * recovery_ms)
+            + self.args().client_config.extra_attempt_ms();
         self.args()
             .settle_limit
             .map_or(default_ms, |limit| limit.ms)

@@ -6,6 +6,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod order;
+mod traffic;
 
 use std::path::Path;
 use std::process::{Command, Output};

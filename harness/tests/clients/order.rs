@@ -6,9 +6,7 @@ const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
 /// Runs `real-world/producer.py` with the Python that `.ci/run` installs.
 fn run_producer(directory: &Path, argument: &str, options: &str) -> Value {
-    let python = std::env::var("PLIMSOLL_TEST_PYTHON")
-        .unwrap_or_else(|_| format!("{ROOT}/../.venv/bin/python"));
-    let client = format!("exec:{python} {ROOT}/tests/real-world/producer.py {argument}");
+    let client = super::traffic::python(&format!("real-world/producer.py {argument}"));
     verdict(&run(
         directory,
         &client,

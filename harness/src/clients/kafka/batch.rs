@@ -8,21 +8,27 @@ use plimsoll_broker::kafka::compression::OpenedBatch;
 use plimsoll_checkers::history::StoredBatch;
 
 use super::reader::Malformed;
-use crate::clients::{Fetched, Sequence};
+use crate::clients::{Fetched, RecordFormat, Sequence, record_format};
 
 const CONTROL_FLAG: i16 = 0x20;
 /// Stands for a value that is no decimal number; nobody ever sent it.
 const NOT_A_NUMBER: i64 = i64::MIN;
 
-/// One batch of one record.
-pub fn encode_batch(value: i64, timestamp_ms: i64, sequence: Option<Sequence>) -> Bytes {
+/// One uncompressed batch of one record.
+pub fn encode_batch(
+    value: i64,
+    timestamp_ms: i64,
+    sequence: Option<Sequence>,
+    format: RecordFormat,
+) -> Bytes {
     let mut builder = BatchBuilder::plain(timestamp_ms);
     if let Some(sequence) = sequence {
         builder.producer_id = sequence.producer_id;
         builder.producer_epoch = sequence.producer_epoch;
         builder.base_sequence = sequence.sequence;
     }
-    builder.build(&[value.to_string().as_bytes()])
+    let key = format.key(value).map(String::into_bytes);
+    builder.build_with_keys(&[(key, Some(format.payload(value).into_bytes()))])
 }
 
 /// The records of a fetch response from an offset on, and the next offset. A
@@ -70,7 +76,7 @@ fn read_batch(
 
 /// The number that a record carries.
 pub fn number(value: Option<&[u8]>) -> i64 {
-    let text = value.and_then(|bytes| std::str::from_utf8(bytes).ok());
-    text.and_then(|text| text.parse().ok())
+    value
+        .and_then(record_format::number_of)
         .unwrap_or(NOT_A_NUMBER)
 }

@@ -20,8 +20,8 @@ use plimsoll_broker::kafka::compression::{Codec, recompressed};
 
 use super::*;
 use crate::clients::{
-    ConfigResource, Fetch, HighWatermarks, LogDirs, LogEnds, NewTopic, Produce, Request, Response,
-    Sequence,
+    ConfigResource, Fetch, HighWatermarks, LogDirs, LogEnds, NewTopic, Produce, RecordFormat,
+    Request, Response, Sequence,
 };
 
 /// What a response says must not depend on the version in which it is said.
@@ -79,7 +79,7 @@ fn fetch_response(records: Vec<u8>) -> FetchResponse {
 }
 
 fn at_offset(value: i64, offset: i64) -> Vec<u8> {
-    let mut batch = encode_batch(value, 1, None).to_vec();
+    let mut batch = encode_batch(value, 1, None, RecordFormat::default()).to_vec();
     batch[..8].copy_from_slice(&offset.to_be_bytes());
     batch
 }
@@ -91,7 +91,12 @@ fn a_batch_of_ours_is_read_by_the_crate_too() {
         producer_epoch: 2,
         sequence: 5,
     };
-    let mut bytes = encode_batch(-42, 1_700_000_000_000, Some(sequence));
+    let mut bytes = encode_batch(
+        -42,
+        1_700_000_000_000,
+        Some(sequence),
+        RecordFormat::default(),
+    );
     let decoded = RecordBatchDecoder::decode(&mut bytes).expect("a sound batch");
     let record = &decoded.records[0];
     assert_eq!(record.value.as_deref(), Some(b"-42".as_slice()));
@@ -108,7 +113,11 @@ fn a_fetched_batch_keeps_its_producer_id_epoch_and_sequence() {
         producer_epoch: 2,
         sequence: 5,
     };
-    let read = read_batches(&encode_batch(7, 0, Some(sequence)), 0).expect("a valid batch");
+    let read = read_batches(
+        &encode_batch(7, 0, Some(sequence), RecordFormat::default()),
+        0,
+    )
+    .expect("a valid batch");
     assert_eq!(read.batches, [(0, 0, 9, 2, 5).into()]);
 }
 
@@ -284,6 +293,7 @@ fn the_leader_of_the_controllers_is_read_from_flexible_fields() {
 
 fn produce_request() -> Request {
     Request::Produce(Produce {
+        format: RecordFormat::default(),
         partition: 0,
         value: 1,
         acks: 1,

@@ -67,16 +67,18 @@ mod serving {
         let producer: ThreadedProducer<Reports> = config
             .create_with_context(reports)
             .context("librdkafka does not take these settings")?;
-        say(&json!({ "ready": format!("librdkafka {}", version()) }));
+        let name = format!("librdkafka {}", version());
+        say(&json!({ "ready": name, "supports": ["key", "payload"] }));
         for line in lines {
             let line = line?;
             let send: SendLine =
                 serde_json::from_str(&line).with_context(|| format!("reading {line}"))?;
-            let value = send.value.to_string();
+            let value = send.payload.unwrap_or_else(|| send.value.to_string());
             let id = usize::try_from(send.id)?;
-            let record = BaseRecord::<(), str, usize>::with_opaque_to(&hello.topic, id)
+            let mut record = BaseRecord::<str, str, usize>::with_opaque_to(&hello.topic, id)
                 .partition(send.partition)
                 .payload(&value);
+            record.key = send.key.as_deref();
             if let Err((error, _)) = producer.send(record) {
                 let (error, code) = named(&error);
                 say(&json!({ "id": send.id, "error": error, "code": code, "certain": true }));

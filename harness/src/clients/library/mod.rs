@@ -12,7 +12,7 @@ pub use java::compile;
 
 pub use librdkafka::serve;
 pub use protocol::{Hello, PROTOCOL, Said, SendLine, said};
-pub use settings::{REPORT_LIMIT_MS, Tuning, config};
+pub use settings::{config, report_limit};
 
 use std::path::Path;
 

@@ -22,19 +22,25 @@ pub struct Hello {
     pub config: BTreeMap<String, String>,
 }
 
-/// One record to be sent: its value in decimal digits, without a key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// One record to be sent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SendLine {
     pub id: u64,
     pub partition: i32,
     pub value: i64,
+    /// The record's key; null if absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// The record's value; `value` in decimal if absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub payload: Option<String>,
 }
 
 /// What a process says.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Said {
-    /// It takes records now; its name is for the log.
-    Ready(String),
+    /// It takes records now, and honors these optional fields of a [`SendLine`].
+    Ready { supports: Vec<String> },
     /// The delivery report of one record.
     Reported {
         id: u64,
@@ -45,6 +51,8 @@ pub enum Said {
 #[derive(Deserialize)]
 struct Line {
     ready: Option<String>,
+    #[serde(default)]
+    supports: Vec<String>,
     id: Option<u64>,
     ok: Option<Delivered>,
     error: Option<String>,
@@ -66,8 +74,10 @@ pub fn said(line: &str, one_attempt: bool) -> Result<Said, String> {
     let read: Line = serde_json::from_str(line).map_err(|e| e.to_string())?;
     match read {
         Line {
-            ready: Some(name), ..
-        } => Ok(Said::Ready(name)),
+            ready: Some(_),
+            supports,
+            ..
+        } => Ok(Said::Ready { supports }),
         Line {
             id: Some(id),
             ok: Some(Delivered { offset }),
@@ -175,6 +185,11 @@ mod tests {
             assert!(said(line, false).is_err(), "{line}");
         }
         let ready = said(r#"{"ready":"mine 1.0"}"#, false);
-        assert_eq!(ready, Ok(Said::Ready("mine 1.0".into())));
+        assert_eq!(
+            ready,
+            Ok(Said::Ready {
+                supports: Vec::new()
+            })
+        );
     }
 }

@@ -3,45 +3,46 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::time::Duration;
 
-use crate::settings::DELIVERY_TIMEOUT_MS;
+use crate::settings::TestArgs;
 
-/// A process that has not reported a record after this long never will. Beside its delivery
-/// time-out a record may wait behind others for metadata, and machines are slow.
-pub const REPORT_LIMIT_MS: u64 = 30_000;
+/// Besides its delivery timeout, a record may wait behind others for metadata, and machines are slow.
+const REPORT_GRACE_MS: u64 = 20_000;
 
-/// What a run chooses.
-#[derive(Clone, Copy, Debug)]
-pub struct Tuning {
-    pub acks: i16,
-    pub idempotent: bool,
-    /// None leaves it to the library.
-    pub retries: Option<u32>,
-    pub request_timeout_ms: u64,
+/// A process that has not reported a record after this long never will.
+pub fn report_limit(args: &TestArgs) -> Duration {
+    Duration::from_millis(args.client_config.hold_limit_ms() + REPORT_GRACE_MS)
 }
 
 /// The settings, with all brokers to start from.
-pub fn config(tuning: Tuning, brokers: &[SocketAddr]) -> BTreeMap<String, String> {
+pub fn config(args: &TestArgs, brokers: &[SocketAddr]) -> BTreeMap<String, String> {
     let brokers: Vec<String> = brokers.iter().map(SocketAddr::to_string).collect();
-    let acks = match tuning.acks {
+    let acks = match args.acks.wire() {
         -1 => "all".to_owned(),
         acks => acks.to_string(),
     };
-    let mut config = BTreeMap::from(
-        [
-            ("bootstrap.servers", brokers.join(",")),
-            ("client.id", "plimsoll".to_owned()),
-            ("acks", acks),
-            ("enable.idempotence", tuning.idempotent.to_string()),
-            // As the raw client does; the library still batches what waits for its turn.
-            ("linger.ms", "0".to_owned()),
-            ("compression.type", "none".to_owned()),
-            ("request.timeout.ms", tuning.request_timeout_ms.to_string()),
-            ("delivery.timeout.ms", DELIVERY_TIMEOUT_MS.to_string()),
-        ]
-        .map(|(name, value)| (name.to_owned(), value)),
-    );
-    if let Some(retries) = tuning.retries {
+    let given = &args.client_config;
+    let mut config = given.settings().clone();
+    // No linger, like the raw client; the library still batches what waits for its turn.
+    for (name, default) in [("client.id", "plimsoll"), ("linger.ms", "0")] {
+        config
+            .entry(name.to_owned())
+            .or_insert_with(|| default.to_owned());
+    }
+    let resolved = [
+        ("bootstrap.servers", brokers.join(",")),
+        ("acks", acks),
+        ("enable.idempotence", args.idempotent.to_string()),
+        ("compression.type", args.compression.name().to_owned()),
+        ("request.timeout.ms", given.request_timeout_ms().to_string()),
+        (
+            "delivery.timeout.ms",
+            given.delivery_timeout_ms().to_string(),
+        ),
+    ];
+    config.extend(resolved.map(|(name, value)| (name.to_owned(), value)));
+    if let Some(retries) = args.retries {
         config.insert("retries".to_owned(), retries.to_string());
     }
     config
@@ -50,21 +51,29 @@ pub fn config(tuning: Tuning, brokers: &[SocketAddr]) -> BTreeMap<String, String
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::trial::Invocation;
+
+    fn config_of(option: &str) -> BTreeMap<String, String> {
+        let words = ["--client=java", option].map(str::to_owned);
+        let brokers = ["127.0.0.1:9092", "127.0.0.2:9092"].map(|addr| addr.parse().expect(addr));
+        config(&Invocation::parse(&words).expect(option).args, &brokers)
+    }
 
     #[test]
     fn retries_are_left_to_the_library_unless_they_are_given() {
-        let tuning = Tuning {
-            acks: -1,
-            idempotent: true,
-            retries: None,
-            request_timeout_ms: 1500,
-        };
-        let brokers = ["127.0.0.1:9092", "127.0.0.2:9092"].map(|addr| addr.parse().expect(addr));
-        let own = config(tuning, &brokers);
-        assert_eq!(own["bootstrap.servers"], "127.0.0.1:9092,127.0.0.2:9092");
+        let own = config_of("--idempotent");
         assert_eq!((&*own["acks"], own.get("retries")), ("all", None));
-        let retries = Some(3);
-        let given = config(Tuning { retries, ..tuning }, &brokers);
-        assert_eq!(given["retries"], "3");
+        assert_eq!(config_of("--retries=3")["retries"], "3");
+    }
+
+    #[test]
+    fn client_settings_replace_defaults_but_never_the_cluster() {
+        let given = config_of(
+            "--client-config=metadata.broker.list=prod:9092,linger.ms=500,request.timeout.ms=30000",
+        );
+        assert_eq!(given["bootstrap.servers"], "127.0.0.1:9092,127.0.0.2:9092");
+        assert!(given.values().all(|value| !value.contains("prod")));
+        assert_eq!(given["linger.ms"], "500");
+        assert_eq!(given["delivery.timeout.ms"], "39000");
     }
 }

@@ -73,6 +73,7 @@ fn fate(verdict: &Verdict) -> String {
     }
     let kept = measures.acked.saturating_sub(measures.lost_acked);
     let kept_word = match measures.unverified {
+        0 if measures.removed.total() > 0 => "acknowledged and read back",
         0 => "acknowledged and kept",
         _ => "acknowledged, as far as known not lost",
     };

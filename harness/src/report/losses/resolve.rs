@@ -90,6 +90,10 @@ pub fn resolve(history: &History, verdict: &Verdict, disk: &DiskEvidence) -> Res
         let replicas = replicas(history, &key);
         index.count(&key, value, replicas, &mut resolved.indeterminate);
     }
+    if verdict.measures.removed.total() > 0 {
+        // A record on no disk may have been written, then removed by retention or compaction.
+        resolved.indeterminate.unknown += std::mem::take(&mut resolved.indeterminate.nowhere);
+    }
     for record in &verdict.measures.lost {
         let place = index
             .places(&record.key, record.value)

@@ -6,8 +6,8 @@ use tabled::settings::{Alignment, Modify, Style};
 
 use super::layout::fitted;
 use crate::report::losses::{LossReport, Stage};
-use crate::report::lost;
 use crate::report::numbers::{count, counted, duration_ms, outage_ms, share};
+use crate::report::{lost, removed};
 
 pub(super) fn numbers(verdict: &Verdict, losses: &LossReport, columns: usize) -> String {
     let rows: Vec<Vec<String>> = rows(verdict, losses).into_iter().map(Vec::from).collect();
@@ -139,9 +139,14 @@ fn doubts(verdict: &Verdict) -> Vec<[String; 3]> {
         }
     };
     add(
+        "removed",
+        measures.removed.total(),
+        &removed::causes(measures),
+    );
+    add(
         "unverified",
         measures.unverified,
-        "acknowledged, but no read went that far",
+        removed::why_unverified(measures),
     );
     add("late", measures.late, "appeared after the barrier");
     rows

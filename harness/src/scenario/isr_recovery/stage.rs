@@ -12,7 +12,7 @@ use plimsoll_nemesis::lab::{Lab, PLACE_EVERYWHERE};
 use tokio::task::JoinHandle;
 
 use super::view::{LogReport, Replica};
-use crate::clients::{NewTopic, Produce, Request, Response};
+use crate::clients::{NewTopic, Produce, RecordFormat, Request, Response};
 use crate::runner::real::{Call, Connection, KnownNodes, NoAnswer, StateSource, Wiring};
 use crate::session::NodeReport;
 use crate::systems::{Layout, NodeSet, Ports, admin_token};
@@ -170,6 +170,7 @@ impl Stage {
         let node = self.order[replica];
         let client = usize::try_from(value).unwrap_or(0) % 16;
         let request = Request::Produce(Produce {
+            format: RecordFormat::default(),
             partition: 0,
             value,
             acks,

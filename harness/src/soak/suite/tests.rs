@@ -176,3 +176,15 @@ fn lists_are_counted_before_they_multiply() {
         "{error}"
     );
 }
+
+#[test]
+fn the_kafka_traffic_suite_has_twenty_cells() {
+    let text = include_str!("../../../suites/kafka-traffic.toml");
+    assert_eq!(
+        Suite::parse("kafka-traffic.toml", text)
+            .expect("valid")
+            .cells
+            .len(),
+        20
+    );
+}

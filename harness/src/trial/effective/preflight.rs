@@ -8,6 +8,7 @@ use crate::runner::real::{Admin, AdminError, KnownNodes};
 use crate::settings::{Format, SystemChoice, usage};
 use crate::systems::NodeSet;
 use crate::trial::plan::Plan;
+use crate::trial::traffic::require_keys_if_compacted;
 
 /// Waits for the brokers, creates the topic, and updates `plan` with the configuration in force.
 /// Returns the time spent reading configuration.
@@ -48,6 +49,7 @@ pub fn preflight(plan: &mut Plan<'_>, nodes: &NodeSet) -> anyhow::Result<Duratio
         .check_topic_config(invocation)
         .map_err(|why| usage(&why))?;
     effective.adopt_topic(invocation);
+    require_keys_if_compacted(&mut invocation.args, effective)?;
     announce(plan);
     Ok(reading_nodes + began.elapsed())
 }

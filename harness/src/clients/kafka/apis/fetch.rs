@@ -87,8 +87,7 @@ fn partition<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Partition<'a>,
     let code = reader.i16()?;
     let high_watermark = reader.i64()?;
     reader.i64()?;
-    // Before it was told, nothing but retention moved it.
-    let log_start = if version >= 5 { reader.i64()? } else { 0 };
+    let log_start = if version >= 5 { reader.i64()? } else { -1 };
     for _ in 0..reader.count(16)? {
         reader.take(16)?;
     }

@@ -1,4 +1,4 @@
-//! ListOffsets: where a replica's own logs end.
+//! ListOffsets: where a replica's own logs start or end.
 
 use kafka_protocol::messages::BrokerId;
 use kafka_protocol::messages::list_offsets_request::{
@@ -6,20 +6,21 @@ use kafka_protocol::messages::list_offsets_request::{
 };
 
 use super::{Versions, topic_name};
+use crate::clients::Response;
 use crate::clients::kafka::LOOKING;
 use crate::clients::kafka::reader::{Malformed, Reader};
-use crate::clients::{LogEnds, Response};
 
 pub const VERSIONS: Versions = (1, 5);
 
-const LATEST: i64 = -1;
+pub const LATEST: i64 = -1;
+pub const EARLIEST: i64 = -2;
 
-pub fn request(asked: &LogEnds, topic: &str) -> ListOffsetsRequest {
-    let partitions = asked.partitions.iter().map(|partition| {
+pub fn request(partitions: &[i32], topic: &str, timestamp: i64) -> ListOffsetsRequest {
+    let partitions = partitions.iter().map(|partition| {
         ListOffsetsPartition::default()
             .with_partition_index(*partition)
             .with_current_leader_epoch(-1)
-            .with_timestamp(LATEST)
+            .with_timestamp(timestamp)
     });
     let topic = ListOffsetsTopic::default()
         .with_name(topic_name(topic))

@@ -73,7 +73,7 @@ impl Api {
             Request::InitProducerId => Api::InitProducerId,
             Request::Produce(_) => Api::Produce,
             Request::Fetch(_) | Request::HighWatermarks(_) => Api::Fetch,
-            Request::LogEnds(_) => Api::ListOffsets,
+            Request::LogEnds(_) | Request::LogStart(_) => Api::ListOffsets,
             Request::DescribeQuorum => Api::DescribeQuorum,
             Request::LogDirs(_) => Api::DescribeLogDirs,
             Request::DescribeConfigs(_) => Api::DescribeConfigs,
@@ -143,12 +143,18 @@ pub(super) fn encode(
         Request::Metadata => metadata::request(topic, version).encode(out, version),
         Request::CreateTopic(new) => create_topics::request(new).encode(out, version),
         Request::InitProducerId => init_producer_id::request().encode(out, version),
-        Request::Produce(send) => produce::request(send, topic, timestamp_ms).encode(out, version),
+        Request::Produce(send) => produce::request(send, topic, timestamp_ms)?.encode(out, version),
         Request::Fetch(read) => {
             fetch::request(read, topic, version, asking.refused).encode(out, version)
         }
         Request::HighWatermarks(asked) => fetch::empty_request(asked, topic).encode(out, version),
-        Request::LogEnds(asked) => list_offsets::request(asked, topic).encode(out, version),
+        Request::LogEnds(asked) => {
+            list_offsets::request(&asked.partitions, topic, list_offsets::LATEST)
+                .encode(out, version)
+        }
+        Request::LogStart(partition) => {
+            list_offsets::request(&[*partition], topic, list_offsets::EARLIEST).encode(out, version)
+        }
         Request::DescribeQuorum => describe_quorum::request().encode(out, version),
         Request::DescribeConfigs(resource) => {
             describe_configs::request(*resource, topic).encode(out, version)
@@ -174,7 +180,7 @@ pub(super) fn decode(
         Request::Produce(_) => produce::response(reader),
         Request::Fetch(asked) => fetch::response(reader, asked, version),
         Request::HighWatermarks(_) => fetch::high_watermarks(reader, version),
-        Request::LogEnds(_) => list_offsets::response(reader, version),
+        Request::LogEnds(_) | Request::LogStart(_) => list_offsets::response(reader, version),
         Request::DescribeQuorum => describe_quorum::response(reader),
         Request::LogDirs(_) => describe_log_dirs::response(reader),
         Request::DescribeConfigs(_) => describe_configs::response(reader, version),

@@ -1,30 +1,47 @@
 //! Produce: one record to one partition.
 
+use std::io;
+
+use bytes::Bytes;
 use kafka_protocol::messages::produce_request::{
     PartitionProduceData, ProduceRequest, TopicProduceData,
 };
+use plimsoll_broker::kafka::batch::HEADER_BYTES;
+use plimsoll_broker::kafka::compression::{Codec, packed_batch};
 
 use super::{Versions, topic_name};
 use crate::clients::kafka::encode_batch;
 use crate::clients::kafka::reader::{Malformed, Reader};
 use crate::clients::{Produce, Response};
+use crate::settings::Compression;
 
 /// From 3 on batches have the form of Kafka 0.11.
 pub const VERSIONS: Versions = (3, 8);
 
-pub fn request(send: &Produce, topic: &str, timestamp_ms: i64) -> ProduceRequest {
-    let batch = encode_batch(send.value, timestamp_ms, send.sequence);
+pub fn request(send: &Produce, topic: &str, timestamp_ms: i64) -> io::Result<ProduceRequest> {
+    let batch = encode_batch(send.value, timestamp_ms, send.sequence, send.format);
     let data = PartitionProduceData::default()
         .with_index(send.partition)
-        .with_records(Some(batch));
+        .with_records(Some(compress(batch, send.format.compression)?));
     let topic = TopicProduceData::default()
         .with_name(topic_name(topic))
         .with_partition_data(vec![data]);
-    ProduceRequest::default()
+    Ok(ProduceRequest::default()
         .with_transactional_id(None)
         .with_acks(send.acks)
         .with_timeout_ms(send.timeout_ms)
-        .with_topic_data(vec![topic])
+        .with_topic_data(vec![topic]))
+}
+
+fn compress(batch: Bytes, compression: Compression) -> io::Result<Bytes> {
+    let codec = match compression {
+        Compression::None => return Ok(batch),
+        Compression::Gzip => Codec::Gzip,
+        Compression::Snappy => Codec::Snappy,
+        Compression::Lz4 => Codec::Lz4,
+        Compression::Zstd => Codec::Zstd,
+    };
+    packed_batch(&batch, &batch[HEADER_BYTES..], 1, codec)
 }
 
 /// What later versions add stands behind what is read.

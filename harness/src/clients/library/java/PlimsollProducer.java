@@ -50,14 +50,20 @@ public final class PlimsollProducer {
         KafkaProducer<byte[], byte[]> producer =
                 new KafkaProducer<>(properties, new ByteArraySerializer(), new ByteArraySerializer());
         ObjectNode ready = JSON.createObjectNode();
+        ready.putArray("supports").add("key").add("payload");
         say(ready.put("ready", "kafka-clients"));
         for (String line = in.readLine(); line != null; line = in.readLine()) {
             JsonNode send = JSON.readTree(line);
-            byte[] value = send.get("value").asText().getBytes(StandardCharsets.UTF_8);
+            byte[] value = bytes(send.get(send.has("payload") ? "payload" : "value"));
+            byte[] key = bytes(send.get("key"));
             int partition = send.get("partition").asInt();
-            send(producer, send.get("id").asLong(), new ProducerRecord<>(topic, partition, null, value));
+            send(producer, send.get("id").asLong(), new ProducerRecord<>(topic, partition, key, value));
         }
         producer.close(CLOSE_MAX);
+    }
+
+    private static byte[] bytes(JsonNode field) {
+        return field == null ? null : field.asText().getBytes(StandardCharsets.UTF_8);
     }
 
     private void send(

@@ -3,6 +3,7 @@
 //! says what is no report, or keeps a record to itself is a failure of the
 //! test bed; what it had not reported is then unknown.
 
+mod log;
 mod open;
 mod process;
 
@@ -16,8 +17,8 @@ use tokio::time::{Instant, timeout};
 
 use self::process::Process;
 use super::{Messages, Wiring};
-use crate::clients::Produce;
 use crate::clients::library::Hello;
+use crate::clients::{Produce, RecordFormat};
 use crate::session::ClientId;
 
 /// A virtual machine that starts beside three others takes its time.
@@ -29,6 +30,11 @@ const END_MAX: Duration = Duration::from_secs(3);
 pub struct LibraryPlan {
     pub command: Vec<String>,
     pub hello: Hello,
+    pub format: RecordFormat,
+    /// How long a process may take to report a record.
+    pub report_limit: Duration,
+    /// Values in `hello` that must not be quoted from a process's output.
+    pub secrets: Vec<String>,
     /// Whether it never sends a record again.
     pub one_attempt: bool,
     /// Where what the processes print on stderr is kept.
@@ -72,7 +78,7 @@ impl Producers {
         let deadline = Instant::now() + READY_MAX;
         let mut processes = Vec::new();
         for mut process in started {
-            process.greet(&plan.hello, deadline).await?;
+            process.greet(plan, deadline).await?;
             let (orders, receiver) = unbounded_channel();
             let serving = tokio::spawn(process.serve(receiver, messages.clone()));
             processes.push(Served { orders, serving });

@@ -6,11 +6,9 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::clients::Produce;
-use crate::clients::library::{REPORT_LIMIT_MS, Said, SendLine, said};
+use crate::clients::library::{Said, SendLine, said};
 use crate::session::{ClientId, Event};
 use crate::systems::shortened;
-
-const REPORT_MAX: Duration = Duration::from_millis(REPORT_LIMIT_MS);
 
 /// Open sends by their numbers.
 #[derive(Debug, Default)]
@@ -23,11 +21,16 @@ impl OpenSends {
     pub fn add(&mut self, client: ClientId, produce: &Produce) -> SendLine {
         self.last_id += 1;
         let id = self.last_id;
-        self.sends.insert(id, (client, Instant::now() + REPORT_MAX));
+        self.sends.insert(id, (client, Instant::now()));
         SendLine {
             id,
             partition: produce.partition,
             value: produce.value,
+            key: produce.format.key(produce.value),
+            payload: produce
+                .format
+                .size
+                .map(|_| produce.format.payload(produce.value)),
         }
     }
 
@@ -36,7 +39,7 @@ impl OpenSends {
         let heard = said(line, one_attempt)
             .map_err(|why| format!("said what is no report: {} ({why})", shortened(line)))?;
         match heard {
-            Said::Ready(_) => Err("said twice that it is ready".to_owned()),
+            Said::Ready { .. } => Err("said twice that it is ready".to_owned()),
             Said::Reported { id, result } => match self.sends.remove(&id) {
                 Some((client, _)) => Ok(Event::Reply { client, result }),
                 None => Err(format!("reported record {id}, which is not open")),
@@ -45,11 +48,11 @@ impl OpenSends {
     }
 
     /// An error when the oldest should have been reported long ago.
-    pub fn check(&self, now: Instant) -> Result<(), String> {
+    pub fn check(&self, now: Instant, limit: Duration) -> Result<(), String> {
         match self.sends.first_key_value() {
-            Some((id, (_, deadline))) if now > *deadline => Err(format!(
+            Some((id, (_, sent))) if now > *sent + limit => Err(format!(
                 "did not report record {id} within {} s",
-                REPORT_MAX.as_secs()
+                limit.as_secs()
             )),
             _ => Ok(()),
         }
@@ -59,6 +62,9 @@ impl OpenSends {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::clients::RecordFormat;
+
+    const REPORT_MAX: Duration = Duration::from_secs(30);
 
     fn send(value: i64) -> Produce {
         Produce {
@@ -67,6 +73,7 @@ mod tests {
             acks: -1,
             timeout_ms: 1500,
             sequence: None,
+            format: RecordFormat::default(),
         }
     }
 
@@ -86,9 +93,9 @@ mod tests {
     fn a_record_that_is_never_reported_is_noticed() {
         let mut open = OpenSends::default();
         open.add(4, &send(17));
-        assert_eq!(open.check(Instant::now()), Ok(()));
+        assert_eq!(open.check(Instant::now(), REPORT_MAX), Ok(()));
         let later = Instant::now() + REPORT_MAX + Duration::from_secs(1);
-        let silent = open.check(later).expect_err("long overdue");
+        let silent = open.check(later, REPORT_MAX).expect_err("long overdue");
         assert!(silent.contains("record 1"), "{silent}");
     }
 }

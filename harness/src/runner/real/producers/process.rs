@@ -2,7 +2,6 @@
 //! sends any more, and ended.
 
 use std::fs;
-use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -12,10 +11,11 @@ use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::time::{Instant, timeout, timeout_at};
 
+use super::log::ProducerLog;
 use super::open::OpenSends;
 use super::{END_MAX, LibraryPlan};
-use crate::clients::Produce;
-use crate::clients::library::{Hello, Said, SendLine, said};
+use crate::clients::library::{Said, SendLine, said};
+use crate::clients::{Produce, RecordFormat};
 use crate::runner::real::{Message, Messages};
 use crate::session::ClientId;
 use crate::systems::{die_with_parent, last_words, shortened};
@@ -30,8 +30,9 @@ type Orders = UnboundedReceiver<(ClientId, Produce)>;
 
 pub(super) struct Process {
     name: String,
-    log: PathBuf,
+    log: ProducerLog,
     one_attempt: bool,
+    report_limit: Duration,
     child: Child,
     stdin: ChildStdin,
     lines: Lines,
@@ -63,8 +64,12 @@ impl Process {
         let (stdin, stdout) = pipes.ok_or_else(no_program)?;
         Ok(Process {
             name: name.to_owned(),
-            log,
+            log: ProducerLog {
+                path: log,
+                secrets: plan.secrets.clone(),
+            },
             one_attempt: plan.one_attempt,
+            report_limit: plan.report_limit,
             child,
             stdin,
             lines: Lines::of(stdout),
@@ -72,8 +77,8 @@ impl Process {
     }
 
     /// Tells it how to send and waits until it says that it is ready.
-    pub async fn greet(&mut self, hello: &Hello, deadline: Instant) -> Result<(), String> {
-        let mut line = serde_json::to_vec(hello).map_err(|e| e.to_string())?;
+    pub async fn greet(&mut self, plan: &LibraryPlan, deadline: Instant) -> Result<(), String> {
+        let mut line = serde_json::to_vec(&plan.hello).map_err(|e| e.to_string())?;
         line.push(b'\n');
         // Where it has ended already, it says nothing, and that is told below.
         let _ = self.stdin.write_all(&line).await;
@@ -87,10 +92,10 @@ impl Process {
             Ok(Err(why)) => return Err(self.fault(&why)),
         };
         match said(&first, self.one_attempt) {
-            Ok(Said::Ready(_)) => Ok(()),
+            Ok(Said::Ready { supports }) => check_support(plan.format, &supports),
             _ => Err(self.fault(&format!(
                 "should have said that it is ready, but said: {}",
-                shortened(&first)
+                shortened(&self.log.redact(&first))
             ))),
         }
     }
@@ -139,7 +144,7 @@ impl Process {
                         return Err(format!("ended by itself{how}"));
                     }
                 },
-                _ = check.tick() => open.check(Instant::now())?,
+                _ = check.tick() => open.check(Instant::now(), self.report_limit)?,
             }
         }
     }
@@ -149,16 +154,35 @@ impl Process {
     }
 
     fn fault(&self, what: &str) -> String {
-        let words = last_words(&self.log);
+        self.log.redact_file();
+        let what = self.log.redact(what);
+        let words = last_words(&self.log.path);
         let stderr = match words.is_empty() {
             true => "it said nothing on stderr".to_owned(),
-            false => format!("{} ends with:\n{words}", self.log.display()),
+            false => format!("{} ends with:\n{words}", self.log.path.display()),
         };
         format!(
             "the producer process in place {} {what}; {stderr}",
             self.name
         )
     }
+}
+
+/// A producer that ignored keys or payloads would make the report describe traffic that was never sent.
+fn check_support(format: RecordFormat, supports: &[String]) -> Result<(), String> {
+    let fields = [
+        (format.keys.is_some(), "key", "--keys or a compacted topic"),
+        (format.size.is_some(), "payload", "--record-size"),
+    ];
+    for (is_needed, field, option) in fields {
+        if is_needed && !supports.iter().any(|supported| supported == field) {
+            return Err(format!(
+                "the producer does not support {option}: it must send each record's \"{field}\" field and \
+                 add \"supports\":[\"{field}\"] to its ready line (docs/CLIENTS.md)"
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Its exit status, where it does not go on without a standard output.
@@ -211,7 +235,7 @@ async fn write_all(stdin: &mut ChildStdin, mut waiting: UnboundedReceiver<SendLi
     while waiting.recv_many(&mut batch, BATCH).await > 0 {
         bytes.clear();
         for record in batch.drain(..) {
-            // A line of three numbers always can be written.
+            // Numbers and strings always serialize.
             if serde_json::to_writer(&mut bytes, &record).is_ok() {
                 bytes.push(b'\n');
             }

@@ -1,0 +1,231 @@
+//! Tells records that retention or compaction removed from records that were lost.
+//!
+//! The final read of a cleaned log is incomplete, so earlier reads fill in the rest. A record that
+//! is in no final log counts as removed only if no other record took its offset, and either
+//!
+//! - it is below the log start offset, and old enough or far enough from the end for retention, or
+//! - the topic is compacted, and a later record has the same key.
+//!
+//! Any other missing record is gone. Source: Kafka's design documentation, "Log Compaction".
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Partition;
+use super::records::{Absence, Ended, Send, widen};
+use crate::history::{Cleanup, History, record_key};
+use crate::promise::Scope;
+
+/// Brokers measure age by the wall clock, histories by a monotonic one.
+const CLOCK_TOLERANCE_MS: u64 = 1000;
+
+/// How far cleanup can have progressed in one partition by the end of the run.
+#[derive(Debug, Default)]
+pub(crate) struct Cleaned {
+    policy: Cleanup,
+    /// The highest log start offset in the final reads.
+    pub log_start: i64,
+    /// Sends invoked before this history position are old enough for `retention.ms`.
+    old_before: usize,
+    /// The highest offset that any operation named.
+    last_offset: i64,
+    /// The highest surviving offset of each record key.
+    newest: BTreeMap<i64, i64>,
+    /// The settings permit losing committed records, so a read does not prove that a record stayed.
+    reads_may_vanish: bool,
+}
+
+impl Cleaned {
+    pub(crate) fn is_compacted(&self) -> bool {
+        self.policy.compacted_keys.is_some()
+    }
+
+    /// Whether compaction may have removed this record.
+    fn is_superseded(&self, offset: i64, value: i64) -> bool {
+        let keys = self.policy.compacted_keys;
+        let newest = keys.and_then(|keys| self.newest.get(&record_key(value, keys)));
+        newest.is_some_and(|&newest| newest > offset)
+    }
+
+    /// Whether retention may have deleted this record.
+    fn is_expired(&self, offset: i64, send: &Send) -> bool {
+        let following = self.last_offset.abs_diff(offset);
+        let kept = self.policy.retention_records;
+        let is_due =
+            (send.invoke as usize) < self.old_before || kept.is_some_and(|kept| following >= kept);
+        offset < self.log_start && is_due
+    }
+}
+
+/// The most authoritative read of an offset. Fields are in order of precedence.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Sighting {
+    is_final: bool,
+    leader_epoch: i32,
+    returned: u32,
+    value: i64,
+}
+
+impl Partition<'_> {
+    /// Whether a replica may lack this record because of retention or compaction.
+    pub(crate) fn is_removable(&self, offset: i64, value: i64) -> bool {
+        let expired = |row: usize| self.cleaned.is_expired(offset, &self.sends[row]);
+        self.cleaned.is_superseded(offset, value) || self.send_of(value).is_some_and(expired)
+    }
+
+    /// Whether compaction can explain a consumer skipping this record.
+    pub(crate) fn may_be_skipped(&self, offset: i64, value: i64) -> bool {
+        let cleaned = &self.cleaned;
+        // The superseding record may have been lost since, or never have been read.
+        let successor_unknown = cleaned.reads_may_vanish || !self.verified();
+        cleaned.is_compacted() && (successor_unknown || self.is_removable(offset, value))
+    }
+
+    /// Decides why each record that is in no final log is absent.
+    pub(super) fn account_for_cleanup(&mut self, history: &History) {
+        let Some(cleaned) = self.cleanup_bounds(history) else {
+            return;
+        };
+        let nothing_removed = cleaned.log_start <= 0 && !cleaned.is_compacted();
+        self.cleaned = cleaned;
+        if nothing_removed || !self.verified() {
+            return;
+        }
+        let sightings = self.sightings();
+        self.cleaned.newest = self.newest_by_key(&sightings);
+        let missing = (0..self.sends.len()).filter(|&row| self.sends[row].kept_at.is_none());
+        let missing: Vec<usize> = missing.collect();
+        let removed = self.restore_removed(&sightings);
+        let unplaced = self.absence_without_offset();
+        for row in missing {
+            let send = &self.sends[row];
+            self.sends[row].absence = match (removed.get(&row), send.offset) {
+                (Some(&absence), _) => Some(absence),
+                (None, Some(offset)) => Some(self.absence_of_ack(send, offset, &sightings)),
+                (None, None) if send.read_at.is_some() => Some(Absence::Gone),
+                (None, None) => (send.ended == Ended::Ok).then_some(unplaced),
+            };
+        }
+    }
+
+    fn cleanup_bounds(&self, history: &History) -> Option<Cleaned> {
+        let header = history.header()?;
+        let policy = header.topics.get(self.key)?.cleanup?;
+        let ops = history.ops();
+        let finals = || self.reads.iter().filter(|read| read.ok && read.is_final);
+        let end_ns = finals().map(|read| ops[read.ret as usize].time).max();
+        let age_ms = |time_ns: u64| end_ns.unwrap_or(0).saturating_sub(time_ns) / 1_000_000;
+        let starts = finals().filter_map(|read| Some(read.info?.log_start));
+        let last_place = self.offsets.len().checked_sub(1);
+        // Unlike `vanished-read`, this stays permitted under --strict.
+        let offsets_reused = header.promise.permits("inconsistent-offsets", Scope::Any);
+        Some(Cleaned {
+            policy,
+            log_start: starts.max().unwrap_or(0),
+            old_before: policy.retention_ms.map_or(0, |retention_ms| {
+                ops.partition_point(|op| age_ms(op.time) + CLOCK_TOLERANCE_MS >= retention_ms)
+            }),
+            last_offset: last_place.map_or(0, |place| self.offsets.number(place)),
+            newest: BTreeMap::new(),
+            reads_may_vanish: offsets_reused.is_some(),
+        })
+    }
+
+    fn sightings(&self) -> BTreeMap<i64, Sighting> {
+        let mut sightings = BTreeMap::new();
+        for read in self.reads.iter().filter(|read| read.ok) {
+            for &(offset, value) in read.records {
+                let sighting = Sighting {
+                    is_final: read.is_final,
+                    leader_epoch: read.info.map_or(-1, |info| info.leader_epoch),
+                    returned: read.ret,
+                    value,
+                };
+                let best = sightings.entry(offset).or_insert(sighting);
+                *best = sighting.max(*best);
+            }
+        }
+        sightings
+    }
+
+    fn newest_by_key(&self, sightings: &BTreeMap<i64, Sighting>) -> BTreeMap<i64, i64> {
+        let Some(keys) = self.cleaned.policy.compacted_keys else {
+            return BTreeMap::new();
+        };
+        let mut newest = BTreeMap::new();
+        for (&offset, sighting) in sightings.iter().filter(|(_, seen)| seen.is_final) {
+            newest.insert(record_key(sighting.value, keys), offset);
+        }
+        newest
+    }
+
+    /// Puts records that were read and then removed back into the known log, so that the order and
+    /// skip checks cover them. Returns what removed them, by row.
+    fn restore_removed(&mut self, sightings: &BTreeMap<i64, Sighting>) -> BTreeMap<usize, Absence> {
+        let mut removed = BTreeMap::new();
+        for (&offset, sighting) in sightings {
+            let (Some(row), Some(place)) = (self.send_of(sighting.value), self.offsets.of(offset))
+            else {
+                continue;
+            };
+            let absence = self.absence_at(&self.sends[row], offset);
+            if absence == Absence::Gone || self.known[place].is_some() {
+                continue;
+            }
+            removed.insert(row, absence);
+            if !self.cleaned.reads_may_vanish {
+                self.known[place] = Some(sighting.value);
+                widen(&mut self.sends[row].kept_at, offset);
+            }
+        }
+        removed
+    }
+
+    fn absence_at(&self, send: &Send, offset: i64) -> Absence {
+        // Replicas expire segments independently. One that still has the offset must have the record,
+        // unless compaction took it.
+        let is_expected = !self.cleaned.is_compacted()
+            && send.kept_at.is_none()
+            && self.complete_finals().any(|log| log.covers(offset));
+        if self.cleaned.is_expired(offset, send) && !is_expected {
+            Absence::Expired
+        } else if self.cleaned.is_superseded(offset, send.value) {
+            Absence::Compacted
+        } else {
+            Absence::Gone
+        }
+    }
+
+    /// Cleanup never reuses an offset, so another record at the acknowledged one proves a loss.
+    fn absence_of_ack(
+        &self,
+        send: &Send,
+        offset: i64,
+        sightings: &BTreeMap<i64, Sighting>,
+    ) -> Absence {
+        let displaces = |other: &Sighting| {
+            let may_be_the_lost_one = self.cleaned.reads_may_vanish && other.returned < send.invoke;
+            other.value != send.value && !may_be_the_lost_one
+        };
+        match sightings.get(&offset).is_some_and(displaces) {
+            true => Absence::Gone,
+            false => self.absence_at(send, offset),
+        }
+    }
+
+    /// A record that was neither read nor given an offset (acks=0) can have been removed only from
+    /// an offset whose record is unknown.
+    fn absence_without_offset(&self) -> Absence {
+        let barrier = self.barrier.map_or(0, |barrier| barrier.offset);
+        let read = self.reads.iter().flat_map(|read| read.records);
+        let acked = self.sends.iter().filter_map(|send| send.offset);
+        let named = read.map(|record| record.0).chain(acked);
+        let named: BTreeSet<i64> = named.collect();
+        let Cleaned { policy, .. } = self.cleaned;
+        let expires = self.cleaned.old_before > 0 || policy.retention_records.is_some();
+        match (0..barrier).find(|offset| !named.contains(offset)) {
+            Some(offset) if expires && offset < self.cleaned.log_start => Absence::Expired,
+            Some(_) if policy.compacted_keys.is_some() => Absence::Compacted,
+            _ => Absence::Gone,
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! Retention and compaction are not loss, and do not hide it.
+
+use plimsoll_checkers::promise::Promise;
+use plimsoll_checkers::stream::StreamReader;
+use plimsoll_checkers::{Validity, Verdict, check, explain, formats, judge};
+use serde_json::{Value, json};
+
+const BARRIER: (i64, i64) = (4, -1);
+
+/// A history of one partition, with one line per second.
+struct Log(Vec<Value>);
+
+impl Log {
+    /// Values 10 to 13, acknowledged at offsets 0 to 3.
+    fn new(cleanup: &Value) -> Log {
+        let header = json!({"plimsoll": 1, "topics": {"log-0": {"cleanup": cleanup}}});
+        (0..4).fold(Log(vec![header]), |log, offset| {
+            log.ack("send", (offset, 10 + offset))
+        })
+    }
+
+    fn expiring() -> Log {
+        Log::new(&json!({"retention_ms": 2000}))
+    }
+
+    /// 12 supersedes 10, and 13 supersedes 11.
+    fn compacted() -> Log {
+        Log::new(&json!({"compacted_keys": 2}))
+    }
+
+    fn line(mut self, kind: &str, f: &str, part: &Value, reads: &Value) -> Log {
+        let index = self.0.len();
+        self.0.push(
+            json!({"index": index, "time": index * 1_000_000_000, "process": 0,
+            "type": kind, "f": f, "value": [part], "reads": reads}),
+        );
+        self
+    }
+
+    fn ack(self, f: &str, record: (i64, i64)) -> Log {
+        self.line("invoke", f, &json!(["send", "log-0", record.1]), &json!({}))
+            .line("ok", f, &json!(["send", "log-0", record]), &json!({}))
+    }
+
+    fn poll(self, info: &Value, records: &[(i64, i64)]) -> Log {
+        let reads = json!({"log-0": info});
+        self.line("invoke", "poll", &json!(["poll"]), &reads).line(
+            "ok",
+            "poll",
+            &json!(["poll", {"log-0": records}]),
+            &reads,
+        )
+    }
+
+    fn consume(self, records: &[(i64, i64)]) -> Log {
+        self.poll(&json!({"from": 0}), records)
+    }
+
+    /// Appends the barrier, reads each replica (log start, records) and checks the history.
+    fn finish(self, replicas: &[(i64, &[(i64, i64)])]) -> Verdict {
+        let mut log = self.ack("barrier", BARRIER);
+        for (replica, (start, records)) in replicas.iter().enumerate() {
+            let info =
+                json!({"from": start, "log_start": start, "replica": replica, "final": true});
+            log = log.poll(&info, records);
+        }
+        let text: String = log.0.iter().map(|line| line.to_string() + "\n").collect();
+        let (history, promise) = (formats::read(text.as_bytes()).unwrap(), Promise::unstated());
+        let verdict = judge(explain(&history), &promise);
+        assert_eq!(judge(check(&history), &promise), verdict);
+        let mut reader = StreamReader::new();
+        reader.push_bytes(text.as_bytes()).unwrap();
+        let would_stop = reader.stream().unwrap().violation(&promise).is_some();
+        assert!(!would_stop || verdict.valid == Validity::Invalid);
+        verdict
+    }
+}
+
+fn lost(verdict: &Verdict) -> Vec<i64> {
+    assert!(verdict.violations.contains(&"lost-write"), "{verdict:#?}");
+    verdict
+        .measures
+        .lost
+        .iter()
+        .map(|lost| lost.value)
+        .collect()
+}
+
+#[test]
+fn expired_records_are_not_lost_and_unread_ones_are_counted() {
+    let log = Log::expiring().consume(&[(0, 10)]);
+    let verdict = log.finish(&[(2, &[(2, 12), (3, 13), BARRIER]), (5, &[])]);
+    assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
+    assert_eq!(verdict.measures.removed.by_retention, 2);
+    assert_eq!(verdict.measures.unverified, 1);
+}
+
+#[test]
+fn a_run_whose_records_all_expired_unread_is_unknown() {
+    assert_eq!(Log::expiring().finish(&[(5, &[])]).valid, Validity::Unknown);
+}
+
+#[test]
+fn a_record_missing_above_the_log_start_is_lost() {
+    assert_eq!(
+        lost(&Log::expiring().finish(&[(2, &[(3, 13), BARRIER])])),
+        [12]
+    );
+}
+
+#[test]
+fn records_deleted_within_the_retention_limits_are_lost() {
+    for (cleanup, expected) in [
+        (json!({}), &[10, 11][..]),
+        (json!({"retention_ms": 60_000}), &[10, 11]),
+        (json!({"retention_records": 4}), &[11]),
+    ] {
+        let verdict = Log::new(&cleanup).finish(&[(2, &[(2, 12), (3, 13), BARRIER])]);
+        assert_eq!(lost(&verdict), expected, "{cleanup}");
+    }
+}
+
+#[test]
+fn an_overwritten_record_is_reported_after_its_offset_was_cleaned() {
+    for (log, start) in [(Log::expiring as fn() -> Log, 2), (Log::compacted, 0)] {
+        let overwritten = || log().ack("send", (1, 20));
+        let rest = [(start, &[(2, 12), (3, 13), BARRIER][..])];
+        let verdict = overwritten().consume(&[(0, 10), (1, 20)]).finish(&rest);
+        assert_eq!(lost(&verdict), [11]);
+        // Without a read, it is unknown which of the two was lost.
+        assert_eq!(
+            overwritten().finish(&rest).violations,
+            ["inconsistent-offsets"]
+        );
+    }
+}
+
+#[test]
+fn replicas_may_be_compacted_differently() {
+    let log = Log::compacted().consume(&[(2, 12)]);
+    let verdict = log.finish(&[
+        (0, &[(1, 11), (2, 12), (3, 13), BARRIER]),
+        (0, &[(2, 12), (3, 13), BARRIER]),
+    ]);
+    assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
+    assert_eq!(verdict.measures.removed.by_compaction, 1);
+}
+
+#[test]
+fn the_latest_record_of_a_key_must_survive_compaction_on_every_replica() {
+    let faulty = (0, &[(0, 10), (3, 13), BARRIER][..]);
+    assert_eq!(lost(&Log::compacted().finish(&[faulty])), [12]);
+    let verdict = Log::compacted().finish(&[(0, &[(2, 12), (3, 13), BARRIER]), faulty]);
+    assert_eq!(verdict.violations, ["divergent-replicas"]);
+}
+
+#[test]
+fn failed_final_reads_are_not_a_read_outage() {
+    let reads = json!({"log-0": {"final": true}});
+    let verdict = Log::expiring()
+        .line("invoke", "poll", &json!(["poll"]), &reads)
+        .line("fail", "poll", &json!(["poll"]), &json!({}))
+        .finish(&[(0, &[(0, 10), (1, 11), (2, 12), (3, 13), BARRIER])]);
+    assert_eq!(verdict.measures.unavailable.reads.worst_ms, 0);
+}

@@ -1,0 +1,84 @@
+//! Reads the `.properties` format, as specified by `java.util.Properties::load`.
+
+/// Returns the entries in file order.
+///
+/// # Errors
+/// On a malformed `\u` escape. The message does not quote the line, which may hold a secret.
+pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, String> {
+    let mut entries = Vec::new();
+    let mut lines = text
+        .trim_start_matches('\u{feff}')
+        .lines()
+        .map(str::trim_start)
+        .zip(1..);
+    while let Some((line, number)) = lines.next() {
+        if line.is_empty() || line.starts_with(['#', '!']) {
+            continue;
+        }
+        let mut line = line.to_owned();
+        while line.chars().rev().take_while(|c| *c == '\\').count() % 2 == 1 {
+            line.pop();
+            line.push_str(lines.next().map_or("", |(next, _)| next));
+        }
+        let malformed = || format!("line {number}: \\u must be followed by four hex digits");
+        entries.push(entry(&line).ok_or_else(malformed)?);
+    }
+    Ok(entries)
+}
+
+fn entry(line: &str) -> Option<(String, String)> {
+    let mut is_escaped = false;
+    let end = line.find(|c: char| {
+        let ends = !is_escaped && (c == '=' || c == ':' || c.is_whitespace());
+        is_escaped = !is_escaped && c == '\\';
+        ends
+    });
+    let (name, rest) = line.split_at(end.unwrap_or(line.len()));
+    let rest = rest.trim_start();
+    let value = rest.strip_prefix(['=', ':']).unwrap_or(rest);
+    // Kafka trims values.
+    Some((unescape(name)?, unescape(value)?.trim().to_owned()))
+}
+
+fn unescape(text: &str) -> Option<String> {
+    let mut units = Vec::new();
+    let mut chars = text.chars();
+    while let Some(mut c) = chars.next() {
+        if c == '\\' {
+            c = match chars.next()? {
+                'u' => {
+                    units.push(u16::from_str_radix(chars.as_str().get(..4)?, 16).ok()?);
+                    chars.nth(3);
+                    continue;
+                }
+                't' => '\t',
+                'n' => '\n',
+                'r' => '\r',
+                'f' => '\x0c',
+                other => other,
+            };
+        }
+        units.extend_from_slice(c.encode_utf16(&mut [0; 2]));
+    }
+    Some(String::from_utf16_lossy(&units))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::parse;
+
+    #[test]
+    fn reads_comments_separators_continuations_and_escapes() {
+        let text = "# c\\\n! c\n a = 1 \r\nb:x=y\nc two \\\n   lines\nd\\:e=\\u00e9\\\\\nf\\";
+        let expected = [
+            ("a", "1"),
+            ("b", "x=y"),
+            ("c", "two lines"),
+            ("d:e", "é\\"),
+            ("f", ""),
+        ];
+        let expected = expected.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        assert_eq!(parse(text), Ok(expected.to_vec()));
+        assert!(parse("\na=\\u12").is_err_and(|why| why.starts_with("line 2")));
+    }
+}
