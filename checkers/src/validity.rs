@@ -4,13 +4,14 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// Whether the run kept its promise.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Validity {
     /// It did, and everything was looked at.
     Valid,
     /// It did not.
     Invalid,
     /// It cannot be told.
+    #[default]
     Unknown,
 }
 

@@ -35,9 +35,23 @@ impl Exit {
     /// The outcome of a whole that lacks a part: what was found stands, but nothing shows that the rest
     /// is valid.
     pub fn of_parts(self, lacks: &[String]) -> Exit {
+        self.unless_interrupted(!lacks.is_empty())
+    }
+
+    /// A series of runs that was cut short has not passed. What it found still stands.
+    pub fn unless_interrupted(self, interrupted: bool) -> Exit {
         match self {
-            Exit::Valid if !lacks.is_empty() => Exit::Unknown,
+            Exit::Valid if interrupted => Exit::Unknown,
             found => found,
+        }
+    }
+
+    /// Returns the `valid` field of a summary that ends with this exit code.
+    pub fn validity(self) -> Validity {
+        match self {
+            Exit::Valid => Validity::Valid,
+            Exit::Violation => Validity::Invalid,
+            _ => Validity::Unknown,
         }
     }
 

@@ -1,6 +1,8 @@
 //! Runs in virtual time: the seed decides everything, known bugs are found, and correct code is left
 //! alone.
 
+mod summaries;
+
 use std::path::Path;
 use std::process::{Command, Output};
 

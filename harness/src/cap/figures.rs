@@ -1,7 +1,13 @@
 //! A run's verdict in the few numbers that the table has.
 
+use std::collections::BTreeMap;
+
+use anyhow::Context;
+use plimsoll_checkers::stores::{
+    AtSide, Convergence, ReadLevel, Service, Siblings, Side, Staleness, StoreWindow, When,
+};
+use plimsoll_checkers::{StoredVerdict, Validity};
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
 
 /// A part of 1; none where nobody asked.
 pub type Share = Option<f64>;
@@ -37,8 +43,12 @@ pub struct Figures {
     /// How long the newer value had been acknowledged, at most.
     pub stale_ms_max: Option<u64>,
     pub acknowledged: u64,
-    /// Acknowledged writes that are gone.
-    pub lost: u64,
+    /// Acknowledged writes that are gone; `None` if the final read did not finish.
+    pub lost: Option<u64>,
+    /// Whether the scheme may lose acknowledged writes by design.
+    pub loss_permitted: Option<bool>,
+    /// Whether the replicas agreed in the end; `None` if they could not all be read.
+    pub agreed: Option<bool>,
     /// Keys of which a read showed several values side by side.
     pub sibling_keys: u64,
     /// From the end of the last fault until all replicas agreed; none where they never did.
@@ -49,84 +59,76 @@ pub struct Figures {
     /// The strongest level that held.
     pub level: String,
     /// `true`, `false` or `unknown`: whether it kept what it promises.
-    pub valid: Json,
+    pub valid: Validity,
+    /// Why the run is UNKNOWN.
+    pub reason: Option<String>,
 }
 
-#[derive(Deserialize)]
-struct Window {
-    when: String,
-    is_cut: bool,
-    sides: Vec<Side>,
+/// The key-value detail of a verdict, as far as `cap` needs it.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct StoreFigures {
+    pub windows: Vec<StoreWindow>,
+    staleness: BTreeMap<ReadLevel, Staleness>,
+    siblings: Siblings,
+    convergence: Convergence,
+    level: String,
 }
 
-#[derive(Deserialize)]
-struct Side {
-    side: String,
-    reads: Service,
-    writes: Service,
-}
+pub type RowVerdict = StoredVerdict<StoreFigures>;
 
-#[derive(Deserialize)]
-struct Service {
-    attempted: u64,
-    #[serde(rename = "yield")]
-    yielded: f64,
-    availability: f64,
-    p50_ms: Option<f64>,
-}
-
-impl Service {
-    fn asked(&self, share: f64) -> Share {
-        (self.attempted > 0).then_some(share)
-    }
+fn asked(service: &Service, share: f64) -> Share {
+    (service.attempted > 0).then_some(share)
 }
 
 impl Figures {
     /// Reads them out of verdict.json.
-    pub fn of(verdict: &Json) -> anyhow::Result<Figures> {
-        let windows: Vec<Window> = serde_json::from_value(verdict["windows"].clone())?;
+    pub fn of(verdict: &RowVerdict) -> anyhow::Result<Figures> {
+        let (totals, store) = (&verdict.totals, &verdict.detail.0);
+        let windows = &store.windows;
         let mut cuts = windows.iter().filter(|window| window.is_cut).map(Cut::of);
-        let count = |name: &str| verdict["counts"][name].as_u64().unwrap_or(0);
-        let staleness = || verdict["staleness"].as_object().into_iter().flatten();
-        let sum = |name: &str| staleness().filter_map(|(_, of)| of[name].as_u64()).sum();
-        let ages = staleness().filter_map(|(_, of)| of["age_ms"]["max"].as_u64());
-        let baseline = windows.iter().find(|window| window.when == "baseline");
-        let median = |of: fn(&Side) -> Option<f64>| {
+        let staleness = || store.staleness.values();
+        let baseline = windows.iter().find(|window| window.when == When::Baseline);
+        let median = |of: fn(&AtSide) -> Option<f64>| {
             let sides = baseline.into_iter().flat_map(|window| &window.sides);
             sides.filter_map(of).reduce(f64::max)
         };
         Ok(Figures {
             leader_alone: cuts.next().unwrap_or_default(),
             follower_alone: cuts.next().unwrap_or_default(),
-            reads: sum("reads"),
-            stale_reads: sum("stale"),
-            stale_ms_max: ages.max(),
-            acknowledged: count("acknowledged_count"),
-            lost: count("lost_count"),
-            sibling_keys: verdict["siblings"]["keys"].as_u64().unwrap_or(0),
-            agreed_after_ms: verdict["convergence"]["took_ms"].as_u64(),
+            reads: staleness().map(|level| level.reads).sum(),
+            stale_reads: staleness().map(|level| level.stale).sum(),
+            stale_ms_max: staleness()
+                .filter_map(|level| Some(level.age_ms?.max))
+                .max(),
+            acknowledged: totals.acked.context("the verdict has no `acked` count")?,
+            lost: totals.lost_acked,
+            loss_permitted: totals.loss_permitted,
+            sibling_keys: store.siblings.keys,
+            agreed: store.convergence.agreed,
+            agreed_after_ms: store.convergence.took_ms,
             read_ms: median(|side| side.reads.p50_ms),
             write_ms: median(|side| side.writes.p50_ms),
-            level: verdict["level"].as_str().unwrap_or("unknown").to_owned(),
-            valid: verdict["valid"].clone(),
+            level: store.level.clone(),
+            valid: verdict.valid,
+            reason: verdict.reason.clone(),
         })
     }
 }
 
 impl Cut {
-    fn of(window: &Window) -> Cut {
-        let of = |name: &str| {
+    fn of(window: &StoreWindow) -> Cut {
+        let of = |name: Side| {
             let side = window.sides.iter().find(|side| side.side == name);
             side.map_or(Got::default(), |side| Got {
-                reads: side.reads.asked(side.reads.availability),
-                writes: side.writes.asked(side.writes.availability),
-                reads_yield: side.reads.asked(side.reads.yielded),
-                writes_yield: side.writes.asked(side.writes.yielded),
+                reads: asked(&side.reads, side.reads.availability),
+                writes: asked(&side.writes, side.writes.availability),
+                reads_yield: asked(&side.reads, side.reads.yielded),
+                writes_yield: asked(&side.writes, side.writes.yielded),
             })
         };
         Cut {
-            majority: of("majority"),
-            minority: of("minority"),
+            majority: of(Side::Majority),
+            minority: of(Side::Minority),
         }
     }
 }

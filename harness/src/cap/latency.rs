@@ -2,14 +2,15 @@
 //! by how long a message takes from node to node and back.
 
 use std::path::Path;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context;
+use plimsoll_checkers::Validity;
 use serde::Serialize;
-use serde_json::Value as Json;
 use tabled::settings::Style;
 
 use super::CapArgs;
+use super::figures::RowVerdict;
 use super::rows::Row;
 use super::run::verdict_of;
 use crate::report::fitted;
@@ -49,12 +50,14 @@ fn links(rtt_ms: u64) -> String {
 }
 
 /// Runs every row at every round-trip time, one after another, so that none disturbs another.
+/// Returns the complete curves and the status of every run.
 pub fn measure(
     args: &CapArgs,
     rows: &[Row],
     folder: &Path,
     stopped: &AtomicBool,
-) -> anyhow::Result<Vec<Curve>> {
+) -> anyhow::Result<(Vec<Curve>, Vec<Validity>)> {
+    let mut statuses = Vec::new();
     let mut curves = Vec::new();
     for row in rows {
         let mut points = Vec::new();
@@ -63,29 +66,36 @@ pub fn measure(
             std::fs::write(&scenario, links(rtt_ms))
                 .with_context(|| format!("writing {}", scenario.display()))?;
             let runs = folder.join("runs");
-            let verdict = verdict_of(args, row, &scenario, &runs, stopped)
-                .with_context(|| format!("{} at {rtt_ms} ms", row.label))?;
+            let verdict = verdict_of(args, row, &scenario, &runs, stopped);
+            if stopped.load(Ordering::Relaxed) {
+                return Ok((curves, statuses));
+            }
+            let verdict = verdict.with_context(|| format!("{} at {rtt_ms} ms", row.label))?;
+            if verdict.valid != Validity::Valid {
+                let why = verdict
+                    .reason
+                    .clone()
+                    .unwrap_or_else(|| verdict.violations.join(", "));
+                say!("cap: {} at {rtt_ms} ms is not VALID: {why}", row.label);
+            }
+            statuses.push(verdict.valid);
             points.push(point(rtt_ms, &verdict));
         }
         let scheme = row.label.clone();
         curves.push(Curve { scheme, points });
     }
-    Ok(curves)
+    Ok((curves, statuses))
 }
 
 /// The longest window says it best.
-fn point(rtt_ms: u64, verdict: &Json) -> Latency {
-    let length = |window: &&Json| {
-        let time = |name: &str| window[name].as_u64().unwrap_or(0);
-        time("to_ns").saturating_sub(time("from_ns"))
-    };
-    let windows = verdict["windows"].as_array().into_iter().flatten();
-    let longest = windows.max_by_key(length);
-    let median = |of: &str| longest.and_then(|window| window["sides"][0][of]["p50_ms"].as_f64());
+fn point(rtt_ms: u64, verdict: &RowVerdict) -> Latency {
+    let windows = verdict.detail.0.windows.iter();
+    let longest = windows.max_by_key(|window| window.to_ns.saturating_sub(window.from_ns));
+    let side = longest.and_then(|window| window.sides.first());
     Latency {
         rtt_ms,
-        read_ms: median("reads"),
-        write_ms: median("writes"),
+        read_ms: side.and_then(|side| side.reads.p50_ms),
+        write_ms: side.and_then(|side| side.writes.p50_ms),
     }
 }
 

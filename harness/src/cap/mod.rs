@@ -12,8 +12,10 @@ mod table;
 
 use std::io::Write;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context;
+use plimsoll_checkers::Validity;
 use serde_json::json;
 
 pub use self::args::CapArgs;
@@ -44,6 +46,15 @@ struct Done {
     run: Option<String>,
 }
 
+impl Done {
+    fn status(&self) -> Option<Validity> {
+        match &self.shown {
+            Shown::Figures(figures) => Some(figures.valid),
+            Shown::Failed(_) => None,
+        }
+    }
+}
+
 /// Runs all rows and writes the table.
 pub fn cap(args: &CapArgs) -> anyhow::Result<Exit> {
     let (folder, _) = RunFolder::create(&args.out, "cap", args.seed)
@@ -53,7 +64,7 @@ pub fn cap(args: &CapArgs) -> anyhow::Result<Exit> {
     let stopped = interrupted("cap")?;
     let rows = rows::rows(&args.schemes, &args.systems);
     if !args.rtt.is_empty() {
-        let curves = latency::measure(args, &rows, folder.path(), &stopped)?;
+        let (curves, statuses) = latency::measure(args, &rows, folder.path(), &stopped)?;
         let json = serde_json::to_string_pretty(&json!({ "curves": curves }))?;
         std::fs::write(folder.path().join("cap.json"), &json).context("writing cap.json")?;
         let farthest = args.rtt.iter().copied().max().unwrap_or(0);
@@ -67,7 +78,7 @@ pub fn cap(args: &CapArgs) -> anyhow::Result<Exit> {
             }
             Format::Json => writeln!(std::io::stdout(), "{json}").context("writing to stdout")?,
         }
-        return Ok(Exit::Valid);
+        return Ok(exit(&statuses, false, &stopped));
     }
     let done = run::run_all(args, rows, &cuts, &folder.path().join("runs"), &stopped)?;
     write(args, folder.path(), &done)?;
@@ -87,7 +98,8 @@ pub fn cap(args: &CapArgs) -> anyhow::Result<Exit> {
             writeln!(std::io::stdout(), "{json}").context("writing the table to stdout")?;
         }
     }
-    Ok(exit(&done))
+    let statuses: Vec<Validity> = done.iter().filter_map(Done::status).collect();
+    Ok(exit(&statuses, statuses.len() < done.len(), &stopped))
 }
 
 fn write(args: &CapArgs, folder: &Path, done: &[Done]) -> anyhow::Result<()> {
@@ -111,18 +123,14 @@ fn as_json(done: &[Done]) -> serde_json::Value {
 }
 
 /// A scheme that broke its own promise is a violation; a loss that it permits is what the table is for.
-fn exit(done: &[Done]) -> Exit {
-    let figures = || {
-        done.iter().filter_map(|done| match &done.shown {
-            Shown::Figures(figures) => Some(figures),
-            Shown::Failed(_) => None,
-        })
-    };
-    if figures().any(|figures| figures.valid == json!(false)) {
+fn exit(statuses: &[Validity], any_failed: bool, stopped: &AtomicBool) -> Exit {
+    if statuses.contains(&Validity::Invalid) {
         Exit::Violation
-    } else if figures().count() < done.len() {
+    } else if any_failed {
         Exit::TestBed
+    } else if statuses.contains(&Validity::Unknown) {
+        Exit::Unknown
     } else {
-        Exit::Valid
+        Exit::Valid.unless_interrupted(stopped.load(Ordering::Relaxed))
     }
 }

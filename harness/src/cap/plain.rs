@@ -1,5 +1,6 @@
 //! In plain words: whether a scheme chose consistency or availability, and the numbers that say so.
 
+use plimsoll_checkers::Validity;
 use serde::Serialize;
 
 use super::figures::{Figures, Share};
@@ -19,9 +20,15 @@ pub enum Choice {
     /// Reads went on everywhere, writes did not.
     #[serde(rename = "CP writes, AP reads")]
     Mixed,
+    /// Reads went on everywhere. Writes did not, and acknowledged writes can be lost all the same.
+    #[serde(rename = "lossy writes, AP reads")]
+    LossyWrites,
     /// It refused whoever was cut off, and gave old values or lost writes all the same.
     #[serde(rename = "neither")]
     Neither,
+    /// The run does not support any classification.
+    #[serde(rename = "unknown")]
+    Unknown,
 }
 
 impl Choice {
@@ -31,6 +38,8 @@ impl Choice {
             Choice::Availability => "AP",
             Choice::Mixed => "CP writes, AP reads",
             Choice::Neither => "neither",
+            Choice::LossyWrites => "lossy writes, AP reads",
+            Choice::Unknown => "unknown",
         }
     }
 
@@ -39,13 +48,21 @@ impl Choice {
         let cuts = [&figures.leader_alone, &figures.follower_alone];
         let served = |of: fn(&super::figures::Got) -> Share| {
             let yields = cuts.iter().filter_map(|cut| of(&cut.minority));
-            yields.reduce(f64::max).is_some_and(|most| most >= SERVED)
+            yields.reduce(f64::max).map(|most| most >= SERVED)
         };
+        let lost = figures.lost.is_some_and(|lost| lost > 0);
+        let is_lossy = lost || figures.loss_permitted == Some(true);
+        let is_invalid = figures.valid == Validity::Invalid;
+        // An anomaly refutes consistency in any run, but only a valid run supports it.
+        let is_valid = figures.valid == Validity::Valid && figures.lost.is_some();
         match (served(|got| got.reads), served(|got| got.writes)) {
-            (_, true) => Choice::Availability,
-            (true, false) => Choice::Mixed,
-            (false, false) if figures.stale_reads + figures.lost == 0 => Choice::Consistency,
-            (false, false) => Choice::Neither,
+            (_, Some(true)) => Choice::Availability,
+            (Some(true), Some(false)) if is_lossy => Choice::LossyWrites,
+            (Some(true), Some(false)) if is_valid => Choice::Mixed,
+            (Some(_), Some(false)) if lost || is_invalid => Choice::Neither,
+            (Some(false), Some(false)) if figures.stale_reads > 0 => Choice::Neither,
+            (Some(false), Some(false)) if is_valid => Choice::Consistency,
+            _ => Choice::Unknown,
         }
     }
 }
@@ -70,7 +87,14 @@ pub fn sentence(figures: &Figures) -> String {
             format!("Who was cut off got errors instead of old values{lease}; {others}.")
         }
         Choice::Availability => format!("Both sides went on. The price: {price}."),
-        Choice::Mixed => {
+        Choice::Unknown => format!(
+            "Inconclusive: {}.",
+            figures
+                .reason
+                .as_deref()
+                .unwrap_or("loss or minority-side availability was not measured")
+        ),
+        Choice::Mixed | Choice::LossyWrites => {
             let wrote = match leader_went_on(figures) {
                 true => "the old leader went on writing until its lease ran out",
                 false => "only a majority wrote",
@@ -88,7 +112,7 @@ fn leader_went_on(figures: &Figures) -> bool {
     let got = figures.leader_alone.minority;
     let served = |share: Share| share.is_some_and(|share| share > 0.05);
     match Choice::of(figures) {
-        Choice::Mixed => served(got.writes),
+        Choice::Mixed | Choice::LossyWrites => served(got.writes),
         _ => served(got.reads) || served(got.writes),
     }
 }
@@ -109,12 +133,12 @@ fn price(figures: &Figures) -> String {
             seconds(age)
         ));
     }
-    if figures.lost > 0 {
+    if let Some(lost @ 1..) = figures.lost {
         parts.push(format!(
             "at least {} of {} acknowledged writes {} gone",
-            figures.lost,
+            lost,
             figures.acknowledged,
-            if figures.lost == 1 { "is" } else { "are" }
+            if lost == 1 { "is" } else { "are" }
         ));
     }
     if figures.sibling_keys > 0 {
@@ -122,6 +146,12 @@ fn price(figures: &Figures) -> String {
             "{} keys had values side by side",
             figures.sibling_keys
         ));
+    }
+    if figures.lost.is_none() {
+        parts.push("loss was not measured".to_owned());
+    }
+    if figures.valid == Validity::Invalid {
+        parts.push("it violated its own guarantee".to_owned());
     }
     match parts.is_empty() {
         true => "none that this run shows".to_owned(),
@@ -156,6 +186,8 @@ mod tests {
             },
             reads: 1_000,
             acknowledged: 500,
+            lost: Some(0),
+            valid: Validity::Valid,
             ..Figures::default()
         }
     }
@@ -173,11 +205,46 @@ mod tests {
     }
 
     #[test]
+    fn writes_that_can_be_lost_are_not_cp() {
+        let lost = Figures {
+            lost: Some(1),
+            ..figures(1.0, 0.4)
+        };
+        assert_eq!(Choice::of(&lost), Choice::LossyWrites);
+        let lucky = Figures {
+            loss_permitted: Some(true),
+            ..figures(1.0, 0.4)
+        };
+        assert_eq!(Choice::of(&lucky), Choice::LossyWrites);
+    }
+
+    #[test]
+    fn only_a_valid_run_with_minority_clients_shows_cp() {
+        for (valid, choice) in [
+            (Validity::Unknown, Choice::Unknown),
+            (Validity::Invalid, Choice::Neither),
+        ] {
+            assert_eq!(
+                Choice::of(&Figures {
+                    valid,
+                    ..figures(0.0, 0.0)
+                }),
+                choice
+            );
+        }
+        let unmeasured = Figures {
+            leader_alone: Cut::default(),
+            ..figures(0.0, 0.0)
+        };
+        assert_eq!(Choice::of(&unmeasured), Choice::Unknown);
+    }
+
+    #[test]
     fn the_price_is_told_in_numbers() {
         let paid = Figures {
             stale_reads: 12,
             stale_ms_max: Some(3_400),
-            lost: 7,
+            lost: Some(7),
             ..figures(1.0, 1.0)
         };
         assert_eq!(

@@ -6,11 +6,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::Context;
-use serde_json::Value as Json;
 
 use super::rows::Row;
 use super::{CapArgs, Done, Shown};
-use crate::cap::figures::Figures;
+use crate::cap::figures::{Figures, RowVerdict};
 use crate::child_run::{self, Bounds, Outcome};
 use crate::enter::own_exe;
 use crate::trial::{self, Invocation};
@@ -32,6 +31,10 @@ pub fn run_all(
                 return;
             };
             let verdict = verdict_of(args, row, cuts, runs, stopped);
+            // A row that was interrupted has not failed.
+            if stopped.load(Ordering::Relaxed) {
+                return;
+            }
             let run = verdict.as_ref().ok().and_then(folder_of);
             let shown = match verdict.and_then(|verdict| Figures::of(&verdict)) {
                 Ok(figures) => Shown::Figures(Box::new(figures)),
@@ -70,7 +73,7 @@ pub fn verdict_of(
     scenario: &Path,
     runs: &Path,
     stopped: &AtomicBool,
-) -> anyhow::Result<Json> {
+) -> anyhow::Result<RowVerdict> {
     match args.simulate {
         true => simulated(args, row, scenario, stopped),
         false => on_processes(args, row, scenario, runs, stopped),
@@ -78,8 +81,8 @@ pub fn verdict_of(
 }
 
 /// The name of the folder in which a run is kept, where one is.
-fn folder_of(verdict: &Json) -> Option<String> {
-    let name = Path::new(verdict["run"].as_str()?).file_name()?;
+fn folder_of(verdict: &RowVerdict) -> Option<String> {
+    let name = Path::new(verdict.run.as_ref()?).file_name()?;
     Some(name.to_str()?.to_owned())
 }
 
@@ -100,12 +103,18 @@ pub fn command(args: &CapArgs, row: &Row, scenario: &str) -> String {
     format!("plimsoll test {}", words.join(" "))
 }
 
-fn simulated(args: &CapArgs, row: &Row, cuts: &Path, stopped: &AtomicBool) -> anyhow::Result<Json> {
+fn simulated(
+    args: &CapArgs,
+    row: &Row,
+    cuts: &Path,
+    stopped: &AtomicBool,
+) -> anyhow::Result<RowVerdict> {
     let words = words(args, row, cuts);
     let invocation = Invocation::parse(&words)?;
     let found = trial::find(&invocation.args)?;
     let verdict = trial::simulated::store(&invocation, &found, args.seed, stopped)?;
-    serde_json::to_value(verdict).context("a verdict is JSON")
+    // Read it back exactly like the verdict of a child process.
+    serde_json::from_slice(&serde_json::to_vec(&verdict)?).context("reading the verdict")
 }
 
 fn on_processes(
@@ -114,7 +123,7 @@ fn on_processes(
     cuts: &Path,
     runs: &Path,
     stopped: &AtomicBool,
-) -> anyhow::Result<Json> {
+) -> anyhow::Result<RowVerdict> {
     let mut words = words(args, row, cuts);
     words.extend([
         format!("--out={}", runs.display()),

@@ -7,6 +7,7 @@ use tabled::settings::Style;
 use super::figures::{Cut, Figures, Got, Share};
 use super::plain::{Choice, sentence};
 use super::{Done, Shown};
+use crate::report::numbers::NOT_MEASURED;
 use crate::report::{entry, fitted, paragraph};
 
 const SERVED: [&str; 6] = [
@@ -57,12 +58,18 @@ fn served(figures: &Figures) -> Vec<String> {
 
 fn cost(figures: &Figures) -> Vec<String> {
     let ms = |ms: Option<f64>| ms.map_or_else(|| "-".to_owned(), |ms| format!("{ms:.1}"));
-    let agreed = figures.agreed_after_ms;
+    let agreed = match (figures.agreed_after_ms, figures.agreed) {
+        (Some(ms), _) => format!("{ms} ms"),
+        (None, Some(false)) => "never".to_owned(),
+        (None, _) => NOT_MEASURED.to_owned(),
+    };
     vec![
         figures.stale_reads.to_string(),
-        figures.lost.to_string(),
+        figures
+            .lost
+            .map_or(NOT_MEASURED.to_owned(), |lost| lost.to_string()),
         figures.sibling_keys.to_string(),
-        agreed.map_or_else(|| "never".to_owned(), |ms| format!("{ms} ms")),
+        agreed,
         format!("{} / {} ms", ms(figures.read_ms), ms(figures.write_ms)),
         level(&figures.level),
     ]
@@ -97,7 +104,12 @@ fn rows(all: &[Done], head: &[&str], cells: fn(&Figures) -> Vec<String>) -> Vec<
 
 fn said(done: &Done) -> String {
     match &done.shown {
-        Shown::Figures(figures) => sentence(figures),
+        Shown::Figures(figures) => match &figures.reason {
+            Some(reason) if Choice::of(figures) != Choice::Unknown => {
+                format!("{} The run is UNKNOWN: {reason}.", sentence(figures))
+            }
+            _ => sentence(figures),
+        },
         Shown::Failed(why) => format!("not run: {why}"),
     }
 }

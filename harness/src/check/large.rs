@@ -122,6 +122,7 @@ fn told(
 ) -> Checked {
     let mut checked = Checked {
         validity: verdict.valid,
+        permitted_loss: verdict.has_permitted_loss(),
         output,
         unwritten: None,
     };

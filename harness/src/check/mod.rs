@@ -159,6 +159,8 @@ impl CheckArgs {
 pub struct Checked {
     /// The answer.
     pub validity: Validity,
+    /// Whether it is valid although acknowledged writes were lost.
+    pub permitted_loss: bool,
     /// For a person or a script, as asked.
     pub output: String,
     /// Why the page could not be written, where it could not; the verdict stands all the same.
@@ -319,6 +321,7 @@ fn run_log(
     }
     Ok(Checked {
         validity: verdict.valid,
+        permitted_loss: verdict.has_permitted_loss(),
         output: output(args, history, &verdict, &meta, &losses, screen),
         unwritten: page.and_then(Result::err),
     })

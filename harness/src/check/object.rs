@@ -47,6 +47,7 @@ pub(super) fn run(
     };
     Ok(Checked {
         validity: verdict.valid,
+        permitted_loss: verdict.has_permitted_loss(),
         output,
         unwritten: page.and_then(Result::err),
     })

@@ -14,9 +14,6 @@ use crate::exit::Exit;
 use crate::report::Screen;
 use crate::settings::Format;
 
-/// How a report begins where the settings permit what was lost.
-const PERMITTED: &str = "LOSS, PERMITTED";
-
 /// Judges each and prints as it goes.
 pub(super) fn command(args: &CheckArgs, files: &[PathBuf]) -> Exit {
     let screen = Screen {
@@ -32,13 +29,11 @@ pub(super) fn command(args: &CheckArgs, files: &[PathBuf]) -> Exit {
             Err(_) => Exit::Usage,
         };
         exits.push(exit);
+        let has_loss = judged.as_ref().is_ok_and(|checked| checked.permitted_loss);
+        permitted += usize::from(has_loss);
         let output = judged.map(|checked| checked.output);
         match args.format {
-            Format::Human => {
-                let line = line(file, exit, output);
-                permitted += usize::from(line.starts_with(PERMITTED));
-                say!("{line}");
-            }
+            Format::Human => say!("{}", line(file, tag(exit, has_loss), output)),
             Format::Json => {
                 if let Err(exit) = written(&line_of(&object(file, output))) {
                     return exit;
@@ -60,8 +55,9 @@ fn worst(exits: &[Exit]) -> Exit {
         .unwrap_or(Exit::Valid)
 }
 
-fn tag(exit: Exit) -> &'static str {
+fn tag(exit: Exit, has_loss: bool) -> &'static str {
     match exit {
+        Exit::Valid if has_loss => "LOSS, PERMITTED",
         Exit::Valid => "VALID",
         Exit::Violation => "INVALID",
         Exit::Unknown => "UNKNOWN",
@@ -70,20 +66,16 @@ fn tag(exit: Exit) -> &'static str {
 }
 
 /// The first sentence of a report behind the file's name.
-fn line(file: &Path, exit: Exit, output: Result<String, CheckError>) -> String {
+fn line(file: &Path, tag: &str, output: Result<String, CheckError>) -> String {
     let file = file.display();
     match output {
         Ok(output) => {
             let first = first_sentence(&output);
-            let (word, sentence) = first.split_once(": ").unwrap_or(("", &first));
-            let tag = match word {
-                PERMITTED => word,
-                _ => tag(exit),
-            };
+            let (_, sentence) = first.split_once(": ").unwrap_or(("", &first));
             format!("{tag:<8} {file}: {sentence}")
         }
         // An error names the file itself.
-        Err(error) => format!("{:<8} {error}", tag(exit)),
+        Err(error) => format!("{tag:<8} {error}"),
     }
 }
 

@@ -45,6 +45,7 @@ pub(super) fn run(args: &CheckArgs, file: &Path, screen: Screen) -> Option<Check
     let losses = LossReport::new(&history, &verdict, None);
     let mut checked = Checked {
         validity: verdict.valid,
+        permitted_loss: verdict.has_permitted_loss(),
         output: output(args, &history, &verdict, &meta, &losses, screen),
         unwritten: None,
     };

@@ -33,6 +33,7 @@ pub(super) fn run(
     }
     Ok(Checked {
         validity: verdict.valid,
+        permitted_loss: verdict.has_permitted_loss(),
         output: match args.format {
             Format::Human => report::store_terminal(&verdict, &meta, screen),
             Format::Json => report::store_json(&verdict, &meta) + "\n",

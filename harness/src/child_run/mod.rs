@@ -17,7 +17,9 @@ use std::process::{Command, Stdio};
 use std::thread::Builder;
 use std::time::Duration;
 
-use serde_json::Value;
+use plimsoll_checkers::StoredVerdict;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::systems::die_with_parent;
 
@@ -34,11 +36,11 @@ pub struct Bounds<'a> {
     pub abandon: &'a dyn Fn() -> bool,
 }
 
-/// What became of a run.
+/// What became of a run. `T` is the workload detail that the caller needs.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Outcome {
+pub enum Outcome<T: Serialize = ()> {
     /// It was judged.
-    Judged(Box<Value>),
+    Judged(Box<StoredVerdict<T>>),
     /// It gave no verdict: why, with the cause first.
     Failed(String),
     /// It was killed because it was not wanted any more.
@@ -47,8 +49,8 @@ pub enum Outcome {
 
 /// A run that is over.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Finished {
-    pub outcome: Outcome,
+pub struct Finished<T: Serialize = ()> {
+    pub outcome: Outcome<T>,
     /// The largest resident set of any one process of the run, KiB.
     pub max_rss_kib: u64,
 }
@@ -64,7 +66,11 @@ pub fn default_jobs(all_simulated: bool) -> usize {
 }
 
 /// Runs `plimsoll test` with these options, which include `--format=json`.
-pub fn run(exe: &Path, words: &[String], bounds: &Bounds<'_>) -> Finished {
+pub fn run<T: Serialize + DeserializeOwned>(
+    exe: &Path,
+    words: &[String],
+    bounds: &Bounds<'_>,
+) -> Finished<T> {
     let failed = |why: String| Finished {
         outcome: Outcome::Failed(why),
         max_rss_kib: 0,
@@ -108,12 +114,12 @@ pub fn run(exe: &Path, words: &[String], bounds: &Bounds<'_>) -> Finished {
     })
 }
 
-fn concluded(
+fn concluded<T: Serialize + DeserializeOwned>(
     end: &End,
     said: &[u8],
     complained: &str,
-    failed: impl Fn(String) -> Finished,
-) -> Finished {
+    failed: impl Fn(String) -> Finished<T>,
+) -> Finished<T> {
     match end {
         End::Abandoned => Finished {
             outcome: Outcome::Abandoned,
@@ -128,6 +134,7 @@ fn concluded(
                 outcome: Outcome::Judged(Box::new(verdict)),
                 max_rss_kib: 0,
             },
+            Err(error) if error.is_data() => failed(format!("its verdict cannot be read: {error}")),
             Err(_) => failed(format!("{} ({how})", cause(complained))),
         },
     }
@@ -165,6 +172,7 @@ fn read_end(from: Option<impl Read>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use plimsoll_checkers::{Stored, Validity};
     use std::os::unix::fs::PermissionsExt;
     use std::time::Instant;
 
@@ -191,10 +199,20 @@ mod tests {
 
     #[test]
     fn a_verdict_is_read_whatever_the_exit_code_and_memory_is_accounted_for() {
-        let finished = run_script("echo '{\"valid\":false}'; exit 1", PATIENT, false);
-        let verdict = serde_json::json!({ "valid": false });
+        let verdict = StoredVerdict::new(Validity::Invalid, Stored(()));
+        let json = serde_json::to_string(&verdict).expect("plain data");
+        let finished = run_script(&format!("echo '{json}'; exit 1"), PATIENT, false);
         assert_eq!(finished.outcome, Outcome::Judged(Box::new(verdict)));
         assert!(finished.max_rss_kib > 0);
+    }
+
+    #[test]
+    fn json_that_is_not_a_verdict_is_a_failed_run() {
+        let outcome = run_script("echo '{}'", PATIENT, false).outcome;
+        assert!(
+            matches!(&outcome, Outcome::Failed(why) if why.contains("`valid`")),
+            "{outcome:?}"
+        );
     }
 
     #[test]

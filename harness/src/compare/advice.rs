@@ -3,11 +3,14 @@
 //!
 //! Nothing is said beyond the intervals: where they do not tell two cells apart, that is what is said.
 
-use serde_json::{Value, json};
+use plimsoll_checkers::Validity;
+use serde_json::json;
 
 use super::intervals::{Interval, paired};
+use super::statistics::{CellSummary, LossGuarantee};
 use super::view::{self, Fate};
-use crate::report::numbers::{count, counted, duration_ms};
+use crate::report::numbers::{count, counted, duration_ms, sum_measured};
+use crate::settings::Acks;
 
 /// Sentences about pairs that a person is shown; all are in the JSON.
 pub const PAIRS_SHOWN: usize = 12;
@@ -22,18 +25,20 @@ pub struct Pair {
     pub tells: bool,
     /// Whether more runs might.
     pub too_few_runs: bool,
+    /// Whether either cell has UNKNOWN or failed runs.
+    pub has_inconclusive_runs: bool,
 }
 
 impl Pair {
-    pub fn json(&self) -> Value {
+    pub fn json(&self) -> serde_json::Value {
         json!({"differ_in": self.axis, "cells": [self.cells.0 + 1, self.cells.1 + 1],
             "sentence": self.sentence})
     }
 }
 
 /// The first sentence, from all cells.
-pub fn recommendation(cells: &[Value]) -> String {
-    let broken: Vec<&Value> = cells
+pub fn recommendation(cells: &[CellSummary]) -> String {
+    let broken: Vec<&CellSummary> = cells
         .iter()
         .filter(|one| Fate::of(one) == Fate::Broken)
         .collect();
@@ -41,30 +46,57 @@ pub fn recommendation(cells: &[Value]) -> String {
     if let Some(first) = broken.first() {
         let (who, all) = (label(first), cells.len());
         sentences.push(match (broken.len(), all) {
-            (1, 1) => format!("The one configuration, {who}, broke the promise{BUG}"),
-            (1, _) => format!("1 of {all} configurations broke the promise, {who}{BUG}"),
+            (1, 1) => format!("The one configuration, {who}, broke the promise{SEE_REPORTS}"),
+            (1, _) => format!("1 of {all} configurations broke the promise, {who}{SEE_REPORTS}"),
             (some, _) => {
-                format!("{some} of {all} configurations broke the promise, {who} first{BUG}")
+                format!(
+                    "{some} of {all} configurations broke the promise, {who} first{SEE_REPORTS}"
+                )
             }
         });
     }
-    let safe: Vec<&Value> = cells
+    let safe: Vec<&CellSummary> = cells
         .iter()
-        .filter(|one| Fate::of(one) == Fate::Kept && one["writes_measurable"] == true)
+        .filter(|one| Fate::of(one) == Fate::Kept && one.writes_measurable)
         .collect();
     sentences.push(match safe.len() {
         0 => none_safe(cells),
         _ => best_of(cells.len(), &safe),
     });
+    sentences.extend(inconclusive_runs(cells));
     sentences.join(" ")
 }
 
-const BUG: &str = ": see the attribution in the reports of those runs.";
+/// Says how many runs are UNKNOWN or failed, if any are.
+fn inconclusive_runs(cells: &[CellSummary]) -> Option<String> {
+    let sum = |runs: fn(&CellSummary) -> u64| cells.iter().map(runs).sum::<u64>();
+    let all = counted(sum(|cell| cell.runs + cell.failed_runs), "run");
+    match (sum(|cell| cell.unknown), sum(|cell| cell.failed_runs)) {
+        (0, 0) => None,
+        (unknown, 0) => Some(format!("{unknown} of {all} ended UNKNOWN.")),
+        (0, failed) => Some(format!("{failed} of {all} failed without a verdict.")),
+        (unknown, failed) => Some(format!(
+            "{unknown} of {all} ended UNKNOWN and {failed} failed without a verdict."
+        )),
+    }
+}
+
+/// Returns one line per cell with UNKNOWN runs. It gives the reason of the first.
+pub fn unknown_reasons(cells: &[CellSummary]) -> impl Iterator<Item = String> {
+    cells.iter().filter_map(|cell| {
+        let reason = cell.unknown_reason.as_ref()?;
+        let runs = counted(cell.unknown, "UNKNOWN run");
+        let first = if cell.unknown > 1 { "; the first" } else { "" };
+        Some(format!("{} has {runs}{first}: {reason}", cell.label))
+    })
+}
+
+const SEE_REPORTS: &str = ": see the attribution in the reports of those runs.";
 
 /// Why no cell can be recommended.
-fn none_safe(cells: &[Value]) -> String {
-    let with = |keep: &dyn Fn(&Value) -> bool| cells.iter().filter(|one| keep(one)).count();
-    let lost = with(&|one| one["runs_with_loss"].as_u64() > Some(0));
+fn none_safe(cells: &[CellSummary]) -> String {
+    let with = |keep: &dyn Fn(&CellSummary) -> bool| cells.iter().filter(|one| keep(one)).count();
+    let lost = with(&|one| one.runs_with_loss > 0);
     match (lost == cells.len(), cells.len()) {
         (true, 1) => return "The one configuration lost records.".to_owned(),
         (true, all) => return format!("Each of the {all} configurations lost records."),
@@ -73,11 +105,15 @@ fn none_safe(cells: &[Value]) -> String {
     let reasons = [
         (lost, "lost records"),
         (
-            with(&|one| Fate::of(one) == Fate::Unknown),
+            with(&|one| Fate::of(one) == Fate::Unknown && one.runs_with_loss == 0),
             "could not be judged",
         ),
         (
-            with(&|one| one["writes_measurable"] == false),
+            with(&|one| one.invalid > 0 && one.runs_with_loss == 0),
+            "violated another guarantee",
+        ),
+        (
+            with(&|one| !one.writes_measurable),
             "asked for no acknowledgement",
         ),
     ];
@@ -94,9 +130,9 @@ fn none_safe(cells: &[Value]) -> String {
 
 /// Of cells that lost nothing, those whose settings promise as much, if there are any: what is permitted
 /// and was not seen may still come.
-fn promising<'c>(safe: &[&'c Value]) -> Vec<&'c Value> {
-    let promised = |cell: &&&Value| cell["promised"] == "no acknowledged loss";
-    let promised: Vec<&Value> = safe.iter().filter(promised).copied().collect();
+fn promising<'c>(safe: &[&'c CellSummary]) -> Vec<&'c CellSummary> {
+    let promised = |cell: &&&CellSummary| cell.promised == LossGuarantee::NoLoss;
+    let promised: Vec<&CellSummary> = safe.iter().filter(promised).copied().collect();
     match promised.is_empty() {
         true => safe.to_vec(),
         false => promised,
@@ -104,7 +140,7 @@ fn promising<'c>(safe: &[&'c Value]) -> Vec<&'c Value> {
 }
 
 /// "2 of 4 configurations lost nothing; 1 of these permits no loss."
-fn how_many_kept(all: usize, kept: usize, promising: &[&Value]) -> String {
+fn how_many_kept(all: usize, kept: usize, promising: &[&CellSummary]) -> String {
     let lost_nothing = match (all, kept) {
         (1, _) => "The one configuration lost nothing".to_owned(),
         (all, kept) if all == kept => format!("None of the {all} configurations lost anything"),
@@ -112,8 +148,15 @@ fn how_many_kept(all: usize, kept: usize, promising: &[&Value]) -> String {
     };
     let promised = promising
         .iter()
-        .all(|cell| cell["promised"] == "no acknowledged loss");
+        .all(|cell| cell.promised == LossGuarantee::NoLoss);
     let permits = match (promised, promising.len()) {
+        (false, _)
+            if promising
+                .iter()
+                .any(|cell| cell.promised == LossGuarantee::Unknown) =>
+        {
+            return format!("{lost_nothing}.");
+        }
         (false, _) => "the settings would have permitted it".to_owned(),
         (true, 1) if kept == 1 => "its settings permit no loss".to_owned(),
         (true, all) if all == kept => "their settings permit no loss".to_owned(),
@@ -123,13 +166,9 @@ fn how_many_kept(all: usize, kept: usize, promising: &[&Value]) -> String {
     format!("{lost_nothing}; {permits}.")
 }
 
-fn best_of(all: usize, kept: &[&Value]) -> String {
+fn best_of(all: usize, kept: &[&CellSummary]) -> String {
     let safe = promising(kept);
-    let mean = |cell: &Value| {
-        cell["unavailable_ms_mean"]
-            .as_f64()
-            .unwrap_or(f64::INFINITY)
-    };
+    let mean = |cell: &CellSummary| cell.unavailable_ms_mean.unwrap_or(f64::INFINITY);
     let mut ordered = safe.clone();
     ordered.sort_by(|a, b| mean(a).total_cmp(&mean(b)));
     let Some(best) = ordered.first() else {
@@ -143,13 +182,19 @@ fn best_of(all: usize, kept: &[&Value]) -> String {
     let alike: Vec<String> = ordered
         .iter()
         .skip(1)
-        .filter(|other| !tells_apart(best, other, "unavailable_ms_each", outage))
+        .filter(|other| !tells_apart(best, other, Metric::Outage))
         .map(|other| label(other))
         .collect();
-    let stood = format!(
-        "had a write outage of {} on its worst partition",
-        view::outage(best)
-    );
+    let scope = if best.settings.is_log {
+        " on its worst partition"
+    } else {
+        ""
+    };
+    let stood = match best.unavailable_ms_mean {
+        None => return lost,
+        Some(0.0) => "had no write outage".to_owned(),
+        Some(_) => format!("had a write outage of {}{scope}", view::outage(best)),
+    };
     let choice = format!("{} {stood}", label(best));
     match (ordered.len(), alike.len()) {
         (1, _) => format!("{lost} {choice}."),
@@ -169,16 +214,16 @@ fn listed(names: &[String]) -> String {
     }
 }
 
-fn label(cell: &Value) -> String {
-    view::text(&cell["label"])
+fn label(cell: &CellSummary) -> String {
+    cell.label.clone()
 }
 
 /// All pairs that differ in one axis, neighbouring values only.
-pub fn pairs(cells: &[Value], axes: &[String]) -> Vec<Pair> {
+pub fn pairs(cells: &[CellSummary], axes: &[String]) -> Vec<Pair> {
     let mut pairs = Vec::new();
     for (axis, name) in axes.iter().enumerate() {
         for (first, one) in cells.iter().enumerate() {
-            let follows = |other: &Value| differ_only_in(one, other, axis);
+            let follows = |other: &CellSummary| differ_only_in(one, other, axis);
             let mut later = cells.iter().enumerate().skip(first + 1);
             if let Some((second, other)) = later.find(|(_, other)| follows(other)) {
                 pairs.push(Pair {
@@ -187,6 +232,9 @@ pub fn pairs(cells: &[Value], axes: &[String]) -> Vec<Pair> {
                     sentence: compared(one, other, axis, name),
                     tells: bears_out(one, other) != (false, false),
                     too_few_runs: fewest_runs(one, other) < PAIRED_RUNS as u64,
+                    has_inconclusive_runs: [one, other]
+                        .iter()
+                        .any(|cell| cell.unknown + cell.failed_runs > 0),
                 });
             }
         }
@@ -203,8 +251,12 @@ pub fn undecided(pairs: &[Pair]) -> Vec<String> {
         .iter()
         .filter(|pair| !pair.tells)
         .partition(|pair| pair.too_few_runs);
-    let too_few =
-        format!("too few runs to tell whether it matters; take --runs {PAIRED_RUNS} or more");
+    let too_few = match few.iter().any(|pair| pair.has_inconclusive_runs) {
+        true => format!("too few conclusive runs to compare; each needs {PAIRED_RUNS} or more"),
+        false => {
+            format!("too few runs to tell whether it matters; take --runs {PAIRED_RUNS} or more")
+        }
+    };
     let alike = "no significant difference; the report lists them".to_owned();
     let told = [(few.len(), too_few), (enough.len(), alike)].into_iter();
     let told = told.filter(|(number, _)| *number > 0);
@@ -219,18 +271,16 @@ pub fn undecided(pairs: &[Pair]) -> Vec<String> {
 /// no proof of anything.
 const PAIRED_RUNS: usize = 3;
 
-fn differ_only_in(one: &Value, other: &Value, axis: usize) -> bool {
-    let (Some(ours), Some(theirs)) = (one["varied"].as_array(), other["varied"].as_array()) else {
-        return false;
-    };
+fn differ_only_in(one: &CellSummary, other: &CellSummary, axis: usize) -> bool {
+    let (ours, theirs) = (&one.settings.varied, &other.settings.varied);
     let differ = |at: usize| ours.get(at) != theirs.get(at);
     (0..ours.len()).all(|at| differ(at) == (at == axis))
 }
 
 /// "acks=all, min-insync=1: with unclean-elections=false it lost nothing in 5 runs (...) and could not
 /// write for 31 s; with unclean-elections=true it lost 0.4 % [...] and could not write for 2 s."
-fn compared(one: &Value, other: &Value, axis: usize, name: &str) -> String {
-    let value = |cell: &Value| view::text(&cell["varied"][axis]);
+fn compared(one: &CellSummary, other: &CellSummary, axis: usize, name: &str) -> String {
+    let value = |cell: &CellSummary| cell.settings.varied[axis].clone();
     let common: Vec<String> = label(one)
         .split(", ")
         .filter(|pair| !pair.starts_with(&format!("{name}=")))
@@ -250,36 +300,43 @@ fn compared(one: &Value, other: &Value, axis: usize, name: &str) -> String {
     )
 }
 
-fn fared(cell: &Value) -> String {
-    let runs = cell["runs"].as_u64().unwrap_or(0);
+fn fared(cell: &CellSummary) -> String {
+    let runs = cell.runs;
     if runs == 0 {
-        return "was not run".to_owned();
+        return "had no completed run".to_owned();
     }
-    let in_runs = counted(runs, "run");
-    let lost = match cell["writes_measurable"] == true {
+    let in_runs = counted(cell.conclusive(), "run");
+    let lost = match cell.writes_measurable {
         true => "lost",
         false => "missed",
     };
-    let loss = match cell["runs_with_loss"].as_u64().unwrap_or(0) {
+    let loss = match cell.runs_with_loss {
+        0 if cell.conclusive() == 0 || cell.lost_share.is_none() => {
+            return "had no conclusive run".to_owned();
+        }
         0 => format!("{lost} nothing in {in_runs}"),
         _ => format!("{lost} {}", view::lost_share(cell)),
     };
-    let outage = match cell["unavailable_ms_mean"].as_f64() {
+    let outage = match cell.unavailable_ms_mean {
         None => "had no outage of writes that could be measured".to_owned(),
+        Some(0.0) => "had no write outage".to_owned(),
         Some(_) => format!("could not write for {}", view::outage(cell)),
     };
     format!("{loss} and {outage}")
 }
 
 /// Whether the difference in loss is significant, and that in outage.
-fn bears_out(one: &Value, other: &Value) -> (bool, bool) {
-    let comparable = one["writes_measurable"] == other["writes_measurable"];
-    let loss = comparable && tells_apart(one, other, "lost_share_each", loss);
-    let outage = tells_apart(one, other, "unavailable_ms_each", outage);
+fn bears_out(one: &CellSummary, other: &CellSummary) -> (bool, bool) {
+    let comparable = one.writes_measurable == other.writes_measurable;
+    let loss = comparable && tells_apart(one, other, Metric::Loss);
+    let outage = tells_apart(one, other, Metric::Outage);
     (loss, outage)
 }
 
-fn told(one: &Value, other: &Value) -> String {
+fn told(one: &CellSummary, other: &CellSummary) -> String {
+    if fewest_runs(one, other) == 0 {
+        return "They cannot be compared.".to_owned();
+    }
     let told = match bears_out(one, other) {
         (true, true) => "Both differences are significant",
         (true, false) => "The difference in loss is significant, that in outage is not",
@@ -297,74 +354,73 @@ fn told(one: &Value, other: &Value) -> String {
     }
 }
 
-fn fewest_runs(one: &Value, other: &Value) -> u64 {
-    let runs = |cell: &Value| cell["runs"].as_u64().unwrap_or(0);
-    runs(one).min(runs(other))
+fn fewest_runs(one: &CellSummary, other: &CellSummary) -> u64 {
+    one.conclusive().min(other.conclusive())
 }
 
-fn loss(cell: &Value) -> Option<Interval> {
-    let bound = |index: usize| cell["lost_share_interval"][index].as_f64();
-    Some(Interval {
-        low: bound(0)?,
-        point: cell["lost_share"].as_f64()?,
-        high: bound(1)?,
-    })
+/// What two cells are compared by.
+#[derive(Clone, Copy)]
+enum Metric {
+    Loss,
+    Outage,
 }
 
-fn outage(cell: &Value) -> Option<Interval> {
-    let bound = |index: usize| cell["unavailable_ms_interval"][index].as_f64();
-    Some(Interval {
-        low: bound(0)?,
-        point: cell["unavailable_ms_mean"].as_f64()?,
-        high: bound(1)?,
-    })
+impl Metric {
+    fn interval(self, cell: &CellSummary) -> Option<Interval> {
+        match self {
+            _ if cell.conclusive() == 0 => None,
+            Metric::Loss => cell.lost_share_interval,
+            Metric::Outage => cell.unavailable_ms_interval,
+        }
+    }
+
+    /// Returns the seed and value of each conclusive run.
+    fn by_seed(self, cell: &CellSummary) -> Vec<(u64, f64)> {
+        let runs = &cell.per_run;
+        let value = |at: usize| match self {
+            Metric::Loss => runs.lost_share_each[at],
+            Metric::Outage => runs.unavailable_ms_each[at].map(|ms| ms as f64),
+        };
+        (0..runs.seeds.len())
+            .filter(|&at| runs.valid_each[at] != Validity::Unknown)
+            .filter_map(|at| runs.seeds[at].zip(value(at)))
+            .collect()
+    }
 }
 
 /// Either the intervals do not meet, or the differences between runs of one seed exclude nothing.
-fn tells_apart(
-    one: &Value,
-    other: &Value,
-    each: &str,
-    interval: fn(&Value) -> Option<Interval>,
-) -> bool {
-    let (Some(ours), Some(theirs)) = (interval(one), interval(other)) else {
+fn tells_apart(one: &CellSummary, other: &CellSummary, metric: Metric) -> bool {
+    let (Some(ours), Some(theirs)) = (metric.interval(one), metric.interval(other)) else {
         return false;
     };
     if !ours.overlaps(&theirs) {
         return true;
     }
-    let differences = differences(one, other, each);
+    let differences = differences(one, other, metric);
     let enough = differences.len() >= PAIRED_RUNS;
     enough && paired(&differences).is_some_and(|all| all.low > 0.0 || all.high < 0.0)
 }
 
 /// Between the runs that both cells made with the same seed.
-fn differences(one: &Value, other: &Value, each: &str) -> Vec<f64> {
-    let by_seed = |cell: &Value| -> Vec<(u64, f64)> {
-        let seeds = cell["seeds"].as_array().into_iter().flatten();
-        let numbers = cell[each].as_array().into_iter().flatten();
-        seeds
-            .zip(numbers)
-            .filter_map(|(seed, number)| Some((seed.as_u64()?, number.as_f64()?)))
-            .collect()
-    };
-    let theirs = by_seed(other);
+fn differences(one: &CellSummary, other: &CellSummary, metric: Metric) -> Vec<f64> {
+    let theirs = metric.by_seed(other);
     let pair = |(seed, ours): (u64, f64)| {
         let their = theirs.iter().find(|(other, _)| *other == seed)?.1;
         Some(ours - their)
     };
-    by_seed(one).into_iter().filter_map(pair).collect()
+    metric.by_seed(one).into_iter().filter_map(pair).collect()
 }
 
 /// Answers to the questions that people ask, over all cells that bear on each.
-pub fn questions(cells: &[Value]) -> Vec<(&'static str, String)> {
-    let ran = |cell: &&Value| cell["runs"].as_u64().unwrap_or(0) > 0;
-    let pick = |keep: &dyn Fn(&Value) -> bool| -> Vec<&Value> {
+pub fn questions(cells: &[CellSummary]) -> Vec<(&'static str, String)> {
+    // The questions are about Kafka's replication protocol.
+    let ran = |cell: &&CellSummary| cell.runs > 0 && cell.settings.is_isr_log;
+    let pick = |keep: &dyn Fn(&CellSummary) -> bool| -> Vec<&CellSummary> {
         cells.iter().filter(ran).filter(|cell| keep(cell)).collect()
     };
-    let unclean = |cell: &Value| cell["unclean_elections"] == true;
-    let all = |cell: &Value| cell["acks"] == "all";
-    let asked: [(&'static str, Vec<&Value>, InShort); 5] = [
+    let unclean = |cell: &CellSummary| cell.settings.unclean_elections;
+    let all = |cell: &CellSummary| cell.settings.acks == Acks::All;
+    let asked: [(&'static str, Vec<&CellSummary>, InShort); 5] = [
         (
             "Does acks=all mean all (clean elections)?",
             pick(&|cell| all(cell) && !unclean(cell)),
@@ -375,8 +431,8 @@ pub fn questions(cells: &[Value]) -> Vec<(&'static str, String)> {
             pick(&|cell| {
                 all(cell)
                     && !unclean(cell)
-                    && cell["min_insync"] == 1
-                    && cell["replication_factor"].as_u64() >= Some(3)
+                    && cell.settings.min_insync == 1
+                    && cell.settings.replication_factor >= 3
             }),
             one_in_sync,
         ),
@@ -387,15 +443,16 @@ pub fn questions(cells: &[Value]) -> Vec<(&'static str, String)> {
         ),
         (
             "Does idempotence survive a fail-over?",
-            pick(&|cell| cell["idempotent"] == true),
+            pick(&|cell| cell.settings.idempotent),
             idempotence,
         ),
         (
             "Acknowledged but missing (acks=1)?",
-            pick(&|cell| cell["acks"] == 1),
-            |cells| match sum(cells, "lost_acked") {
-                0 => "Not in these runs. ",
-                _ => "Yes. ",
+            pick(&|cell| cell.settings.acks == Acks::Leader),
+            |cells| match found(cells, |cell| cell.sums.lost_acked) {
+                None => INCONCLUSIVE,
+                Some(0) => "Not in these runs. ",
+                Some(_) => "Yes. ",
             },
         ),
     ];
@@ -409,59 +466,75 @@ pub fn questions(cells: &[Value]) -> Vec<(&'static str, String)> {
 }
 
 /// Yes or no, as far as the runs tell; the numbers follow.
-type InShort = fn(&[&Value]) -> &'static str;
+type InShort = fn(&[&CellSummary]) -> &'static str;
 
-fn one_in_sync(cells: &[&Value]) -> &'static str {
-    match (sum(cells, "lost_acked"), smallest_isr(cells)) {
-        (1.., _) => "No. ",
-        (0, Some(1)) => {
+const INCONCLUSIVE: &str = "Inconclusive. ";
+
+fn one_in_sync(cells: &[&CellSummary]) -> &'static str {
+    match (
+        found(cells, |cell| cell.sums.lost_acked),
+        smallest_isr(cells),
+    ) {
+        (None, _) => INCONCLUSIVE,
+        (Some(1..), _) => "No. ",
+        (Some(0), Some(1)) => {
             "In these runs yes, though at times only one replica had what was acknowledged: had its disk \
              been lost, so had the records. "
         }
-        (0, _) => "These runs did not try it: no leader was seen alone in sync. ",
+        (Some(0), _) => "These runs did not try it: no leader was seen alone in sync. ",
     }
 }
 
-fn idempotence(cells: &[&Value]) -> &'static str {
-    match (sum(cells, "duplicates"), sum(cells, "leader_changes")) {
-        (1.., _) => "No. ",
-        (0, 0) => "These runs did not try it: no leader changed. ",
-        (0, _) => "In these runs yes. ",
+fn idempotence(cells: &[&CellSummary]) -> &'static str {
+    match (
+        found(cells, |cell| cell.sums.duplicates),
+        found(cells, |cell| cell.sums.leader_changes),
+    ) {
+        (None, _) => INCONCLUSIVE,
+        (Some(1..), _) => "No. ",
+        (Some(0), None | Some(0)) => "These runs did not try it: no leader changed. ",
+        (Some(0), _) => "In these runs yes. ",
     }
 }
 
-fn sum(cells: &[&Value], name: &str) -> u64 {
-    cells.iter().filter_map(|cell| cell[name].as_u64()).sum()
+/// Sums a count over `cells`. Zero is a result only if some run was conclusive.
+fn found(cells: &[&CellSummary], count: fn(&CellSummary) -> Option<u64>) -> Option<u64> {
+    let is_conclusive = cells.iter().any(|cell| cell.conclusive() > 0);
+    sum_measured(cells.iter().copied().map(count)).filter(|sum| *sum > 0 || is_conclusive)
 }
 
-fn smallest_isr(cells: &[&Value]) -> Option<u64> {
-    let sizes = cells
-        .iter()
-        .filter_map(|cell| cell["smallest_isr"].as_u64());
+fn smallest_isr(cells: &[&CellSummary]) -> Option<u64> {
+    let sizes = cells.iter().filter_map(|cell| cell.breakdown.smallest_isr);
     sizes.min()
 }
 
-fn answer(cells: &[&Value]) -> String {
-    let sum = |name: &str| sum(cells, name);
+fn answer(cells: &[&CellSummary]) -> String {
     let isr = smallest_isr(cells).map_or(String::new(), |size| {
         format!(", in-sync sets seen down to {size}")
     });
     let outages: Vec<f64> = cells
         .iter()
-        .filter_map(|cell| cell["unavailable_ms_mean"].as_f64())
+        .filter_map(|cell| cell.unavailable_ms_mean)
         .collect();
     let outage = span_of(&outages).map_or(String::new(), |span| format!("; write outage {span}"));
-    let (acked, runs) = (
-        counted(sum("acked"), "acknowledged record"),
-        counted(sum("runs"), "run"),
-    );
-    let lost = match (sum("lost_acked"), sum("runs_with_loss")) {
-        (0, _) => format!("Lost none of {acked} in {runs}"),
-        (lost, with_loss) => format!("Lost {} of {acked} in {with_loss} of {runs}", count(lost)),
+    let runs_of = |runs: fn(&CellSummary) -> u64| cells.iter().copied().map(runs).sum::<u64>();
+    let mut runs = counted(runs_of(|cell| cell.runs), "run");
+    if let unknown @ 1.. = runs_of(|cell| cell.unknown) {
+        runs = format!("{runs} ({unknown} UNKNOWN)");
+    }
+    let lost = found(cells, |cell| cell.sums.lost_acked);
+    let Some((lost, acked)) = lost.zip(found(cells, |cell| cell.sums.acked)) else {
+        return format!("Loss was neither shown nor ruled out in {runs}.");
     };
-    let duplicates = match sum("duplicates") {
-        0 => "no duplicates".to_owned(),
-        some => counted(some, "duplicate"),
+    let acked = counted(acked, "acknowledged record");
+    let lost = match runs_of(|cell| cell.runs_with_loss) {
+        0 => format!("Lost none of {acked} in {runs}"),
+        with_loss => format!("Lost {} of {acked} in {with_loss} of {runs}", count(lost)),
+    };
+    let duplicates = match found(cells, |cell| cell.sums.duplicates) {
+        None => "duplicates not measured".to_owned(),
+        Some(0) => "no duplicates".to_owned(),
+        Some(some) => counted(some, "duplicate"),
     };
     format!("{lost}, {duplicates}{isr}{outage}.")
 }
@@ -479,25 +552,37 @@ fn span_of(times_ms: &[f64]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::compare::statistics::aggregate;
+    use crate::compare::samples::{cell, cell_of, run};
 
-    fn cell(unclean: bool, runs: &[(u64, u64)]) -> Value {
-        let verdicts: Vec<Value> = runs
-            .iter()
-            .enumerate()
-            .map(|(seed, (lost, outage))| {
-                json!({"valid": true, "acked": 1000, "lost_acked": lost, "unacknowledged": 0,
-                    "unavailable_ms": outage, "seed": seed, "promise": {"permitted": []}})
-            })
-            .collect();
-        let verdicts: Vec<&Value> = verdicts.iter().collect();
-        let mut cell = aggregate(&verdicts, 60_000.0);
-        cell.insert("varied".to_owned(), json!([unclean.to_string()]));
-        cell.insert("unclean_elections".to_owned(), json!(unclean));
-        cell.insert("acks".to_owned(), json!("all"));
-        let label = format!("unclean-elections={unclean}");
-        cell.insert("label".to_owned(), json!(label));
-        Value::Object(cell)
+    #[test]
+    fn unknown_runs_support_no_recommendation_comparison_or_answer() {
+        let mut untested = run(0, 100);
+        (untested.valid, untested.reason) = (Validity::Unknown, Some("no failover".to_owned()));
+        let cells = [
+            cell_of(false, &vec![untested; 4]),
+            cell(true, &[(50, 9000); 4]),
+        ];
+        let first = recommendation(&cells);
+        assert!(!first.contains("lost nothing"), "{first}");
+        assert!(first.ends_with("4 of 8 runs ended UNKNOWN."), "{first}");
+        assert!(!pairs(&cells, &["unclean-elections".to_owned()])[0].tells);
+        assert!(questions(&cells)[1].1.starts_with(INCONCLUSIVE));
+        assert!(unknown_reasons(&cells).any(|line| line.ends_with("no failover")));
+    }
+
+    #[test]
+    fn a_cell_with_failed_runs_is_not_recommended() {
+        let partly = CellSummary {
+            failed_runs: 2,
+            ..cell(false, &[(0, 100)])
+        };
+        assert_eq!(view::verdicts(&partly), "1 valid, 2 failed");
+        let first = recommendation(&[partly]);
+        assert!(!first.contains("lost nothing"), "{first}");
+        assert!(
+            first.ends_with("2 of 3 runs failed without a verdict."),
+            "{first}"
+        );
     }
 
     #[test]
@@ -545,7 +630,7 @@ mod tests {
     #[test]
     fn a_broken_promise_is_named_before_any_advice() {
         let mut bad = cell(false, &[(3, 0)]);
-        bad["invalid"] = json!(1);
+        bad.invalid = 1;
         let said = recommendation(&[bad]);
         assert!(
             said.starts_with("The one configuration, unclean-elections=false, broke the promise: "),
@@ -604,11 +689,11 @@ mod tests {
             "Each of the 2 configurations lost records."
         );
         let mut unjudged = cell(false, &[(0, 0)]);
-        unjudged["unknown"] = json!(1);
+        (unjudged.valid, unjudged.unknown) = (0, 1);
         assert_eq!(
             recommendation(&[unjudged, cell(true, &[(1, 0)])]),
             "Of the 2 configurations, none is known to have kept all that it acknowledged: 1 lost records, \
-             1 could not be judged."
+             1 could not be judged. 1 of 2 runs ended UNKNOWN."
         );
     }
 }

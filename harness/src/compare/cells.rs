@@ -5,10 +5,12 @@
 use std::ops::Deref;
 
 use clap::Command;
-use serde_json::{Map, Value, json};
+use plimsoll_checkers::promise::Replication;
+use serde::{Serialize, Serializer};
 
 use super::folder::Plan;
 use super::options::{EXAMPLES, HELP, OWN};
+use super::run_verdict::RunVerdict;
 use crate::settings::{Acks, TestArgs, test_command, usage};
 use crate::trial::Invocation;
 
@@ -30,33 +32,69 @@ impl Deref for Cell {
     }
 }
 
+/// The settings that a reader compares by.
+#[derive(Clone, Debug, Serialize)]
+pub struct CellSettings {
+    pub workload: &'static str,
+    #[serde(serialize_with = "serialize_acks")]
+    pub acks: Acks,
+    pub min_insync: u64,
+    pub unclean_elections: bool,
+    /// The values of the options that vary, in the order of the axes.
+    pub varied: Vec<String>,
+    pub time_limit_ms: u64,
+    pub replication_factor: u64,
+    pub client: String,
+    pub idempotent: bool,
+    pub clients: String,
+    pub fault_schedule: String,
+    #[serde(skip)]
+    pub is_log: bool,
+    /// Whether this is a log that is replicated with Kafka's ISR protocol.
+    #[serde(skip)]
+    pub is_isr_log: bool,
+}
+
+fn serialize_acks<S: Serializer>(acks: &Acks, serializer: S) -> Result<S::Ok, S::Error> {
+    match acks {
+        Acks::None => serializer.serialize_u8(0),
+        Acks::Leader => serializer.serialize_u8(1),
+        Acks::All => serializer.serialize_str("all"),
+    }
+}
+
+pub fn acks_name(acks: Acks) -> &'static str {
+    match acks {
+        Acks::None => "0",
+        Acks::Leader => "1",
+        Acks::All => "all",
+    }
+}
+
 impl Cell {
-    /// The settings that a reader compares by.
-    pub fn settings(&self) -> Map<String, Value> {
+    /// Returns the settings that were in force in `runs`, or else those that the options ask for.
+    pub fn settings(&self, runs: &[&RunVerdict]) -> CellSettings {
         let args: &TestArgs = &self.invocation.args;
-        let acks = match args.acks {
-            Acks::None => json!(0),
-            Acks::Leader => json!(1),
-            Acks::All => json!("all"),
-        };
-        let mut map = Map::new();
-        map.insert("acks".to_owned(), acks);
-        map.insert("min_insync".to_owned(), json!(args.min_insync()));
-        map.insert(
-            "unclean_elections".to_owned(),
-            json!(args.unclean_elections),
-        );
-        map.insert("varied".to_owned(), json!(self.values));
-        map.insert("time_limit_ms".to_owned(), json!(args.time_limit.ms));
-        map.insert(
-            "replication_factor".to_owned(),
-            json!(args.replication_factor),
-        );
-        map.insert("client".to_owned(), json!(args.client.to_string()));
-        map.insert("idempotent".to_owned(), json!(args.idempotent));
-        map.insert("clients".to_owned(), json!(self.clients()));
-        map.insert("fault_schedule".to_owned(), json!(self.fault_schedule()));
-        map
+        let mut promises = runs.iter().filter_map(|run| run.detail.0.promise.as_ref());
+        let actual = promises.find_map(|promise| promise.settings.as_ref());
+        let is_log = args.workload.objects().is_none();
+        CellSettings {
+            workload: args.workload.name(),
+            acks: args.acks,
+            min_insync: actual.map_or(args.min_insync().into(), |it| it.min_insync.into()),
+            unclean_elections: actual.map_or(args.unclean_elections, |it| it.unclean_elections),
+            varied: self.values.clone(),
+            time_limit_ms: args.time_limit.ms,
+            replication_factor: actual.map_or(args.replication_factor.into(), |it| {
+                it.replication_factor.into()
+            }),
+            client: args.client.to_string(),
+            idempotent: actual.map_or(args.idempotent, |it| it.idempotent),
+            clients: self.clients(),
+            fault_schedule: self.fault_schedule(),
+            is_log,
+            is_isr_log: is_log && actual.is_none_or(|it| it.mode == Replication::Isr),
+        }
     }
 
     fn clients(&self) -> String {
@@ -78,12 +116,11 @@ impl Cell {
     /// The cell in words: its values of the axes, or what it is where nothing varies.
     pub fn label(&self, axes: &[String]) -> String {
         let args: &TestArgs = &self.invocation.args;
+        if axes.is_empty() && args.workload.objects().is_some() {
+            return format!("workload={}", args.workload);
+        }
         if axes.is_empty() {
-            let acks = match args.acks {
-                Acks::None => "0",
-                Acks::Leader => "1",
-                Acks::All => "all",
-            };
+            let acks = acks_name(args.acks);
             return format!("acks={acks}, min-insync={}", args.min_insync());
         }
         let pairs: Vec<String> = axes

@@ -1,71 +1,88 @@
-//! compare.csv: a row a cell, plain numbers, for a spreadsheet.
+//! compare.csv: one row per cell. A value that was not measured is an empty field.
 
-use serde_json::Value;
-
+use super::cells::acks_name;
+use super::statistics::CellSummary;
 use super::{Compared, view};
+use crate::escape;
 
-/// Fields that are taken as they stand.
-const FIELDS: [&str; 31] = [
-    "acks",
-    "min_insync",
-    "unclean_elections",
-    "runs",
-    "stopped",
-    "valid",
-    "invalid",
-    "unknown",
-    "attempted",
-    "acked",
-    "failed",
-    "indeterminate",
-    "unacknowledged",
-    "missing_unacknowledged",
-    "lost_acked",
-    "runs_with_loss",
-    "lost_share",
-    "none_of_these_runs_bound",
-    "duplicates",
-    "reordered",
-    "vanished_reads",
-    "divergent",
-    "stale_reads",
-    "unacked_but_present",
-    "unavailable_ms_mean",
-    "reads_unavailable_ms_mean",
-    "faults",
-    "leader_changes",
-    "smallest_isr",
-    "promised",
-    "seen",
+type Column = (&'static str, fn(&CellSummary) -> String);
+
+const COLUMNS: &[Column] = &[
+    ("acks", |c| acks_name(c.settings.acks).to_owned()),
+    ("min_insync", |c| c.settings.min_insync.to_string()),
+    ("unclean_elections", |c| {
+        c.settings.unclean_elections.to_string()
+    }),
+    ("runs", |c| c.runs.to_string()),
+    ("stopped", |c| c.stopped.name().to_owned()),
+    ("valid", |c| c.valid.to_string()),
+    ("invalid", |c| c.invalid.to_string()),
+    ("unknown", |c| c.unknown.to_string()),
+    ("attempted", |c| field(c.sums.attempted)),
+    ("acked", |c| field(c.sums.acked)),
+    ("failed", |c| field(c.sums.failed)),
+    ("indeterminate", |c| field(c.sums.indeterminate)),
+    ("unacknowledged", |c| field(c.sums.unacknowledged)),
+    ("missing_unacknowledged", |c| {
+        field(c.sums.missing_unacknowledged)
+    }),
+    ("lost_acked", |c| field(c.sums.lost_acked)),
+    ("runs_with_loss", |c| c.runs_with_loss.to_string()),
+    ("lost_share", |c| field(c.lost_share)),
+    ("none_of_these_runs_bound", |c| {
+        c.none_of_these_runs_bound.to_string()
+    }),
+    ("duplicates", |c| field(c.sums.duplicates)),
+    ("reordered", |c| field(c.sums.reordered)),
+    ("vanished_reads", |c| field(c.sums.vanished_reads)),
+    ("divergent", |c| field(c.sums.divergent)),
+    ("stale_reads", |c| field(c.sums.stale_reads)),
+    ("unacked_but_present", |c| field(c.sums.unacked_but_present)),
+    ("unavailable_ms_mean", |c| field(c.unavailable_ms_mean)),
+    ("reads_unavailable_ms_mean", |c| {
+        field(c.reads_unavailable_ms_mean)
+    }),
+    ("faults", |c| field(c.sums.faults)),
+    ("leader_changes", |c| field(c.sums.leader_changes)),
+    ("smallest_isr", |c| field(c.breakdown.smallest_isr)),
+    ("promised", |c| c.promised.text().to_owned()),
+    ("seen", |c| c.seen.clone()),
+    ("lost_share_low", |c| {
+        field(c.lost_share_interval.map(|it| it.low))
+    }),
+    ("lost_share_high", |c| {
+        field(c.lost_share_interval.map(|it| it.high))
+    }),
+    ("unavailable_ms_low", |c| {
+        field(c.unavailable_ms_interval.map(|it| it.low))
+    }),
+    ("unavailable_ms_high", |c| {
+        field(c.unavailable_ms_interval.map(|it| it.high))
+    }),
+    ("latency_ms_p50", |c| field(c.latency_ms.p50)),
+    ("latency_ms_p99", |c| field(c.latency_ms.p99)),
+    ("failed_runs", |c| c.failed_runs.to_string()),
 ];
 
 pub fn csv(compared: &Compared) -> String {
     let further = view::further_axes(&compared.axes);
-    let mut head: Vec<String> = vec!["cell".to_owned()];
-    head.extend(further.iter().map(|(_, name)| (*name).clone()));
-    head.extend(FIELDS.map(str::to_owned));
-    for pair in ["lost_share", "unavailable_ms"] {
-        head.extend([format!("{pair}_low"), format!("{pair}_high")]);
-    }
-    head.extend(["latency_ms_p50", "latency_ms_p99"].map(str::to_owned));
+    let mut head = vec!["cell"];
+    head.extend(further.iter().map(|(_, name)| name.as_str()));
+    head.extend(COLUMNS.iter().map(|(name, _)| *name));
     let mut text = head.join(",") + "\n";
     for (index, cell) in compared.cells.iter().enumerate() {
+        let varied = further
+            .iter()
+            .map(|(at, _)| cell.settings.varied[*at].clone());
+        let values = varied.chain(COLUMNS.iter().map(|(_, value)| value(cell)));
         let mut row = vec![(index + 1).to_string()];
-        row.extend(further.iter().map(|(at, _)| field(&cell["varied"][*at])));
-        row.extend(FIELDS.iter().map(|name| field(&cell[*name])));
-        for pair in ["lost_share_interval", "unavailable_ms_interval"] {
-            row.extend([field(&cell[pair][0]), field(&cell[pair][1])]);
-        }
-        row.extend(["p50", "p99"].map(|name| field(&cell["latency_ms"][name])));
+        row.extend(values.map(|value| escape::csv::field(&value)));
         text.push_str(&row.join(","));
         text.push('\n');
     }
     text
 }
 
-fn field(value: &Value) -> String {
-    if value.is_null() {
-        return String::new();
-    }
-    crate::escape::csv::field(&view::text(value))
+fn field(value: Option<impl ToString>) -> String {
+    value.map_or_else(String::new, |value| value.to_string())
 }

@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
+use super::run_verdict::RunVerdict;
 use crate::settings::Shard;
 use crate::store::{FolderLock, replace};
 
@@ -65,7 +65,7 @@ pub struct Line {
     pub seed: u64,
     /// The run's folder, relative to the comparison's.
     pub folder: Option<String>,
-    pub verdict: Value,
+    pub verdict: RunVerdict,
 }
 
 /// One comparison on disk.
@@ -250,7 +250,6 @@ pub fn free_name(above: &Path, plan: &Plan) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
 
     fn line(run: usize) -> Line {
         Line {
@@ -259,7 +258,7 @@ mod tests {
             run,
             seed: 7,
             folder: None,
-            verdict: json!({"valid": true}),
+            verdict: crate::compare::samples::run(3, 900),
         }
     }
 

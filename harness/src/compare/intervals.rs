@@ -8,9 +8,12 @@
 //! (Clopper and Pearson 1934): with n such runs, at most 1 - 0.05^(1/n) of all runs lose anything, and so
 //! the mean share is at most that.
 
+use plimsoll_checkers::Validity;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
-use serde_json::Value;
+use serde::{Serialize, Serializer};
+
+use super::run_verdict::{RunVerdict, losses, sent_without_acks};
 
 const RESAMPLES: usize = 2000;
 /// Two-sided 95 %.
@@ -35,43 +38,47 @@ impl Interval {
     }
 }
 
-/// The share of acknowledged records that were lost, over the runs of a cell.
-pub fn lost_share(verdicts: &[&Value]) -> Interval {
-    let number = |verdict: &Value, name: &str| verdict[name].as_f64().unwrap_or(0.0);
-    let asked_for_none = |verdict: &&&Value| number(verdict, "unacknowledged") > 0.0;
-    // Without acknowledgements what is missing stands for what is lost.
-    let (part, whole) = match verdicts.iter().any(|verdict| asked_for_none(&verdict)) {
-        true => ("missing_unacknowledged", "unacknowledged"),
-        false => ("lost_acked", "acked"),
-    };
-    let runs: Vec<(f64, f64)> = verdicts
-        .iter()
-        .map(|verdict| (number(verdict, part), number(verdict, whole)))
-        .collect();
-    ratio(&runs, 1.0)
-}
-
-/// The time in which the worst partition acknowledged nothing, as a share of the run; not with acks=0.
-pub fn outage_share(verdicts: &[&Value], time_limit_ms: f64) -> Option<Interval> {
-    let outage = mean_of(verdicts, "/unavailable_ms", time_limit_ms)?;
-    let scaled = |ms: f64| ms / time_limit_ms.max(1.0);
-    Some(Interval {
-        low: scaled(outage.low),
-        point: scaled(outage.point),
-        high: scaled(outage.high),
-    })
-}
-
-/// The mean of a time that was measured in every run, of which none can exceed `most`; none where sends
-/// asked for no answers.
-pub fn mean_of(verdicts: &[&Value], pointer: &str, most: f64) -> Option<Interval> {
-    let unmeasured = |verdict: &&&Value| verdict["unacknowledged"].as_u64().unwrap_or(0) > 0;
-    if verdicts.is_empty() || verdicts.iter().any(|verdict| unmeasured(&verdict)) {
-        return None;
+/// Serializes as `[low, high]`.
+impl Serialize for Interval {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        [self.low, self.high].serialize(serializer)
     }
-    let numbers = verdicts.iter().filter_map(|v| v.pointer(pointer)?.as_f64());
-    let runs: Vec<(f64, f64)> = numbers.map(|number| (number, 1.0)).collect();
-    (!runs.is_empty()).then(|| ratio(&runs, most))
+}
+
+/// Returns the share of acknowledged writes that were lost, over the runs that measured loss.
+pub fn lost_share(runs: &[&RunVerdict]) -> Option<Interval> {
+    let measured: Vec<(f64, f64)> = runs
+        .iter()
+        .filter_map(|run| losses(run))
+        .filter(|(_, whole)| *whole > 0)
+        .map(|(part, whole)| (part as f64, whole as f64))
+        .collect();
+    let mut interval = (!measured.is_empty()).then(|| ratio(&measured, 1.0))?;
+    if interval.point == 0.0 {
+        interval.high = none_of(conclusive(runs));
+    }
+    Some(interval)
+}
+
+/// Counts the runs in which the absence of loss would be evidence.
+pub fn conclusive(runs: &[&RunVerdict]) -> usize {
+    let decided = runs.iter().filter(|run| run.valid != Validity::Unknown);
+    decided.filter_map(|run| losses(run)).count()
+}
+
+/// Returns the mean write outage in milliseconds, over the runs that measured it.
+pub fn mean_outage(runs: &[&RunVerdict], time_limit_ms: f64) -> Option<Interval> {
+    let measured: Vec<(f64, f64)> = runs
+        .iter()
+        .filter(|run| sent_without_acks(run).is_none())
+        .filter_map(|run| Some((run.totals.unavailable_ms? as f64, 1.0)))
+        .collect();
+    (!measured.is_empty()).then(|| ratio(&measured, time_limit_ms))
+}
+
+pub fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
+    let values: Vec<f64> = values.collect();
+    (!values.is_empty()).then(|| values.iter().sum::<f64>() / as_number(values.len()))
 }
 
 /// At most this share of runs does what none of n did, with 95 % confidence.

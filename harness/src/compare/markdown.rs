@@ -2,12 +2,12 @@
 
 use std::fmt::Write;
 
-use serde_json::Value;
-
+use super::statistics::CellSummary;
 use super::view::Fate;
 use super::{Compared, advice, table, view};
 use crate::escape::markdown::{block, escaped};
 use crate::report::markdown::table as drawn;
+use crate::report::numbers::count;
 
 pub fn markdown(compared: &Compared) -> String {
     let mut text = format!(
@@ -34,7 +34,7 @@ pub fn markdown(compared: &Compared) -> String {
         .collect();
     let heads: Vec<&str> = head.iter().map(String::as_str).collect();
     text.push_str(&drawn(&heads, &rows));
-    text.push_str("Intervals: 95 %, over whole runs. Write outage: of the worst partition, mean of the runs.\n\n");
+    text.push_str("Intervals: 95 %, over whole runs. Write outage: of the worst partition (key-value workloads: of the whole store), mean of the runs.\n\n");
     text.push_str(&kinds(&compared.cells));
     text.push_str(&pairs(compared));
     if !compared.questions.is_empty() {
@@ -43,6 +43,9 @@ pub fn markdown(compared: &Compared) -> String {
             let _ = writeln!(text, "- **{question}** {}", escaped(answer));
         }
         text.push('\n');
+    }
+    for reason in advice::unknown_reasons(&compared.cells) {
+        let _ = writeln!(text, "- {}", escaped(&reason));
     }
     for failure in &compared.failures {
         let _ = writeln!(text, "- a run failed: {}", escaped(failure));
@@ -76,25 +79,25 @@ fn pairs(compared: &Compared) -> String {
 }
 
 /// A row for each cell and kind of fault.
-fn kinds(cells: &[Value]) -> String {
+fn kinds(cells: &[CellSummary]) -> String {
     let rows: Vec<Vec<String>> = cells
         .iter()
         .enumerate()
         .flat_map(|(index, cell)| {
-            let kinds = cell["by_kind"].as_object().into_iter().flatten();
+            let kinds = cell.breakdown.by_kind.iter();
             kinds.map(move |(kind, cost)| {
                 vec![
                     (index + 1).to_string(),
                     escaped(kind),
-                    view::number(&cost["faults"]),
-                    view::after(&cost["to_new_leader_ms_median"]),
-                    view::after(&cost["to_first_ack_ms_median"]),
-                    view::after(&cost["heal_to_full_isr_ms_median"]),
-                    match cell["writes_measurable"] == true {
-                        true => view::missing(&cost["unavailable_ms_median"]),
+                    count(cost.faults),
+                    view::after(cost.to_new_leader_ms_median),
+                    view::after(cost.to_first_ack_ms_median),
+                    view::after(cost.heal_to_full_isr_ms_median),
+                    match cell.writes_measurable {
+                        true => view::missing(cost.unavailable_ms_median),
                         false => "not measurable".to_owned(),
                     },
-                    view::number(&cost["lost"]),
+                    count(cost.lost),
                 ]
             })
         })

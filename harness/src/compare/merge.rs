@@ -4,10 +4,11 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use serde_json::Value;
+use serde::Deserialize;
 
 use super::cells::Comparison;
 use super::folder::{Folder, Line, Plan, free_name, read_lines, read_plan};
+use super::runs::Failures;
 use super::schedule::{Limits, Schedule, Stop};
 use super::{conclude, take_up, time_limit_ms};
 use crate::exit::Exit;
@@ -18,8 +19,21 @@ use crate::store::{Joined, Part, join, relative};
 struct Held {
     plan: Plan,
     lines: Vec<Line>,
-    /// Why runs without a verdict have none.
+    report: ShardReport,
+}
+
+/// What only a shard's compare.json records: the runs without a verdict.
+#[derive(Default, Deserialize)]
+struct ShardReport {
     failures: Vec<String>,
+    cells: Vec<ShardCell>,
+}
+
+#[derive(Deserialize)]
+struct ShardCell {
+    /// Absent in the reports of earlier versions.
+    #[serde(default)]
+    failed_runs: u64,
 }
 
 /// Joins the folders of shards into a new one in `out`.
@@ -29,11 +43,7 @@ pub fn merge(folders: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<
     let plan = plan(&joined).context("there is nothing to join")?;
     let comparison = Comparison::of(&plan)?;
     let folder = Folder::create(Some(&free_name(out, &plan)), &plan)?;
-    let failures = joined
-        .parts
-        .iter()
-        .flat_map(|part| part.held.failures.clone());
-    let failures = failures.collect();
+    let failures = failures(&joined);
     let lines = lines(
         joined,
         &comparison.seeds,
@@ -67,21 +77,31 @@ fn part(folder: &Path) -> anyhow::Result<Part<Held>> {
         ],
         held: Held {
             lines: read_lines(folder)?,
-            failures: failures(folder),
+            report: report(folder)?,
             plan,
         },
     })
 }
 
-/// Those that the shard's own report names; one that was killed has none.
-fn failures(folder: &Path) -> Vec<String> {
-    let text = std::fs::read_to_string(folder.join("compare.json")).unwrap_or_default();
-    let report: Value = serde_json::from_str(&text).unwrap_or_default();
-    let failures = report["failures"].as_array().into_iter().flatten();
-    failures
-        .filter_map(Value::as_str)
-        .map(str::to_owned)
-        .collect()
+fn report(folder: &Path) -> anyhow::Result<ShardReport> {
+    let file = folder.join("compare.json");
+    let context = || format!("reading {}", file.display());
+    match std::fs::read(&file) {
+        // A shard that was killed has no report.
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(ShardReport::default()),
+        read => serde_json::from_slice(&read.with_context(context)?).with_context(context),
+    }
+}
+
+fn failures(joined: &Joined<Held>) -> Failures {
+    let mut all = Failures::default();
+    for report in joined.parts.iter().map(|part| &part.held.report) {
+        all.messages.extend_from_slice(&report.failures);
+        for (index, cell) in report.cells.iter().enumerate() {
+            *all.by_cell.entry(index).or_default() += cell.failed_runs;
+        }
+    }
+    all
 }
 
 fn plan(joined: &Joined<Held>) -> Option<Plan> {

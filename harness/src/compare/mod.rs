@@ -3,6 +3,7 @@
 //! can go on at a time; what is compared is their verdicts.
 
 mod advice;
+mod breakdown;
 mod cells;
 mod csv;
 mod folder;
@@ -12,10 +13,13 @@ mod markdown;
 mod merge;
 mod options;
 mod progress;
+mod run_verdict;
 mod runs;
+#[cfg(test)]
+mod samples;
 mod schedule;
 mod statistics;
-mod summary;
+mod sums;
 mod table;
 mod view;
 
@@ -41,13 +45,16 @@ pub use self::progress::progress;
 use self::cells::Comparison;
 use self::folder::{Folder, Line, Plan};
 use self::options::Own;
-use self::schedule::{Limits, Schedule};
+use self::run_verdict::RunVerdict;
+use self::runs::Failures;
+use self::schedule::{Limits, Schedule, Stop};
+use self::statistics::CellSummary;
 
 /// Everything that the files of a comparison are made of.
 pub struct Compared {
     pub plan: Plan,
     pub axes: Vec<String>,
-    pub cells: Vec<Value>,
+    pub cells: Vec<CellSummary>,
     pub recommendation: String,
     pub pairs: Vec<advice::Pair>,
     pub questions: Vec<(&'static str, String)>,
@@ -107,7 +114,7 @@ fn conclude(
     folder: &Folder,
     plan: Plan,
     schedule: &Schedule,
-    failures: Vec<String>,
+    failures: Failures,
     format: Format,
 ) -> anyhow::Result<Exit> {
     let lines = folder.lines()?.0.into_iter();
@@ -115,7 +122,7 @@ fn conclude(
     let compared = compared(comparison, plan, schedule, &folders.collect(), failures);
     write_files(folder, &compared)?;
     tell(folder, &compared, format)?;
-    Ok(exit_of(&compared.cells, compared.failures.len()).of_parts(&compared.plan.lacks))
+    Ok(exit_of(&compared).of_parts(&compared.plan.lacks))
 }
 
 struct Begun {
@@ -201,32 +208,37 @@ fn compared(
     plan: Plan,
     schedule: &Schedule,
     folders: &Folders,
-    failures: Vec<String>,
+    failures: Failures,
 ) -> Compared {
+    let was_interrupted = !plan.finished && plan.lacks.is_empty();
     let cell = |(index, cell): (usize, &cells::Cell)| {
         let verdicts = schedule.verdicts(index);
-        let runs = verdicts.keys();
-        let links: Vec<&Option<String>> =
-            runs.filter_map(|run| folders.get(&(index, *run))).collect();
-        let mut object = cell.settings();
-        object.insert("label".to_owned(), json!(cell.label(&comparison.axes)));
-        let verdicts: Vec<&Value> = verdicts.values().copied().collect();
-        object.extend(statistics::aggregate(&verdicts, time_limit_ms(cell)));
-        object.insert("stopped".to_owned(), json!(schedule.stopped(index).name()));
-        object.insert("folders".to_owned(), json!(links));
-        Value::Object(object)
+        let runs: Vec<&RunVerdict> = verdicts.values().copied().collect();
+        let folder = |run: &usize| folders.get(&(index, *run)).cloned().flatten();
+        let is_cut_short = was_interrupted && runs.len() < comparison.seeds.len();
+        CellSummary {
+            failed_runs: failures.by_cell.get(&index).copied().unwrap_or(0),
+            stopped: match schedule.stopped(index) {
+                Stop::Runs if is_cut_short => Stop::Interrupted,
+                other => other,
+            },
+            folders: verdicts.keys().map(folder).collect(),
+            ..CellSummary::new(cell, &comparison.axes, &runs)
+        }
     };
-    let cells: Vec<Value> = comparison.cells.iter().enumerate().map(cell).collect();
+    let cells: Vec<CellSummary> = comparison.cells.iter().enumerate().map(cell).collect();
     let lacks = plan.lacks.iter().map(|lack| format!("{lack}. "));
+    let interrupted = was_interrupted.then(|| "The comparison was interrupted. ".to_owned());
     Compared {
-        recommendation: lacks.collect::<String>() + &advice::recommendation(&cells),
+        recommendation: lacks.chain(interrupted).collect::<String>()
+            + &advice::recommendation(&cells),
         pairs: advice::pairs(&cells, &comparison.axes),
         questions: advice::questions(&cells),
         axes: comparison.axes.clone(),
         replay: replay(&plan),
         plan,
         cells,
-        failures,
+        failures: failures.messages,
     }
 }
 
@@ -284,6 +296,9 @@ fn tell(folder: &Folder, compared: &Compared, format: Format) -> anyhow::Result<
     for sentence in advice::undecided(&compared.pairs) {
         say!("{}", told(format!("- {sentence}")));
     }
+    for reason in advice::unknown_reasons(&compared.cells) {
+        say!("{}", told(format!("- {reason}")));
+    }
     for failure in &compared.failures {
         say!("a run failed: {failure}");
     }
@@ -295,21 +310,17 @@ fn tell(folder: &Folder, compared: &Compared, format: Format) -> anyhow::Result<
     Ok(())
 }
 
-/// A comparison finds out; only a violation or a failed test bed is bad news.
-fn exit_of(cells: &[Value], failed: usize) -> Exit {
-    let sum = |name: &str| {
-        cells
-            .iter()
-            .filter_map(|cell| cell[name].as_u64())
-            .sum::<u64>()
-    };
-    // A cell without runs, for want of time, tells nothing.
-    let untried = cells.iter().any(|cell| cell["runs"] == 0);
-    match (failed, sum("invalid"), sum("unknown")) {
-        (0, 0, 0) if !untried => Exit::Valid,
-        (0, 0, _) => Exit::Unknown,
-        (0, _, _) => Exit::Violation,
-        _ => Exit::TestBed,
+/// A violation stands whatever happened to the other runs. Permitted loss is not a failure.
+fn exit_of(compared: &Compared) -> Exit {
+    let any = |test: fn(&CellSummary) -> bool| compared.cells.iter().any(test);
+    if any(|cell| cell.invalid > 0) {
+        Exit::Violation
+    } else if !compared.failures.is_empty() {
+        Exit::TestBed
+    } else if any(|cell| cell.unknown > 0 || cell.runs == 0) {
+        Exit::Unknown
+    } else {
+        Exit::Valid.unless_interrupted(!compared.plan.finished)
     }
 }
 

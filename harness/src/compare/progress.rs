@@ -2,9 +2,11 @@
 
 use std::path::Path;
 
+use plimsoll_checkers::Validity;
+
 use super::cells::Comparison;
 use super::folder::{Folder, is_comparison, read_lines, read_plan};
-use crate::report::numbers::{count, counted};
+use crate::report::numbers::{counted, labeled};
 use crate::store::Progress;
 
 /// The progress of the comparison in this folder, if it holds one.
@@ -19,17 +21,17 @@ pub fn progress(folder: &Path) -> anyhow::Result<Option<Progress>> {
     let at_work = Folder::is_in_use(folder);
     let state = if at_work { "running" } else { "not running" };
     let runs = lines.iter().zip(1..).map(|(line, nth)| {
-        let number = |name: &str| line.verdict[name].as_u64().unwrap_or(0);
-        let verdict = match line.verdict["valid"].as_bool() {
-            Some(true) => "valid",
-            Some(false) => "INVALID",
-            None => "unknown",
+        let totals = &line.verdict.totals;
+        let verdict = match line.verdict.valid {
+            Validity::Valid => "valid",
+            Validity::Invalid => "INVALID",
+            Validity::Unknown => "unknown",
         };
         format!(
-            "{nth:5}  {}: {verdict}, {} acked, {} lost  (seed {})",
+            "{nth:5}  {}: {verdict}, {}, {}  (seed {})",
             line.settings,
-            count(number("acked")),
-            count(number("lost_acked")),
+            labeled(totals.acked, "acked"),
+            labeled(totals.lost_acked, "lost"),
             line.seed
         )
     });

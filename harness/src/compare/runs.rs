@@ -1,6 +1,7 @@
 //! Running the cells: each run is `plimsoll test` as a process of its own,
 //! several at a time, the same seeds in each cell.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -9,25 +10,25 @@ use std::time::Instant;
 
 use super::cells::Comparison;
 use super::folder::{Folder, Line, Log};
+use super::run_verdict::{LogFigures, RunVerdict};
 use super::schedule::Schedule;
-use super::summary::summary;
 use super::words_of;
 use crate::child_run::{self, Bounds, Outcome};
 use crate::enter::own_exe;
 
-/// What one run gave.
+/// The runs that ended without a verdict.
 #[derive(Clone, Debug, Default)]
-pub struct RunResult {
-    pub verdict: Option<serde_json::Value>,
-    /// Why there is none.
-    pub failure: Option<String>,
+pub struct Failures {
+    pub messages: Vec<String>,
+    /// The number of failed runs by cell index.
+    pub by_cell: BTreeMap<usize, u64>,
 }
 
 /// What the threads share.
 struct Shared<'a> {
     schedule: &'a mut Schedule,
     log: Log,
-    failures: Vec<String>,
+    failures: Failures,
 }
 
 /// Makes every run that the schedule asks for; gives why those without a verdict have none.
@@ -38,13 +39,13 @@ pub fn run_all(
     schedule: &mut Schedule,
     jobs: usize,
     stopped: &AtomicBool,
-) -> anyhow::Result<Vec<String>> {
+) -> anyhow::Result<Failures> {
     let exe = own_exe()?;
     let start = Instant::now();
     let shared = Mutex::new(Shared {
         schedule,
         log,
-        failures: Vec::new(),
+        failures: Failures::default(),
     });
     let lock = || shared.lock().unwrap_or_else(PoisonError::into_inner);
     std::thread::scope(|scope| {
@@ -83,29 +84,33 @@ impl Shared<'_> {
         comparison: &Comparison,
         folder: &Folder,
         (cell, run): (usize, usize),
-        result: RunResult,
+        result: Outcome<LogFigures>,
     ) {
-        match result.verdict {
-            Some(verdict) => {
+        match result {
+            Outcome::Abandoned => return,
+            Outcome::Judged(mut verdict) => {
+                // These lists are long, and the run's own directory has them.
+                verdict.anomalies_omitted += std::mem::take(&mut verdict.anomalies).len() as u64;
+                verdict.looked_for.clear();
                 let line = Line {
                     cell,
                     settings: comparison.cells[cell].label(&comparison.axes),
                     run,
                     seed: comparison.seeds[run],
                     folder: relative(folder.path(), &verdict),
-                    verdict: summary(&verdict),
+                    verdict: *verdict,
                 };
                 if let Err(error) = self.log.append(&line) {
                     let failure = format!("runs.jsonl cannot be written: {error}");
-                    self.failures.push(failure);
+                    self.failures.messages.push(failure);
                 }
                 self.schedule.finished(cell, run, line.verdict);
             }
-            None => {
+            Outcome::Failed(why) => {
+                *self.failures.by_cell.entry(cell).or_default() += 1;
                 let (cell, seed) = (&comparison.cells[cell], comparison.seeds[run]);
                 let which = format!("{}, seed {seed}", cell.label(&comparison.axes));
-                let failure = result.failure.map(|why| format!("{which}: {why}"));
-                self.failures.extend(failure);
+                self.failures.messages.push(format!("{which}: {why}"));
             }
         }
         let (done, all) = self.schedule.progress();
@@ -114,26 +119,16 @@ impl Shared<'_> {
 }
 
 /// The run's folder as seen from the comparison's, so that the whole can be moved.
-fn relative(folder: &Path, verdict: &serde_json::Value) -> Option<String> {
-    let run = Path::new(verdict["run"].as_str()?);
+fn relative(folder: &Path, verdict: &RunVerdict) -> Option<String> {
+    let run = Path::new(verdict.run.as_ref()?);
     let inside = run.strip_prefix(folder).unwrap_or(run);
     Some(inside.display().to_string())
 }
 
-fn run_one(exe: &Path, words: &[String], stopped: &AtomicBool) -> RunResult {
+fn run_one(exe: &Path, words: &[String], stopped: &AtomicBool) -> Outcome<LogFigures> {
     let unbounded = Bounds {
         limit: None,
         abandon: &|| stopped.load(Ordering::Relaxed),
     };
-    match child_run::run(exe, words, &unbounded).outcome {
-        Outcome::Judged(verdict) => RunResult {
-            verdict: Some(*verdict),
-            failure: None,
-        },
-        Outcome::Failed(why) => RunResult {
-            verdict: None,
-            failure: Some(why),
-        },
-        Outcome::Abandoned => RunResult::default(),
-    }
+    child_run::run(exe, words, &unbounded).outcome
 }

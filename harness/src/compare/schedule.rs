@@ -6,12 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use serde_json::Value;
+use serde::Serialize;
 
-use super::intervals::{lost_share, outage_share};
+use super::intervals::{lost_share, mean_outage};
+use super::run_verdict::RunVerdict;
 
 /// Why a cell got no further run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Stop {
     /// It had all that were asked for.
     Runs,
@@ -21,6 +23,8 @@ pub enum Stop {
     Budget,
     /// Its shards ended before, or are missing.
     Shards,
+    /// A signal ended the comparison.
+    Interrupted,
 }
 
 impl Stop {
@@ -30,6 +34,7 @@ impl Stop {
             Stop::Precision => "precision",
             Stop::Budget => "budget",
             Stop::Shards => "shards",
+            Stop::Interrupted => "interrupted",
         }
     }
 }
@@ -53,7 +58,7 @@ pub struct Schedule {
 #[derive(Debug, Default)]
 struct State {
     started: BTreeSet<usize>,
-    verdicts: BTreeMap<usize, Value>,
+    verdicts: BTreeMap<usize, RunVerdict>,
     stopped: Option<Stop>,
     time_limit_ms: f64,
 }
@@ -94,7 +99,7 @@ impl Schedule {
     }
 
     /// A run that ended with a verdict, now or before the comparison was resumed.
-    pub fn finished(&mut self, cell: usize, run: usize, verdict: Value) {
+    pub fn finished(&mut self, cell: usize, run: usize, verdict: RunVerdict) {
         let limits = self.limits;
         let Some(cell) = self.cells.get_mut(cell) else {
             return;
@@ -112,7 +117,7 @@ impl Schedule {
     }
 
     /// Verdicts of a cell by run.
-    pub fn verdicts(&self, cell: usize) -> BTreeMap<usize, &Value> {
+    pub fn verdicts(&self, cell: usize) -> BTreeMap<usize, &RunVerdict> {
         let cell = self.cells.get(cell).into_iter();
         cell.flat_map(|cell| &cell.verdicts)
             .map(|(run, verdict)| (*run, verdict))
@@ -142,17 +147,18 @@ impl State {
 
     /// The wider of its two intervals.
     fn width(&self) -> f64 {
-        let verdicts: Vec<&Value> = self.verdicts.values().collect();
-        let lost = lost_share(&verdicts).width();
-        let outage = outage_share(&verdicts, self.time_limit_ms);
-        outage.map_or(lost, |outage| lost.max(outage.width()))
+        let verdicts: Vec<&RunVerdict> = self.verdicts.values().collect();
+        let lost = lost_share(&verdicts).map_or(f64::INFINITY, |share| share.width());
+        let outage = mean_outage(&verdicts, self.time_limit_ms);
+        outage.map_or(lost, |outage| {
+            lost.max(outage.width() / self.time_limit_ms.max(1.0))
+        })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
 
     fn schedule(runs: usize, precision: Option<f64>, budget: Option<u64>) -> Schedule {
         let limits = Limits {
@@ -164,8 +170,8 @@ mod tests {
         Schedule::new(limits, [10_000.0, 10_000.0])
     }
 
-    fn verdict(lost: u64) -> Value {
-        json!({"acked": 1000, "lost_acked": lost, "unacknowledged": 0, "unavailable_ms": 1000})
+    fn verdict(lost: u64) -> RunVerdict {
+        crate::compare::samples::run(lost, 1000)
     }
 
     fn drain(schedule: &mut Schedule) -> Vec<(usize, usize)> {

@@ -1,304 +1,280 @@
-//! The numbers of one cell over all of its runs.
+//! The summary of one cell over all of its runs.
+//!
+//! Every measured value is included, whatever the run's status. The absence of loss counts as evidence only
+//! in conclusive runs, which are those that are not UNKNOWN.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use serde_json::{Map, Value, json};
+use plimsoll_checkers::{Latency, Validity};
+use serde::{Serialize, Serializer};
 
-use crate::report::markdown::REORDERED;
-use crate::report::numbers;
+use super::breakdown::Breakdown;
+use super::cells::{Cell, CellSettings};
+use super::intervals::{Interval, conclusive, lost_share, mean, mean_outage, none_of};
+use super::run_verdict::{RunVerdict, losses, sent_without_acks};
+use super::schedule::Stop;
+use super::sums::Sums;
+use crate::report::numbers::counted;
 
-use super::intervals::{Interval, lost_share, mean_of, none_of};
+/// One element of `cells` in compare.json. docs/RESULTS.md describes the fields.
+#[derive(Clone, Debug, Serialize)]
+pub struct CellSummary {
+    pub label: String,
+    #[serde(flatten)]
+    pub settings: CellSettings,
+    /// Runs that have a verdict.
+    pub runs: u64,
+    pub valid: u64,
+    pub valid_with_losses: u64,
+    pub invalid: u64,
+    pub unknown: u64,
+    /// The reason of the first UNKNOWN run.
+    pub unknown_reason: Option<String>,
+    /// Runs that have no verdict because the harness failed.
+    pub failed_runs: u64,
+    pub stopped: Stop,
+    #[serde(flatten)]
+    pub sums: Sums,
+    pub runs_with_loss: u64,
+    pub lost_share: Option<f64>,
+    pub lost_share_interval: Option<Interval>,
+    pub none_of_these_runs_bound: f64,
+    /// False with acks=0.
+    pub writes_measurable: bool,
+    pub unavailable_ms_mean: Option<f64>,
+    pub unavailable_ms_interval: Option<Interval>,
+    pub reads_unavailable_ms_mean: Option<f64>,
+    pub latency_ms: Latency,
+    #[serde(flatten)]
+    pub breakdown: Breakdown,
+    pub violations: BTreeSet<String>,
+    pub permitted: BTreeSet<String>,
+    pub promised: LossGuarantee,
+    pub seen: String,
+    #[serde(flatten)]
+    pub per_run: PerRun,
+    pub folders: Vec<Option<String>>,
+}
 
-/// Counts that are summed over the runs.
-const SUMS: [&str; 15] = [
-    "attempted",
-    "acked",
-    "failed",
-    "indeterminate",
-    "unacknowledged",
-    "missing_unacknowledged",
-    "lost_acked",
-    "duplicates",
-    "unacked_but_present",
-    "stale_reads",
-    "unverified",
-    "late",
-    "faults",
-    "leader_changes",
-    "isr_shrinks",
-];
+/// One value per run, all in the same order.
+#[derive(Clone, Debug, Serialize)]
+pub struct PerRun {
+    pub seeds: Vec<Option<u64>>,
+    pub valid_each: Vec<Validity>,
+    pub acked_each: Vec<Option<u64>>,
+    pub lost_acked_each: Vec<Option<u64>>,
+    pub lost_or_missing_each: Vec<Option<u64>>,
+    pub lost_share_each: Vec<Option<f64>>,
+    pub unavailable_ms_each: Vec<Option<u64>>,
+}
 
-/// Anomalies that are columns of their own.
-const ANOMALIES: [(&str, &[&str]); 3] = [
-    ("reordered", &REORDERED),
-    ("vanished_reads", &["vanished-read"]),
-    ("divergent", &["divergent-replicas"]),
-];
+/// What a configuration guarantees for acknowledged writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LossGuarantee {
+    NoLoss,
+    LossPermitted,
+    NothingAcknowledged,
+    Unknown,
+}
 
-/// The numbers of one cell.
-pub fn aggregate(verdicts: &[&Value], time_limit_ms: f64) -> Map<String, Value> {
-    let mut map = Map::new();
-    let mut put = |name: &str, value: Value| {
-        map.insert(name.to_owned(), value);
-    };
-    let with = |wanted: Value| verdicts.iter().filter(|v| v["valid"] == wanted).count();
-    let each = |name: &str| -> Vec<Value> { verdicts.iter().map(|v| v[name].clone()).collect() };
-    put("runs", json!(verdicts.len()));
-    put("valid", json!(with(json!(true))));
-    put("invalid", json!(with(json!(false))));
-    put("unknown", json!(with(json!("unknown"))));
-    let at_a_price = verdicts
-        .iter()
-        .filter(|v| v["valid"] == true && v["lost_acked"].as_u64() > Some(0));
-    put("valid_with_losses", json!(at_a_price.count()));
-    for name in SUMS {
-        put(name, json!(sum(verdicts, name)));
+impl CellSummary {
+    pub fn new(cell: &Cell, axes: &[String], runs: &[&RunVerdict]) -> Self {
+        let count =
+            |keep: fn(&RunVerdict) -> bool| runs.iter().filter(|run| keep(run)).count() as u64;
+        let settings = cell.settings(runs);
+        let has_acks = runs.iter().all(|run| sent_without_acks(run).is_none());
+        let loss = lost_share(runs);
+        let outage = mean_outage(runs, settings.time_limit_ms as f64);
+        let read_outages = runs
+            .iter()
+            .filter_map(|run| run.totals.reads_unavailable_ms);
+        let mut summary = Self {
+            label: cell.label(axes),
+            runs: runs.len() as u64,
+            valid: count(|run| run.valid == Validity::Valid),
+            valid_with_losses: count(RunVerdict::has_permitted_loss),
+            invalid: count(|run| run.valid == Validity::Invalid),
+            unknown: count(|run| run.valid == Validity::Unknown),
+            unknown_reason: runs.iter().find_map(|run| run.reason.clone()),
+            failed_runs: 0,
+            stopped: Stop::Runs,
+            sums: Sums::new(runs, settings.is_log),
+            runs_with_loss: count(|run| losses(run).is_some_and(|(lost, _)| lost > 0)),
+            lost_share: loss.map(|interval| interval.point),
+            lost_share_interval: loss,
+            none_of_these_runs_bound: none_of(conclusive(runs)),
+            writes_measurable: has_acks,
+            unavailable_ms_mean: outage.map(|interval| interval.point),
+            unavailable_ms_interval: outage,
+            reads_unavailable_ms_mean: mean(read_outages.map(|ms| ms as f64)),
+            latency_ms: latency(runs),
+            breakdown: Breakdown::new(runs, has_acks),
+            violations: runs.iter().flat_map(|run| run.violations.clone()).collect(),
+            permitted: runs.iter().flat_map(|run| run.permitted.clone()).collect(),
+            promised: LossGuarantee::of(runs, has_acks),
+            seen: String::new(),
+            per_run: PerRun::new(runs),
+            folders: Vec::new(),
+            settings,
+        };
+        summary.seen = summary.describe();
+        summary
     }
-    for (name, anomalies) in ANOMALIES {
-        let found = verdicts.iter().map(|v| count_of(v, anomalies));
-        put(name, json!(found.sum::<u64>()));
+
+    /// Returns the number of runs that are VALID or INVALID.
+    pub fn conclusive(&self) -> u64 {
+        self.valid + self.invalid
     }
-    put("lost_acked_each", json!(each("lost_acked")));
-    let each_lost: Vec<u64> = verdicts.iter().map(|v| losses(v).0).collect();
-    put("lost_or_missing_each", json!(each_lost));
-    put("acked_each", json!(each("acked")));
-    put("unavailable_ms_each", json!(each("unavailable_ms")));
-    let loss = lost_share(verdicts);
-    put("lost_share", json!(loss.point));
-    put("lost_share_interval", json!([loss.low, loss.high]));
-    put("lost_share_each", json!(shares(verdicts)));
-    put("runs_with_loss", json!(runs_with_loss(verdicts)));
-    put("none_of_these_runs_bound", json!(none_of(verdicts.len())));
-    let measurable = sum(verdicts, "unacknowledged") == 0;
-    put("writes_measurable", json!(measurable));
-    let writes = mean_of(verdicts, "/unavailable_ms", time_limit_ms);
-    put("unavailable_ms_mean", json!(writes.map(|one| one.point)));
-    put("unavailable_ms_interval", bounds(writes));
-    let reads = mean(verdicts, "/unavailable/reads/worst_ms");
-    put("reads_unavailable_ms_mean", json!(reads));
-    put(
-        "latency_ms",
-        json!({
-            "p50": mean(verdicts, "/latency_ms/p50"),
-            "p99": mean(verdicts, "/latency_ms/p99"),
-            "max": verdicts.iter().filter_map(|v| v.pointer("/latency_ms/max")?.as_f64())
-                .reduce(f64::max),
-        }),
-    );
-    put("stages", json!(stages(verdicts)));
-    put("smallest_isr", json!(smallest_isr(verdicts)));
-    put("by_place", json!(by_place(verdicts)));
-    put("by_kind", json!(by_kind(verdicts)));
-    put("violations", json!(names(verdicts, "violations")));
-    put("permitted", json!(names(verdicts, "permitted")));
-    put("promised", json!(promised(verdicts)));
-    put("seen", json!(seen(verdicts)));
-    put("seeds", json!(each("seed")));
-    map
-}
 
-fn sum(verdicts: &[&Value], name: &str) -> u64 {
-    verdicts.iter().filter_map(|v| v[name].as_u64()).sum()
-}
-
-fn count_of(verdict: &Value, anomalies: &[&str]) -> u64 {
-    let counts = &verdict["anomaly_counts"];
-    let found = anomalies.iter().filter_map(|name| counts[*name].as_u64());
-    found.sum()
-}
-
-fn bounds(interval: Option<Interval>) -> Value {
-    interval.map_or(Value::Null, |one| json!([one.low, one.high]))
-}
-
-/// Lost, or missing where no acknowledgement was asked for.
-fn losses(verdict: &Value) -> (u64, u64) {
-    let number = |name: &str| verdict[name].as_u64().unwrap_or(0);
-    match number("unacknowledged") {
-        0 => (number("lost_acked"), number("acked")),
-        sent => (number("missing_unacknowledged"), sent),
+    fn describe(&self) -> String {
+        let what = if self.writes_measurable {
+            "lost"
+        } else {
+            "missing"
+        };
+        let mut parts = vec![match (self.runs, self.runs_with_loss, self.conclusive()) {
+            (0, _, _) => "no run".to_owned(),
+            _ if self.lost_share.is_none() => "loss not measured".to_owned(),
+            (_, 0, 0) => "inconclusive".to_owned(),
+            (_, 0, conclusive) => format!("none {what} in {}", counted(conclusive, "run")),
+            (runs, lossy, _) => format!("{what} in {lossy} of {}", counted(runs, "run")),
+        }];
+        if !self.violations.is_empty() {
+            let names: Vec<&str> = self.violations.iter().map(String::as_str).collect();
+            parts.push(format!("VIOLATED: {}", names.join(", ")));
+        }
+        if self.unknown > 0 {
+            parts.push(format!("{} unknown", self.unknown));
+        }
+        parts.join("; ")
     }
 }
 
-fn shares(verdicts: &[&Value]) -> Vec<f64> {
-    let share = |verdict: &&Value| {
-        let (part, whole) = losses(verdict);
-        part as f64 / whole.max(1) as f64
-    };
-    verdicts.iter().map(share).collect()
+fn latency(runs: &[&RunVerdict]) -> Latency {
+    let each = || runs.iter().map(|run| run.totals.latency_ms);
+    Latency {
+        p50: mean(each().filter_map(|one| one.p50)),
+        p99: mean(each().filter_map(|one| one.p99)),
+        max: each().filter_map(|one| one.max).reduce(f64::max),
+    }
 }
 
-fn runs_with_loss(verdicts: &[&Value]) -> usize {
-    verdicts.iter().filter(|v| losses(v).0 > 0).count()
-}
-
-fn mean(verdicts: &[&Value], pointer: &str) -> Option<f64> {
-    let all: Vec<f64> = verdicts
-        .iter()
-        .filter_map(|v| v.pointer(pointer)?.as_f64())
-        .collect();
-    (!all.is_empty()).then(|| all.iter().sum::<f64>() / all.len() as f64)
-}
-
-fn names(verdicts: &[&Value], field: &str) -> BTreeSet<String> {
-    let lists = verdicts.iter().filter_map(|v| v[field].as_array());
-    let names = lists.flatten().filter_map(Value::as_str);
-    names.map(str::to_owned).collect()
-}
-
-fn stages(verdicts: &[&Value]) -> BTreeMap<String, u64> {
-    let mut stages = BTreeMap::new();
-    for verdict in verdicts {
-        let of_run = verdict["loss_report"]["stages"].as_object();
-        for (stage, number) in of_run.into_iter().flatten() {
-            *stages.entry(stage.clone()).or_insert(0) += number.as_u64().unwrap_or(0);
+impl PerRun {
+    fn new(runs: &[&RunVerdict]) -> Self {
+        let each =
+            |value: fn(&RunVerdict) -> Option<u64>| runs.iter().copied().map(value).collect();
+        let share = |run: &&RunVerdict| {
+            let (part, whole) = losses(run)?;
+            (whole > 0).then(|| part as f64 / whole as f64)
+        };
+        Self {
+            seeds: each(|run| run.seed),
+            valid_each: runs.iter().map(|run| run.valid).collect(),
+            acked_each: each(|run| run.totals.acked),
+            lost_acked_each: each(|run| run.totals.lost_acked),
+            lost_or_missing_each: each(|run| losses(run).map(|(lost, _)| lost)),
+            lost_share_each: runs.iter().map(share).collect(),
+            unavailable_ms_each: each(|run| run.totals.unavailable_ms),
         }
     }
-    stages
 }
 
-fn smallest_isr(verdicts: &[&Value]) -> Option<u64> {
-    let sizes = verdicts
-        .iter()
-        .filter_map(|v| v.pointer("/loss_report/smallest_isr")?.as_u64());
-    sizes.min()
-}
-
-/// Mean outages in milliseconds, as the clients of each place met them.
-fn by_place(verdicts: &[&Value]) -> BTreeMap<String, Value> {
-    let mut places: BTreeMap<&String, [Vec<f64>; 2]> = BTreeMap::new();
-    for verdict in verdicts {
-        let of_run = verdict.pointer("/unavailable/by_place");
-        for (place, at) in of_run.and_then(Value::as_object).into_iter().flatten() {
-            let times = places.entry(place).or_default();
-            for (times, side) in times.iter_mut().zip(["writes", "reads"]) {
-                times.extend(at[side]["worst_ms"].as_f64());
-            }
+impl LossGuarantee {
+    /// Returns the weakest guarantee of any run.
+    fn of(runs: &[&RunVerdict], has_acks: bool) -> Self {
+        match runs
+            .iter()
+            .filter_map(|run| run.totals.loss_permitted)
+            .max()
+        {
+            _ if !has_acks => Self::NothingAcknowledged,
+            Some(true) => Self::LossPermitted,
+            Some(false) => Self::NoLoss,
+            None => Self::Unknown,
         }
     }
-    let mean = |times: &[f64]| times.iter().sum::<f64>() / times.len().max(1) as f64;
-    places
-        .into_iter()
-        .map(|(place, [writes, reads])| {
-            let means = json!({"writes_ms_mean": mean(&writes), "reads_ms_mean": mean(&reads)});
-            (place.clone(), means)
-        })
-        .collect()
-}
 
-/// Each kind of fault over all runs: how many, what they cost, and medians of the ways out.
-fn by_kind(verdicts: &[&Value]) -> BTreeMap<String, Value> {
-    let mut kinds: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
-    for verdict in verdicts {
-        let faults = verdict.pointer("/loss_report/recoveries");
-        for fault in faults.and_then(Value::as_array).into_iter().flatten() {
-            let kind = fault["fault"].as_str().unwrap_or("unknown");
-            kinds.entry(kind).or_default().push(fault);
+    pub fn text(self) -> &'static str {
+        match self {
+            Self::NoLoss => "no acknowledged loss",
+            Self::LossPermitted => "acknowledged loss is permitted",
+            Self::NothingAcknowledged => "nothing is acknowledged",
+            Self::Unknown => "unknown",
         }
     }
-    let median = |faults: &[&Value], field: &str| {
-        let mut times: Vec<u64> = faults.iter().filter_map(|f| f[field].as_u64()).collect();
-        times.sort_unstable();
-        numbers::median(&times)
-    };
-    let summed = |faults: &[&Value], field: &str| -> u64 {
-        faults.iter().filter_map(|f| f[field].as_u64()).sum()
-    };
-    kinds
-        .into_iter()
-        .map(|(kind, faults)| {
-            let lost = ["lost", "lost_just_before", "lost_just_after"];
-            let cost = json!({
-                "faults": faults.len(),
-                "to_new_leader_ms_median": median(&faults, "to_new_leader_ms"),
-                "to_first_ack_ms_median": median(&faults, "to_first_ack_ms"),
-                "heal_to_full_isr_ms_median": median(&faults, "heal_to_full_isr_ms"),
-                "unavailable_ms_median": median(&faults, "unavailable_ms"),
-                "lost": lost.iter().map(|field| summed(&faults, field)).sum::<u64>(),
-            });
-            (kind.to_owned(), cost)
-        })
-        .collect()
 }
 
-/// What the settings promise of acknowledged records, in few words.
-fn promised(verdicts: &[&Value]) -> &'static str {
-    let Some(first) = verdicts.first() else {
-        return "unknown";
-    };
-    if sum(verdicts, "unacknowledged") > 0 {
-        return "nothing is acknowledged";
+impl Serialize for LossGuarantee {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.text())
     }
-    let prices = first
-        .pointer("/promise/permitted")
-        .and_then(Value::as_array);
-    let mut prices = prices.into_iter().flatten();
-    match prices.any(|price| price["anomaly"] == "lost-write") {
-        true => "acknowledged loss is permitted",
-        false => "no acknowledged loss",
-    }
-}
-
-/// What was seen, in few words.
-fn seen(verdicts: &[&Value]) -> String {
-    let violations = names(verdicts, "violations");
-    let (runs, with_loss) = (verdicts.len(), runs_with_loss(verdicts));
-    let what = match sum(verdicts, "unacknowledged") {
-        0 => "lost",
-        _ => "missing",
-    };
-    let mut seen = match (runs, with_loss) {
-        (0, _) => "no run".to_owned(),
-        (_, 0) => format!("none {what} in {}", numbers::counted(runs as u64, "run")),
-        _ => {
-            let runs = numbers::counted(runs as u64, "run");
-            format!("{what} in {with_loss} of {runs}")
-        }
-    };
-    if !violations.is_empty() {
-        let names: Vec<String> = violations.into_iter().collect();
-        seen = format!("{seen}; VIOLATED: {}", names.join(", "));
-    }
-    let unknown = verdicts.iter().filter(|v| v["valid"] == "unknown").count();
-    if unknown > 0 {
-        seen = format!("{seen}; {unknown} unknown");
-    }
-    seen
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::run_verdict::{FaultFigures, LossFigures};
+    use super::super::samples::{cell_of, run};
     use super::*;
 
     #[test]
     fn a_cell_sums_its_runs_and_counts_its_verdicts() {
-        let one = json!({ "valid": true, "acked": 100, "lost_acked": 2, "unacknowledged": 0,
-            "unavailable_ms": 1000, "latency_ms": { "p50": 1.0 },
-            "loss_report": {"stages": {"unknown": 2}, "smallest_isr": 2,
-                "recoveries": [{"fault": "kill", "lost": 1, "lost_just_before": 1, "to_new_leader_ms": 900}]}});
-        let two = json!({ "valid": "unknown", "acked": 50, "lost_acked": 1, "unacknowledged": 0,
-            "unavailable_ms": 3000, "latency_ms": { "p50": 3.0 } });
-        let cell = aggregate(&[&one, &two], 10_000.0);
+        let (mut one, mut two) = (run(2, 1000), run(1, 3000));
+        let kill = FaultFigures {
+            fault: "kill".to_owned(),
+            lost: 1,
+            lost_just_before: 1,
+            ..FaultFigures::default()
+        };
+        one.detail.0.loss_report = Some(LossFigures {
+            recoveries: vec![kill],
+            ..LossFigures::default()
+        });
+        one.totals.latency_ms.p50 = Some(1.0);
+        two.totals.latency_ms.p50 = Some(3.0);
+        two.valid = Validity::Unknown;
+        let cell = cell_of(false, &[one, two]);
         assert_eq!(
-            (&cell["acked"], &cell["lost_acked"]),
-            (&json!(150), &json!(3))
+            (cell.sums.acked, cell.sums.lost_acked),
+            (Some(2000), Some(3))
         );
-        assert_eq!((&cell["valid"], &cell["unknown"]), (&json!(1), &json!(1)));
-        assert_eq!(cell["latency_ms"]["p50"].as_f64(), Some(2.0));
-        assert_eq!(cell["unavailable_ms_mean"].as_f64(), Some(2000.0));
-        assert_eq!(cell["by_kind"]["kill"]["lost"], 2);
-        assert_eq!(cell["seen"], "lost in 2 of 2 runs; 1 unknown");
-        assert_eq!(cell["promised"], "no acknowledged loss");
+        assert_eq!((cell.valid, cell.unknown), (1, 1));
+        assert_eq!(cell.latency_ms.p50, Some(2.0));
+        assert_eq!(cell.unavailable_ms_mean, Some(2000.0));
+        assert_eq!(cell.breakdown.by_kind["kill"].lost, 2);
+        assert_eq!(cell.seen, "lost in 2 of 2 runs; 1 unknown");
+        assert_eq!(cell.promised, LossGuarantee::NoLoss);
     }
 
     #[test]
     fn without_acknowledgements_what_is_missing_is_counted_and_no_outage_is() {
-        let run = json!({ "valid": true, "acked": 0, "lost_acked": 0, "unacknowledged": 200,
-            "missing_unacknowledged": 50, "unavailable_ms": 0 });
-        let cell = aggregate(&[&run, &run], 10_000.0);
-        assert_eq!(cell["lost_share"].as_f64(), Some(0.25));
-        assert!(cell["unavailable_ms_mean"].is_null());
-        assert_eq!(cell["promised"], "nothing is acknowledged");
-        assert_eq!(cell["seen"], "missing in 2 of 2 runs");
+        let mut run = run(0, 0);
+        run.detail.0.unacknowledged = Some(200);
+        run.detail.0.missing_unacknowledged = Some(50);
+        let cell = cell_of(false, &[run.clone(), run]);
+        assert_eq!(cell.lost_share, Some(0.25));
+        assert_eq!(cell.unavailable_ms_mean, None);
+        assert_eq!(cell.promised, LossGuarantee::NothingAcknowledged);
+        assert_eq!(cell.seen, "missing in 2 of 2 runs");
+    }
+
+    #[test]
+    fn unmeasured_loss_is_not_zero_and_does_not_dilute_the_share() {
+        let mut unread = run(0, 0);
+        (unread.valid, unread.totals.lost_acked) = (Validity::Unknown, None);
+        let alone = cell_of(false, std::slice::from_ref(&unread));
+        assert_eq!((alone.sums.lost_acked, alone.lost_share), (None, None));
+        assert_eq!(alone.seen, "loss not measured; 1 unknown");
+        assert_eq!(cell_of(false, &[unread, run(100, 0)]).lost_share, Some(0.1));
+    }
+
+    #[test]
+    fn unknown_runs_do_not_help_to_rule_out_loss() {
+        let mut runs = vec![run(0, 0); 60];
+        for run in &mut runs[1..] {
+            run.valid = Validity::Unknown;
+        }
+        let cell = cell_of(false, &runs);
+        assert_eq!(cell.seen, "none lost in 1 run; 59 unknown");
+        assert_eq!(cell.lost_share_interval.map(|it| it.high), Some(none_of(1)));
     }
 }

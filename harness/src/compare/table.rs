@@ -1,9 +1,12 @@
 //! The table of a comparison, for people at a terminal.
 
-use serde_json::Value;
 use tabled::settings::Style;
 
+use super::cells::acks_name;
+use super::schedule::Stop;
+use super::statistics::CellSummary;
 use super::view;
+use crate::report::numbers::measured;
 use crate::report::{fitted, natural_width, paragraph};
 
 /// What every screen shows, if need be with its words wrapped, and what is added while there is room.
@@ -25,7 +28,7 @@ const PROMISED: &str = "promised / seen";
 const VERDICTS: &str = "verdicts";
 
 /// Draws one row a cell, with as many columns as the screen has room for.
-pub fn render(cells: &[Value], axes: &[String], columns: usize) -> String {
+pub fn render(cells: &[CellSummary], axes: &[String], columns: usize) -> String {
     let (head, rows) = self::columns(cells, axes);
     let mut all = vec![head.clone()];
     // Where a field has two parts they stand below each other, so that a row stays narrow.
@@ -42,12 +45,17 @@ pub fn render(cells: &[Value], axes: &[String], columns: usize) -> String {
             false => ALWAYS.contains(&head[at].as_str()),
         })
         .collect();
+    let all_valid = cells
+        .iter()
+        .all(|cell| cell.valid == cell.runs + cell.failed_runs);
     let mut left_out = Vec::new();
     for name in IF_ROOM {
         let at = head.iter().position(|column| column == name);
         let Some(at) = at else { continue };
         shown[at] = true;
-        if natural_width(&picked(&all, &shown)) > columns {
+        // Without the verdicts, a row of invalid, unknown or failed runs would look like a pass.
+        let is_essential = name == VERDICTS && !all_valid;
+        if !is_essential && natural_width(&picked(&all, &shown)) > columns {
             shown[at] = false;
             left_out.push(name);
         }
@@ -80,9 +88,16 @@ fn picked(rows: &[Vec<String>], shown: &[bool]) -> Vec<Vec<String>> {
 }
 
 /// The head and the rows that terminal and Markdown share.
-pub fn columns(cells: &[Value], axes: &[String]) -> (Vec<String>, Vec<Vec<String>>) {
-    let further = view::further_axes(axes);
-    let mut head: Vec<String> = ["acks", "min ISR", "unclean"].map(str::to_owned).into();
+pub fn columns(cells: &[CellSummary], axes: &[String]) -> (Vec<String>, Vec<Vec<String>>) {
+    // Kafka's settings always have columns for logs; for key-value stores only if they vary.
+    let has_logs = cells.iter().any(|cell| cell.settings.is_log);
+    let (mut head, further): (Vec<String>, _) = match has_logs {
+        true => (
+            ["acks", "min ISR", "unclean"].map(str::to_owned).into(),
+            view::further_axes(axes),
+        ),
+        false => (Vec::new(), axes.iter().enumerate().collect()),
+    };
     head.extend(further.iter().map(|(_, name)| (*name).clone()));
     let names = [
         "runs",
@@ -98,13 +113,16 @@ pub fn columns(cells: &[Value], axes: &[String]) -> (Vec<String>, Vec<Vec<String
         VERDICTS,
     ];
     head.extend(names.map(str::to_owned));
-    let row = |cell: &Value| {
-        let mut row = vec![
-            view::text(&cell["acks"]),
-            view::text(&cell["min_insync"]),
-            view::unclean(cell).to_owned(),
-        ];
-        let varied = |index: &usize| view::text(&cell["varied"][*index]);
+    let row = |cell: &CellSummary| {
+        let mut row = Vec::new();
+        if has_logs {
+            row.extend([
+                acks_name(cell.settings.acks).to_owned(),
+                cell.settings.min_insync.to_string(),
+                view::unclean(cell).to_owned(),
+            ]);
+        }
+        let varied = |index: &usize| cell.settings.varied[*index].clone();
         row.extend(further.iter().map(|(index, _)| varied(index)));
         row.extend(numbers(cell));
         row
@@ -112,15 +130,14 @@ pub fn columns(cells: &[Value], axes: &[String]) -> (Vec<String>, Vec<Vec<String
     (head, cells.iter().map(row).collect())
 }
 
-fn numbers(cell: &Value) -> [String; 11] {
-    let each = cell["lost_or_missing_each"]
-        .as_array()
-        .into_iter()
-        .flatten();
-    let each: Vec<String> = each.map(view::text).collect();
-    let runs = match view::text(&cell["stopped"]).as_str() {
-        "precision" | "budget" => format!("{} ({})", cell["runs"], view::stopped(cell)),
-        _ => view::text(&cell["runs"]),
+fn numbers(cell: &CellSummary) -> [String; 11] {
+    let each = cell.per_run.lost_or_missing_each.iter();
+    let each: Vec<String> = each
+        .map(|lost| lost.map_or("?".to_owned(), |lost| lost.to_string()))
+        .collect();
+    let runs = match cell.stopped {
+        Stop::Runs | Stop::Shards => cell.runs.to_string(),
+        _ => format!("{} ({})", cell.runs, view::stopped(cell)),
     };
     let (lost, acked) = view::lost_of(cell);
     [
@@ -129,15 +146,11 @@ fn numbers(cell: &Value) -> [String; 11] {
         lost,
         view::lost_share(cell),
         each.join(" "),
-        view::text(&cell["duplicates"]),
+        measured(cell.sums.duplicates),
         view::outage(cell),
-        view::time(&cell["latency_ms"]["p50"]),
-        view::time(&cell["latency_ms"]["p99"]),
-        format!(
-            "{} / {}",
-            view::text(&cell["promised"]),
-            view::text(&cell["seen"])
-        ),
+        view::time(cell.latency_ms.p50),
+        view::time(cell.latency_ms.p99),
+        format!("{} / {}", cell.promised.text(), cell.seen),
         view::verdicts(cell),
     ]
 }
@@ -145,17 +158,13 @@ fn numbers(cell: &Value) -> [String; 11] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
+    use crate::compare::samples;
 
     #[test]
     fn every_cell_is_a_row_and_every_further_option_a_column() {
-        let cell = json!({ "acks": "all", "min_insync": 2, "unclean_elections": false,
-            "varied": ["all", "3"], "runs": 3, "acked": 1000, "unacknowledged": 0, "lost_acked": 0,
-            "runs_with_loss": 0, "none_of_these_runs_bound": 0.63, "stopped": "budget",
-            "lost_or_missing_each": [0, 0, 0], "lost_share": 0.0, "lost_share_interval": [0.0, 0.63],
-            "duplicates": 0, "unavailable_ms_mean": 1500.0, "unavailable_ms_interval": [900.0, 2100.0],
-            "latency_ms": { "p50": 1.0, "p99": 9.0 }, "promised": "no acknowledged loss",
-            "seen": "none lost in 3 runs", "valid": 3, "invalid": 0, "unknown": 0 });
+        let mut cell = samples::cell(false, &[(0, 1260), (0, 1500), (0, 1740)]);
+        cell.settings.varied = vec!["all".to_owned(), "3".to_owned()];
+        cell.stopped = Stop::Budget;
         let axes = ["acks".to_owned(), "retries".to_owned()];
         let table = render(std::slice::from_ref(&cell), &axes, 220);
         for word in [
@@ -169,8 +178,8 @@ mod tests {
         }
         assert!(!table.contains("The report also has"), "{table}");
         let mut other = cell.clone();
-        other["acks"] = json!(1);
-        other["varied"] = json!(["1", "3"]);
+        other.settings.acks = crate::settings::Acks::Leader;
+        other.settings.varied[0] = "1".to_owned();
         for columns in [60, 80, 120] {
             let table = render(&[cell.clone(), other.clone()], &axes, columns);
             let widest = table.lines().map(|line| line.chars().count()).max();

@@ -1,8 +1,10 @@
 //! A cell's numbers as every table words them, so that no two tables differ.
 
-use serde_json::Value;
-
-use crate::report::numbers::{after_ms, count, counted, duration_ms, outage_ms};
+use super::schedule::Stop;
+use super::statistics::CellSummary;
+use crate::report::numbers::{
+    NOT_MEASURED, after_ms, count, counted, duration_ms, measured, outage_ms,
+};
 
 /// How a cell came out, for a mark and a colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,22 +15,21 @@ pub enum Fate {
     Permitted,
     /// Something that the settings forbid.
     Broken,
-    /// Some run could not be judged, or there was none.
+    /// Some run is UNKNOWN or failed, or there was none, and no other run shows loss.
     Unknown,
 }
 
 impl Fate {
-    pub fn of(cell: &Value) -> Fate {
-        let number = |name: &str| cell[name].as_u64().unwrap_or(0);
-        if number("invalid") > 0 {
-            return Fate::Broken;
-        }
-        if number("unknown") > 0 || number("runs") == 0 {
-            return Fate::Unknown;
-        }
-        match number("runs_with_loss") {
-            0 => Fate::Kept,
-            _ => Fate::Permitted,
+    pub fn of(cell: &CellSummary) -> Fate {
+        let all_valid = cell.valid == cell.runs + cell.failed_runs;
+        if cell.invalid > 0 {
+            Fate::Broken
+        } else if cell.valid_with_losses > 0 || all_valid && cell.runs_with_loss > 0 {
+            Fate::Permitted
+        } else if all_valid && cell.lost_share.is_some() {
+            Fate::Kept
+        } else {
+            Fate::Unknown
         }
     }
 
@@ -42,12 +43,6 @@ impl Fate {
     }
 }
 
-pub fn text(value: &Value) -> String {
-    value
-        .as_str()
-        .map_or_else(|| value.to_string(), str::to_owned)
-}
-
 /// Options of which a cell varies beyond the usual three, with their places among its values.
 pub fn further_axes(axes: &[String]) -> Vec<(usize, &String)> {
     let shown = ["acks", "min-insync", "unclean-elections"];
@@ -56,8 +51,8 @@ pub fn further_axes(axes: &[String]) -> Vec<(usize, &String)> {
         .collect()
 }
 
-pub fn unclean(cell: &Value) -> &'static str {
-    match cell["unclean_elections"] == Value::Bool(true) {
+pub fn unclean(cell: &CellSummary) -> &'static str {
+    match cell.settings.unclean_elections {
         true => "on",
         false => "off",
     }
@@ -75,33 +70,33 @@ pub fn percent(share: f64) -> String {
 }
 
 /// "0.4 % [0.1, 0.9]", or what nothing lost is worth.
-pub fn lost_share(cell: &Value) -> String {
-    let share = cell["lost_share"].as_f64().unwrap_or(0.0);
-    let bound = |index: usize| cell["lost_share_interval"][index].as_f64().unwrap_or(0.0);
-    match cell["runs"].as_u64().unwrap_or(0) {
-        0 => "no run".to_owned(),
-        _ if cell["runs_with_loss"] == 0 => format!("0; {}", at_most(cell)),
-        1 => format!("{} % [one run]", percent(share)),
-        _ => format!(
+pub fn lost_share(cell: &CellSummary) -> String {
+    match cell.lost_share_interval {
+        _ if cell.runs == 0 => "no run".to_owned(),
+        None => NOT_MEASURED.to_owned(),
+        Some(_) if cell.runs_with_loss == 0 => format!("0; {}", at_most(cell)),
+        Some(share) if cell.runs == 1 => format!("{} % [one run]", percent(share.point)),
+        Some(share) => format!(
             "{} % [{}, {}]",
-            percent(share),
-            percent(bound(0)),
-            percent(bound(1))
+            percent(share.point),
+            percent(share.low),
+            percent(share.high)
         ),
     }
 }
 
 /// What nothing lost is worth, in few words.
-pub fn at_most(cell: &Value) -> String {
-    match cell["runs"].as_u64().unwrap_or(0) {
-        0..ENOUGH_RUNS => "too few runs to rule out loss".to_owned(),
+pub fn at_most(cell: &CellSummary) -> String {
+    match cell.conclusive() {
+        0 => "inconclusive".to_owned(),
+        1..ENOUGH_RUNS => "too few runs to rule out loss".to_owned(),
         _ => format!("at most {:.0} % of runs lose any", unseen_percent(cell)),
     }
 }
 
 /// The same as a sentence that says how many runs would do.
-pub fn what_none_is_worth(cell: &Value) -> String {
-    let runs = cell["runs"].as_u64().unwrap_or(0);
+pub fn what_none_is_worth(cell: &CellSummary) -> String {
+    let runs = cell.conclusive();
     let unseen = unseen_percent(cell);
     match runs {
         0..ENOUGH_RUNS => format!(
@@ -117,69 +112,45 @@ pub fn what_none_is_worth(cell: &Value) -> String {
 /// So many runs without a loss bound the share of runs that have one to 5 %.
 const ENOUGH_RUNS: u64 = 59;
 
-fn unseen_percent(cell: &Value) -> f64 {
-    cell["none_of_these_runs_bound"].as_f64().unwrap_or(1.0) * 100.0
+fn unseen_percent(cell: &CellSummary) -> f64 {
+    cell.none_of_these_runs_bound * 100.0
 }
 
 /// "1.5 s [1.2, 1.8]", or that it cannot be measured.
-pub fn outage(cell: &Value) -> String {
-    let Some(mean) = cell["unavailable_ms_mean"].as_f64() else {
-        return "not measurable".to_owned();
-    };
-    let bound = |index: usize| {
-        cell["unavailable_ms_interval"][index]
-            .as_f64()
-            .unwrap_or(0.0)
-    };
-    match cell["runs"].as_u64().unwrap_or(0) {
-        _ if mean == 0.0 => "none".to_owned(),
-        0 | 1 => duration_ms(mean),
-        _ => format!(
+pub fn outage(cell: &CellSummary) -> String {
+    match cell.unavailable_ms_interval {
+        None if cell.writes_measurable => NOT_MEASURED.to_owned(),
+        None => "not measurable".to_owned(),
+        Some(ms) if ms.point == 0.0 => "none".to_owned(),
+        Some(ms) if cell.runs == 1 => duration_ms(ms.point),
+        Some(ms) => format!(
             "{} [{:.1}, {:.1}]",
-            duration_ms(mean),
-            bound(0) / 1000.0,
-            bound(1) / 1000.0
+            duration_ms(ms.point),
+            ms.low / 1000.0,
+            ms.high / 1000.0
         ),
     }
 }
 
 /// A time that some runs may lack.
-pub fn time(value: &Value) -> String {
-    value.as_f64().map_or("none".to_owned(), duration_ms)
+pub fn time(ms: Option<f64>) -> String {
+    ms.map_or(NOT_MEASURED.to_owned(), duration_ms)
 }
 
 /// How long after a fault, or its heal, where that was ever seen.
-pub fn after(value: &Value) -> String {
-    value
-        .as_f64()
-        .map_or("none seen".to_owned(), |ms| after_ms(whole(ms)))
+pub fn after(ms: Option<u64>) -> String {
+    ms.map_or("none seen".to_owned(), after_ms)
 }
 
 /// How long writes were missing.
-pub fn missing(value: &Value) -> String {
-    value
-        .as_f64()
-        .map_or("none".to_owned(), |ms| outage_ms(whole(ms)))
-}
-
-#[expect(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "milliseconds of a run, and never below zero"
-)]
-fn whole(ms: f64) -> u64 {
-    ms.round() as u64
-}
-
-pub fn number(value: &Value) -> String {
-    value.as_u64().map_or_else(|| text(value), count)
+pub fn missing(ms: Option<u64>) -> String {
+    ms.map_or(NOT_MEASURED.to_owned(), outage_ms)
 }
 
 /// "3 valid (2 with permitted losses), 1 unknown": each kind that there is.
-pub fn verdicts(cell: &Value) -> String {
-    let of = |kind: &str| cell[kind].as_u64().unwrap_or(0);
+pub fn verdicts(cell: &CellSummary) -> String {
     let mut kinds = Vec::new();
-    match (of("valid"), of("valid_with_losses")) {
+    match (cell.valid, cell.valid_with_losses) {
         (0, _) => {}
         (valid, 0) => kinds.push(format!("{} valid", count(valid))),
         (valid, lost) if lost == valid => {
@@ -191,43 +162,47 @@ pub fn verdicts(cell: &Value) -> String {
             count(lost)
         )),
     }
-    for kind in ["invalid", "unknown"] {
-        if of(kind) > 0 {
-            kinds.push(format!("{} {kind}", count(of(kind))));
+    for (runs, kind) in [
+        (cell.invalid, "invalid"),
+        (cell.unknown, "unknown"),
+        (cell.failed_runs, "failed"),
+    ] {
+        if runs > 0 {
+            kinds.push(format!("{} {kind}", count(runs)));
         }
     }
     kinds.join(", ")
 }
 
 /// Lost, or missing where no acknowledgement was asked for, and of how many.
-pub fn lost_of(cell: &Value) -> (String, String) {
-    match cell["unacknowledged"].as_u64().unwrap_or(0) {
-        0 => (number(&cell["lost_acked"]), number(&cell["acked"])),
-        sent => (
-            format!("{} missing", number(&cell["missing_unacknowledged"])),
+pub fn lost_of(cell: &CellSummary) -> (String, String) {
+    match cell.sums.unacknowledged {
+        None | Some(0) => (measured(cell.sums.lost_acked), measured(cell.sums.acked)),
+        Some(sent) => (
+            format!("{} missing", measured(cell.sums.missing_unacknowledged)),
             format!("0 ({} sent)", count(sent)),
         ),
     }
 }
 
 /// Why it got no further run.
-pub fn stopped(cell: &Value) -> String {
-    match text(&cell["stopped"]).as_str() {
-        "runs" => "all runs".to_owned(),
-        other => format!("stopped: {other}"),
+pub fn stopped(cell: &CellSummary) -> String {
+    match cell.stopped {
+        Stop::Runs => "all runs".to_owned(),
+        other => format!("stopped: {}", other.name()),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
+    use crate::compare::samples;
 
     #[test]
     fn fifty_nine_runs_without_a_loss_are_the_fewest_that_bound_it_to_five_percent() {
         use crate::compare::intervals::none_of;
         assert!(none_of(59) <= 0.05 && none_of(58) > 0.05);
-        let cell = |runs: usize| json!({"runs": runs, "none_of_these_runs_bound": none_of(runs)});
+        let cell = |runs: usize| samples::cell(false, &vec![(0, 0); runs]);
         assert_eq!(at_most(&cell(58)), "too few runs to rule out loss");
         assert_eq!(at_most(&cell(59)), "at most 5 % of runs lose any");
         let said = what_none_is_worth(&cell(2));
@@ -239,7 +214,12 @@ mod tests {
 
     #[test]
     fn no_run_is_counted_twice() {
-        let cell = |valid: u64, lost: u64, unknown: u64| json!({"valid": valid, "valid_with_losses": lost, "invalid": 0, "unknown": unknown});
+        let cell = |valid: u64, lost: u64, unknown: u64| CellSummary {
+            valid,
+            valid_with_losses: lost,
+            unknown,
+            ..samples::cell(false, &[])
+        };
         assert_eq!(verdicts(&cell(2, 2, 0)), "2 valid with permitted losses");
         assert_eq!(
             verdicts(&cell(3, 2, 1)),

@@ -10,7 +10,7 @@ use serde_json::json;
 use super::record::{Failing, Record};
 use crate::escape;
 use crate::exit::Exit;
-use crate::report::numbers::{count, counted};
+use crate::report::numbers::{counted, labeled, sum_measured};
 use crate::settings::{Format, Shard};
 use crate::store::{Joined, Part, join, relative};
 
@@ -25,11 +25,7 @@ pub fn merge(files: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Ex
     say!("Record:  {}", file.display());
     if format == Format::Json {
         let mut found = serde_json::to_value(&whole)?;
-        found["valid"] = match whole.exit() {
-            Exit::Valid => json!(true),
-            Exit::Violation => json!(false),
-            _ => json!("unknown"),
-        };
+        found["valid"] = json!(whole.exit().validity());
         let text = escape::json::printable(&found.to_string());
         writeln!(std::io::stdout(), "{text}")?;
     }
@@ -86,7 +82,8 @@ fn whole(joined: Joined<Record>, out: &Path) -> anyhow::Result<Record> {
 fn added(sum: Record, part: Record) -> Record {
     Record {
         runs: sum.runs + part.runs,
-        acked: sum.acked + part.acked,
+        acked: sum_measured([sum.acked, part.acked]),
+        lost_acked: sum_measured([sum.lost_acked, part.lost_acked]),
         simulated_ms: sum.simulated_ms + part.simulated_ms,
         // Shards run side by side.
         took_ms: sum.took_ms.max(part.took_ms),
@@ -104,12 +101,13 @@ fn added(sum: Record, part: Record) -> Record {
 fn tell(whole: &Record, out: &Path) {
     let time = |ms: u64| humantime::format_duration(Duration::from_secs(ms.div_ceil(1000)));
     say!(
-        "merge: {} from seed {} on, {} of cluster time in {} of CPU time, {} acknowledged",
+        "merge: {} from seed {} on, {} of cluster time in {} of CPU time, {}, {}",
         counted(whole.runs, "run"),
         whole.first_seed,
         time(whole.simulated_ms),
         time(whole.cpu_ms),
-        count(whole.acked)
+        labeled(whole.acked, "acknowledged"),
+        labeled(whole.lost_acked, "lost")
     );
     for lack in &whole.lacks {
         say!("merge: {lack}");
@@ -130,10 +128,10 @@ fn tell(whole: &Record, out: &Path) {
         let unknown = counted(whole.unknown, "run");
         say!("merge: {unknown} cannot be judged, such as that of seed {seed}");
     }
-    let where_looked = if whole.lacks.is_empty() {
+    let where_looked = if whole.lacks.is_empty() || whole.unknown > 0 {
         ""
     } else {
         " in these runs"
     };
-    say!("merge: no violation{where_looked}");
+    say!("merge: {}{where_looked}", whole.conclusion());
 }

@@ -24,7 +24,8 @@ use anyhow::Context;
 use plimsoll_nemesis::schedule::Planned;
 use serde_json::json;
 
-use self::options::HELP;
+use self::options::{HELP, Own};
+use self::search::Searched;
 use crate::child_run::interrupted;
 use crate::exit::Exit;
 use crate::report::numbers::{count, counted};
@@ -81,7 +82,7 @@ pub fn explore(words: &[String]) -> anyhow::Result<Exit> {
         rest.extend(["--scenario".to_owned(), file.display().to_string()]);
     }
     record.keep(&invocation.args.out);
-    if let Some((seed, why)) = searched.failed {
+    if let (Some((seed, why)), None) = (&searched.failed, &searched.invalid) {
         let why = format!("seed {seed} could not be run in virtual time: {why}");
         return Err(TestBedError(why).into());
     }
@@ -97,41 +98,56 @@ pub fn explore(words: &[String]) -> anyhow::Result<Exit> {
         record.keep_with_run(&again.args);
         return Ok(exit);
     }
-    if let Some(seed) = searched.first_unknown {
-        let unknown = counted(searched.unknown, "run");
-        say!(
-            "explore: {unknown} cannot be judged, such as `plimsoll test {} --seed {seed}`",
-            rest.join(" ")
-        );
-    }
-    let until = match stopped.load(Ordering::Relaxed) {
-        true => " until it was stopped",
-        false => "",
-    };
-    let shard = own.shard.listed();
-    match searched.all_of {
-        Some(all) => say!(
-            "explore: no violation in any of the {} schedules of up to {} faults{shard}; this is the end",
-            count(all),
-            grid::FAULTS_MAX
-        ),
-        None => say!("explore: no violation{until}, from seed {first} on{shard}"),
-    }
-    if own.wants_digest {
-        say!("explore: digest {:016x}", searched.digest);
-    }
+    summarize(&own, &searched, &record);
     if invocation.args.format == Format::Json {
-        let (runs, acked) = (searched.runs, searched.acked);
-        let mut found = json!({ "valid": true, "runs": runs, "first_seed": first, "acked": acked });
+        let mut found = json!({
+            "valid": record.exit().validity(), "finished": finished, "runs": record.runs,
+            "unknown": record.unknown, "first_seed": first, "acked": record.acked, "lost_acked": record.lost_acked,
+        });
         if own.wants_digest {
             found["digest"] = format!("{:016x}", searched.digest).into();
         }
         writeln!(std::io::stdout(), "{found}")?;
     }
-    Ok(match searched.runs > searched.unknown {
-        true => Exit::Valid,
-        false => Exit::Unknown,
-    })
+    Ok(record.exit())
+}
+
+/// Prints the result of a search that found no violation.
+fn summarize(own: &Own, searched: &Searched, record: &Record) {
+    if let Some(seed) = searched.first_unknown {
+        let unknown = counted(searched.unknown, "run");
+        say!(
+            "explore: {unknown} ended UNKNOWN; the first: {}",
+            searched.unknown_reason
+        );
+        // The other strategies build schedules that the seed alone does not reproduce.
+        if matches!(own.strategy, Strategy::Uniform | Strategy::Aimed) {
+            say!(
+                "explore: repeat it with `{}`",
+                record::command(&record.words, seed)
+            );
+        }
+    }
+    let (conclusion, first, shard) = (record.conclusion(), record.first_seed, own.shard.listed());
+    let among = if searched.unknown == 0 {
+        "in any of"
+    } else {
+        "among"
+    };
+    match searched.all_of {
+        _ if !record.finished => {
+            say!("explore: interrupted; so far {conclusion}, from seed {first} on{shard}")
+        }
+        Some(all) => say!(
+            "explore: {conclusion} {among} the {} schedules of up to {} faults{shard}; this is the end",
+            count(all),
+            grid::FAULTS_MAX
+        ),
+        None => say!("explore: {conclusion}, from seed {first} on{shard}"),
+    }
+    if own.wants_digest {
+        say!("explore: digest {:016x}", searched.digest);
+    }
 }
 
 /// A search that makes schedules by itself has no use for others.

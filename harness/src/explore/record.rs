@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::options::Own;
 use super::search::Searched;
 use crate::exit::Exit;
+use crate::report::numbers::counted;
 use crate::settings::{Shard, TestArgs, take_out};
 use crate::store::replace;
 use crate::trial::quoted;
@@ -33,7 +34,9 @@ pub struct Record {
     /// Whether it ended by itself.
     pub finished: bool,
     pub runs: u64,
-    pub acked: u64,
+    /// Sums over the runs that measured them.
+    pub acked: Option<u64>,
+    pub lost_acked: Option<u64>,
     /// The runs' own time, the clock's, and that of all processors.
     pub simulated_ms: u64,
     pub took_ms: u64,
@@ -84,6 +87,7 @@ impl Record {
             finished,
             runs: searched.runs,
             acked: searched.acked,
+            lost_acked: searched.lost_acked,
             simulated_ms: millis(searched.simulated),
             took_ms: millis(searched.took),
             cpu_ms: cpu_ms(),
@@ -141,12 +145,28 @@ impl Record {
         }
     }
 
+    /// Says what a search without a violation has shown.
+    pub fn conclusion(&self) -> String {
+        match self
+            .runs
+            .saturating_sub(self.unknown + u64::from(self.failed.is_some()))
+        {
+            0 => "inconclusive: no run was VALID".to_owned(),
+            valid if valid < self.runs => {
+                format!("no violation in {}", counted(valid, "conclusive run"))
+            }
+            _ => "no violation".to_owned(),
+        }
+    }
+
     /// As the search ends, or would have ended on one machine.
     pub fn exit(&self) -> Exit {
         match (&self.failing, &self.failed) {
             (Some(_), _) => Exit::Violation,
             (None, Some(_)) => Exit::TestBed,
-            (None, None) if self.runs > self.unknown => Exit::Valid.of_parts(&self.lacks),
+            (None, None) if self.runs > self.unknown => Exit::Valid
+                .of_parts(&self.lacks)
+                .unless_interrupted(!self.finished),
             (None, None) => Exit::Unknown,
         }
     }
@@ -158,7 +178,7 @@ pub fn is_record(path: &Path) -> bool {
     name.starts_with("explore-") && name.ends_with(".json") && path.is_file()
 }
 
-fn command(words: &[String], seed: u64) -> String {
+pub fn command(words: &[String], seed: u64) -> String {
     let words: Vec<String> = words.iter().map(|word| quoted(word)).collect();
     format!("plimsoll test {} --seed {seed}", words.join(" "))
 }
@@ -243,6 +263,16 @@ mod tests {
         let read: Record = serde_json::from_str(&text).expect("its own");
         let folder = read.failing.and_then(|failing| failing.folder);
         assert_eq!(folder, Some(PathBuf::from("20260102T000000Z-log-8")));
+    }
+
+    #[test]
+    fn an_interrupted_search_is_unknown_although_all_its_runs_were_valid() {
+        let interrupted = |invalid| Record {
+            finished: false,
+            ..record("1/1", invalid)
+        };
+        assert_eq!(interrupted(None).exit(), Exit::Unknown);
+        assert_eq!(interrupted(Some(8)).exit(), Exit::Violation);
     }
 
     #[test]

@@ -8,6 +8,7 @@ use plimsoll_nemesis::schedule::Planned;
 
 use super::options::Own;
 use super::runs::{Made, Runs};
+use crate::report::numbers::{counted, labeled, sum_measured};
 use crate::trial::simulated::Outcome;
 use crate::trial::{Found, Invocation};
 
@@ -28,7 +29,8 @@ pub struct Invalid {
 #[derive(Debug, Default)]
 pub struct Searched {
     pub runs: u64,
-    pub acked: u64,
+    pub acked: Option<u64>,
+    pub lost_acked: Option<u64>,
     /// The runs' own time.
     pub simulated: Duration,
     pub took: Duration,
@@ -39,6 +41,7 @@ pub struct Searched {
     /// How many runs nobody can judge, and the first of them.
     pub unknown: u64,
     pub first_unknown: Option<u64>,
+    pub unknown_reason: String,
     /// A run that could not be carried out, with its seed.
     pub failed: Option<(u64, String)>,
     /// How many runs there are, where all of them were made.
@@ -137,15 +140,19 @@ impl Searched {
             looked,
         } = made;
         self.runs += 1;
-        self.acked += looked.acked;
+        self.acked = sum_measured([self.acked, looked.totals.acked]);
+        self.lost_acked = sum_measured([self.lost_acked, looked.totals.lost_acked]);
         self.simulated += Duration::from_nanos(looked.lasted_ns);
         // The same whichever run is over first.
         self.digest = self.digest.wrapping_add(looked.digest.unwrap_or(0));
         match looked.outcome {
             Outcome::Valid => false,
-            Outcome::Unknown => {
+            Outcome::Unknown(reason) => {
                 self.unknown += 1;
-                self.first_unknown.get_or_insert(seed);
+                if self.first_unknown.is_none_or(|known| seed < known) {
+                    self.first_unknown = Some(seed);
+                    self.unknown_reason = reason;
+                }
                 false
             }
             Outcome::Invalid(violations) => {
@@ -169,14 +176,14 @@ impl Searched {
 
     /// How far it is.
     pub fn progress(&self) -> String {
-        use crate::report::numbers::{count, counted};
         let speed = self.simulated.as_secs_f64() / self.cpu.as_secs_f64().max(0.001);
         format!(
-            "{} in {:.0} s, {:.1} h of cluster time ({speed:.0} times as fast on one core), {} acknowledged",
+            "{} in {:.0} s, {:.1} h of cluster time ({speed:.0} times as fast on one core), {}, {}",
             counted(self.runs, "run"),
             self.took.as_secs_f64(),
             self.simulated.as_secs_f64() / 3600.0,
-            count(self.acked),
+            labeled(self.acked, "acknowledged"),
+            labeled(self.lost_acked, "lost"),
         )
     }
 }

@@ -8,7 +8,7 @@ use plimsoll_checkers::Verdict;
 use super::headline::{Outcome, headline, never_began};
 use super::losses::{COUNTED_TWICE, LossReport, after, outage};
 use super::lost::{ranges, span};
-use super::numbers::{at, count, duration_ms, outage_ms, share};
+use super::numbers::{at, count, duration_ms, measured, outage_ms, share};
 use super::removed;
 use super::sides::sides;
 use super::terminal::{LOST_COUNT_AS_WRITES, in_the_log};
@@ -128,7 +128,7 @@ fn numbers(verdict: &Verdict, losses: &LossReport) -> String {
     );
     row(
         "**lost acknowledged**",
-        format!("**{}**", count(measures.lost_acked)),
+        format!("**{}**", measured(verdict.totals.lost_acked)),
         match measures.lost_acked {
             0 => String::new(),
             lost => format!("{} of acknowledged", share(lost, measures.acked)),
@@ -148,7 +148,11 @@ fn numbers(verdict: &Verdict, losses: &LossReport) -> String {
             removed::why_unverified(measures).to_owned(),
         );
     }
-    row("duplicates", count(measures.duplicates), String::new());
+    row(
+        "duplicates",
+        measured(verdict.totals.duplicates),
+        String::new(),
+    );
     for (name, anomalies) in OTHER_FATES {
         let found: u64 = anomalies
             .iter()
@@ -158,7 +162,7 @@ fn numbers(verdict: &Verdict, losses: &LossReport) -> String {
     }
     row(
         "stale reads",
-        count(measures.stale_reads),
+        measured(verdict.totals.stale_reads),
         "reported, not a violation".to_owned(),
     );
     let writes = match losses.writes_measurable {

@@ -36,6 +36,8 @@ pub struct RunMeta {
     pub changed: Vec<String>,
     /// The scenario that was played, where one was.
     pub scenario: Option<Staged>,
+    /// Whether that scenario is the output of `shrink`.
+    pub minimized: bool,
     /// Program and machine, where that is known.
     pub environment: Vec<(String, String)>,
 }
@@ -79,6 +81,7 @@ impl RunMeta {
         let changed = changed.and_then(|names| serde_json::from_value(names).ok());
         meta.changed = changed.unwrap_or_else(|| TELLING.map(str::to_owned).into());
         meta.environment = recorded_pairs(header, "environment");
+        meta.minimized = header.extra.contains_key("minimized");
         meta.scenario = Staged::recorded(header);
         meta
     }

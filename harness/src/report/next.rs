@@ -13,6 +13,7 @@ const BUILT_IN: &str = "built-in broker";
 pub fn next_step(outcome: Outcome, verdict: &Verdict, meta: &RunMeta) -> Option<String> {
     let run = meta.run.as_ref()?;
     match outcome {
+        Outcome::Broken if meta.minimized => None,
         Outcome::Broken => Some(format!(
             "`plimsoll shrink {run}{}` finds the fewest faults that show this",
             match can_be_simulated(meta) {

@@ -13,6 +13,27 @@ pub fn count(number: u64) -> String {
     text
 }
 
+/// Stands in for a value that no run measured.
+pub const NOT_MEASURED: &str = "not measured";
+
+/// Formats a count that may not have been measured.
+pub fn measured(number: Option<u64>) -> String {
+    number.map_or_else(|| NOT_MEASURED.to_owned(), count)
+}
+
+/// Formats "12 lost", or "lost: not measured".
+pub fn labeled(number: Option<u64>, label: &str) -> String {
+    match number {
+        Some(number) => format!("{} {label}", count(number)),
+        None => format!("{label}: {NOT_MEASURED}"),
+    }
+}
+
+/// Sums the values that were measured. Returns `None` if none was.
+pub fn sum_measured(values: impl IntoIterator<Item = Option<u64>>) -> Option<u64> {
+    values.into_iter().flatten().reduce(u64::saturating_add)
+}
+
 /// A count of things: "1 record", "2 records".
 pub fn counted(number: u64, thing: &str) -> String {
     match number {

@@ -24,6 +24,8 @@ pub struct ScenarioError(pub String);
 pub struct Scenario {
     pub name: String,
     pub title: String,
+    /// Whether `shrink` wrote it.
+    pub minimized: bool,
     pub expect: String,
     /// Whether acknowledged records are to be lost, where that is certain.
     pub expect_loss: Option<ExpectedLoss>,
@@ -38,6 +40,8 @@ pub struct Scenario {
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 struct Raw {
     title: String,
+    #[serde(default)]
+    minimized: bool,
     #[serde(default)]
     expect: String,
     #[serde(default)]
@@ -109,6 +113,7 @@ impl Scenario {
         Ok(Scenario {
             name: name.to_owned(),
             title,
+            minimized: raw.minimized,
             expect,
             expect_loss: raw.expect_loss,
             expect_loss_with,

@@ -13,6 +13,9 @@ impl Scenario {
     pub fn to_toml(&self) -> String {
         let mut text = String::new();
         line(&mut text, "title", &quoted(&self.title));
+        if self.minimized {
+            line(&mut text, "minimized", "true");
+        }
         if !self.expect.is_empty() {
             line(&mut text, "expect", &quoted(&self.expect));
         }

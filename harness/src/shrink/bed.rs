@@ -1,16 +1,18 @@
 //! Where a smaller run is tried: in virtual time with several seeds, or on real processes several times.
 
 use std::cell::Cell;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
 
 use super::case::Case;
+use super::target::Target;
 use crate::child_run::{self, Bounds, Outcome};
-use crate::trial::Found;
+use crate::runner::TestBedError;
 use crate::trial::simulated;
+use crate::trial::{Found, Invocation};
 
 /// A try that fails may cost this much, so that many can be made.
 const TRY_COST_MAX: Duration = Duration::from_millis(600);
@@ -26,15 +28,15 @@ pub enum Ground {
         exe: PathBuf,
         /// Runs that must all fail to show the anomaly before a change is taken back.
         trials: u64,
-        /// Where the runs are kept until all is over.
-        folder: PathBuf,
     },
 }
 
 /// Where runs are tried, and for what they are looked at.
 pub struct Bed<'a> {
     pub ground: Ground,
-    pub anomaly: &'a str,
+    pub target: &'a Target,
+    /// Scratch directory, removed on drop.
+    pub folder: PathBuf,
     /// No further try after this.
     pub until: Instant,
     pub stopped: &'a AtomicBool,
@@ -42,7 +44,26 @@ pub struct Bed<'a> {
     pub took: Cell<Duration>,
 }
 
+impl Drop for Bed<'_> {
+    fn drop(&mut self) {
+        // What stays behind only takes up space.
+        let _ = std::fs::remove_dir_all(&self.folder);
+    }
+}
+
 impl Bed<'_> {
+    /// Writes `case` as a scenario file and parses it like `test` does, so that what is tried is exactly what
+    /// the final file will run. The inner error means that `test` refuses this combination of options.
+    pub fn invocation(&self, case: &Case) -> anyhow::Result<Result<Invocation, clap::Error>> {
+        let file = self.folder.join("tried.toml");
+        std::fs::write(&file, case.scenario("A try").to_toml())
+            .context("writing a scenario to try")?;
+        Ok(Invocation::parse(&[format!(
+            "--scenario={}",
+            file.display()
+        )]))
+    }
+
     pub fn is_over(&self) -> bool {
         self.stopped.load(Ordering::Relaxed) || Instant::now() >= self.until
     }
@@ -70,15 +91,18 @@ impl Bed<'_> {
         case: &Case,
         seeds: impl Iterator<Item = u64>,
     ) -> anyhow::Result<Option<u64>> {
+        let Ok(invocation) = self.invocation(case)? else {
+            return Ok(None);
+        };
         let start = Instant::now();
         let seeds: Vec<u64> = seeds.collect();
         let found = match &self.ground {
-            Ground::Simulated { found, jobs } => self.simulated(case, &seeds, found, *jobs),
-            Ground::Real { trials, .. } => {
+            Ground::Simulated { found, jobs } => self.simulated(&invocation, &seeds, found, *jobs),
+            Ground::Real { exe, trials } => {
                 let mut found = None;
                 for _ in 0..*trials {
                     if found.is_none() && !self.stopped.load(Ordering::Relaxed) {
-                        found = self.real(case)?.then_some(case.seed);
+                        found = self.real(exe, &invocation).then_some(case.seed);
                     }
                 }
                 Ok(found)
@@ -99,20 +123,14 @@ impl Bed<'_> {
 
     fn simulated(
         &self,
-        case: &Case,
+        invocation: &Invocation,
         seeds: &[u64],
         found: &Found,
         jobs: usize,
     ) -> anyhow::Result<Option<u64>> {
-        let invocation = case.invocation();
+        let (target, stopped) = (self.target, self.stopped);
         for together in seeds.chunks(jobs.max(1)) {
-            let one = |seed: u64| -> anyhow::Result<bool> {
-                let judged = simulated::whole(&invocation, found, seed, self.stopped)?;
-                let shown = |(_, verdict): (_, plimsoll_checkers::Verdict)| {
-                    verdict.anomaly_counts.contains_key(self.anomaly)
-                };
-                Ok(judged.is_ok_and(shown))
-            };
+            let one = |seed| simulation_shows(target, invocation, found, seed, stopped);
             let one = &one;
             let shown = std::thread::scope(|scope| {
                 let runs = together.iter().map(|seed| scope.spawn(move || one(*seed)));
@@ -135,32 +153,41 @@ impl Bed<'_> {
         Ok(None)
     }
 
-    fn real(&self, case: &Case) -> anyhow::Result<bool> {
-        let Ground::Real { exe, folder, .. } = &self.ground else {
-            return Ok(false);
-        };
-        let file = folder.join("tried.toml");
-        let scenario = case.scenario("A try", "");
-        std::fs::write(&file, scenario.to_toml()).context("writing a scenario to try")?;
-        let words = [
-            format!("--scenario={}", file.display()),
-            format!("--seed={}", case.seed),
-            format!("--out={}", folder.join("runs").display()),
-            "--format=json".to_owned(),
-        ];
+    fn real(&self, exe: &Path, invocation: &Invocation) -> bool {
+        let mut words = invocation.words.clone();
+        words.push(format!("--out={}", self.folder.join("runs").display()));
+        words.push("--format=json".to_owned());
         let bounds = Bounds {
             limit: None,
             abandon: &|| self.stopped.load(Ordering::Relaxed),
         };
         self.runs.set(self.runs.get() + 1);
-        match child_run::run(exe, &words, &bounds).outcome {
-            Outcome::Judged(verdict) => Ok(!verdict["anomaly_counts"][self.anomaly].is_null()),
+        match child_run::run::<()>(exe, &words, &bounds).outcome {
+            Outcome::Judged(verdict) => self.target.is_in(&*verdict),
             // A test bed that failed shows nothing.
             Outcome::Failed(why) => {
                 say!("shrink: a run gave no verdict: {why}");
-                Ok(false)
+                false
             }
-            Outcome::Abandoned => Ok(false),
+            Outcome::Abandoned => false,
         }
+    }
+}
+
+/// A run that fails or is interrupted shows nothing.
+fn simulation_shows(
+    target: &Target,
+    invocation: &Invocation,
+    found: &Found,
+    seed: u64,
+    stopped: &AtomicBool,
+) -> anyhow::Result<bool> {
+    if invocation.args.workload.objects().is_none() {
+        let judged = simulated::whole(invocation, found, seed, stopped)?;
+        return Ok(judged.is_ok_and(|(_, verdict)| target.is_in(&verdict)));
+    }
+    match simulated::store(invocation, found, seed, stopped) {
+        Err(error) if error.is::<TestBedError>() => Ok(false),
+        verdict => Ok(target.is_in(&verdict?)),
     }
 }

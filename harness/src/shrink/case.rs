@@ -1,14 +1,11 @@
 //! A run as far as it can be made smaller: its faults, one by one, and its settings.
 
-use std::collections::BTreeSet;
-
 use plimsoll_nemesis::faults::AimAt;
 use plimsoll_nemesis::schedule::Planned;
 
 use crate::scenario::Scenario;
 use crate::session::key;
 use crate::settings::{Duration, TestArgs};
-use crate::trial::Invocation;
 
 /// One run.
 #[derive(Clone, Debug)]
@@ -21,7 +18,7 @@ pub struct Case {
 }
 
 /// Options that say which faults are drawn, or that belong to one run alone.
-const LEFT_OUT: [&str; 13] = [
+const LEFT_OUT: [&str; 12] = [
     "seed",
     "out",
     "format",
@@ -34,12 +31,11 @@ const LEFT_OUT: [&str; 13] = [
     "aimed",
     "lost-nodes",
     "stop-at-violation",
-    "settle-limit",
 ];
 
 impl Case {
-    /// The file that repeats it, in virtual time or on real processes.
-    pub fn scenario(&self, title: &str, expect: &str) -> Scenario {
+    /// Returns the scenario that repeats this run without any further option.
+    pub fn scenario(&self, title: &str) -> Scenario {
         let args = &self.args;
         let sizes = [
             ("nodes", args.nodes.to_string()),
@@ -56,28 +52,16 @@ impl Case {
         let sizes = sizes
             .iter()
             .map(|(name, value)| ((*name).to_owned(), value.clone()));
+        let seed = ("seed".to_owned(), self.seed.to_string());
+        let simulate = args
+            .simulate
+            .then(|| ("simulate".to_owned(), "true".to_owned()));
         Scenario {
             title: title.to_owned(),
-            expect: expect.to_owned(),
-            options: given.chain(sizes).collect(),
+            minimized: true,
+            options: given.chain(sizes).chain([seed]).chain(simulate).collect(),
             faults: self.faults.clone(),
             ..Scenario::default()
-        }
-    }
-
-    /// The same as an invocation of `test`.
-    pub fn invocation(&self) -> Invocation {
-        let scenario = Scenario {
-            faults: self.faults.clone(),
-            ..Scenario::default()
-        };
-        Invocation {
-            args: self.args.clone(),
-            scenario: Some(scenario),
-            words: Vec::new(),
-            needs_lab: false,
-            set_by_user: BTreeSet::new(),
-            set: self.given.iter().map(|(name, _)| name.clone()).collect(),
         }
     }
 
@@ -94,6 +78,17 @@ impl Case {
             args.time_limit.to_string(),
         ]
         .join(", ")
+    }
+
+    /// Drops random faults that the run had to skip, because a scenario may not contain them.
+    pub fn without_impossible_faults(mut self) -> Case {
+        let replicas = usize::from(self.args.replication_factor);
+        self.faults.retain(|planned| {
+            let lacks_target =
+                matches!(planned.fault.aim().at, AimAt::Follower(nth) if nth >= replicas);
+            planned.at_ms < self.args.time_limit.ms && !lacks_target
+        });
+        self
     }
 
     /// Faults that are due before the clients stop.

@@ -6,6 +6,7 @@
 mod bed;
 mod case;
 mod reduce;
+mod target;
 
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
@@ -15,18 +16,19 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use clap::Args;
-use plimsoll_checkers::anomaly_names;
-use serde_json::Value;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
 
 use self::bed::{Bed, Ground};
 use self::case::Case;
+use self::target::Target;
 use crate::child_run::interrupted;
 use crate::enter::own_exe;
 use crate::exit::Exit;
 use crate::explore::writable;
 use crate::report::in_order;
 use crate::report::numbers::counted;
-use crate::settings::{Format, given, test_command, usage};
+use crate::settings::{Format, TestArgs, given, test_command, usage};
 use crate::store::RunFolder;
 use crate::trial::{self, Found, Invocation, simulated};
 
@@ -65,7 +67,7 @@ pub struct ShrinkArgs {
 struct Recorded {
     words: Vec<String>,
     seed: u64,
-    anomaly: String,
+    target: Target,
 }
 
 /// Runs `shrink`.
@@ -75,7 +77,11 @@ pub fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
     let stopped = interrupted("shrink")?;
     let start = Instant::now();
     let (case, found) = case_of(&recorded, args.real.is_none())?;
-    say!("shrink: {}, from {}", recorded.anomaly, case.describe());
+    say!(
+        "shrink: {}, from {}",
+        recorded.target.anomaly,
+        case.describe()
+    );
     let ground = match args.real {
         None => Ground::Simulated {
             found: Box::new(found.clone()),
@@ -84,31 +90,30 @@ pub fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
         Some(trials) => Ground::Real {
             exe: own_exe()?,
             trials,
-            folder: tries_folder(&args.out, recorded.seed)?,
         },
     };
     let bed = Bed {
         ground,
-        anomaly: &recorded.anomaly,
+        target: &recorded.target,
+        folder: tries_folder(&args.out, recorded.seed)?,
         until: start + Duration::from_millis(args.time_budget.ms),
         stopped: &stopped,
         runs: Cell::new(0),
         took: Cell::new(Duration::ZERO),
     };
+    // Smaller cases that `test` refuses are skipped, but the original must run.
+    bed.invocation(&case)??;
     let others = (1..=SEEDS_OF_A_REAL_RUN).filter(|seed| *seed != recorded.seed);
     let seeds = std::iter::once(recorded.seed).chain(others);
     let again = bed.first_of(&case, seeds)?;
     if again.is_none() && stopped.load(Ordering::Relaxed) {
-        clear(&bed);
         say!("shrink: stopped before the anomaly was seen again");
         return Ok(Exit::Unknown);
     }
     let Some(seed) = again else {
-        clear(&bed);
         return Err(usage(&not_again(&recorded, args)).into());
     };
     let smallest = reduce::reduce(&bed, Case { seed, ..case })?;
-    clear(&bed);
     say!(
         "shrink: to {}, in {:.0} s and {}",
         smallest.describe(),
@@ -116,6 +121,9 @@ pub fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
         counted(bed.runs.get(), "run")
     );
     match args.real {
+        _ if stopped.load(Ordering::Relaxed) => {
+            say!("shrink: interrupted; a smaller run may exist")
+        }
         None => say_how_often(&bed, &smallest)?,
         Some(trials) => say!(
             "shrink: whatever is left was needed in {} each; one that shows the anomaly half of the \
@@ -124,19 +132,16 @@ pub fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
             1_u64 << trials.min(40)
         ),
     }
-    let story = match args.real {
-        None => story(&smallest, &found, &recorded.anomaly, &stopped)?,
-        Some(_) => format!("The least that shows {}", recorded.anomaly),
-    };
-    conclude(args, &recorded, &smallest, &story)
-}
-
-/// Removes what was made for the tries.
-fn clear(bed: &Bed<'_>) {
-    if let Ground::Real { folder, .. } = &bed.ground {
-        // What stays behind takes room, and nothing else.
-        let _ = std::fs::remove_dir_all(folder);
+    let story = story(&bed, &smallest, &found)?;
+    drop(bed);
+    let exit = conclude(args, &recorded, &smallest, &story)?;
+    if exit == Exit::Valid && recorded.target.is_violation {
+        say!(
+            "shrink: this last run did not show the violation; it depends on timing, so repeat the scenario"
+        );
+        return Ok(Exit::Unknown);
     }
+    Ok(exit.unless_interrupted(stopped.load(Ordering::Relaxed)))
 }
 
 fn tries_folder(out: &Path, seed: u64) -> anyhow::Result<PathBuf> {
@@ -160,21 +165,18 @@ fn conclude(
     case: &Case,
     story: &str,
 ) -> anyhow::Result<Exit> {
-    let name = format!("{}-{}.toml", recorded.anomaly, case.seed);
+    let name = format!("{}-{}.toml", recorded.target.anomaly, case.seed);
     let file = args.out.join(name);
-    let text = case.scenario(story, "").to_toml();
+    let text = case.scenario(story).to_toml();
     std::fs::create_dir_all(&args.out)
         .and_then(|()| std::fs::write(&file, text))
         .with_context(|| format!("writing {}", file.display()))?;
-    let mut words = vec![
-        format!("--scenario={}", file.display()),
-        format!("--seed={}", case.seed),
-    ];
-    if args.real.is_none() {
-        words.push("--simulate".to_owned());
-    }
+    let mut words = vec![format!("--scenario={}", file.display())];
     say!("shrink: {story}");
-    say!("shrink: again by `plimsoll test {}`", words.join(" "));
+    say!(
+        "shrink: again by `plimsoll test {}`",
+        trial::quoted(&words[0])
+    );
     words.push(format!("--out={}", args.out.display()));
     if args.format == Format::Json {
         words.push("--format=json".to_owned());
@@ -193,13 +195,18 @@ fn on_processes(words: &[String]) -> anyhow::Result<Exit> {
     exit.with_context(|| format!("the run of the scenario ended with {status}"))
 }
 
-fn story(
-    case: &Case,
-    found: &Found,
-    anomaly: &str,
-    dropped: &AtomicBool,
-) -> anyhow::Result<String> {
-    let judged = simulated::whole(&case.invocation(), found, case.seed, dropped)?;
+/// Returns the scenario's title: for a simulated log, the events that lead to the anomaly.
+fn story(bed: &Bed<'_>, case: &Case, found: &Found) -> anyhow::Result<String> {
+    let anomaly = &bed.target.anomaly;
+    if !case.args.simulate || case.args.workload.objects().is_some() {
+        return Ok(format!("Smallest run found that shows {anomaly}"));
+    }
+    let judged = simulated::whole(
+        &bed.invocation(case)??,
+        found,
+        case.seed,
+        &AtomicBool::new(false),
+    )?;
     let told = judged.map(|(history, verdict)| in_order(&history, &verdict, anomaly));
     Ok(told.unwrap_or_default())
 }
@@ -210,62 +217,41 @@ fn not_again(recorded: &Recorded, args: &ShrinkArgs) -> String {
         None => format!(
             "{run}: none of {SEEDS_OF_A_REAL_RUN} seeds shows {} in virtual time; try `plimsoll shrink \
              {run} --real 3`, on real processes",
-            recorded.anomaly
+            recorded.target.anomaly
         ),
         Some(_) => format!(
             "{run}: {} did not come again; raise the number after --real",
-            recorded.anomaly
+            recorded.target.anomaly
         ),
     }
 }
 
-fn read(args: &ShrinkArgs) -> anyhow::Result<Recorded> {
-    let json = |name: &str| -> Result<Value, clap::Error> {
-        let file = args.run.join(name);
-        let unusable = |why: String| {
-            usage(&format!(
-                "{}: {why}; give the folder of a whole run",
-                file.display()
-            ))
-        };
-        let text = std::fs::read(&file).map_err(|error| unusable(error.to_string()))?;
-        serde_json::from_slice(&text).map_err(|error| unusable(error.to_string()))
-    };
-    let (test, verdict) = (json("test.json")?, json("verdict.json")?);
-    let known = anomaly_names();
-    if let Some(name) = args
-        .anomaly
-        .as_ref()
-        .filter(|name| !known.contains(&name.as_str()))
-    {
-        let known = known.join(", ");
-        return Err(usage(&format!("--anomaly {name}: there are {known}")).into());
+fn read(args: &ShrinkArgs) -> Result<Recorded, clap::Error> {
+    #[derive(Deserialize)]
+    struct TestFile {
+        words: Vec<String>,
+        seed: u64,
     }
-    let anomaly = args.anomaly.clone();
-    let anomaly = anomaly
-        .or_else(|| gravest(&verdict["violations"]))
-        .or_else(|| gravest(&verdict["permitted"]));
-    let run = args.run.display();
-    let anomaly = anomaly.ok_or_else(|| {
-        usage(&format!(
-            "{run}: it shows no anomaly, so nothing is to shrink"
-        ))
-    })?;
-    let words = serde_json::from_value(test["words"].clone());
-    let words =
-        words.map_err(|_| usage(&format!("{run}: its test.json does not say how it was run")))?;
+    let TestFile { words, seed } = read_json(&args.run.join("test.json"))?;
+    let verdict = read_json(&args.run.join("verdict.json"))?;
+    let target = Target::choose(&verdict, args.anomaly.as_deref())
+        .map_err(|why| usage(&format!("{}: {why}", args.run.display())))?;
     Ok(Recorded {
         words,
-        seed: test["seed"].as_u64().unwrap_or(0),
-        anomaly,
+        seed,
+        target,
     })
 }
 
-/// The gravest of several anomalies, from which others mostly follow.
-fn gravest(names: &Value) -> Option<String> {
-    let names: Vec<&str> = names.as_array()?.iter().filter_map(Value::as_str).collect();
-    let mut known = anomaly_names().into_iter();
-    known.find(|name| names.contains(name)).map(str::to_owned)
+fn read_json<T: DeserializeOwned>(file: &Path) -> Result<T, clap::Error> {
+    let unusable = |why: String| {
+        usage(&format!(
+            "{}: {why}; give the folder of a whole run",
+            file.display()
+        ))
+    };
+    let text = std::fs::read(file).map_err(|error| unusable(error.to_string()))?;
+    serde_json::from_slice(&text).map_err(|error| unusable(error.to_string()))
 }
 
 /// The run with its faults one by one.
@@ -291,12 +277,15 @@ fn case_of(recorded: &Recorded, simulate: bool) -> anyhow::Result<(Case, Found)>
         .filter(|(name, _)| !is_own(name))
         .collect::<Vec<_>>();
     let case = Case {
-        args: invocation.args,
+        args: TestArgs {
+            simulate,
+            ..invocation.args
+        },
         faults,
         seed: recorded.seed,
         given: inherited.into_iter().chain(own.iter().cloned()).collect(),
     };
-    Ok((case, found))
+    Ok((case.without_impossible_faults(), found))
 }
 
 /// What only real runs know is left out.
@@ -320,7 +309,10 @@ mod tests {
             let recorded = Recorded {
                 words: vec![words.to_owned(), "--where=lab".to_owned()],
                 seed: 7,
-                anomaly: "lost-write".to_owned(),
+                target: Target {
+                    anomaly: "lost-write".to_owned(),
+                    is_violation: true,
+                },
             };
             let error = case_of(&recorded, true).expect_err(words).to_string();
             assert!(error.contains("add --real 3"), "{error}");

@@ -24,13 +24,13 @@ pub fn reduce(bed: &Bed<'_>, case: Case) -> anyhow::Result<Case> {
     // Smaller clusters and fewer clients make every further try cheaper.
     smallest.settings()?;
     loop {
-        let before = smallest.case.scenario("", "").to_toml();
+        let before = smallest.case.scenario("").to_toml();
         smallest.faults()?;
         smallest.settings()?;
         smallest.each_fault()?;
         smallest.gaps()?;
         smallest.time()?;
-        let after = smallest.case.scenario("", "").to_toml();
+        let after = smallest.case.scenario("").to_toml();
         if before == after || bed.is_over() {
             return Ok(smallest.case);
         }

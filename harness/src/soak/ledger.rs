@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use super::record::{Ending, Record, Trial};
 use super::series::Series;
 use super::suite::Suite;
+use crate::report::numbers::sum_measured;
 use crate::settings::Shard;
 
 /// Violations, and other runs without a verdict, that are kept with their words.
@@ -18,11 +19,13 @@ pub struct CellTally {
     pub name: String,
     pub runs: u64,
     pub by_ending: BTreeMap<Ending, u64>,
-    pub attempted: u64,
-    pub acked: u64,
-    pub lost_acked: u64,
-    pub faults: u64,
-    pub writes_unavailable_ms_max: u64,
+    pub attempted: Option<u64>,
+    pub acked: Option<u64>,
+    pub lost_acked: Option<u64>,
+    /// Acknowledged writes of the runs that measured loss.
+    pub acked_verified: u64,
+    pub faults: Option<u64>,
+    pub writes_unavailable_ms_max: Option<u64>,
     pub wall_ms: u64,
     /// That of the runs that passed.
     pub passed_wall_ms: u64,
@@ -33,18 +36,25 @@ impl CellTally {
         self.by_ending.get(&ending).copied().unwrap_or(0)
     }
 
+    /// Returns the share of acknowledged writes that were lost, over the runs that measured loss.
+    pub fn lost_share(&self) -> Option<f64> {
+        let lost = self.lost_acked.filter(|_| self.acked_verified > 0)?;
+        Some(lost as f64 / self.acked_verified as f64)
+    }
+
     /// Adds another cell's runs to these.
     pub fn merge(&mut self, other: &CellTally) {
         self.runs += other.runs;
         for (ending, count) in &other.by_ending {
             *self.by_ending.entry(*ending).or_default() += count;
         }
-        self.attempted += other.attempted;
-        self.acked += other.acked;
-        self.lost_acked += other.lost_acked;
-        self.faults += other.faults;
+        self.attempted = sum_measured([self.attempted, other.attempted]);
+        self.acked = sum_measured([self.acked, other.acked]);
+        self.lost_acked = sum_measured([self.lost_acked, other.lost_acked]);
+        self.faults = sum_measured([self.faults, other.faults]);
         self.writes_unavailable_ms_max =
             (self.writes_unavailable_ms_max).max(other.writes_unavailable_ms_max);
+        self.acked_verified += other.acked_verified;
         self.wall_ms += other.wall_ms;
         self.passed_wall_ms += other.passed_wall_ms;
     }
@@ -52,12 +62,15 @@ impl CellTally {
     fn add(&mut self, record: &Record) {
         self.runs += 1;
         *self.by_ending.entry(record.ending).or_default() += 1;
-        self.attempted += record.attempted;
-        self.acked += record.acked;
-        self.lost_acked += record.lost_acked;
-        self.faults += record.faults;
+        self.attempted = sum_measured([self.attempted, record.attempted]);
+        self.acked = sum_measured([self.acked, record.acked]);
+        self.lost_acked = sum_measured([self.lost_acked, record.lost_acked]);
+        self.faults = sum_measured([self.faults, record.faults]);
         self.writes_unavailable_ms_max =
             (self.writes_unavailable_ms_max).max(record.writes_unavailable_ms);
+        if let (Some(acked), Some(_)) = (record.acked, record.lost_acked) {
+            self.acked_verified += acked;
+        }
         self.wall_ms += record.wall_ms;
         if matches!(record.ending, Ending::Valid | Ending::PermittedLoss) {
             self.passed_wall_ms += record.wall_ms;
@@ -257,6 +270,11 @@ impl Ledger {
 
     pub fn count(&self, ending: Ending) -> u64 {
         self.cells.iter().map(|cell| cell.count(ending)).sum()
+    }
+
+    /// Counts the runs that are neither UNKNOWN nor failed.
+    pub fn conclusive(&self) -> u64 {
+        self.runs() - self.count(Ending::Unknown) - self.count(Ending::TestBed)
     }
 
     /// Whether a canary was missed: what was not found says nothing then.

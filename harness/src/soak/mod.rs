@@ -77,9 +77,10 @@ pub fn soak(args: &SoakArgs) -> anyhow::Result<Exit> {
         log,
     });
     soak.run()?;
+    let interrupted = soak.was_interrupted();
     let (ledger, text, json) = soak.into_summary();
     tell(&text, &json, args.format)?;
-    Ok(exit_of(&ledger))
+    Ok(exit_of(&ledger).unless_interrupted(interrupted))
 }
 
 /// People read stderr, scripts read stdout.
@@ -147,7 +148,8 @@ fn announce(folder: &SoakFolder, suite: &Suite, terms: &Terms, lines: usize) {
 }
 
 /// Only a violation fails a soak that can see. One that is blind has its own
-/// code; single failures of the test bed are counted and shown.
+/// code; single failures of the test bed are counted and shown. A soak
+/// without a single conclusive run has not passed.
 fn exit_of(ledger: &Ledger) -> Exit {
     if ledger.count(Ending::Invalid) > 0 {
         Exit::Violation
@@ -155,7 +157,7 @@ fn exit_of(ledger: &Ledger) -> Exit {
         Exit::Blind
     } else if ledger.only_failures() {
         Exit::TestBed
-    } else if ledger.runs() == 0 {
+    } else if ledger.conclusive() == 0 {
         Exit::Unknown
     } else {
         Exit::Valid
@@ -209,6 +211,7 @@ mod tests {
             (&[Valid, Invalid], true, Exit::Violation),
             (&[Valid, Unknown], true, Exit::Blind),
             (&[TestBed, TestBed], false, Exit::TestBed),
+            (&[Unknown, TestBed], false, Exit::Unknown),
             (&[], false, Exit::Unknown),
         ] {
             assert_eq!(exit_of(&ledger_of(endings, missed)), exit, "{endings:?}");

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::{StoredVerdict, Validity};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 /// How a run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -68,12 +68,13 @@ pub struct Record {
     /// Violations by anomaly.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub violations: BTreeMap<String, u64>,
-    pub attempted: u64,
-    pub acked: u64,
-    pub lost_acked: u64,
-    pub faults: u64,
+    /// This and the next four are the verdict's totals: `None` if not measured.
+    pub attempted: Option<u64>,
+    pub acked: Option<u64>,
+    pub lost_acked: Option<u64>,
+    pub faults: Option<u64>,
     /// The longest time without a write, of the worst partition.
-    pub writes_unavailable_ms: u64,
+    pub writes_unavailable_ms: Option<u64>,
     pub wall_ms: u64,
     /// Largest process of the run, and this soak's own.
     pub run_rss_kib: u64,
@@ -91,50 +92,36 @@ pub struct Record {
 
 impl Record {
     /// Takes over what the verdict says.
-    pub fn take_verdict(&mut self, verdict: &Value) {
-        let number = |name: &str| verdict[name].as_u64().unwrap_or(0);
-        self.attempted = number("attempted");
-        self.acked = number("acked");
-        self.lost_acked = number("lost_acked");
-        self.faults = number("faults");
-        let worst = verdict.pointer("/unavailable/writes/worst_ms");
-        self.writes_unavailable_ms = worst.and_then(Value::as_u64).unwrap_or(0);
+    pub fn take_verdict(&mut self, verdict: &StoredVerdict) {
+        let totals = verdict.totals;
+        self.attempted = totals.attempted;
+        self.acked = totals.acked;
+        self.lost_acked = totals.lost_acked;
+        self.faults = totals.faults;
+        self.writes_unavailable_ms = totals.unavailable_ms;
         self.violations = violations(verdict);
-        self.ending = match &verdict["valid"] {
-            Value::Bool(true) if self.lost_acked > 0 => Ending::PermittedLoss,
-            Value::Bool(true) => Ending::Valid,
-            Value::Bool(false) => Ending::Invalid,
-            _ => Ending::Unknown,
-        };
-        self.finding = match self.ending {
-            Ending::Invalid => finding(verdict),
-            Ending::Unknown => text(&verdict["reason"]),
-            _ => String::new(),
+        (self.ending, self.finding) = match verdict.valid {
+            Validity::Valid if verdict.has_permitted_loss() => {
+                (Ending::PermittedLoss, String::new())
+            }
+            Validity::Valid => (Ending::Valid, String::new()),
+            Validity::Invalid => (Ending::Invalid, finding(verdict)),
+            Validity::Unknown => (Ending::Unknown, verdict.reason.clone().unwrap_or_default()),
         };
     }
 }
 
-fn text(value: &Value) -> String {
-    value.as_str().unwrap_or_default().to_owned()
-}
-
-fn violations(verdict: &Value) -> BTreeMap<String, u64> {
-    let looked_for = verdict["looked_for"].as_array().into_iter().flatten();
-    looked_for
-        .filter_map(|one| {
-            let count = one["violations"].as_u64().filter(|count| *count > 0)?;
-            Some((text(&one["anomaly"]), count))
-        })
+fn violations(verdict: &StoredVerdict) -> BTreeMap<String, u64> {
+    let violated = verdict.looked_for.iter().filter(|one| one.violations > 0);
+    violated
+        .map(|one| (one.anomaly.clone(), one.violations))
         .collect()
 }
 
 /// The sentence of the gravest violation, and how many more there are.
-fn finding(verdict: &Value) -> String {
-    let listed = verdict["anomalies"].as_array().into_iter().flatten();
-    let first = listed
-        .filter(|one| one["permitted"] == Value::Bool(false))
-        .map(|one| format!("{}: {}", text(&one["type"]), text(&one["message"])))
-        .next();
+fn finding(verdict: &StoredVerdict) -> String {
+    let first = verdict.anomalies.iter().find(|one| !one.permitted);
+    let first = first.map(|one| format!("{}: {}", one.kind, one.message));
     let count: u64 = violations(verdict).values().sum();
     match (first, count) {
         (None, _) => "a violation".to_owned(),
@@ -146,7 +133,7 @@ fn finding(verdict: &Value) -> String {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use serde_json::json;
+    use plimsoll_checkers::{LookedFor, Stored, StoredFinding};
 
     /// A run that passed.
     pub fn passed(run: u64, cell: &str) -> Record {
@@ -159,11 +146,11 @@ pub(super) mod tests {
             ending: Ending::Valid,
             finding: String::new(),
             violations: BTreeMap::new(),
-            attempted: 1000,
-            acked: 900,
-            lost_acked: 0,
-            faults: 2,
-            writes_unavailable_ms: 1200,
+            attempted: Some(1000),
+            acked: Some(900),
+            lost_acked: Some(0),
+            faults: Some(2),
+            writes_unavailable_ms: Some(1200),
             wall_ms: 10_000,
             run_rss_kib: 50_000,
             soak_rss_kib: 9_000,
@@ -177,12 +164,24 @@ pub(super) mod tests {
 
     #[test]
     fn a_violation_is_told_in_a_sentence_with_its_count() {
-        let verdict = json!({ "valid": false, "acked": 7, "lost_acked": 2,
-            "unavailable": { "writes": { "worst_ms": 88 } },
-            "looked_for": [{ "anomaly": "lost-write", "found": 2, "violations": 2 },
-                           { "anomaly": "duplicate", "found": 1, "violations": 0 }],
-            "anomalies": [{ "type": "duplicate", "message": "twice", "permitted": true },
-                          { "type": "lost-write", "message": "value 5 is gone", "permitted": false }] });
+        let mut verdict = StoredVerdict::new(Validity::Invalid, Stored(()));
+        (verdict.totals.acked, verdict.totals.unavailable_ms) = (Some(7), Some(88));
+        for (name, message, violations) in [
+            ("duplicate", "twice", 0),
+            ("lost-write", "value 5 is gone", 2),
+        ] {
+            verdict.looked_for.push(LookedFor {
+                anomaly: name.to_owned(),
+                definition: String::new(),
+                found: 2,
+                violations,
+            });
+            verdict.anomalies.push(StoredFinding {
+                kind: name.to_owned(),
+                message: message.to_owned(),
+                permitted: violations == 0,
+            });
+        }
         let mut record = passed(0, "a");
         record.take_verdict(&verdict);
         assert_eq!(record.ending, Ending::Invalid);
@@ -191,15 +190,21 @@ pub(super) mod tests {
             record.violations,
             BTreeMap::from([("lost-write".to_owned(), 2)])
         );
-        assert_eq!((record.acked, record.writes_unavailable_ms), (7, 88));
+        assert_eq!(
+            (record.acked, record.writes_unavailable_ms),
+            (Some(7), Some(88))
+        );
     }
 
     #[test]
     fn a_permitted_loss_is_told_apart_and_unknown_has_its_reason() {
         let mut record = passed(0, "a");
-        record.take_verdict(&json!({ "valid": true, "lost_acked": 1 }));
+        let mut verdict = StoredVerdict::new(Validity::Valid, Stored(()));
+        verdict.totals.lost_acked = Some(1);
+        record.take_verdict(&verdict);
         assert_eq!(record.ending, Ending::PermittedLoss);
-        record.take_verdict(&json!({ "valid": "unknown", "reason": "not settled" }));
+        (verdict.valid, verdict.reason) = (Validity::Unknown, Some("not settled".to_owned()));
+        record.take_verdict(&verdict);
         assert_eq!(
             (record.ending, record.finding.as_str()),
             (Ending::Unknown, "not settled")

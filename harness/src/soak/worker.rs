@@ -127,6 +127,11 @@ impl Soak {
         }
     }
 
+    /// Returns whether a signal ended the soak before its limits.
+    pub fn was_interrupted(&self) -> bool {
+        self.stopped.load(Ordering::Relaxed)
+    }
+
     /// The last word: the books, for a terminal, and as JSON.
     pub fn into_summary(self) -> (Ledger, String, serde_json::Value) {
         let books = self.books();

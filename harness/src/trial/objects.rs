@@ -61,13 +61,14 @@ impl Plan<'_> {
     pub fn store(&self, title: &str) -> Json {
         let args = self.args();
         let (speaks, _) = self.speech();
-        let (mode, promises) = match speaks {
+        let (mode, mut promises) = match speaks {
             Speaks::Builtin => (
                 args.mode.to_string(),
                 promises(&args.mode, args.replication_factor),
             ),
             _ => (title.to_owned(), self.found.description.promised()),
         };
+        promises.keeps_acknowledged |= args.strict;
         json!({ "mode": mode, "promises": for_reads(args.reads, promises) })
     }
 }

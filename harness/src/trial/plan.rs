@@ -255,6 +255,14 @@ impl Plan<'_> {
         if let Some(goal) = self.fault_goal() {
             extra.insert(exercised::HEADER_FIELD.to_owned(), json!(goal));
         }
+        if self
+            .invocation
+            .scenario
+            .as_ref()
+            .is_some_and(|it| it.minimized)
+        {
+            extra.insert("minimized".to_owned(), json!(true));
+        }
         extra.insert("replay".to_owned(), json!(self.replay()));
         if let Some(kind) = args.workload.objects() {
             let model = match kind {

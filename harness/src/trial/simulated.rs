@@ -13,7 +13,7 @@ use plimsoll_broker::simulation::{self, Cluster, Latency, Pace};
 use plimsoll_checkers::history::{Header, History, Op};
 use plimsoll_checkers::stores::{StoreOptions, StoreVerdict, judge_store};
 use plimsoll_checkers::stream::LogStream;
-use plimsoll_checkers::{Validity, Verdict, check, judge};
+use plimsoll_checkers::{Detail, Totals, Validity, Verdict, check, judge};
 use plimsoll_nemesis::schedule::Planned;
 
 use super::effective::EffectiveConfig;
@@ -96,8 +96,7 @@ fn recorded(plan: &Plan<'_>) -> anyhow::Result<Ended> {
 
 /// What one seed came to, where nothing of it is kept.
 pub struct Looked {
-    /// Acknowledged sends.
-    pub acked: u64,
+    pub totals: Totals,
     /// How long the run was, in its own time.
     pub lasted_ns: u64,
     pub outcome: Outcome,
@@ -110,7 +109,8 @@ pub enum Outcome {
     Valid,
     /// By these anomalies.
     Invalid(Vec<&'static str>),
-    Unknown,
+    /// For this reason.
+    Unknown(String),
     /// The simulated cluster could not be tested, which no run of it may come to.
     Failed(String),
 }
@@ -160,7 +160,7 @@ pub fn look(
         let text = text.or(panic.downcast_ref::<&str>().copied());
         let why = format!("it panicked: {}", text.unwrap_or("without a word"));
         Ok(Looked {
-            acked: 0,
+            totals: Totals::default(),
             lasted_ns: 0,
             outcome: Outcome::Failed(why),
             digest: None,
@@ -187,24 +187,19 @@ fn look_on(
         digest: watch.wants_digest.then(Digest::default),
     };
     let ended = stage.play(&plan, &mut stream, None, watch);
-    let outcome = match ended.failure.or(stream.malformed) {
-        Some(why) => Outcome::Failed(why),
-        None if stream
-            .stream
-            .finish()
-            .findings()
-            .is_ok_and(|found| found.doubts.is_empty()) =>
-        {
-            Outcome::Valid
-        }
-        // What the stream cannot tell, the whole history does.
-        None => match judged(&plan, dropped)? {
-            Ok((_, verdict)) => outcome_of(verdict),
-            Err(why) => Outcome::Failed(why),
+    let (outcome, totals) = match ended.failure.or(stream.malformed) {
+        Some(why) => (Outcome::Failed(why), Totals::default()),
+        None => match stream.stream.finish().findings() {
+            Ok(findings) => outcome_of(judge(findings, &plan.promise())),
+            // What the stream cannot tell, the whole history does.
+            Err(_) => match judged(&plan, dropped)? {
+                Ok((_, verdict)) => outcome_of(verdict),
+                Err(why) => (Outcome::Failed(why), Totals::default()),
+            },
         },
     };
     Ok(Looked {
-        acked: ended.session.stats().acked,
+        totals,
         lasted_ns: ended.lasted_ns,
         outcome,
         digest: stream.digest.map(|digest| digest.of_seed(seed)),
@@ -220,21 +215,16 @@ fn look_at_store(plan: &Plan<'_>, watch: Watch<'_>) -> anyhow::Result<Looked> {
         digest: watch.wants_digest.then(Digest::default),
     };
     let ended = stage.play(plan, &mut kept, None, watch);
-    let outcome = match ended.failure {
-        Some(why) => Outcome::Failed(why),
+    let (outcome, totals) = match ended.failure {
+        Some(why) => (Outcome::Failed(why), Totals::default()),
         None => {
             let history =
                 History::new(Some(header), kept.ops).context("judging a simulated run")?;
-            let verdict = judge_store(&history, &StoreOptions::default())?;
-            match verdict.valid {
-                Validity::Valid => Outcome::Valid,
-                Validity::Invalid => Outcome::Invalid(verdict.violations),
-                Validity::Unknown => Outcome::Unknown,
-            }
+            outcome_of(judge_store(&history, &StoreOptions::default())?)
         }
     };
     Ok(Looked {
-        acked: ended.session.stats().acked,
+        totals,
         lasted_ns: ended.lasted_ns,
         outcome,
         digest: kept.digest.map(|digest| digest.of_seed(plan.seed)),
@@ -256,12 +246,13 @@ impl Journal for Kept {
     }
 }
 
-fn outcome_of(verdict: Verdict) -> Outcome {
-    match verdict.valid {
+fn outcome_of<D: Detail<Name = &'static str>>(verdict: Verdict<D>) -> (Outcome, Totals) {
+    let outcome = match verdict.valid {
         Validity::Valid => Outcome::Valid,
         Validity::Invalid => Outcome::Invalid(verdict.violations),
-        Validity::Unknown => Outcome::Unknown,
-    }
+        Validity::Unknown => Outcome::Unknown(verdict.reason.unwrap_or_default()),
+    };
+    (outcome, verdict.totals)
 }
 
 /// The machines that a run with these options would have, still to be started.

@@ -3,9 +3,12 @@
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use plimsoll_checkers::Validity;
+
 use super::on_processes;
-use super::table::{self, Clean};
+use super::table::Clean;
 use crate::enter::own_exe;
+use crate::exit::Exit;
 use crate::explore::{Search, on_threads};
 use crate::trial::simulated::Outcome;
 
@@ -28,7 +31,7 @@ pub fn jobs() -> usize {
 }
 
 /// So many runs in virtual time.
-pub fn simulated(runs: u64, stopped: &AtomicBool) -> anyhow::Result<String> {
+pub fn simulated(runs: u64, stopped: &AtomicBool) -> anyhow::Result<Vec<Clean>> {
     let mut rows = Vec::new();
     for options in SIMULATED {
         let words: Vec<String> = options.split_whitespace().map(str::to_owned).collect();
@@ -37,7 +40,7 @@ pub fn simulated(runs: u64, stopped: &AtomicBool) -> anyhow::Result<String> {
             Ok(match search.look(seed, stopped)? {
                 Outcome::Valid => Told::Clean,
                 Outcome::Invalid(_) => Told::Accused,
-                Outcome::Unknown => Told::Unknown,
+                Outcome::Unknown(_) => Told::Unknown,
                 Outcome::Failed(_) => Told::Failed,
             })
         };
@@ -45,21 +48,22 @@ pub fn simulated(runs: u64, stopped: &AtomicBool) -> anyhow::Result<String> {
         let row = count(format!("plimsoll explore {options}"), each, stopped, &one)?;
         rows.push(row);
     }
-    Ok(table::clean(&rows))
+    Ok(rows)
 }
 
 /// So many runs of real processes.
-pub fn on_processes(runs: u64, stopped: &AtomicBool) -> anyhow::Result<String> {
+pub fn on_processes(runs: u64, stopped: &AtomicBool) -> anyhow::Result<Vec<Clean>> {
     let exe = own_exe()?;
     let out = std::env::temp_dir().join(format!("plimsoll-clean-{}", std::process::id()));
     let mut rows = Vec::new();
     for options in ON_PROCESSES {
         let one = |seed| {
-            let violations = on_processes::run(&exe, options, seed, &out, stopped);
-            Ok(match violations {
+            let verdict = on_processes::run(&exe, options, seed, &out, stopped);
+            Ok(match verdict.map(|verdict| verdict.valid) {
                 None => Told::Failed,
-                Some(names) if names.is_empty() => Told::Clean,
-                Some(_) => Told::Accused,
+                Some(Validity::Valid) => Told::Clean,
+                Some(Validity::Invalid) => Told::Accused,
+                Some(Validity::Unknown) => Told::Unknown,
             })
         };
         let each = runs / ON_PROCESSES.len() as u64;
@@ -68,7 +72,22 @@ pub fn on_processes(runs: u64, stopped: &AtomicBool) -> anyhow::Result<String> {
     }
     // What stays behind takes room, and nothing else.
     let _ = std::fs::remove_dir_all(&out);
-    Ok(table::clean(&rows))
+    Ok(rows)
+}
+
+/// Returns the exit code for these runs of the correct broker.
+pub fn exit(rows: &[Clean]) -> Exit {
+    if rows.iter().any(|row| row.accused > 0) {
+        Exit::Violation
+    } else if rows.iter().any(|row| row.failed > 0) {
+        Exit::TestBed
+    } else if rows.iter().any(|row| row.unknown > 0)
+        && rows.iter().all(|row| row.unknown == row.runs)
+    {
+        Exit::Unknown
+    } else {
+        Exit::Valid
+    }
 }
 
 /// What one run had to say.
@@ -101,6 +120,9 @@ fn count(
                 return Ok(());
             }
             let told = one(seed)?;
+            if stopped.load(Ordering::Relaxed) {
+                return Ok(());
+            }
             let mut row = row.lock().unwrap_or_else(|e| e.into_inner());
             row.runs += 1;
             let kind = match told {

@@ -93,11 +93,16 @@ pub fn measure(args: &ZooArgs) -> anyhow::Result<Exit> {
         let measured = on_processes::searches(args.real, &specimens, &stopped)?;
         tables.push(table::found(&measured, args.real));
     }
+    let mut clean_rows = Vec::new();
     if args.clean > 0 {
-        tables.push(clean::simulated(args.clean, &stopped)?);
+        let rows = clean::simulated(args.clean, &stopped)?;
+        tables.push(table::clean(&rows));
+        clean_rows.extend(rows);
     }
     if args.clean_real > 0 {
-        tables.push(clean::on_processes(args.clean_real, &stopped)?);
+        let rows = clean::on_processes(args.clean_real, &stopped)?;
+        tables.push(table::clean(&rows));
+        clean_rows.extend(rows);
     }
     let mut out = std::io::stdout().lock();
     for (name, table) in names(args).zip(&tables) {
@@ -110,7 +115,7 @@ pub fn measure(args: &ZooArgs) -> anyhow::Result<Exit> {
             table::put(file, name, table)?;
         }
     }
-    Ok(Exit::Valid)
+    Ok(clean::exit(&clean_rows).unless_interrupted(stopped.load(Ordering::Relaxed)))
 }
 
 /// The tables that were asked for, in their order.
@@ -163,6 +168,10 @@ fn searches(
             }
             let (specimen, search) = &found[*bug];
             let trial = search.run(1 + nth * SEEDS_APART, stopped)?;
+            // An interrupted search did not miss the bug.
+            if stopped.load(Ordering::Relaxed) {
+                break;
+            }
             let mut trials = trials.lock().unwrap_or_else(|e| e.into_inner());
             trials[*bug].push(trial);
             if trials[*bug].len() as u64 == args.searches {

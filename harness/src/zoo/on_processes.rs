@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use plimsoll_broker::core::bugs::Specimen;
+use plimsoll_checkers::StoredVerdict;
 
 use super::measure::Measured;
 use super::table;
@@ -32,7 +33,12 @@ pub fn searches(
         let words = format!("--bug {} {options}", specimen.name);
         let mut trials = Vec::new();
         for nth in 0..number {
-            trials.push(search(&exe, &words, nth * RUNS_MAX, &out, stopped));
+            let trial = search(&exe, &words, nth * RUNS_MAX, &out, stopped);
+            // An interrupted search did not miss the bug.
+            if stopped.load(Ordering::Relaxed) {
+                break;
+            }
+            trials.push(trial);
         }
         let measured = Measured {
             specimen: Specimen {
@@ -55,7 +61,8 @@ fn search(exe: &Path, words: &str, first: u64, out: &Path, stopped: &AtomicBool)
     let mut found = None;
     while found.is_none() && runs < RUNS_MAX && !stopped.load(Ordering::Relaxed) {
         runs += 1;
-        let violations = run(exe, words, first + runs, out, stopped);
+        let violations =
+            run(exe, words, first + runs, out, stopped).map(|verdict| verdict.violations);
         found = violations.filter(|names| !names.is_empty());
     }
     Trial {
@@ -65,14 +72,14 @@ fn search(exe: &Path, words: &str, first: u64, out: &Path, stopped: &AtomicBool)
     }
 }
 
-/// The violations of one run; none where it gave no verdict.
+/// Makes one run. Returns `None` if it failed or was interrupted.
 pub fn run(
     exe: &Path,
     words: &str,
     seed: u64,
     out: &Path,
     stopped: &AtomicBool,
-) -> Option<Vec<String>> {
+) -> Option<StoredVerdict> {
     let own = format!("--format=json --seed={seed} --out={}", out.display());
     let words = words.split_whitespace().chain(own.split_whitespace());
     let words: Vec<String> = words.map(str::to_owned).collect();
@@ -80,11 +87,8 @@ pub fn run(
         limit: Some(Duration::from_secs(600)),
         abandon: &|| stopped.load(Ordering::Relaxed),
     };
-    let Outcome::Judged(verdict) = child_run::run(exe, &words, &bounds).outcome else {
-        return None;
-    };
-    if verdict["valid"] == "unknown" {
-        return None;
+    match child_run::run(exe, &words, &bounds).outcome {
+        Outcome::Judged(verdict) => Some(*verdict),
+        Outcome::Failed(_) | Outcome::Abandoned => None,
     }
-    serde_json::from_value(verdict["violations"].clone()).ok()
 }

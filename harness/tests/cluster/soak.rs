@@ -160,7 +160,7 @@ fn an_interrupted_soak_sums_up_what_it_saw() {
     kill(pid, Signal::SIGINT).expect("SIGINT");
     let output = soak.wait_with_output().expect("it ends");
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(0), "{said}");
+    assert_eq!(output.status.code(), Some(2), "{said}");
     assert!(said.contains("No violation in"), "{said}");
     eventually("the end of all processes", || {
         processes_mentioning(&bench.results()).is_empty()

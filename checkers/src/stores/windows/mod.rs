@@ -12,7 +12,7 @@ mod sides;
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 pub use series::{Lane, Series};
 pub use service::Service;
@@ -25,7 +25,7 @@ use service::Clock;
 use sides::Sides;
 
 /// Which time a window covers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum When {
     /// Before the first fault.
@@ -37,7 +37,7 @@ pub enum When {
 }
 
 /// A stretch of the run with what each side got in it.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct StoreWindow {
     /// Which time it covers.
     pub when: When,
@@ -55,7 +55,7 @@ pub struct StoreWindow {
 }
 
 /// The clients of one side.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct AtSide {
     /// Which side.
     pub side: Side,

@@ -5,7 +5,7 @@
 //! in which at least one such answer came, among those in which somebody got any answer or waited all the
 //! time: when nobody asks, nothing is unavailable.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::stores::recorded::{Access, Ended, NEVER, Recorded};
 use crate::stores::staleness::Stale;
@@ -16,7 +16,7 @@ const SLICE_NS: u64 = 100_000_000;
 const MOST_SLICES: u64 = 1_000_000;
 
 /// What became of the reads, or of the writes, of some clients.
-#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Service {
     /// Begun in this time.
     pub attempted: u64,

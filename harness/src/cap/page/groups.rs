@@ -11,7 +11,7 @@ pub struct Group<'e, 'a> {
     pub entries: Vec<&'e Entry<'a>>,
 }
 
-const KINDS: [(Choice, &str); 4] = [
+const KINDS: [(Choice, &str); 6] = [
     (
         Choice::Consistency,
         "Rather no answer than a wrong one: whoever was cut off got errors.",
@@ -21,6 +21,10 @@ const KINDS: [(Choice, &str); 4] = [
         "Every node answered reads, rightly or not; only a majority took writes.",
     ),
     (
+        Choice::LossyWrites,
+        "Every node answered reads. The minority refused most writes, and acknowledged writes can be lost.",
+    ),
+    (
         Choice::Availability,
         "Rather a wrong answer than none: whoever was cut off was served.",
     ),
@@ -28,6 +32,7 @@ const KINDS: [(Choice, &str); 4] = [
         Choice::Neither,
         "Whoever was cut off got few answers, and still not all went well.",
     ),
+    (Choice::Unknown, "The run was inconclusive."),
 ];
 
 /// All rows with figures, in groups that are not empty.

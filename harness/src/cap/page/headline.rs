@@ -30,7 +30,7 @@ pub fn headline(figures: &[&Figures]) -> String {
             .filter(|one| wanted.contains(&Choice::of(one)));
         those.copied().collect::<Vec<&Figures>>()
     };
-    let answered = of(&[Choice::Mixed, Choice::Availability]);
+    let answered = of(&[Choice::Mixed, Choice::LossyWrites, Choice::Availability]);
     let kinds = [
         (
             of(&[Choice::Consistency]).len(),
@@ -40,6 +40,10 @@ pub fn headline(figures: &[&Figures]) -> String {
         (
             of(&[Choice::Neither]).len(),
             "refused most, and still went wrong".to_owned(),
+        ),
+        (
+            of(&[Choice::Unknown]).len(),
+            "could not be classified".to_owned(),
         ),
     ];
     let some = kinds.into_iter().filter(|(number, _)| *number > 0);
@@ -61,11 +65,11 @@ fn cost(answered: &[&Figures]) -> String {
     };
     let old = worst(price::of_reads)
         .map(|one| format!("{} old reads", price::in_words(one.stale_reads, one.reads)));
-    let lost = worst(price::of_writes).map(|one| {
-        format!(
+    let lost = worst(price::of_writes).and_then(|one| {
+        Some(format!(
             "{} lost writes",
-            price::in_words(one.lost, one.acknowledged)
-        )
+            price::in_words(one.lost?, one.acknowledged)
+        ))
     });
     let parts: Vec<String> = old.into_iter().chain(lost).collect();
     match parts.is_empty() {

@@ -51,7 +51,7 @@ fn section(group: &Group<'_, '_>, most: f64) -> String {
 }
 
 fn row(entry: &Entry<'_>, figures: &Figures, most: f64) -> String {
-    let broke = match figures.valid == serde_json::json!(false) {
+    let broke = match figures.valid == plimsoll_checkers::Validity::Invalid {
         true => format!(
             "<small class=\"bad\">{} broke its own promise</small>",
             mark(Outcome::Broken)
@@ -115,7 +115,11 @@ fn wrong(figures: &Figures, most: f64) -> String {
         format!(", by up to {}", duration_ms(ms as f64))
     });
     let old = price::in_words(figures.stale_reads, figures.reads);
-    let lost = price::in_words(figures.lost, figures.acknowledged);
+    let lost = match figures.lost {
+        None => "loss not measured".to_owned(),
+        Some(0) => "none lost".to_owned(),
+        Some(lost) => format!("{} lost", price::in_words(lost, figures.acknowledged)),
+    };
     format!(
         "<div class=\"pwrong\">{}{}</div>",
         red(
@@ -124,12 +128,7 @@ fn wrong(figures: &Figures, most: f64) -> String {
             &format!("{old} old{age}"),
             "none old"
         ),
-        red(
-            price::of_writes(figures),
-            most,
-            &format!("{lost} lost"),
-            "none lost"
-        ),
+        red(price::of_writes(figures), most, &lost, &lost),
     )
 }
 

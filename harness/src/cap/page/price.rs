@@ -9,9 +9,11 @@ pub fn of_reads(figures: &Figures) -> f64 {
     part_of(figures.stale_reads, figures.reads)
 }
 
-/// Of all acknowledged writes, those that are gone.
+/// Of all acknowledged writes, those known to be gone. It sizes and sorts the bars.
 pub fn of_writes(figures: &Figures) -> f64 {
-    part_of(figures.lost, figures.acknowledged)
+    figures
+        .lost
+        .map_or(0.0, |lost| part_of(lost, figures.acknowledged))
 }
 
 fn part_of(part: u64, whole: u64) -> f64 {

@@ -1,6 +1,6 @@
 //! Plausible figures for tests, and for looking at the page without running anything.
 
-use serde_json::json;
+use plimsoll_checkers::Validity;
 
 use crate::cap::figures::{Cut, Figures, Got};
 use crate::cap::latency::{Curve, Latency};
@@ -35,7 +35,8 @@ fn sample(label: &'static str, leader: Answered, follower: Answered, level: &str
         read_ms: Some(1.4),
         write_ms: Some(2.1),
         level: level.to_owned(),
-        valid: json!(true),
+        valid: Validity::Valid,
+        lost: Some(0),
         ..Figures::default()
     };
     Sample { label, figures }
@@ -49,7 +50,7 @@ impl Sample {
     }
 
     fn lost(mut self, lost: u64) -> Sample {
-        self.figures.lost = lost;
+        self.figures.lost = Some(lost);
         self
     }
 
@@ -77,7 +78,7 @@ pub fn samples() -> Vec<Sample> {
     .old(301, 4_020)
     .lost(212)
     .agreed(Some(1_240));
-    redis.figures.valid = json!(false);
+    redis.figures.valid = Validity::Invalid;
     vec![
         sample(
             "primary-sync",

@@ -1,6 +1,6 @@
 //! What the picture leaves out: the level that held, and how long answers took without faults.
 
-use serde_json::Value as Json;
+use plimsoll_checkers::Validity;
 
 use super::Entry;
 use super::picture::name;
@@ -27,9 +27,9 @@ pub fn table(entries: &[Entry<'_>]) -> String {
 
 fn row(entry: &Entry<'_>, figures: &Figures) -> String {
     let promise = match &figures.valid {
-        Json::Bool(true) => "kept",
-        Json::Bool(false) => "<b class=\"bad\">broken</b>",
-        _ => "not decided",
+        Validity::Valid => "kept",
+        Validity::Invalid => "<b class=\"bad\">broken</b>",
+        Validity::Unknown => "not decided",
     };
     format!(
         "<tr><td>{}<td data-h=\"strongest level that held\">{}<td data-h=\"its own promise\">{promise}\

@@ -3,12 +3,14 @@
 
 use std::fmt::Write;
 
-use serde_json::Value;
-
+use super::super::cells::acks_name;
+use super::super::statistics::CellSummary;
 use super::super::view::Fate;
 use super::super::{Compared, view};
 use super::outcome;
+use crate::report::numbers::{NOT_MEASURED, measured};
 use crate::report::parts::{escaped, mark};
+use crate::settings::Acks;
 
 /// The logarithmic axis of shares: a slot for zero, then 0.01 % to 100 %.
 const ZERO_X: f64 = 3.0;
@@ -24,13 +26,13 @@ pub(super) fn matrix(compared: &Compared) -> String {
         .iter()
         .position(|axis| axis == "unclean-elections")
         .or_else(|| axes.len().checked_sub(1).filter(|_| axes.len() > 1));
-    let value = |cell: &Value, axis: usize| view::text(&cell["varied"][axis]);
-    let row_of = |cell: &Value| -> Vec<String> {
+    let value = |cell: &CellSummary, axis: usize| cell.settings.varied[axis].clone();
+    let row_of = |cell: &CellSummary| -> Vec<String> {
         let down = (0..axes.len()).filter(|axis| Some(*axis) != across);
         down.map(|axis| format!("{}={}", axes[axis], value(cell, axis)))
             .collect()
     };
-    let column_of = |cell: &Value| {
+    let column_of = |cell: &CellSummary| {
         across.map_or(String::new(), |axis| {
             format!("{}={}", axes[axis], value(cell, axis))
         })
@@ -49,7 +51,7 @@ pub(super) fn matrix(compared: &Compared) -> String {
     let longest = compared
         .cells
         .iter()
-        .filter_map(|cell| cell["unavailable_ms_mean"].as_f64())
+        .filter_map(|cell| cell.unavailable_ms_mean)
         .fold(1.0, f64::max);
     let mut body = String::new();
     for row in &rows {
@@ -80,7 +82,11 @@ pub(super) fn matrix(compared: &Compared) -> String {
          show that at most 5 % of runs lose any.{}</p></section>",
         legend(),
         columns.len().min(4),
-        match compared.cells.iter().any(|cell| cell["acks"] != "all") {
+        match compared
+            .cells
+            .iter()
+            .any(|cell| cell.settings.acks != Acks::All)
+        {
             true => " min.insync.replicas is not consulted at acks=0 and 1.",
             false => "",
         },
@@ -101,7 +107,11 @@ fn legend() -> String {
             "permitted: lost, and the settings allow it",
         ),
         (Fate::Broken, "perm", "broken: the settings forbid it"),
-        (Fate::Unknown, "unk", "unknown: could not be judged"),
+        (
+            Fate::Unknown,
+            "unk",
+            "unknown: some runs were inconclusive or failed",
+        ),
     ];
     let items: String = meanings
         .iter()
@@ -113,12 +123,18 @@ fn legend() -> String {
     format!("<div class=\"legend\">{items}</div>")
 }
 
-fn row_head(row: &[String], cells: &[Value]) -> String {
+fn row_head(row: &[String], cells: &[CellSummary]) -> String {
     // Where nothing varies down the rows, what they have in common.
-    let common = cells.first().filter(|_| row.is_empty()).map(|cell| {
-        ["acks", "min_insync"]
-            .map(|name| format!("{}={}", name.replace('_', "-"), view::text(&cell[name])))
-    });
+    let common = cells
+        .first()
+        .filter(|_| row.is_empty())
+        .map(|cell| match cell.settings.is_log {
+            true => vec![
+                format!("acks={}", acks_name(cell.settings.acks)),
+                format!("min-insync={}", cell.settings.min_insync),
+            ],
+            false => vec![format!("workload={}", cell.settings.workload)],
+        });
     let mut parts = row.iter().chain(common.iter().flatten());
     let first = parts.next().map_or("", String::as_str);
     let rest: String = parts
@@ -127,80 +143,83 @@ fn row_head(row: &[String], cells: &[Value]) -> String {
     format!("<th scope=row>{}{rest}", escaped(first))
 }
 
-fn drawn(index: usize, cell: &Value, column: &str, longest_ms: f64) -> String {
+fn drawn(index: usize, cell: &CellSummary, column: &str, longest_ms: f64) -> String {
     let fate = Fate::of(cell);
     let colour = match fate {
         Fate::Kept => "ok",
         Fate::Unknown => "unk",
         Fate::Permitted | Fate::Broken => "perm",
     };
-    let measurable = cell["writes_measurable"] == true;
-    let share = cell["lost_share"].as_f64().unwrap_or(0.0);
+    let measurable = cell.writes_measurable;
     let word = match (fate, measurable) {
         (Fate::Permitted, false) => "missing, never acknowledged",
         (fate, _) => fate.word(),
     };
-    let shown = match cell["runs_with_loss"] == 0 {
-        true => "0".to_owned(),
-        false => format!("{} %", view::percent(share)),
+    let shown = match cell.lost_share {
+        None => "?".to_owned(),
+        Some(_) if cell.runs_with_loss == 0 => "0".to_owned(),
+        Some(share) => format!("{} %", view::percent(share)),
     };
     let (lost, of) = match measurable {
         true => view::lost_of(cell),
         false => (
-            view::number(&cell["missing_unacknowledged"]),
-            view::number(&cell["unacknowledged"]),
+            measured(cell.sums.missing_unacknowledged),
+            measured(cell.sums.unacknowledged),
         ),
     };
-    let outage = match cell["unavailable_ms_mean"].as_f64() {
+    let counts = match cell.lost_share {
+        Some(_) => format!("{lost} of {of}"),
+        None => format!("loss {NOT_MEASURED}"),
+    };
+    let outage = match cell.unavailable_ms_mean {
         Some(ms) => format!(
             "<i class=\"dn\" style=\"width:{:.0}px\"></i>write outage {}",
             (ms / longest_ms * 40.0).clamp(1.0, 40.0),
             escaped(&view::outage(cell))
         ),
-        None => "outage not measurable".to_owned(),
+        None => format!("outage {}", view::outage(cell)),
     };
     format!(
         "<td data-h=\"{}\"><div class=\"top\"><span class=\"{colour}\">{}</span><b class=\"{colour}\">{shown}</b> \
          <span>{word}</span><span class=\"no\">configuration {}</span></div>{}<span class=\"nar\">{SCALE}</span>\
-         <div class=\"st\"><span>{lost} of {of}</span><span>{}</span><span>{outage}</span><span>p99 {}</span>\
+         <div class=\"st\"><span>{counts}</span><span>{}</span><span>{outage}</span><span>p99 {}</span>\
          <span>{}</span></div><div class=\"st\"><span>promised: {}</span></div><div class=\"st\">{}</div>",
         escaped(column),
         mark(outcome(fate)),
         index + 1,
         strokes(cell, fate),
         escaped(&bounds(cell)),
-        escaped(&view::time(&cell["latency_ms"]["p99"])),
+        escaped(&view::time(cell.latency_ms.p99)),
         escaped(&view::stopped(cell)),
-        escaped(&view::text(&cell["promised"])),
+        escaped(cell.promised.text()),
         links(cell),
     )
 }
 
-fn bounds(cell: &Value) -> String {
-    let bound = |index: usize| cell["lost_share_interval"][index].as_f64().unwrap_or(0.0);
-    match cell["runs"].as_u64().unwrap_or(0) {
-        0 => "no run".to_owned(),
-        _ if cell["runs_with_loss"] == 0 => view::at_most(cell),
-        1 => "one run".to_owned(),
-        _ => format!(
+fn bounds(cell: &CellSummary) -> String {
+    match cell.lost_share_interval {
+        None => view::verdicts(cell),
+        Some(_) if cell.runs_with_loss == 0 => view::at_most(cell),
+        Some(_) if cell.runs == 1 => "one run".to_owned(),
+        Some(share) => format!(
             "{} to {} %",
-            view::percent(bound(0)),
-            view::percent(bound(1))
+            view::percent(share.low),
+            view::percent(share.high)
         ),
     }
 }
 
 /// A stroke a run, and the interval behind them.
-fn strokes(cell: &Value, fate: Fate) -> String {
+fn strokes(cell: &CellSummary, fate: Fate) -> String {
     let colour = match fate {
         Fate::Kept => "var(--kept)",
         Fate::Unknown => "var(--ink2)",
         Fate::Permitted | Fate::Broken => "var(--lost)",
     };
-    let each = cell["lost_share_each"].as_array().into_iter().flatten();
+    let each = cell.per_run.lost_share_each.iter();
     let mut zeros = 0.0_f64;
     let mut path = String::new();
-    for share in each.filter_map(Value::as_f64) {
+    for share in each.copied().flatten() {
         let mut x = place(share);
         if share == 0.0 {
             // Runs without a loss stand side by side.
@@ -209,15 +228,14 @@ fn strokes(cell: &Value, fate: Fate) -> String {
         }
         let _ = write!(path, "M{x:.1} 3v14");
     }
-    let bound = |index: usize| cell["lost_share_interval"][index].as_f64().unwrap_or(0.0);
-    let told = cell["runs_with_loss"].as_u64() > Some(0) && cell["runs"].as_u64() > Some(1);
-    let bar = match told {
-        true => format!(
+    let has_bar = cell.runs_with_loss > 0 && cell.runs > 1;
+    let bar = match cell.lost_share_interval.filter(|_| has_bar) {
+        Some(share) => format!(
             "<path d=\"M{:.1} 10H{:.1}\" stroke=\"{colour}\" stroke-width=\"6\" opacity=\".4\"/>",
-            place(bound(0)),
-            place(bound(1))
+            place(share.low),
+            place(share.high)
         ),
-        false => String::new(),
+        None => String::new(),
     };
     format!(
         "<svg class=\"iv\" viewBox=\"0 0 100 20\" preserveAspectRatio=\"none\" role=\"img\" \
@@ -237,17 +255,17 @@ fn place(share: f64) -> f64 {
 }
 
 /// The runs' own reports.
-fn links(cell: &Value) -> String {
-    let folders = cell["folders"].as_array().into_iter().flatten();
-    let seeds = cell["seeds"].as_array().into_iter().flatten();
+fn links(cell: &CellSummary) -> String {
+    let folders = cell.folders.iter();
+    let seeds = &cell.per_run.seeds;
     let links: String = folders
         .zip(seeds)
         .filter_map(|(folder, seed)| {
-            let folder = folder.as_str()?;
+            let folder = folder.as_ref()?;
             Some(format!(
                 "<a href=\"{}/report.html\">seed {}</a>",
                 escaped(folder),
-                escaped(&view::text(seed))
+                (*seed)?
             ))
         })
         .collect();

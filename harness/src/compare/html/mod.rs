@@ -6,9 +6,10 @@ mod tables;
 
 use std::fmt::Write;
 
+use super::cells::{CellSettings, acks_name};
 use super::view::Fate;
-use super::{Compared, view};
-use crate::report::numbers::counted;
+use super::{Compared, advice};
+use crate::report::numbers::{counted, duration_ms};
 use crate::report::parts::{Outcome, class, command, document, escaped};
 
 pub fn page(compared: &Compared) -> String {
@@ -44,15 +45,13 @@ fn banner(compared: &Compared) -> String {
         (false, true) => class(Outcome::Kept),
         (false, false) => "",
     };
-    let runs: u64 = compared
-        .cells
-        .iter()
-        .filter_map(|cell| cell["runs"].as_u64())
-        .sum();
+    let runs: u64 = compared.cells.iter().map(|cell| cell.runs).sum();
     let failures: String = compared
         .failures
         .iter()
-        .map(|why| format!("<p class=\"cap\">A run failed: {}</p>", escaped(why)))
+        .map(|why| format!("A run failed: {why}"))
+        .chain(advice::unknown_reasons(&compared.cells))
+        .map(|note| format!("<p class=\"cap\">{}</p>", escaped(&note)))
         .collect();
     format!(
         "<header class=\"verdict {class}\"><div class=\"tag\"><b>Comparison</b><span>plimsoll {}, {}, {}, \
@@ -70,36 +69,42 @@ fn banner(compared: &Compared) -> String {
 
 /// What is the same in all cells.
 fn constants(compared: &Compared) -> String {
-    let names = [
-        ("acks", "acks"),
-        ("min_insync", "min.insync.replicas"),
-        ("unclean_elections", "unclean elections"),
-        ("replication_factor", "replication factor"),
-        ("client", "client"),
-        ("idempotent", "idempotent"),
-        ("clients", "clients"),
-        ("fault_schedule", "faults"),
-        ("time_limit_ms", "time limit"),
-    ];
+    let cells = compared.cells.iter();
+    let all: Vec<_> = cells.map(|cell| named(&cell.settings)).collect();
     let mut pairs = String::new();
-    for (key, name) in names {
-        let mut values = compared.cells.iter().map(|cell| &cell[key]);
-        let Some(first) = values.next().filter(|first| !first.is_null()) else {
-            continue;
-        };
-        if values.all(|value| value == first) {
-            let value = match key {
-                "time_limit_ms" => view::time(first),
-                _ => view::text(first),
-            };
+    for setting @ (name, value) in all.first().into_iter().flatten() {
+        if all.iter().all(|other| other.contains(setting)) {
             let _ = write!(
                 pairs,
                 "<div><dt>{name}</dt><dd>{}</dd></div>",
-                escaped(&value)
+                escaped(value)
             );
         }
     }
     format!("<dl class=\"set\">{pairs}</dl>")
+}
+
+fn named(settings: &CellSettings) -> Vec<(&'static str, String)> {
+    let mut named = match settings.is_log {
+        true => vec![
+            ("acks", acks_name(settings.acks).to_owned()),
+            ("min.insync.replicas", settings.min_insync.to_string()),
+            ("unclean elections", settings.unclean_elections.to_string()),
+            ("client", settings.client.clone()),
+            ("idempotent", settings.idempotent.to_string()),
+        ],
+        false => vec![("workload", settings.workload.to_owned())],
+    };
+    named.extend([
+        (
+            "replication factor",
+            settings.replication_factor.to_string(),
+        ),
+        ("clients", settings.clients.clone()),
+        ("faults", settings.fault_schedule.clone()),
+        ("time limit", duration_ms(settings.time_limit_ms as f64)),
+    ]);
+    named
 }
 
 fn title(compared: &Compared) -> String {
@@ -111,7 +116,7 @@ fn title(compared: &Compared) -> String {
         (Fate::Kept, "lost nothing"),
         (Fate::Permitted, "lost what the settings permit"),
         (Fate::Broken, "broke the promise"),
-        (Fate::Unknown, "could not be judged"),
+        (Fate::Unknown, "inconclusive"),
     ];
     let some = kinds.iter().map(|(fate, words)| (with(*fate), words));
     let parts: Vec<String> = some
@@ -134,14 +139,13 @@ fn footer(compared: &Compared) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
-
     use super::super::folder::Plan;
-    use super::super::statistics::aggregate;
+    use super::super::samples;
+    use super::super::statistics::CellSummary;
     use super::*;
     use crate::settings::Shard;
 
-    fn compared(cells: &[Value], axes: &[&str]) -> Compared {
+    fn compared(cells: &[CellSummary], axes: &[&str]) -> Compared {
         Compared {
             plan: Plan::new(&[], 2, Shard::WHOLE),
             axes: axes.iter().map(|axis| (*axis).to_owned()).collect(),
@@ -154,21 +158,11 @@ mod tests {
         }
     }
 
-    fn cell(unclean: bool, lost: u64) -> Value {
-        let verdict = json!({"valid": true, "acked": 1000, "lost_acked": lost, "unacknowledged": 0,
-            "unavailable_ms": 900, "seed": 1, "promise": {"permitted": []}});
-        let mut cell = aggregate(&[&verdict], 10_000.0);
-        for (name, value) in [
-            ("acks", json!("all")),
-            ("min_insync", json!(1)),
-            ("unclean_elections", json!(unclean)),
-            ("varied", json!([unclean.to_string()])),
-            ("fault_schedule", json!("the leader alone, then gone")),
-            ("time_limit_ms", json!(10_000)),
-        ] {
-            cell.insert(name.to_owned(), value);
-        }
-        Value::Object(cell)
+    fn cell(unclean: bool, lost: u64) -> CellSummary {
+        let mut cell = samples::cell(unclean, &[(lost, 900)]);
+        cell.settings.fault_schedule = "the leader alone, then gone".to_owned();
+        cell.settings.time_limit_ms = 10_000;
+        cell
     }
 
     #[test]
@@ -189,7 +183,7 @@ mod tests {
             !drawn.contains("is not consulted"),
             "no cell has acks=0 or 1"
         );
-        cells[1]["invalid"] = json!(1);
+        cells[1].invalid = 1;
         let drawn = page(&compared(&cells, &["unclean-elections"]));
         assert!(drawn.contains("<header class=\"verdict o-broken\">"));
     }

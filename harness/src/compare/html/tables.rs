@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use super::super::{Compared, advice, table, view};
+use crate::report::numbers::count;
 use crate::report::parts::escaped;
 
 pub(super) fn numbers(compared: &Compared) -> String {
@@ -28,8 +29,8 @@ pub(super) fn numbers(compared: &Compared) -> String {
 pub(super) fn kinds(compared: &Compared) -> String {
     let mut body = String::new();
     for (index, cell) in compared.cells.iter().enumerate() {
-        let measurable = cell["writes_measurable"] == true;
-        for (kind, cost) in cell["by_kind"].as_object().into_iter().flatten() {
+        let measurable = cell.writes_measurable;
+        for (kind, cost) in &cell.breakdown.by_kind {
             let of_writes = |words: String| match measurable {
                 true => words,
                 false => "not measurable".to_owned(),
@@ -41,12 +42,12 @@ pub(super) fn kinds(compared: &Compared) -> String {
                  <td class=n data-h='write outage'>{}<td class=n data-h=lost>{}",
                 index + 1,
                 escaped(kind),
-                view::number(&cost["faults"]),
-                view::after(&cost["to_new_leader_ms_median"]),
-                of_writes(view::after(&cost["to_first_ack_ms_median"])),
-                view::after(&cost["heal_to_full_isr_ms_median"]),
-                of_writes(view::missing(&cost["unavailable_ms_median"])),
-                view::number(&cost["lost"]),
+                count(cost.faults),
+                view::after(cost.to_new_leader_ms_median),
+                of_writes(view::after(cost.to_first_ack_ms_median)),
+                view::after(cost.heal_to_full_isr_ms_median),
+                of_writes(view::missing(cost.unavailable_ms_median)),
+                count(cost.lost),
             );
         }
     }

@@ -4,7 +4,7 @@ use plimsoll_checkers::Verdict;
 
 use super::escape::escaped;
 use crate::report::losses::LossReport;
-use crate::report::numbers::{count, counted, duration_ms, outage_ms, share};
+use crate::report::numbers::{count, counted, duration_ms, measured, outage_ms, share};
 
 /// What the bar of all attempts does not tell.
 pub fn strip(verdict: &Verdict, losses: &LossReport) -> String {
@@ -27,7 +27,7 @@ pub fn strip(verdict: &Verdict, losses: &LossReport) -> String {
         cell(
             bad(measures.duplicates),
             "Duplicates",
-            &count(measures.duplicates),
+            &measured(verdict.totals.duplicates),
             "",
         ),
         cell(
@@ -57,13 +57,13 @@ pub fn strip(verdict: &Verdict, losses: &LossReport) -> String {
         cell(
             "",
             "Leader changes",
-            &count(measures.leader_changes),
+            &measured(verdict.totals.leader_changes),
             &counted(measures.isr_shrinks, "ISR shrink"),
         ),
         cell(
             "",
             "Stale reads",
-            &count(measures.stale_reads),
+            &measured(verdict.totals.stale_reads),
             "no violation",
         ),
     ];
@@ -100,7 +100,7 @@ fn lost(verdict: &Verdict) -> String {
     cell(
         bad(measures.lost_acked),
         "Lost",
-        &count(measures.lost_acked),
+        &measured(verdict.totals.lost_acked),
         &note,
     )
 }

@@ -6,7 +6,7 @@ use tabled::settings::{Alignment, Modify, Style};
 
 use super::layout::fitted;
 use crate::report::losses::{LossReport, Stage};
-use crate::report::numbers::{count, counted, duration_ms, outage_ms, share};
+use crate::report::numbers::{count, counted, duration_ms, measured, outage_ms, share};
 use crate::report::{lost, removed};
 
 pub(super) fn numbers(verdict: &Verdict, losses: &LossReport, columns: usize) -> String {
@@ -51,13 +51,13 @@ fn rows(verdict: &Verdict, losses: &LossReport) -> Vec<[String; 3]> {
     }
     rows.push(row(
         "lost",
-        count(measures.lost_acked),
+        measured(verdict.totals.lost_acked),
         lost_note(verdict, losses),
     ));
     rows.extend(doubts(verdict));
     rows.push(row(
         "duplicates",
-        count(measures.duplicates),
+        measured(verdict.totals.duplicates),
         permission(verdict, "duplicate"),
     ));
     if let Some(reordered) = measures.reordered {
@@ -80,7 +80,7 @@ fn rows(verdict: &Verdict, losses: &LossReport) -> Vec<[String; 3]> {
     if is_measured("leader_changes") {
         rows.push(row(
             "leader changes",
-            count(measures.leader_changes),
+            measured(verdict.totals.leader_changes),
             counted(measures.isr_shrinks, "ISR shrink"),
         ));
     }
@@ -97,7 +97,7 @@ fn rows(verdict: &Verdict, losses: &LossReport) -> Vec<[String; 3]> {
     ));
     rows.push(row(
         "stale reads",
-        count(measures.stale_reads),
+        measured(verdict.totals.stale_reads),
         format!(
             "of {}; reported, not a violation",
             counted(measures.reads, "read")

@@ -6,7 +6,6 @@ use super::super::ledger::{CanaryTally, CellTally};
 use super::super::record::Ending;
 use super::super::series::Series;
 use super::Summary;
-use super::words::ratio;
 
 impl Summary<'_> {
     pub fn json(&self) -> Value {
@@ -25,6 +24,7 @@ impl Summary<'_> {
             "invalid": ledger.count(Ending::Invalid),
             "unknown": ledger.count(Ending::Unknown),
             "test_bed_failures": ledger.count(Ending::TestBed),
+            "interrupted": self.stopped,
             "blind": ledger.is_blind(),
             "cells": ledger.cells.iter().map(cell_json).collect::<Vec<_>>(),
             "canaries": ledger.canaries.iter().map(canary_json).collect::<Vec<_>>(),
@@ -50,7 +50,7 @@ fn cell_json(cell: &CellTally) -> Value {
         "attempted": cell.attempted,
         "acked": cell.acked,
         "lost_acked": cell.lost_acked,
-        "lost_share": ratio(cell.lost_acked, cell.acked),
+        "lost_share": cell.lost_share(),
         "faults": cell.faults,
         "writes_unavailable_ms_max": cell.writes_unavailable_ms_max,
     })

@@ -6,9 +6,9 @@ use super::super::ledger::CellTally;
 use super::super::record::Ending;
 use super::super::series::Series;
 use super::Summary;
-use super::words::{bytes, duration, have, loud, mib_of_kib, ratio, seconds, shortened};
+use super::words::{bytes, duration, have, loud, mib_of_kib, seconds, shortened};
 use crate::escape::markdown::escaped;
-use crate::report::numbers::count;
+use crate::report::numbers::{NOT_MEASURED, count, measured};
 
 /// Runs with a word of their own.
 const LISTED_MAX: usize = 20;
@@ -52,7 +52,7 @@ impl Summary<'_> {
             let permitted = cell.count(Ending::PermittedLoss);
             let _ = writeln!(
                 text,
-                "| {} | {} | {} | {} | {} | {} | {} | {} | {} | {:.1} s |",
+                "| {} | {} | {} | {} | {} | {} | {} | {} | {} | {} |",
                 escaped(&cell.name),
                 count(cell.runs),
                 count(cell.count(Ending::Valid) + permitted),
@@ -60,9 +60,9 @@ impl Summary<'_> {
                 loud(cell.count(Ending::Invalid)),
                 count(cell.count(Ending::Unknown)),
                 count(cell.count(Ending::TestBed)),
-                count(cell.acked),
+                measured(cell.acked),
                 share(cell),
-                seconds(cell.writes_unavailable_ms_max)
+                outage(cell)
             );
         }
     }
@@ -166,9 +166,17 @@ fn total(cells: &[CellTally]) -> CellTally {
 }
 
 fn share(cell: &CellTally) -> String {
-    match cell.lost_acked {
-        0 => "0".to_owned(),
-        lost => format!("{:.4} %", 100.0 * ratio(lost, cell.acked)),
+    match cell.lost_share() {
+        None => NOT_MEASURED.to_owned(),
+        Some(0.0) => "0".to_owned(),
+        Some(share) => format!("{:.4} %", 100.0 * share),
+    }
+}
+
+fn outage(cell: &CellTally) -> String {
+    match cell.writes_unavailable_ms_max {
+        None => NOT_MEASURED.to_owned(),
+        Some(ms) => format!("{:.1} s", seconds(ms)),
     }
 }
 
@@ -213,7 +221,7 @@ mod tests {
     fn a_summary_has_a_row_a_cell_and_its_memory_and_disk() {
         let lossy = Record {
             ending: Ending::PermittedLoss,
-            lost_acked: 9,
+            lost_acked: Some(9),
             ..passed(1, "a|b")
         };
         let text = markdown_of(&[passed(0, "a|b"), lossy]);

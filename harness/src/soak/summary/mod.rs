@@ -14,7 +14,7 @@ use super::record::{Ending, Record};
 use super::terms::Terms;
 
 use self::words::{bytes, seconds, shortened};
-use crate::report::numbers::{count, counted};
+use crate::report::numbers::{count, counted, labeled};
 use crate::report::{Screen, entry, paragraph};
 
 /// All that a summary tells.
@@ -43,6 +43,14 @@ impl Summary<'_> {
             (0, _) => "No run was completed".to_owned(),
             (1, 0) if ledger.only_failures() => "The test bed failed in the one run".to_owned(),
             (_, 0) if ledger.only_failures() => format!("The test bed failed in all {runs}"),
+            (_, 0) if ledger.conclusive() == 0 => {
+                format!("Inconclusive: {runs}, none of them VALID")
+            }
+            (all, 0) if ledger.conclusive() < all => format!(
+                "No violation in {}; {} more ended UNKNOWN or failed",
+                counted(ledger.conclusive(), "run"),
+                count(all - ledger.conclusive())
+            ),
             (_, 0) => format!("No violation in {runs}"),
             (_, invalid) => format!("VIOLATIONS in {} of {runs}", count(invalid)),
         };
@@ -123,16 +131,17 @@ pub fn progress(ledger: &Ledger, record: &Record) -> String {
                 record.cell, trial.trial, trial.trials_max
             )
         }
+        None if !record.ending.is_judged() => format!("{}: {}", record.cell, record.ending.name()),
         None => {
             let lost = match record.lost_acked {
-                0 => String::new(),
-                lost => format!(", {} lost", count(lost)),
+                Some(0) => String::new(),
+                lost => format!(", {}", labeled(lost, "lost")),
             };
             format!(
-                "{}: {}, {} acked{lost}",
+                "{}: {}, {}{lost}",
                 record.cell,
                 record.ending.name(),
-                count(record.acked)
+                labeled(record.acked, "acked")
             )
         }
     };

@@ -1,0 +1,97 @@
+//! A series of runs that were inconclusive, or that was interrupted, does not pass.
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use super::{WORKLOADS, directory, merged, run, said, text};
+
+/// All nodes die and stay down, so there is no final read.
+const NO_RECOVERY: &str = "title = 'No recovery'
+[test]
+simulate = true
+partitions = 1
+concurrency = 4
+rate = 30
+time-limit = '2s'
+settle-limit = '2s'
+[[fault]]
+at = '1s'
+lasts = 'forever'
+kind = 'kill'
+target = 'all'
+";
+
+#[test]
+fn runs_without_a_final_read_are_not_summarized_as_lossless() {
+    for workload in WORKLOADS {
+        let dir = directory();
+        let dir = dir.path();
+        std::fs::write(dir.join("down.toml"), NO_RECOVERY).expect("written");
+        let suite = format!(
+            "[[run]]\nname='down'\n[run.test]\nscenario='down.toml'\nworkload='{workload}'\n"
+        );
+        std::fs::write(dir.join("suite.toml"), suite).expect("written");
+        let options = format!("--scenario down.toml --workload {workload} --runs 2 --seed 1");
+        let compared = merged(dir, &format!("compare {options}"), 2);
+        let explored = run(dir, &format!("explore {options}"), 2);
+        let soaked = run(dir, "soak suite.toml --runs 2 --seed 1", 2);
+        for summary in [&compared["cells"][0], &explored, &soaked["cells"][0]] {
+            assert_eq!(summary["unknown"], 2, "{summary:#}");
+            assert!(summary["acked"].as_u64() > Some(0), "{summary:#}");
+            assert!(summary["lost_acked"].is_null(), "{summary:#}");
+        }
+        assert!(text(&compared["recommendation"]).ends_with("2 of 2 runs ended UNKNOWN."));
+        assert_eq!(explored["valid"], "unknown");
+        assert!(text(&soaked["headline"]).starts_with("Inconclusive"));
+    }
+}
+
+/// Returns whether the process has started the thread that handles signals.
+fn handles_signals(pid: u32) -> bool {
+    let threads = std::fs::read_dir(format!("/proc/{pid}/task")).expect("a live process");
+    let mut names = threads
+        .flatten()
+        .filter_map(|thread| std::fs::read_to_string(thread.path().join("comm")).ok());
+    names.any(|name| name.trim() == "signals")
+}
+
+/// Sends SIGINT once `is_ready`, expects exit code 2 and returns stderr.
+fn interrupt(dir: &Path, line: &str, is_ready: impl Fn() -> bool) -> String {
+    let child = Command::new(env!("CARGO_BIN_EXE_plimsoll"))
+        .args(line.split_whitespace())
+        .current_dir(dir)
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("it starts");
+    let deadline = Instant::now() + Duration::from_secs(120);
+    while !(handles_signals(child.id()) && is_ready()) && Instant::now() < deadline {
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    let pid = Pid::from_raw(i32::try_from(child.id()).expect("a pid"));
+    kill(pid, Signal::SIGINT).expect("SIGINT");
+    let output = child.wait_with_output().expect("it ends");
+    assert_eq!(output.status.code(), Some(2), "{line}: {}", said(&output));
+    said(&output)
+}
+
+#[test]
+fn an_interrupted_series_exits_as_unknown() {
+    let dir = directory();
+    let dir = dir.path();
+    let has_a_run = || std::fs::metadata(dir.join("c/runs.jsonl")).is_ok_and(|file| file.len() > 0);
+    let compared = interrupt(
+        dir,
+        "compare --scenario cut.toml --runs 1000 --out c",
+        has_a_run,
+    );
+    assert!(compared.contains("was interrupted"), "{compared}");
+    let explored = interrupt(dir, "explore --time-budget 5m", || true);
+    assert!(explored.contains("explore: interrupted"), "{explored}");
+    interrupt(dir, "zoo --measure --searches 0 --clean 10000", || true);
+    interrupt(dir, "cap --simulate --jobs 1", || true);
+}
