@@ -111,7 +111,8 @@ fn header(with_order: bool) -> Header {
 
 fn stream_lines(header: &Header, lines: &[u8]) -> Findings {
     let mut reader = StreamReader::new();
-    for bytes in [format!("{}\n", json!(header)).as_bytes(), lines] {
+    let header = serde_json::to_string(header).expect("a header") + "\n";
+    for bytes in [header.as_bytes(), lines] {
         reader.push_bytes(bytes).expect("valid lines");
     }
     reader.finish().findings().expect("no suspicions")
