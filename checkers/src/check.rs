@@ -36,6 +36,9 @@ pub struct Findings {
 /// What the nemesis's line is called that says why the test bed failed.
 pub const TEST_BED_FAILED: &str = "test-bed-failed";
 
+/// The `f` of the nemesis line that says why a scenario did not run to its last step.
+pub const SCENARIO_INCOMPLETE: &str = "scenario-incomplete";
+
 /// Looks for every anomaly. As a stream first, which is enough where there is nothing to explain.
 pub fn check(history: &History) -> Findings {
     passed(history).unwrap_or_else(|| explain(history))
@@ -100,7 +103,17 @@ pub fn explain(history: &History) -> Findings {
 pub(crate) const NO_ACCUSATION: &str = "the test bed failed, so this run accuses nobody";
 
 pub(crate) fn test_bed_failed(history: &History) -> Option<String> {
-    let op = nemesis_op(history, TEST_BED_FAILED)?;
+    recorded_reason(history, TEST_BED_FAILED)
+}
+
+/// Why the run did not test what its scenario describes. Such a run is never valid.
+pub(crate) fn scenario_incomplete(history: &History) -> Option<String> {
+    let reason = recorded_reason(history, SCENARIO_INCOMPLETE)?;
+    Some(format!("the scenario did not finish: {reason}"))
+}
+
+fn recorded_reason(history: &History, f: &str) -> Option<String> {
+    let op = nemesis_op(history, f)?;
     let reason = match &op.value {
         Value::Other(value) => value.get("reason").and_then(|reason| reason.as_str()),
         _ => None,
@@ -127,7 +140,7 @@ pub(crate) fn stopped(history: &History) -> Option<String> {
 }
 
 fn doubts(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
-    let mut doubts = Vec::new();
+    let mut doubts = Vec::from_iter(scenario_incomplete(facts.history));
     let mut ops = facts.history.ops().iter();
     if ops.all(|op| op.process == Process::Nemesis) {
         doubts.push("the history holds no operation of a client".to_owned());

@@ -28,7 +28,7 @@ mod verdict;
 
 pub use anomalies::anomaly_names;
 pub use attribution::{Attribution, Component, Provenance};
-pub use check::{Findings, TEST_BED_FAILED, check, explain};
+pub use check::{Findings, SCENARIO_INCOMPLETE, TEST_BED_FAILED, check, explain};
 pub use consistency::Consistency;
 pub use facts::faults::FaultWindow;
 pub use finding::Finding;

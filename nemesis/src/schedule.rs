@@ -6,6 +6,7 @@
 
 mod aimed;
 mod mutate;
+pub mod script;
 
 pub use mutate::Parents;
 
@@ -24,11 +25,13 @@ pub const TIMER_MULTIPLES: [f64; 3] = [0.3, 1.2, 3.0];
 const LONG_MULTIPLE: f64 = 2.0;
 /// The length of a fault that is never healed.
 pub const FOREVER_MS: u64 = u64::MAX;
+/// The length of a fault that a later step heals. The value is exact in JSON and outlasts any run.
+pub const UNTIL_HEALED_MS: u64 = 1 << 40;
 /// The least time between the end of one fault and the start of the next, ms.
 const GAP_MS_MIN: u64 = 300;
 
 /// The timers that faults aim at.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timers {
     pub session_timeout_ms: u64,
     pub replica_lag_time_max_ms: u64,
@@ -104,6 +107,7 @@ pub struct Schedule {
 enum Source {
     Drawn(Box<Drawn>),
     Set(std::collections::VecDeque<Planned>),
+    Scripted(script::Script),
 }
 
 #[derive(Debug)]
@@ -184,6 +188,21 @@ impl Schedule {
         }
     }
 
+    /// Faults whose times depend on the cluster. [`Schedule::next_fault`] returns none of them.
+    pub fn scripted(script: script::Script) -> Schedule {
+        Schedule {
+            source: Source::Scripted(script),
+        }
+    }
+
+    /// The steps of a scripted schedule.
+    pub fn script(&self) -> Option<&script::Script> {
+        match &self.source {
+            Source::Scripted(script) => Some(script),
+            Source::Drawn(_) | Source::Set(_) => None,
+        }
+    }
+
     /// Whether each fault begins only once the one before it is over.
     pub fn takes_turns(&self) -> bool {
         matches!(&self.source, Source::Drawn(drawn) if !drawn.settings.aimed)
@@ -194,6 +213,7 @@ impl Schedule {
         match &mut self.source {
             Source::Drawn(drawn) => drawn.next_fault(),
             Source::Set(planned) => planned.pop_front(),
+            Source::Scripted(_) => None,
         }
     }
 }

@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 
 use crate::history::{History, Op, Process, Value};
 
-/// One fault from the moment it took hold until it was healed.
+/// One fault from the moment it took hold until it was healed and its nodes served again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultWindow {
     /// The schedule's number of the fault.
@@ -65,6 +65,8 @@ pub(crate) struct Windows {
     pub windows: Vec<FaultWindow>,
     /// Those that are on, by number.
     open: BTreeMap<u64, usize>,
+    /// When faults that are not verified yet were applied, by number.
+    started_ns: BTreeMap<u64, u64>,
 }
 
 impl Windows {
@@ -82,9 +84,21 @@ impl Windows {
         };
         let id = fields.get("id").and_then(Json::as_u64).unwrap_or(op.index);
         match text(fields, "phase") {
+            "started" => {
+                self.started_ns.insert(id, op.time);
+                true
+            }
             "installed" => {
-                self.open.insert(id, self.windows.len());
-                self.windows.push(window(id, op, fields));
+                let from_ns = self.started_ns.remove(&id).unwrap_or(op.time);
+                let row = self
+                    .windows
+                    .partition_point(|window| window.from_ns <= from_ns);
+                self.open
+                    .values_mut()
+                    .filter(|later| **later >= row)
+                    .for_each(|later| *later += 1);
+                self.open.insert(id, row);
+                self.windows.insert(row, window(id, from_ns, op, fields));
                 true
             }
             "healed" => {
@@ -97,13 +111,13 @@ impl Windows {
     }
 }
 
-fn window(id: u64, op: &Op, fields: &serde_json::Map<String, Json>) -> FaultWindow {
+fn window(id: u64, from_ns: u64, op: &Op, fields: &serde_json::Map<String, Json>) -> FaultWindow {
     FaultWindow {
         id,
         fault: op.f.clone(),
         targets: texts(fields, "targets"),
         detail: text(fields, "detail").to_owned(),
-        from_ns: op.time,
+        from_ns,
         to_ns: None,
     }
 }

@@ -3,6 +3,7 @@
 use super::recorded::{Ended, ReadLevel, Recorded};
 use super::verdict::Measured;
 use super::{Look, PromisedLevel, StorePromises};
+use crate::check::scenario_incomplete;
 use crate::validity::Validity;
 
 /// Why it cannot be told that nothing is wrong.
@@ -13,7 +14,7 @@ pub(super) fn of(
     look: &Look,
     measured: &Measured,
 ) -> Vec<String> {
-    let mut doubts = Vec::new();
+    let mut doubts = Vec::from_iter(scenario_incomplete(recorded.history));
     let acked = recorded
         .accesses
         .iter()

@@ -106,6 +106,9 @@ impl LogStream {
         if op.f == "stopped" {
             self.give_up("a run that was stopped before its time");
         }
+        if op.f == crate::SCENARIO_INCOMPLETE {
+            self.give_up("a scenario that did not finish");
+        }
         if op.f == crate::TEST_BED_FAILED {
             self.give_up("a run whose test bed failed");
         }

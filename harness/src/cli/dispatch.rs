@@ -31,6 +31,9 @@ impl Cli {
             Command::Status(args) => status::status(&args),
             Command::Zoo(args) => zoo::zoo(&args),
             Command::Doctor(args) => doctor::doctor(&args),
+            Command::Scenario(args) if args.list => {
+                manual::print(crate::scenario::list()?.as_bytes())
+            }
             Command::Scenario(_) => scenario(&words()),
             Command::Check(args) => Ok(check::command(&args)),
             Command::Convert(args) => Ok(convert::command(&args)),

@@ -44,6 +44,7 @@ Examples:
 
 pub const SCENARIO: &str = "\
 Examples:
+  plimsoll scenario --list
   plimsoll scenario isr-recovery
   plimsoll scenario followers-cut-leader-lost --unclean-elections
   plimsoll scenario my-scenario.toml --seed 3

@@ -70,7 +70,7 @@ pub fn man(args: &ManArgs) -> anyhow::Result<Exit> {
 }
 
 /// Where nobody reads on, as in `| head`, nothing has gone wrong.
-fn print(text: &[u8]) -> anyhow::Result<Exit> {
+pub(super) fn print(text: &[u8]) -> anyhow::Result<Exit> {
     match io::stdout().write_all(text) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
             Err(error).context("writing to stdout")

@@ -45,7 +45,7 @@ pub enum Command {
     /// List the known bugs that `--bug` switches on in the built-in broker
     #[command(after_help = examples::ZOO)]
     Zoo(crate::zoo::ZooArgs),
-    /// Run faults at set times: a scenario by its name or file, or the staged isr-recovery
+    /// Run a scripted sequence of faults: a bundled scenario or a TOML file
     #[command(after_help = examples::SCENARIO)]
     Scenario(ScenarioArgs),
     /// Judge a stored history again
@@ -107,8 +107,12 @@ pub struct ExploreArgs {
 /// A scenario by name or file, with options of `test` that override its own.
 #[derive(Debug, Args)]
 pub struct ScenarioArgs {
-    /// isr-recovery, a name from `harness/scenarios`, or a TOML file
-    pub name: String,
+    /// A name from --list, or a TOML file
+    #[arg(required_unless_present = "list")]
+    pub name: Option<String>,
+    /// List the bundled scenarios
+    #[arg(long, exclusive = true)]
+    pub list: bool,
     /// Options of `test`; stories take none
     #[arg(
         trailing_var_arg = true,

@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 /// How much of a foreign nemesis's value is kept as the fault's detail.
 const DETAIL_CHARS: usize = 80;
 
-/// All faults that were injected, by the time at which they were verified.
+/// All faults that were injected, by the time at which they began.
 pub fn fault_windows(history: &History) -> Vec<FaultWindow> {
     let mut open = Open::default();
     let of_nemesis = |op: &&Op| op.process == Process::Nemesis;
@@ -24,6 +24,7 @@ pub fn fault_windows(history: &History) -> Vec<FaultWindow> {
             _ => {}
         }
     }
+    open.windows.sort_by_key(|window| window.from_ns);
     open.windows
 }
 
@@ -32,6 +33,7 @@ pub fn fault_windows(history: &History) -> Vec<FaultWindow> {
 struct Open {
     windows: Vec<FaultWindow>,
     by_id: BTreeMap<u64, usize>,
+    started_ns: BTreeMap<u64, u64>,
     by_name: BTreeMap<String, usize>,
     killed: bool,
 }
@@ -41,6 +43,9 @@ impl Open {
         let id = fields.get("id").and_then(Json::as_u64).unwrap_or(op.index);
         let text = |name: &str| fields.get(name).and_then(Json::as_str).unwrap_or("");
         match text("phase") {
+            "started" => {
+                self.started_ns.insert(id, op.time);
+            }
             "installed" => {
                 self.by_id.insert(id, self.windows.len());
                 let targets = fields.get("targets").map(words).unwrap_or_default();
@@ -49,7 +54,7 @@ impl Open {
                     fault: op.f.clone(),
                     targets,
                     detail: text("detail").to_owned(),
-                    from_ns: op.time,
+                    from_ns: self.started_ns.remove(&id).unwrap_or(op.time),
                     to_ns: None,
                 });
             }

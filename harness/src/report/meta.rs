@@ -76,6 +76,14 @@ impl RunMeta {
         let started = header.extra.get("started_utc").and_then(Value::as_str);
         meta.started_utc = started.map(str::to_owned);
         meta.time_limit_ms = header.extra.get("time_limit_ms").and_then(Value::as_u64);
+        let steps = header
+            .extra
+            .get("scenario")
+            .and_then(|it| it.get("steps")?.as_u64());
+        if steps.is_some_and(|steps| steps > 0) {
+            // The run ended with its last step, usually long before the limit.
+            meta.time_limit_ms = history.ops().last().map(|op| op.time / 1_000_000);
+        }
         meta.settings = recorded_settings(header);
         let changed = header.extra.get("settings_changed").cloned();
         let changed = changed.and_then(|names| serde_json::from_value(names).ok());

@@ -72,7 +72,7 @@ impl Staged {
             words: format!("Whether this came out cannot be told: {why}."),
         };
         Some(match (expected, lost) {
-            (ExpectedLoss::Some, 1..) => told(true),
+            (ExpectedLoss::Some, 1..) if verdict.valid != Validity::Unknown => told(true),
             (ExpectedLoss::None, 1..) => told(false),
             _ if skipped > 0 => open(format!(
                 "{} of {} could not be injected",
@@ -80,7 +80,7 @@ impl Staged {
                 counted(self.faults, "fault")
             )),
             _ if verdict.valid == Validity::Unknown => open("the verdict is unknown".to_owned()),
-            (expected, 0) => told(expected == ExpectedLoss::None),
+            (expected, _) => told(expected == ExpectedLoss::None),
         })
     }
 }

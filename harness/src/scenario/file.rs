@@ -7,12 +7,16 @@ use plimsoll_nemesis::faults::{
     Aim, AimAt, Fault, FaultKind, GrudgeShape, Impair, Impairment, Kill, KillHow, Moment,
     Partition, Pause, Plane, When,
 };
-use plimsoll_nemesis::schedule::{FOREVER_MS, Planned};
+use plimsoll_nemesis::schedule::script::{Action, Script, Step, flatten};
+use plimsoll_nemesis::schedule::{FOREVER_MS, Planned, Schedule, Timers};
 use serde::Deserialize;
 
 use super::expectation::Condition;
 use crate::report::ExpectedLoss;
 use crate::settings::{option_text, parse_duration};
+
+/// The default time limit of a scenario with steps, which normally ends with its last step.
+const STEPS_TIME_LIMIT: &str = "30m";
 
 /// A scenario that cannot be used: where and why.
 #[derive(Debug, thiserror::Error)]
@@ -33,7 +37,9 @@ pub struct Scenario {
     pub expect_loss_with: Vec<Condition>,
     /// Options of the command line, without the dashes.
     pub options: Vec<(String, String)>,
+    /// Faults at fixed times. Empty if there are steps.
     pub faults: Vec<Planned>,
+    pub steps: Vec<Step>,
 }
 
 #[derive(Deserialize)]
@@ -52,13 +58,15 @@ struct Raw {
     test: toml::Table,
     #[serde(default)]
     fault: Vec<RawFault>,
+    #[serde(default)]
+    steps: Vec<toml::Table>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct RawFault {
-    at: toml::Value,
-    lasts: toml::Value,
+pub(super) struct RawFault {
+    at: Option<toml::Value>,
+    lasts: Option<toml::Value>,
     kind: FaultKind,
     #[serde(default)]
     target: Option<String>,
@@ -87,12 +95,23 @@ struct RawFault {
 impl Scenario {
     pub fn parse(name: &str, text: &str) -> Result<Scenario, ScenarioError> {
         let broken = |why: String| ScenarioError(format!("scenario {name}: {why}"));
-        let raw: Raw = toml::from_str(text).map_err(|e| broken(e.to_string()))?;
+        let mut raw: Raw = toml::from_str(text).map_err(|e| broken(e.to_string()))?;
+        if !raw.steps.is_empty() {
+            if !raw.fault.is_empty() {
+                return Err(broken(
+                    "use either `steps` or [[fault]], not both".to_owned(),
+                ));
+            }
+            raw.test
+                .entry("time-limit")
+                .or_insert(STEPS_TIME_LIMIT.into());
+        }
         let options = raw
             .test
             .into_iter()
             .map(|(key, value)| match key.as_str() {
                 "scenario" => Err("option scenario: a scenario names no other".to_owned()),
+                "steps" => Err("`steps` must come before the [test] table".to_owned()),
                 _ => Ok((key.clone(), option_text(&key, value)?)),
             })
             .collect::<Result<_, String>>()
@@ -119,11 +138,36 @@ impl Scenario {
             expect_loss_with,
             options,
             faults,
+            steps: super::steps::parse(raw.steps).map_err(broken)?,
         })
+    }
+
+    /// The schedule for a cluster with these timers, whose nodes start within `start_limit_ms`.
+    pub fn schedule(&self, timers: Timers, start_limit_ms: u64) -> Schedule {
+        if self.steps.is_empty() {
+            return Schedule::set(self.faults.clone());
+        }
+        Schedule::scripted(Script {
+            steps: self.steps.clone(),
+            timers,
+            start_limit_ms,
+        })
+    }
+
+    /// The kind of every fault in the file, in file order.
+    pub fn fault_kinds(&self) -> Vec<FaultKind> {
+        let of_steps = flatten(&self.steps)
+            .into_iter()
+            .filter_map(|step| match &step.action {
+                Action::Inject { fault, .. } => Some(fault),
+                _ => None,
+            });
+        let timed = self.faults.iter().map(|planned| &planned.fault);
+        timed.chain(of_steps).map(Fault::kind).collect()
     }
 }
 
-fn time(value: &toml::Value) -> Result<u64, String> {
+pub(super) fn time(value: &toml::Value) -> Result<u64, String> {
     let text = option_text("at", value.clone())?;
     parse_duration(&text).map(|d| d.ms)
 }
@@ -135,7 +179,7 @@ fn salt(value: toml::Value) -> Result<u64, String> {
         .map_err(|_| format!("salt {text} is no whole number"))
 }
 
-fn partition(value: toml::Value) -> Result<String, String> {
+pub(super) fn partition(value: toml::Value) -> Result<String, String> {
     match value {
         toml::Value::String(name) => Ok(name),
         toml::Value::Integer(number) => Ok(number.to_string()),
@@ -143,19 +187,23 @@ fn partition(value: toml::Value) -> Result<String, String> {
     }
 }
 
-fn planned(raw: RawFault, id: u64) -> Result<Planned, String> {
-    let nth_follower = |target: &str| target.strip_prefix("follower-")?.parse().ok();
-    let at = match raw.target.as_deref() {
-        None | Some("random") => AimAt::Random,
-        Some("leader") => AimAt::Leader,
-        Some("controller") => AimAt::Controller,
-        Some("followers") => AimAt::Followers,
-        Some("all") => AimAt::All,
-        Some(other) => match nth_follower(other) {
+pub(super) fn target(name: &str) -> AimAt {
+    let nth_follower = || name.strip_prefix("follower-")?.parse().ok();
+    match name {
+        "random" => AimAt::Random,
+        "leader" => AimAt::Leader,
+        "controller" => AimAt::Controller,
+        "followers" => AimAt::Followers,
+        "all" => AimAt::All,
+        _ => match nth_follower() {
             Some(nth @ 1..) => AimAt::Follower(nth),
-            _ => AimAt::Node(other.to_owned()),
+            _ => AimAt::Node(name.to_owned()),
         },
-    };
+    }
+}
+
+pub(super) fn fault(raw: RawFault) -> Result<Fault, String> {
+    let at = raw.target.as_deref().map_or(AimAt::Random, target);
     // Scenarios are staged, not drawn: the same partition is meant each time.
     let after_ms = raw.after.as_ref().map(time).transpose()?;
     if after_ms.is_some() && raw.when.is_none() {
@@ -182,7 +230,7 @@ fn planned(raw: RawFault, id: u64) -> Result<Planned, String> {
         return Err(format!("a {} has no `strength`", kind.name()));
     }
     let plane = raw.plane.unwrap_or_default();
-    let fault = match kind {
+    Ok(match kind {
         FaultKind::Kill => Fault::Kill(Kill {
             aim,
             how: raw.how.unwrap_or_default(),
@@ -205,12 +253,17 @@ fn planned(raw: RawFault, id: u64) -> Result<Planned, String> {
                 impairment: Impairment::parse(kind, strength)?,
             })
         }
-    };
-    let at_ms = time(&raw.at)?;
-    let lasts_ms = match raw.lasts.as_str() {
-        Some("forever") if kind == FaultKind::Kill => FOREVER_MS,
+    })
+}
+
+fn planned(mut raw: RawFault, id: u64) -> Result<Planned, String> {
+    let at_ms = time(&raw.at.take().ok_or("missing field `at`")?)?;
+    let lasts = raw.lasts.take().ok_or("missing field `lasts`")?;
+    let fault = fault(raw)?;
+    let lasts_ms = match lasts.as_str() {
+        Some("forever") if fault.kind() == FaultKind::Kill => FOREVER_MS,
         Some("forever") => return Err("only a kill may last forever".to_owned()),
-        _ => time(&raw.lasts)?,
+        _ => time(&lasts)?,
     };
     Ok(Planned {
         id,

@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use plimsoll_nemesis::faults::{Aim, AimAt, Fault};
+use plimsoll_nemesis::faults::{Aim, AimAt};
+use plimsoll_nemesis::schedule::script::{Action, CURRENT_BROKER, Step, flatten};
 
 use super::Scenario;
 use crate::session::key;
@@ -23,10 +24,9 @@ impl Scenario {
     /// Partitions that were given by their numbers get the topic's name.
     pub fn name_partitions(&mut self, topic: &str) {
         for planned in &mut self.faults {
-            let partition = &mut planned.fault.aim_mut().partition;
-            let number = partition.as_ref().and_then(|name| name.parse().ok());
-            *partition = number.map(|number| key(topic, number)).or(partition.take());
+            name_partition(&mut planned.fault.aim_mut().partition, topic);
         }
+        name_partitions(&mut self.steps, topic);
     }
 
     /// Why a fault can never happen there, if one cannot.
@@ -35,10 +35,62 @@ impl Scenario {
         each.map(|planned| {
             (
                 planned.id,
-                due(planned.at_ms, stage).or(aimed(&planned.fault, stage)),
+                due(planned.at_ms, stage).or(aimed(planned.fault.aim(), stage)),
             )
         })
         .find_map(|(id, why)| Some(format!("scenario {}: fault {id} {}", self.name, why?)))
+        .or_else(|| self.misfit_step(stage.clone()))
+    }
+
+    fn misfit_step(&self, mut stage: Stage) -> Option<String> {
+        for step in flatten(&self.steps) {
+            if let Some(why) = aims(&step.action).iter().find_map(|aim| aimed(aim, &stage)) {
+                return Some(format!(
+                    "scenario {}: step {} {why}",
+                    self.name, step.number
+                ));
+            }
+            match (&step.action, &mut stage.nodes) {
+                (Action::Assign(roles), Some(nodes)) => nodes.extend(roles.keys().cloned()),
+                (Action::ForEachBroker(_), Some(nodes)) => nodes.push(CURRENT_BROKER.to_owned()),
+                _ => {}
+            }
+        }
+        None
+    }
+}
+
+/// The nodes and partitions that a step refers to.
+fn aims(action: &Action) -> Vec<Aim> {
+    match action {
+        Action::Inject { fault, .. } => vec![fault.aim().clone()],
+        Action::Assign(roles) => roles.values().cloned().collect(),
+        Action::Wait(wait) => vec![Aim {
+            at: wait.condition.target().cloned().unwrap_or_default(),
+            partition: wait.partition.clone(),
+            ..Aim::default()
+        }],
+        Action::Heal(_) | Action::Sleep(_) | Action::ForEachBroker(_) => Vec::new(),
+    }
+}
+
+fn name_partitions(steps: &mut [Step], topic: &str) {
+    for step in steps {
+        match &mut step.action {
+            Action::Inject { fault, .. } => name_partition(&mut fault.aim_mut().partition, topic),
+            Action::Assign(roles) => roles
+                .values_mut()
+                .for_each(|aim| name_partition(&mut aim.partition, topic)),
+            Action::Wait(wait) => name_partition(&mut wait.partition, topic),
+            Action::ForEachBroker(body) => name_partitions(body, topic),
+            Action::Heal(_) | Action::Sleep(_) => {}
+        }
+    }
+}
+
+fn name_partition(partition: &mut Option<String>, topic: &str) {
+    if let Some(number) = partition.as_ref().and_then(|name| name.parse().ok()) {
+        *partition = Some(key(topic, number));
     }
 }
 
@@ -51,8 +103,8 @@ fn due(at_ms: u64, stage: &Stage) -> Option<String> {
     })
 }
 
-fn aimed(fault: &Fault, stage: &Stage) -> Option<String> {
-    let Aim { at, partition, .. } = fault.aim();
+fn aimed(aim: &Aim, stage: &Stage) -> Option<String> {
+    let Aim { at, partition, .. } = aim;
     if let Some(partition) = partition
         .as_ref()
         .filter(|name| !stage.partitions.contains(*name))

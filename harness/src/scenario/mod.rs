@@ -1,4 +1,4 @@
-//! Scenarios: faults at set times with the settings that make them telling, as
+//! Scenarios: steps that wait for conditions, or faults at fixed times, as
 //! TOML. `[test]` holds options of the command line by their names; what the
 //! user gives on the command line wins. Those of `harness/scenarios` are built
 //! in and known by their names.
@@ -7,11 +7,16 @@ mod expectation;
 mod file;
 mod fit;
 pub mod isr_recovery;
+mod list;
+mod replay;
+mod steps;
 pub mod stories;
 mod write;
 
 pub use file::{Scenario, ScenarioError};
 pub use fit::Stage;
+pub use list::list;
+pub use replay::timed_faults;
 
 use std::path::Path;
 
@@ -123,7 +128,7 @@ mod tests {
                 !scenario.title.is_empty() && !scenario.expect.is_empty(),
                 "{name}"
             );
-            assert!(!scenario.faults.is_empty(), "{name}");
+            assert!(!scenario.fault_kinds().is_empty(), "{name}");
             assert!(scenario.expect_loss.is_some(), "{name}");
         }
     }

@@ -9,7 +9,7 @@ use super::Scenario;
 use crate::settings::Duration;
 
 impl Scenario {
-    /// The text of its file.
+    /// The text of its file. Only generated scenarios are written, and they have no steps.
     pub fn to_toml(&self) -> String {
         let mut text = String::new();
         line(&mut text, "title", &quoted(&self.title));

@@ -25,11 +25,43 @@ struct Seen {
     /// Whether it ever answered, and whether it was started again since.
     has_answered: bool,
     is_returning: bool,
+    /// Whether it ever reported a replica of the topic.
+    had_replicas: bool,
+    /// Reports requested before this time describe a process that has since been killed or paused.
+    valid_from_ns: u64,
     /// Whether anything was put into the journal yet; from then on only changes are.
     is_recorded: bool,
     /// Log end and high watermark of each partition as they were last put into it, and when.
     ends: BTreeMap<i32, (i64, i64)>,
     ends_ns: u64,
+}
+
+impl Seen {
+    /// When the last poll was sent.
+    fn asked_ns(&self) -> u64 {
+        let took_ms = self.report.as_ref().map_or(0, |report| report.took_ms);
+        self.at_ns.saturating_sub(took_ms.saturating_mul(1_000_000))
+    }
+
+    fn current_report(&self) -> Option<&NodeReport> {
+        self.report
+            .as_ref()
+            .filter(|_| self.asked_ns() >= self.valid_from_ns)
+    }
+}
+
+/// A partition according to the running broker with the newest metadata.
+#[derive(Debug)]
+pub struct PartitionState {
+    pub key: String,
+    pub leader: Option<String>,
+    /// Whether the leader itself reported this state.
+    pub leader_confirms: bool,
+    pub isr: Vec<String>,
+    /// Number of assigned replicas.
+    pub replicas: usize,
+    /// Whether all replicas agree on the leader and report a full ISR.
+    pub is_settled: bool,
 }
 
 /// Leader and epoch of every partition, where all replicas agree on them.
@@ -121,6 +153,73 @@ impl Cluster {
         self.seen.iter().any(|seen| seen.is_returning)
     }
 
+    fn seen_of(&self, name: &str) -> Option<&Seen> {
+        self.seen
+            .get(self.nodes.iter().position(|node| node.name == name)?)
+    }
+
+    /// Marks what these nodes have reported so far as outdated, including polls in flight.
+    pub fn invalidate(&mut self, names: &[String], now_ns: u64) {
+        for (node, seen) in self.nodes.iter().zip(&mut self.seen) {
+            if names.contains(&node.name) {
+                seen.valid_from_ns = now_ns;
+            }
+        }
+    }
+
+    /// Whether the node ever responded to a poll. Kafka's dedicated controllers are not polled.
+    pub fn is_monitored(&self, name: &str) -> bool {
+        self.seen_of(name).is_some_and(|seen| seen.has_answered)
+    }
+
+    /// Whether the node responds and has loaded its replicas. An open port alone is not enough.
+    pub fn is_serving(&self, name: &str) -> bool {
+        let has_replicas =
+            |report: &NodeReport| report.partitions.iter().any(|r| r.topic == self.topic);
+        self.seen_of(name).is_some_and(|seen| {
+            seen.current_report()
+                .is_some_and(|report| !seen.had_replicas || has_replicas(report))
+        })
+    }
+
+    /// Whether every node that responds has been polled since this time.
+    pub fn was_polled_since(&self, time_ns: u64) -> bool {
+        self.seen
+            .iter()
+            .all(|seen| seen.report.is_none() || seen.asked_ns() >= time_ns)
+    }
+
+    /// The number and name of every partition.
+    pub fn partitions(&self) -> impl Iterator<Item = (i32, String)> {
+        (0..self.partitions).map(|partition| (partition, key(&self.topic, partition)))
+    }
+
+    /// The partition's current state, or `None` if no running broker reports it.
+    pub fn partition_state(&self, partition: i32) -> Option<PartitionState> {
+        let all = self.replicas_of(partition);
+        let current: Vec<_> = all
+            .filter(|(index, _)| self.seen[*index].current_report().is_some())
+            .map(|(_, r)| r)
+            .collect();
+        // Brokers before Kafka 2.1 report no leader epoch, so the majority decides.
+        let votes = |leader: i32| current.iter().filter(|r| r.leader == leader).count();
+        let newest = current
+            .iter()
+            .max_by_key(|r| (r.leader_epoch, votes(r.leader), r.role == "leader"))?;
+        let name_of = |id: &i32| {
+            self.node_of_id(*id)
+                .map(|index| self.name(index).to_owned())
+        };
+        Some(PartitionState {
+            key: key(&self.topic, partition),
+            leader: name_of(&newest.leader),
+            leader_confirms: newest.role == "leader",
+            isr: newest.isr.iter().filter_map(name_of).collect(),
+            replicas: newest.replicas.len(),
+            is_settled: self.agreed(partition).is_some(),
+        })
+    }
+
     /// Takes a poll in; gives a line for the journal when something changed.
     pub fn learn(
         &mut self,
@@ -141,6 +240,7 @@ impl Cluster {
         let replicas = report.as_ref().map(|report| report.partitions.iter());
         let of_topic = replicas.into_iter().flatten();
         let mut news: Vec<&ReplicaReport> = of_topic.filter(|r| r.topic == self.topic).collect();
+        seen.had_replicas |= !news.is_empty();
         if !changed {
             if now_ns < seen.ends_ns.saturating_add(every_ns) {
                 news.clear();

@@ -1,15 +1,16 @@
 //! The nemesis's part of a session: when each fault is injected and healed,
 //! and what the journal says of it. A fault that is on when the clients stop
-//! is healed then.
+//! is healed then. A restarted node counts as down until it serves again.
 
 use std::collections::BTreeMap;
 
 use plimsoll_nemesis::faults::{Fault, GrudgeShape, Plane};
-use plimsoll_nemesis::schedule::{Planned, Schedule};
+use plimsoll_nemesis::schedule::{Planned, Schedule, UNTIL_HEALED_MS};
 use serde_json::json;
 
 use super::cluster::Cluster;
 use super::messages::{Command, FaultStep};
+use super::script::ScriptRunner;
 use super::timers::{TimerKind, Timers};
 use super::{Out, Stats, record};
 
@@ -31,12 +32,24 @@ struct Active {
     planned: Planned,
     stand: Stand,
     targets: Vec<String>,
+    /// When it took full effect, if that was before it was verified.
+    effective_ns: Option<u64>,
+}
+
+/// A fault whose nodes were restarted and do not serve yet.
+#[derive(Debug)]
+struct Restarting {
+    nodes: Vec<String>,
+    /// Records the end of the fault.
+    healed: Command,
 }
 
 /// Faults to come and faults that are on.
 #[derive(Debug)]
 pub struct Faults {
     schedule: Schedule,
+    script: Option<ScriptRunner>,
+    restarting: Vec<Restarting>,
     upcoming: Option<Planned>,
     active: BTreeMap<u64, Active>,
     start_ns: u64,
@@ -48,13 +61,31 @@ pub struct Faults {
 impl Faults {
     pub fn new(schedule: Schedule) -> Faults {
         Faults {
+            script: schedule.script().cloned().map(ScriptRunner::new),
             schedule,
+            restarting: Vec::new(),
             upcoming: None,
             active: BTreeMap::new(),
             start_ns: 0,
             waits_since_ns: None,
             healing_all: false,
         }
+    }
+
+    /// Whether the run follows scenario steps and none is left.
+    pub fn is_script_finished(&self) -> bool {
+        self.script.as_ref().is_some_and(ScriptRunner::is_finished) && !self.is_changing()
+    }
+
+    /// Whether a fault is being injected or healed.
+    pub(super) fn is_changing(&self) -> bool {
+        self.active
+            .values()
+            .any(|fault| fault.stand != Stand::Installed)
+    }
+
+    pub(super) fn is_active(&self, id: u64) -> bool {
+        self.active.contains_key(&id)
     }
 
     /// Whether nothing is on that will ever be healed.
@@ -76,6 +107,9 @@ impl Faults {
     /// The clients have started: faults' times count from here.
     pub fn start(&mut self, stage: &mut Stage<'_>) {
         self.start_ns = stage.now_ns;
+        if self.script.is_some() {
+            stage.timers.set(TimerKind::Fault, stage.now_ns);
+        }
         self.plan_next(stage);
     }
 
@@ -92,24 +126,42 @@ impl Faults {
         if self.healing_all {
             return;
         }
+        self.advance_script(stage, out);
         if self.must_wait(stage) {
             let again_ns = stage.now_ns + LOOK_EVERY_NS;
             return stage.timers.set(TimerKind::Fault, again_ns);
         }
         self.waits_since_ns = None;
         if let Some(planned) = self.upcoming.take() {
-            let active = Active {
-                planned: planned.clone(),
-                stand: Stand::Injecting,
-                targets: Vec::new(),
-            };
-            self.active.insert(planned.id, active);
-            out.push(Command::Inject {
-                planned,
-                view: stage.cluster.view(),
-            });
+            self.inject(planned, stage, out);
         }
         self.plan_next(stage);
+    }
+
+    pub(super) fn inject(&mut self, planned: Planned, stage: &Stage<'_>, out: Out<'_>) {
+        let active = Active {
+            planned: planned.clone(),
+            stand: Stand::Injecting,
+            targets: Vec::new(),
+            effective_ns: None,
+        };
+        self.active.insert(planned.id, active);
+        out.push(Command::Inject {
+            planned,
+            view: stage.cluster.view(),
+        });
+    }
+
+    /// Milliseconds since the clients started.
+    pub(super) fn elapsed_ms(&self, stage: &Stage<'_>) -> u64 {
+        (stage.now_ns - self.start_ns) / MS
+    }
+
+    fn advance_script(&mut self, stage: &mut Stage<'_>, out: Out<'_>) {
+        if let Some(mut script) = self.script.take() {
+            script.advance(self, stage, out);
+            self.script = Some(script);
+        }
     }
 
     /// Where faults take turns, one is over only once its nodes answer again: a broker may take longer to come
@@ -139,6 +191,9 @@ impl Faults {
     pub fn heal_all(&mut self, stage: &mut Stage<'_>, out: Out<'_>) {
         self.healing_all = true;
         self.upcoming = None;
+        if let Some(script) = &mut self.script {
+            script.stop(out);
+        }
         stage.timers.clear(TimerKind::Fault);
         let on: Vec<u64> = self.active.keys().copied().collect();
         for id in on {
@@ -154,10 +209,18 @@ impl Faults {
         let fault = active.planned.fault.clone();
         let line = |value| Command::Record(Box::new(record::nemesis(fault.name(), value)));
         match step {
+            FaultStep::Started => {
+                out.push(line(json!({ "id": id, "phase": "started" })));
+                active.effective_ns = (!fault.is_shutdown()).then_some(stage.now_ns);
+                self.active.insert(id, active);
+            }
             FaultStep::Skipped { reason } => {
                 let value = json!({ "id": id, "phase": "skipped", "targets": [],
                     "plane": plane(&fault), "detail": detail(&fault), "reason": reason });
                 out.push(line(value));
+                if let Some(script) = &mut self.script {
+                    script.fault_skipped(id, &reason, out);
+                }
             }
             FaultStep::Installed {
                 targets,
@@ -171,26 +234,57 @@ impl Faults {
                 out.push(line(value));
                 active.stand = Stand::Installed;
                 active.targets = targets;
-                if active.planned.is_forever() {
-                    stage.cluster.lose(&active.targets);
-                } else {
-                    let ends = stage.now_ns + active.planned.lasts_ms * MS;
-                    stage.timers.set(TimerKind::Heal(id), ends);
-                }
-                self.active.insert(id, active);
-                stage.stats.faults += 1;
-                if self.healing_all {
-                    self.heal_due(id, out);
-                }
+                self.installed(active, stage, out);
             }
             FaultStep::Healed { started, links } => {
                 let value = json!({ "id": id, "phase": "healed", "targets": active.targets,
                     "plane": plane(&fault), "detail": detail(&fault), "links": links });
-                out.push(line(value));
                 note_started(&started, stage.cluster, out);
+                let mut nodes: Vec<String> = started.into_iter().map(|(node, _)| node).collect();
+                nodes.retain(|node| stage.cluster.is_monitored(node));
+                stage.cluster.invalidate(&nodes, stage.now_ns);
+                self.restarting.push(Restarting {
+                    nodes,
+                    healed: line(value),
+                });
             }
         }
-        stage.stats.faults_on = u64::try_from(self.active.len()).unwrap_or(0);
+        self.record_recovered(stage, out);
+        self.advance_script(stage, out);
+    }
+
+    /// Records a fault as healed once every node that it restarted has served again.
+    pub fn record_recovered(&mut self, stage: &mut Stage<'_>, out: Out<'_>) {
+        let recovered = self.restarting.extract_if(.., |fault| {
+            fault.nodes.retain(|node| !stage.cluster.is_serving(node));
+            fault.nodes.is_empty()
+        });
+        out.extend(recovered.map(|fault| fault.healed));
+        stage.stats.faults_on = (self.active.len() + self.restarting.len()) as u64;
+    }
+
+    fn installed(&mut self, active: Active, stage: &mut Stage<'_>, out: Out<'_>) {
+        let Planned { id, lasts_ms, .. } = active.planned;
+        if matches!(active.planned.fault, Fault::Kill(_) | Fault::Pause(_)) {
+            stage.cluster.invalidate(&active.targets, stage.now_ns);
+        }
+        if matches!(active.planned.fault, Fault::Kill(_)) {
+            // From here on this fault keeps them down, and not an earlier one.
+            for earlier in &mut self.restarting {
+                earlier.nodes.retain(|node| !active.targets.contains(node));
+            }
+        }
+        if active.planned.is_forever() {
+            stage.cluster.lose(&active.targets);
+        } else if lasts_ms < UNTIL_HEALED_MS {
+            let ends_ns = active.effective_ns.unwrap_or(stage.now_ns) + lasts_ms * MS;
+            stage.timers.set(TimerKind::Heal(id), ends_ns);
+        }
+        self.active.insert(id, active);
+        stage.stats.faults += 1;
+        if self.healing_all {
+            self.heal_due(id, out);
+        }
     }
 }
 
@@ -202,9 +296,9 @@ fn note_started(nodes: &[(String, u64)], cluster: &mut Cluster, out: Out<'_>) {
     }
 }
 
-/// Nothing for a fault that is never healed.
+/// Nothing for a fault without a fixed duration.
 fn lasts_ms(planned: &Planned) -> Option<u64> {
-    (!planned.is_forever()).then_some(planned.lasts_ms)
+    (planned.lasts_ms < UNTIL_HEALED_MS).then_some(planned.lasts_ms)
 }
 
 fn plane(fault: &Fault) -> Option<&'static str> {

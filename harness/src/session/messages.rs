@@ -53,6 +53,8 @@ pub struct NodeReport {
 /// What became of a fault.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FaultStep {
+    /// Applied but not verified yet. Sent for shutdowns and for faults that start together.
+    Started,
     Installed {
         targets: Vec<String>,
         cuts: Vec<Cut>,

@@ -9,6 +9,7 @@
 mod abandon;
 mod barrier;
 mod cluster;
+mod condition;
 mod config;
 mod driver;
 mod endgame;
@@ -22,6 +23,7 @@ mod phase;
 mod polls;
 mod record;
 mod refresh;
+mod script;
 mod seek;
 mod sends;
 mod set_up;
@@ -108,6 +110,8 @@ impl Driver for Session {
                 if let Some(op) = self.cluster.learn(node, report, now_ns) {
                     out.push(Command::Record(Box::new(op)));
                 }
+                let (faults, mut stage) = self.nemesis();
+                faults.record_recovered(&mut stage, out);
                 self.settle(out);
             }
             // This session has no registers.

@@ -81,7 +81,10 @@ impl Session {
     }
 
     fn advance_faults(&mut self, out: Out<'_>) {
-        if self.now_ns < self.clients_end_ns() && !self.stopping {
+        if self.now_ns < self.clients_end_ns()
+            && !self.stopping
+            && !self.faults.is_script_finished()
+        {
             return;
         }
         self.enter(Phase::Heal, out);

@@ -65,6 +65,7 @@ pub struct ShrinkArgs {
 
 /// What the run's folder says.
 struct Recorded {
+    run: PathBuf,
     words: Vec<String>,
     seed: u64,
     target: Target,
@@ -237,6 +238,7 @@ fn read(args: &ShrinkArgs) -> Result<Recorded, clap::Error> {
     let target = Target::choose(&verdict, args.anomaly.as_deref())
         .map_err(|why| usage(&format!("{}: {why}", args.run.display())))?;
     Ok(Recorded {
+        run: args.run.clone(),
         words,
         seed,
         target,
@@ -258,7 +260,7 @@ fn read_json<T: DeserializeOwned>(file: &Path) -> Result<T, clap::Error> {
 fn case_of(recorded: &Recorded, simulate: bool) -> anyhow::Result<(Case, Found)> {
     let mut words = recorded.words.clone();
     let invocation = Invocation::parse(&words)?;
-    let invocation = match simulate {
+    let mut invocation = match simulate {
         false => invocation,
         true => {
             words = without_places(&words)?;
@@ -268,7 +270,15 @@ fn case_of(recorded: &Recorded, simulate: bool) -> anyhow::Result<(Case, Found)>
         }
     };
     let found = trial::find(&invocation.args)?;
-    let faults = simulated::schedule_of(&invocation, &found, recorded.seed);
+    let mut faults = simulated::schedule_of(&invocation, &found, recorded.seed);
+    if invocation
+        .scenario
+        .as_ref()
+        .is_some_and(|scenario| !scenario.steps.is_empty())
+    {
+        let history = crate::check::read_history(&recorded.run)?;
+        (faults, invocation.args.time_limit.ms) = crate::scenario::timed_faults(&history);
+    }
     let of_scenario = invocation.scenario.iter().flat_map(|it| it.options.clone());
     let matches = test_command().try_get_matches_from(&words)?;
     let own = given(&matches);
@@ -307,6 +317,7 @@ mod tests {
     fn a_run_that_virtual_time_does_not_know_is_to_be_shrunk_on_real_processes() {
         for words in ["--system=kafka:4.1.0", "--client=java"] {
             let recorded = Recorded {
+                run: PathBuf::new(),
                 words: vec![words.to_owned(), "--where=lab".to_owned()],
                 seed: 7,
                 target: Target {

@@ -41,7 +41,7 @@ impl Invocation {
     /// Whether any fault of this run may be of a kind.
     fn has_fault(&self, is: impl Fn(FaultKind) -> bool) -> bool {
         match &self.scenario {
-            Some(scenario) => scenario.faults.iter().any(|f| is(f.fault.kind())),
+            Some(scenario) => scenario.fault_kinds().into_iter().any(is),
             None => self.args.faults.kinds.iter().any(|kind| is(*kind)),
         }
     }
@@ -167,8 +167,8 @@ fn checked(
         }
         args.clients = Placement::Everywhere;
     }
-    let staged = scenario.iter().flat_map(|scenario| &scenario.faults);
-    let staged_on_links = staged.into_iter().any(|f| f.fault.kind().is_of_links());
+    let staged: Vec<FaultKind> = scenario.iter().flat_map(Scenario::fault_kinds).collect();
+    let staged_on_links = staged.iter().any(|kind| kind.is_of_links());
     if args.place == Where::Local {
         args.faults.keep_processes_only();
         if staged_on_links {
@@ -177,13 +177,11 @@ fn checked(
             ));
         }
     }
-    let mut staged = scenario.iter().flat_map(|scenario| &scenario.faults);
-    let of_machine = staged.find(|fault| fault.fault.kind().is_simulated());
-    if let Some(fault) = of_machine.filter(|_| !args.simulate) {
-        let kind = fault.fault.kind().name();
+    let of_machine = staged.iter().find(|kind| kind.is_simulated());
+    if let Some(kind) = of_machine.filter(|_| !args.simulate) {
         return Err(usage(&format!(
-            "fault {} of this scenario is {kind}, which only a simulated machine has; add --simulate",
-            fault.id
+            "this scenario's `{}` fault exists only in simulation; add --simulate",
+            kind.name()
         )));
     }
     if let Some(why) = scenario.as_ref().and_then(|it| it.misfit(&stage(&args))) {
@@ -295,8 +293,8 @@ mod tests {
                 "leave --simulate out",
             ),
             (
-                "--scenario leader-alone-then-cut-off --time-limit 5",
-                "raise --time-limit",
+                "--scenario laggard-joins-early --replication-factor 2",
+                "has the target follower-2",
             ),
         ] {
             let error = parse(line).expect_err(line).to_string();

@@ -163,7 +163,7 @@ impl Plan<'_> {
 
     pub fn schedule(&self) -> Schedule {
         if let Some(scenario) = &self.invocation.scenario {
-            return Schedule::set(scenario.faults.clone());
+            return scenario.schedule(self.effective.timers(), self.found.description.start_limit.ms);
         }
         self.random_schedule()
     }
@@ -195,7 +195,7 @@ impl Plan<'_> {
             },
         };
         let kinds: Vec<FaultKind> = match &self.invocation.scenario {
-            Some(scenario) => scenario.faults.iter().map(|f| f.fault.kind()).collect(),
+            Some(scenario) => scenario.fault_kinds(),
             None => args.faults.kinds.clone(),
         };
         let synced = args.flush == FlushPolicy::Batch;
@@ -249,7 +249,8 @@ impl Plan<'_> {
             Some(scenario) => extra.insert(
                 "scenario".to_owned(),
                 json!({ "name": scenario.name, "title": scenario.title, "expect": scenario.expect,
-                    "expect_loss": scenario.expect_loss, "faults": scenario.faults.len() }),
+                    "expect_loss": scenario.expect_loss, "faults": scenario.faults.len(),
+                    "steps": scenario.steps.len() }),
             ),
         };
         if let Some(goal) = self.fault_goal() {

@@ -164,6 +164,11 @@ impl Fault {
         }
     }
 
+    /// Whether it is a controlled shutdown, which can take many seconds to complete.
+    pub fn is_shutdown(&self) -> bool {
+        matches!(self, Fault::Kill(kill) if kill.how == KillHow::Term)
+    }
+
     /// Whom it aims at.
     pub fn aim(&self) -> &Aim {
         match self {

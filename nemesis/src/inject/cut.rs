@@ -111,6 +111,24 @@ impl Nemesis for CutNemesis {
         kind == FaultKind::Partition
     }
 
+    fn start(
+        &mut self,
+        planned: &Planned,
+        view: &ClusterView,
+        targets: &mut Targets,
+    ) -> Result<bool, InjectError> {
+        let Fault::Partition(cut) = &planned.fault else {
+            return Ok(false);
+        };
+        let Ok((_, grudge)) = self.reach.choose(cut.shape, &cut.aim, cut.plane, view) else {
+            return Ok(false);
+        };
+        self.reach.places.follow(targets);
+        self.installed
+            .insert(planned.id, self.reach.links(&grudge, cut.plane));
+        self.apply().map(|_| true)
+    }
+
     fn inject(
         &mut self,
         planned: &Planned,

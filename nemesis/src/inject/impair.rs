@@ -136,6 +136,20 @@ impl ImpairNemesis {
         })
     }
 
+    /// Impairs the links, unless this fault already did.
+    fn apply(&mut self, id: u64, impair: &Impair, links: &Links) -> Result<(), InjectError> {
+        let impairment = impair.impairment;
+        if self
+            .installed
+            .insert(id, (impairment, links.clone()))
+            .is_some()
+        {
+            return Ok(());
+        }
+        self.means
+            .impair(id, links, impairment, impair.aim.salt, &self.reach.places)
+    }
+
     fn install(
         &mut self,
         planned: &Planned,
@@ -143,9 +157,7 @@ impl ImpairNemesis {
         links: Links,
     ) -> Result<String, InjectError> {
         let (id, impairment) = (planned.id, impair.impairment);
-        self.installed.insert(id, (impairment, links.clone()));
-        self.means
-            .impair(id, &links, impairment, impair.aim.salt, &self.reach.places)?;
+        self.apply(id, impair, &links)?;
         let ways = self.provable(id, &links);
         let sign = |seen: &Seen| shows(&impairment, seen, Instant::now());
         let probes = |seen: &Seen| probes_now(&impairment, seen, Instant::now());
@@ -174,6 +186,26 @@ impl ImpairNemesis {
 impl Nemesis for ImpairNemesis {
     fn supports(&self, kind: FaultKind) -> bool {
         kind.is_impairment()
+    }
+
+    fn start(
+        &mut self,
+        planned: &Planned,
+        view: &ClusterView,
+        targets: &mut Targets,
+    ) -> Result<bool, InjectError> {
+        let Fault::Impair(impair) = &planned.fault else {
+            return Ok(false);
+        };
+        let chosen = self
+            .reach
+            .choose(impair.shape, &impair.aim, impair.plane, view);
+        let (Ok((_, grudge)), None) = (chosen, self.means.refuses(&impair.impairment)) else {
+            return Ok(false);
+        };
+        self.reach.places.follow(targets);
+        let links = self.reach.links(&grudge, impair.plane);
+        self.apply(planned.id, impair, &links).map(|()| true)
     }
 
     fn inject(

@@ -2,11 +2,11 @@
 //! by starting the node again.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::proc_state::task_states;
 use super::{Healed, InjectError, Injection, Installed, Nemesis, Target, Targets, wrong_kind};
-use crate::faults::{ClusterView, Fault, FaultKind, KillHow};
+use crate::faults::{ClusterView, Fault, FaultKind, Kill, KillHow};
 use crate::schedule::Planned;
 
 /// SIGKILL takes effect in milliseconds; this is for machines under load.
@@ -18,11 +18,81 @@ const REAP_SHUTDOWN_MAX: Duration = Duration::from_secs(60);
 #[derive(Debug, Default)]
 pub struct KillNemesis {
     down: BTreeMap<u64, Vec<String>>,
+    /// When the nodes of each signaled but unverified fault must have exited.
+    deadlines: BTreeMap<u64, Instant>,
+}
+
+impl KillNemesis {
+    /// Signals all targets without waiting for any. The inner error says why the fault does not apply.
+    fn signal(
+        &mut self,
+        id: u64,
+        kill: &Kill,
+        view: &ClusterView,
+        targets: &mut Targets,
+    ) -> Result<Result<(), String>, InjectError> {
+        let names = match self.choose(kill, view, targets) {
+            Ok(names) => names,
+            Err(reason) => return Ok(Err(reason)),
+        };
+        self.down.insert(id, names.clone());
+        for (name, target) in targets.iter_mut().filter(|(name, _)| names.contains(name)) {
+            let signal = match kill.how {
+                KillHow::Kill | KillHow::Power | KillHow::Wipe => libc::SIGKILL,
+                KillHow::Term => target.stop_signal(),
+            };
+            send(target.as_mut(), signal, name)?;
+        }
+        self.deadlines
+            .insert(id, Instant::now() + exit_limit(kill.how));
+        Ok(Ok(()))
+    }
+
+    fn choose(
+        &self,
+        kill: &Kill,
+        view: &ClusterView,
+        targets: &Targets,
+    ) -> Result<Vec<String>, String> {
+        let aimed = kill.aim.resolve(view)?;
+        let mut names = running(&aimed, targets);
+        // A node that is still exiting belongs to the fault that signaled it.
+        names.retain(|name| !self.down.values().any(|down| down.contains(name)));
+        if names.is_empty() {
+            return Err(format!("{} not running now", aimed.join(", ")));
+        }
+        if let (KillHow::Term, Some(paused)) = (kill.how, paused(&names, targets)) {
+            return Err(format!(
+                "{paused} is paused, so it cannot shut down by itself now"
+            ));
+        }
+        Ok(names)
+    }
 }
 
 impl Nemesis for KillNemesis {
     fn supports(&self, kind: FaultKind) -> bool {
         kind == FaultKind::Kill
+    }
+
+    fn start(
+        &mut self,
+        planned: &Planned,
+        view: &ClusterView,
+        targets: &mut Targets,
+    ) -> Result<bool, InjectError> {
+        match &planned.fault {
+            Fault::Kill(kill) => Ok(self.signal(planned.id, kill, view, targets)?.is_ok()),
+            _ => Ok(false),
+        }
+    }
+
+    fn is_pending(&mut self, id: u64, targets: &mut Targets) -> bool {
+        let (Some(deadline), Some(names)) = (self.deadlines.get(&id), self.down.get(&id)) else {
+            return false;
+        };
+        let now = Instant::now();
+        now < *deadline && matches!(first_alive(names, now, targets), Ok(Some(_)))
     }
 
     fn inject(
@@ -34,23 +104,24 @@ impl Nemesis for KillNemesis {
         let Fault::Kill(kill) = &planned.fault else {
             return Ok(wrong_kind(&planned.fault));
         };
-        let aimed = match kill.aim.resolve(view) {
-            Ok(aimed) => aimed,
-            Err(reason) => return Ok(Injection::Skipped(reason)),
-        };
-        let running = running(&aimed, targets);
-        if running.is_empty() {
-            return Ok(Injection::Skipped(format!(
-                "{} not running now",
-                aimed.join(", ")
-            )));
-        }
-        if let (KillHow::Term, Some(paused)) = (kill.how, paused(&running, targets)) {
-            let reason = format!("{paused} is paused, so it cannot shut down by itself now");
+        if !self.deadlines.contains_key(&planned.id)
+            && let Err(reason) = self.signal(planned.id, kill, view, targets)?
+        {
             return Ok(Injection::Skipped(reason));
         }
-        self.down.insert(planned.id, running.clone());
-        end_all(planned.id, &planned.fault, kill.how, &running, targets)?;
+        let deadline = self
+            .deadlines
+            .remove(&planned.id)
+            .unwrap_or_else(Instant::now);
+        let running = self.down.get(&planned.id).cloned().unwrap_or_default();
+        if let Some(name) = first_alive(&running, deadline, targets)? {
+            let seconds = exit_limit(kill.how).as_secs();
+            return Err(InjectError::NotHeld {
+                id: planned.id,
+                name: planned.fault.name(),
+                why: format!("{name} still runs {seconds} s after the signal"),
+            });
+        }
         let proof = "every process was reaped".to_owned();
         Ok(Injection::Installed(Installed {
             targets: running,
@@ -73,7 +144,7 @@ impl Nemesis for KillNemesis {
     }
 }
 
-fn running(aimed: &[String], targets: &Targets) -> Vec<String> {
+pub(super) fn running(aimed: &[String], targets: &Targets) -> Vec<String> {
     let runs = |name: &&String| targets.get(*name).is_some_and(|t| !t.pids().is_empty());
     aimed.iter().filter(runs).cloned().collect()
 }
@@ -88,44 +159,28 @@ fn paused(names: &[String], targets: &Targets) -> Option<String> {
     names.iter().find(is_paused).cloned()
 }
 
-/// All signals go out before the first wait, so that nodes end together.
-fn end_all(
-    id: u64,
-    fault: &Fault,
-    how: KillHow,
-    names: &[String],
-    targets: &mut Targets,
-) -> Result<(), InjectError> {
-    let within = match how {
+fn exit_limit(how: KillHow) -> Duration {
+    match how {
         KillHow::Kill | KillHow::Power | KillHow::Wipe => REAP_KILLED_MAX,
         KillHow::Term => REAP_SHUTDOWN_MAX,
-    };
-    for name in names {
-        if let Some(target) = targets.get_mut(name) {
-            let signal = match how {
-                KillHow::Kill | KillHow::Power | KillHow::Wipe => libc::SIGKILL,
-                KillHow::Term => target.stop_signal(),
-            };
-            send(target.as_mut(), signal, name)?;
-        }
     }
-    for name in names {
-        let Some(target) = targets.get_mut(name) else {
-            continue;
-        };
+}
+
+/// Waits for the nodes to exit. Returns the first that still runs at the deadline.
+fn first_alive(
+    names: &[String],
+    deadline: Instant,
+    targets: &mut Targets,
+) -> Result<Option<String>, InjectError> {
+    for (name, target) in targets.iter_mut().filter(|(name, _)| names.contains(name)) {
         let reaped = target
-            .reaped(within)
+            .reaped(deadline.saturating_duration_since(Instant::now()))
             .map_err(|e| InjectError::io(format!("waiting for {name} to end"), e))?;
         if !reaped {
-            let why = format!("{name} still runs {} s after the signal", within.as_secs());
-            return Err(InjectError::NotHeld {
-                id,
-                name: fault.name(),
-                why,
-            });
+            return Ok(Some(name.clone()));
         }
     }
-    Ok(())
+    Ok(None)
 }
 
 fn send(target: &mut dyn Target, signal: i32, name: &str) -> Result<(), InjectError> {

@@ -121,6 +121,25 @@ impl InjectError {
 /// Carries out one class of faults.
 pub trait Nemesis: Send {
     fn supports(&self, kind: FaultKind) -> bool;
+    /// Applies a fault without verifying it, so that several faults can take effect together.
+    ///
+    /// Returns whether it was applied. Either way, [`Nemesis::inject`] must follow with the same view.
+    ///
+    /// # Errors
+    /// If the fault applies and could not be put into effect.
+    fn start(
+        &mut self,
+        _planned: &Planned,
+        _view: &ClusterView,
+        _targets: &mut Targets,
+    ) -> Result<bool, InjectError> {
+        Ok(false)
+    }
+    /// Whether a started fault is still taking effect, so that [`Nemesis::inject`] would block.
+    fn is_pending(&mut self, _id: u64, _targets: &mut Targets) -> bool {
+        false
+    }
+    /// Applies a fault unless it was started, and verifies it.
     fn inject(
         &mut self,
         planned: &Planned,
@@ -146,6 +165,23 @@ impl Composed {
 impl Nemesis for Composed {
     fn supports(&self, kind: FaultKind) -> bool {
         self.members.iter().any(|member| member.supports(kind))
+    }
+
+    fn start(
+        &mut self,
+        planned: &Planned,
+        view: &ClusterView,
+        targets: &mut Targets,
+    ) -> Result<bool, InjectError> {
+        let kind = planned.fault.kind();
+        let member = self.members.iter_mut().find(|member| member.supports(kind));
+        member.map_or(Ok(false), |member| member.start(planned, view, targets))
+    }
+
+    fn is_pending(&mut self, id: u64, targets: &mut Targets) -> bool {
+        self.members
+            .iter_mut()
+            .any(|member| member.is_pending(id, targets))
     }
 
     fn inject(

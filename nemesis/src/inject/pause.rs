@@ -9,6 +9,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use super::family::has_ended;
+use super::kill::running;
 use super::proc_state::task_states;
 use super::{Healed, InjectError, Injection, Installed, Nemesis, Targets, wrong_kind};
 use crate::faults::{ClusterView, Fault, FaultKind};
@@ -25,11 +26,34 @@ pub struct PauseNemesis {
     stopped: BTreeMap<u64, Vec<i32>>,
     /// Nodes that are paused by other means than signals.
     frozen: BTreeMap<u64, Vec<String>>,
+    /// Proofs of the freezes that `start` has done.
+    freeze_proofs: BTreeMap<u64, String>,
 }
 
 impl Nemesis for PauseNemesis {
     fn supports(&self, kind: FaultKind) -> bool {
         kind == FaultKind::Pause
+    }
+
+    fn start(
+        &mut self,
+        planned: &Planned,
+        view: &ClusterView,
+        targets: &mut Targets,
+    ) -> Result<bool, InjectError> {
+        let names = running(
+            &planned.fault.aim().resolve(view).unwrap_or_default(),
+            targets,
+        );
+        if let Some(proof) = self.freeze(planned.id, &names, targets)? {
+            self.freeze_proofs.insert(planned.id, proof);
+            return Ok(true);
+        }
+        for (name, target) in targets.iter_mut().filter(|(name, _)| names.contains(name)) {
+            let stopping = |e| InjectError::io(format!("SIGSTOP to {name}"), e);
+            target.signal(libc::SIGSTOP).map_err(stopping)?;
+        }
+        Ok(!names.is_empty())
     }
 
     fn inject(
@@ -45,8 +69,7 @@ impl Nemesis for PauseNemesis {
             Ok(aimed) => aimed,
             Err(reason) => return Ok(Injection::Skipped(reason)),
         };
-        let runs = |name: &String| targets.get(name).is_some_and(|t| !t.pids().is_empty());
-        let names: Vec<String> = aimed.into_iter().filter(runs).collect();
+        let names = running(&aimed, targets);
         if names.is_empty() {
             return Ok(Injection::Skipped(
                 "none of the nodes aimed at runs now".to_owned(),
@@ -103,6 +126,9 @@ impl PauseNemesis {
         names: &[String],
         targets: &mut Targets,
     ) -> Result<Option<String>, InjectError> {
+        if let Some(proof) = self.freeze_proofs.remove(&id) {
+            return Ok(Some(proof));
+        }
         let mut proofs = Vec::new();
         for name in names {
             let Some(target) = targets.get_mut(name) else {

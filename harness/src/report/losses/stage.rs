@@ -142,7 +142,8 @@ fn told_by_logs(
 /// or one of other traffic than replication, does not tell.
 fn silences(fault: &FaultWindow, node: &str) -> bool {
     let whole = match fault.fault.as_str() {
-        "kill" | "shutdown" | "pause" | "power" | "wipe" => true,
+        // A broker keeps replicating during a controlled shutdown.
+        "kill" | "pause" | "power" | "wipe" => true,
         "partition" => {
             let other_plane = [" client plane", " controller plane"];
             fault.detail.starts_with("isolate-")

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 use plimsoll_nemesis::faults::ClusterView;
 use plimsoll_nemesis::inject::{InjectError, Injection, Nemesis, Targets};
@@ -14,14 +15,20 @@ use super::{Message, Messages};
 use crate::session::{Event, FaultStep};
 use crate::systems::NodeSet;
 
+const SHUTDOWN_POLL_EVERY: Duration = Duration::from_millis(20);
+
+/// A fault, and the cluster state that its target is resolved against.
+type Request = (Planned, ClusterView);
+
 enum Order {
-    Inject(Box<Planned>, ClusterView),
+    Inject(Vec<Request>),
     Heal(u64),
     Stop,
 }
 
 pub(super) struct Injector {
     orders: Sender<Order>,
+    queued: Vec<Request>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -39,22 +46,35 @@ impl Injector {
             targets,
             messages,
             active: BTreeSet::new(),
+            unverified: Vec::new(),
         };
         let thread = std::thread::Builder::new()
             .name("nemesis".to_owned())
             .spawn(move || work.until_stopped(&receiver))?;
         Ok(Injector {
             orders,
+            queued: Vec::new(),
             thread: Some(thread),
         })
     }
 
-    pub fn inject(&self, planned: Planned, view: ClusterView) {
-        // A thread that is gone has said why.
-        let _ = self.orders.send(Order::Inject(Box::new(planned), view));
+    /// Queues a fault until the next [`Injector::flush`].
+    pub fn inject(&mut self, planned: Planned, view: ClusterView) {
+        self.queued.push((planned, view));
     }
 
-    pub fn heal(&self, id: u64) {
+    /// Starts the queued faults together.
+    pub fn flush(&mut self) {
+        if !self.queued.is_empty() {
+            // A thread that is gone has said why.
+            let _ = self
+                .orders
+                .send(Order::Inject(std::mem::take(&mut self.queued)));
+        }
+    }
+
+    pub fn heal(&mut self, id: u64) {
+        self.flush();
         let _ = self.orders.send(Order::Heal(id));
     }
 
@@ -73,31 +93,78 @@ struct Work {
     messages: Messages,
     /// Faults that may have to be lifted yet.
     active: BTreeSet<u64>,
+    unverified: Vec<Request>,
 }
 
 impl Work {
     fn until_stopped(mut self, orders: &Receiver<Order>) {
-        while let Ok(order) = orders.recv() {
-            let message = match order {
-                Order::Stop => break,
-                Order::Inject(planned, view) => {
-                    // One that did not hold may have left something too.
-                    self.active.insert(planned.id);
-                    let done = self.nemesis.inject(&planned, &view, &mut self.targets);
-                    told(planned.id, done.map(injected))
-                }
-                Order::Heal(id) => {
-                    let done = self.heal(id);
-                    told(id, done)
-                }
+        loop {
+            let timeout = match self.unverified.is_empty() {
+                true => Duration::MAX,
+                false => SHUTDOWN_POLL_EVERY,
             };
-            if self.messages.send(message).is_err() {
-                break;
+            match orders.recv_timeout(timeout) {
+                Ok(Order::Inject(faults)) => self.start(faults),
+                Ok(Order::Heal(id)) => {
+                    let done = self.heal(id);
+                    self.report(id, done);
+                }
+                Err(RecvTimeoutError::Timeout) => {}
+                Ok(Order::Stop) | Err(RecvTimeoutError::Disconnected) => break,
             }
+            self.verify();
         }
         if self.nodes.outlive_the_run() {
+            // A node that is still shutting down cannot be restarted yet.
+            while !self.unverified.is_empty() {
+                std::thread::sleep(SHUTDOWN_POLL_EVERY);
+                self.verify();
+            }
             self.heal_the_rest();
         }
+    }
+
+    /// Applies all faults before any is verified, because verification can take seconds.
+    fn start(&mut self, mut faults: Vec<Request>) {
+        let is_group = faults.len() > 1;
+        // Network faults go first: they enter the nodes' namespaces, which a kill can remove.
+        faults.sort_by_key(|(planned, _)| !planned.fault.kind().is_of_links());
+        let mut started = Vec::new();
+        for (planned, view) in faults {
+            // One that did not hold may have left something too.
+            self.active.insert(planned.id);
+            if is_group || planned.fault.is_shutdown() {
+                match self.nemesis.start(&planned, &view, &mut self.targets) {
+                    Ok(applied) => started.extend(applied.then_some(planned.id)),
+                    Err(error) => return self.report(planned.id, Err(error)),
+                }
+            }
+            self.unverified.push((planned, view));
+        }
+        for id in started {
+            self.report(id, Ok(FaultStep::Started));
+        }
+    }
+
+    /// Verifies the faults that are ready. A slow shutdown does not delay other faults.
+    fn verify(&mut self) {
+        let mut faults = std::mem::take(&mut self.unverified);
+        // Kills and pauses go first: they are quick, and probes need to know which nodes are left.
+        faults.sort_by_key(|(planned, _)| planned.fault.kind());
+        for (planned, view) in faults {
+            if planned.fault.is_shutdown() && self.nemesis.is_pending(planned.id, &mut self.targets)
+            {
+                self.unverified.push((planned, view));
+            } else {
+                let done = self.nemesis.inject(&planned, &view, &mut self.targets);
+                self.report(planned.id, done.map(injected));
+            }
+        }
+    }
+
+    fn report(&self, id: u64, done: Result<FaultStep, InjectError>) {
+        // The receiver is gone only after the run has ended.
+        let _ = self.messages.send(told(id, done));
     }
 
     /// A run that was ended in the midst of a fault leaves none to nodes that go on without it.
@@ -150,7 +217,7 @@ fn told(id: u64, done: Result<FaultStep, InjectError>) -> Message {
 mod tests {
     use std::sync::{Arc, Mutex};
 
-    use plimsoll_nemesis::faults::{Aim, AimAt, Fault, FaultKind, Pause};
+    use plimsoll_nemesis::faults::{Aim, AimAt, Fault, FaultKind, Kill, KillHow, Pause};
     use plimsoll_nemesis::inject::{Healed, Installed};
     use tokio::sync::mpsc::unbounded_channel;
 
@@ -209,5 +276,71 @@ mod tests {
             [2],
             "processes end with the run"
         );
+    }
+
+    /// Logs its calls. Its shutdowns never complete.
+    struct Logging(Sender<(&'static str, u64)>);
+
+    impl Nemesis for Logging {
+        fn supports(&self, _: FaultKind) -> bool {
+            true
+        }
+
+        fn start(
+            &mut self,
+            planned: &Planned,
+            _: &ClusterView,
+            _: &mut Targets,
+        ) -> Result<bool, InjectError> {
+            self.0.send(("start", planned.id)).expect("a receiver");
+            Ok(true)
+        }
+
+        fn is_pending(&mut self, _: u64, _: &mut Targets) -> bool {
+            true
+        }
+
+        fn inject(
+            &mut self,
+            planned: &Planned,
+            _: &ClusterView,
+            _: &mut Targets,
+        ) -> Result<Injection, InjectError> {
+            self.0.send(("verify", planned.id)).expect("a receiver");
+            Ok(Injection::Installed(Installed::default()))
+        }
+
+        fn heal(&mut self, id: u64, _: &mut Targets) -> Result<Healed, InjectError> {
+            self.0.send(("heal", id)).expect("a receiver");
+            Ok(Healed::default())
+        }
+    }
+
+    #[test]
+    fn simultaneous_faults_start_before_any_is_verified_and_a_shutdown_blocks_nothing() {
+        let (log, calls) = channel();
+        let (messages, _unread) = unbounded_channel();
+        let mut injector =
+            Injector::start(Box::new(Logging(log)), NodeSet::empty(), messages).expect("a thread");
+        for (id, how) in (1..).zip([KillHow::Term, KillHow::Kill, KillHow::Kill]) {
+            let fault = Fault::Kill(Kill {
+                aim: Aim::default(),
+                how,
+            });
+            injector.inject(
+                Planned {
+                    id,
+                    at_ms: 0,
+                    lasts_ms: 0,
+                    fault,
+                },
+                ClusterView::default(),
+            );
+        }
+        injector.heal(2);
+        injector.stop();
+        let calls: Vec<_> = calls.try_iter().collect();
+        assert_eq!(calls[..3], [("start", 1), ("start", 2), ("start", 3)]);
+        assert_eq!(calls[3..], [("verify", 2), ("verify", 3), ("heal", 2)]);
     }
 }

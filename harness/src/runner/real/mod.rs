@@ -332,6 +332,7 @@ impl Shell {
         for command in commands {
             self.carry_out(command);
         }
+        self.injector.flush();
         if self.violation.is_some() && !had && self.end.is_none() {
             self.stop();
         }

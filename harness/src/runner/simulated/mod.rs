@@ -384,8 +384,8 @@ impl Shell<'_> {
         if let (Some(FaultStep::Installed { proof, .. }), false) = (&mut step, at_its_moment) {
             proof.push_str("; the moment that it waited for did not come");
         }
-        let told = step.map(|step| Event::Fault { id, step });
-        self.events.extend(told);
+        let step = step.unwrap_or(FaultStep::Started);
+        self.events.push_back(Event::Fault { id, step });
     }
 
     fn record(&mut self, mut op: Op) {

@@ -91,6 +91,8 @@ impl Driver for ObjectSession {
                 if let Some(op) = self.cluster.learn(node, report, now_ns) {
                     out.push(Command::Record(Box::new(op)));
                 }
+                let (faults, mut stage) = self.nemesis();
+                faults.record_recovered(&mut stage, out);
             }
             Event::Timer => self.timers.woken(),
             Event::Stop if !self.stopping => {
@@ -216,11 +218,19 @@ impl ObjectSession {
         let clients_end = self.clients_started_ns + self.config.time_limit_ms * MS;
         match self.phase {
             Phase::Setup => self.advance_begin(out),
-            Phase::WarmUp if self.stats.acked > 0 || self.now_ns >= clients_end => {
+            Phase::WarmUp
+                if self.stats.acked > 0
+                    || self.faults.is_script_finished()
+                    || self.now_ns >= clients_end =>
+            {
                 self.enter(Phase::Faults, out);
                 self.timers.set(TimerKind::Phase, clients_end);
             }
-            Phase::Faults if self.now_ns >= clients_end || self.stopping => {
+            Phase::Faults
+                if self.faults.is_script_finished()
+                    || self.now_ns >= clients_end
+                    || self.stopping =>
+            {
                 self.enter(Phase::Heal, out);
                 self.generator = None;
                 let (faults, mut stage) = self.nemesis();

@@ -1,0 +1,206 @@
+//! Parses the `steps` of a scenario file. A key that a step does not use is an error.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_nemesis::faults::{Aim, AimAt};
+use plimsoll_nemesis::schedule::script::{Action, Condition, Span, Step, Wait};
+use serde::de::DeserializeOwned;
+use toml::{Table, Value};
+
+use super::file::{fault, partition, target, time};
+
+const ACTIONS: [&str; 6] = [
+    "inject",
+    "heal",
+    "wait",
+    "sleep",
+    "assign",
+    "for-each-broker",
+];
+const CONDITIONS: &str = "serving, isr-full, isr-shrinks, in-isr, out-of-isr, leader-changes, leader, \
+                          not-leader, acknowledged";
+/// The value of `heal` that means every active fault.
+const ALL_FAULTS: &str = "all";
+
+/// Parses steps.
+///
+/// # Errors
+/// A message that names the first invalid step.
+pub(super) fn parse(tables: Vec<Table>) -> Result<Vec<Step>, String> {
+    Parser::default().steps(tables, "")
+}
+
+#[derive(Default)]
+struct Parser {
+    fault_names: BTreeSet<String>,
+}
+
+impl Parser {
+    fn steps(&mut self, tables: Vec<Table>, prefix: &str) -> Result<Vec<Step>, String> {
+        let step = |(table, position)| {
+            let number = format!("{prefix}{position}");
+            match self.action(Fields(table), &number) {
+                Ok(action) => Ok(Step { number, action }),
+                Err(why) => Err(format!("step {number}: {why}")),
+            }
+        };
+        tables.into_iter().zip(1_u32..).map(step).collect()
+    }
+
+    fn action(&mut self, mut fields: Fields, number: &str) -> Result<Action, String> {
+        let action = if let Some(kind) = fields.take("inject")? {
+            return self.inject(kind, fields);
+        } else if let Some(name) = fields.take("heal")? {
+            self.heal(name)?
+        } else if let Some(name) = fields.take::<String>("wait")? {
+            Action::Wait(Wait {
+                condition: condition(&name, &mut fields)?,
+                partition: fields.partition()?,
+                timeout: fields.span("timeout")?,
+            })
+        } else if let Some(span) = fields.span("sleep")? {
+            Action::Sleep(span)
+        } else if let Some(roles) = fields.take("assign")? {
+            assign(roles, fields.partition()?.as_deref())?
+        } else if let Some(body) = fields.take("for-each-broker")? {
+            if number.contains('.') {
+                return Err("`for-each-broker` cannot be nested".to_owned());
+            }
+            Action::ForEachBroker(self.steps(body, &format!("{number}."))?)
+        } else {
+            return Err(format!("expected one of {}", ACTIONS.join(", ")));
+        };
+        match fields.0.keys().next() {
+            Some(key) => Err(format!("this step does not take `{key}`")),
+            None => Ok(action),
+        }
+    }
+
+    fn inject(&mut self, kind: Value, mut fields: Fields) -> Result<Action, String> {
+        let name: Option<String> = fields.take("name")?;
+        if name.as_deref() == Some(ALL_FAULTS) {
+            return Err(format!("the name \"{ALL_FAULTS}\" is reserved"));
+        }
+        self.fault_names.extend(name.clone());
+        let lasts = fields.span("lasts")?;
+        if fields.0.contains_key("at") || fields.0.insert("kind".to_owned(), kind).is_some() {
+            return Err(
+                "`at` and `kind` belong to [[fault]]; steps use `sleep` and `inject`".to_owned(),
+            );
+        }
+        let raw = fields.0.try_into();
+        let fault = fault(raw.map_err(|e: toml::de::Error| e.message().to_owned())?)?;
+        Ok(Action::Inject { fault, name, lasts })
+    }
+
+    fn heal(&self, name: String) -> Result<Action, String> {
+        if name == ALL_FAULTS {
+            Ok(Action::Heal(None))
+        } else if self.fault_names.contains(&name) {
+            Ok(Action::Heal(Some(name)))
+        } else {
+            Err(format!(
+                "no earlier step injects a fault with name = \"{name}\""
+            ))
+        }
+    }
+}
+
+fn assign(roles: BTreeMap<String, String>, partition: Option<&str>) -> Result<Action, String> {
+    let role = |(name, node): (String, String)| {
+        if !matches!(target(&name), AimAt::Node(_)) {
+            return Err(format!("the name \"{name}\" is reserved"));
+        }
+        let mut aim = Aim::new(target(&node), 0);
+        if matches!(aim.at, AimAt::All | AimAt::Followers) {
+            return Err(format!("{name} must be a single node, not \"{node}\""));
+        }
+        aim.partition = partition.map(str::to_owned);
+        Ok((name, aim))
+    };
+    let roles: Result<_, String> = roles.into_iter().map(role).collect();
+    roles.map(Action::Assign)
+}
+
+fn condition(name: &str, fields: &mut Fields) -> Result<Condition, String> {
+    Ok(match name {
+        "serving" => Condition::Serving(fields.target()?),
+        "isr-full" => Condition::IsrFull,
+        "isr-shrinks" => Condition::IsrShrinks(fields.take("size")?),
+        "in-isr" => Condition::InIsr(fields.target()?),
+        "out-of-isr" => Condition::OutOfIsr(fields.target()?),
+        "leader-changes" => Condition::LeaderChanges,
+        "leader" => Condition::Leader(fields.target()?),
+        "not-leader" => Condition::NotLeader(fields.target()?),
+        "acknowledged" => Condition::Acknowledged(fields.take("count")?.unwrap_or(1)),
+        _ => {
+            return Err(format!(
+                "unknown condition \"{name}\"; use one of {CONDITIONS}"
+            ));
+        }
+    })
+}
+
+/// The keys of a step that have not been read yet.
+struct Fields(Table);
+
+impl Fields {
+    fn take<T: DeserializeOwned>(&mut self, key: &str) -> Result<Option<T>, String> {
+        let value = self.0.remove(key).map(Value::try_into).transpose();
+        value.map_err(|error| format!("`{key}`: {}", error.message()))
+    }
+
+    fn target(&mut self) -> Result<AimAt, String> {
+        let name: Option<String> = self.take("target")?;
+        Ok(target(&name.ok_or("this condition needs a `target`")?))
+    }
+
+    fn partition(&mut self) -> Result<Option<String>, String> {
+        self.0.remove("partition").map(partition).transpose()
+    }
+
+    fn span(&mut self, key: &str) -> Result<Option<Span>, String> {
+        let parse = |value| {
+            span(&value).ok_or_else(|| {
+                format!(
+                    "`{key}` must be a duration such as \"2s\", \"120% session\" or \"50% lag\""
+                )
+            })
+        };
+        self.0.remove(key).map(parse).transpose()
+    }
+}
+
+fn span(value: &Value) -> Option<Span> {
+    match value.as_str().and_then(|text| text.split_once("% ")) {
+        Some((percent, "session")) => percent.parse().ok().map(Span::PercentOfSession),
+        Some((percent, "lag")) => percent.parse().ok().map(Span::PercentOfLag),
+        _ => time(value).ok().map(Span::Millis),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::scenario::Scenario;
+
+    #[test]
+    fn an_invalid_step_is_reported_with_its_number() {
+        for (step, hint) in [
+            ("wait='isr-ful'", "isr-full, isr-shrinks"),
+            ("wait='serving'", "needs a `target`"),
+            ("wait='isr-full', target='n1'", "does not take `target`"),
+            ("wait='isr-full', sleep=1", "does not take `sleep`"),
+            ("sleep='50% sesion'", "120% session"),
+            ("heal='cut'", "no earlier step"),
+            ("inject='kill', at=3", "[[fault]]"),
+            ("inject='kill', targe='n1'", "targe"),
+            ("assign={leader='n1'}", "reserved"),
+            ("assign={A='followers'}", "single node"),
+            ("for-each-broker=[{kill='n1'}]", "2.1: expected one of"),
+        ] {
+            let text = format!("title='t'\nsteps=[{{sleep=1}}, {{{step}}}]");
+            let error = Scenario::parse("mine", &text).expect_err(step).to_string();
+            assert!(error.contains("step 2") && error.contains(hint), "{error}");
+        }
+    }
+}

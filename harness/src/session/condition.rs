@@ -1,0 +1,79 @@
+//! Evaluates the conditions that scenario steps wait for.
+//!
+//! A condition holds only on evidence: a partition that no running broker reports satisfies none.
+
+use plimsoll_nemesis::faults::ClusterView;
+use plimsoll_nemesis::schedule::script::{Condition, Wait};
+
+use super::cluster::{Cluster, PartitionState};
+
+/// What a condition is evaluated against.
+pub(super) struct Observation<'a> {
+    pub cluster: &'a Cluster,
+    /// The nodes that the condition's target referred to when the step began.
+    pub nodes: &'a [String],
+    /// The cluster when the last fault was injected.
+    pub before_fault: &'a ClusterView,
+    /// Writes acknowledged since the step began.
+    pub acked: u64,
+}
+
+impl Observation<'_> {
+    /// Describes the observed state if it does not satisfy the condition.
+    pub fn unmet(&self, wait: &Wait) -> Option<String> {
+        let is_target = |node: &String| self.nodes.contains(node);
+        let first = |holds: &dyn Fn(&PartitionState) -> bool| self.first_failing(wait, 1, holds);
+        let every =
+            |holds: &dyn Fn(&PartitionState) -> bool| self.first_failing(wait, usize::MAX, holds);
+        match &wait.condition {
+            Condition::Serving(_) => {
+                let down = self
+                    .nodes
+                    .iter()
+                    .find(|node| !self.cluster.is_serving(node));
+                down.map(|node| format!("{node} is not serving"))
+            }
+            Condition::Acknowledged(count) => {
+                (self.acked < *count).then(|| format!("{} were acknowledged", self.acked))
+            }
+            Condition::IsrFull => every(&|state| state.is_settled),
+            Condition::IsrShrinks(size) => first(&|state| {
+                state.isr.len() < state.replicas && size.is_none_or(|size| state.isr.len() <= size)
+            }),
+            Condition::InIsr(_) => {
+                first(&|state| self.nodes.iter().all(|node| state.isr.contains(node)))
+            }
+            Condition::OutOfIsr(_) => first(&|state| !state.isr.iter().any(is_target)),
+            Condition::LeaderChanges => first(&|state| {
+                let before = self.before_fault.partitions.get(&state.key);
+                state.leader_confirms && before.is_some_and(|before| before.leader != state.leader)
+            }),
+            Condition::Leader(_) => {
+                first(&|state| state.leader_confirms && state.leader.iter().any(is_target))
+            }
+            Condition::NotLeader(_) => every(&|state| !state.leader.iter().any(is_target)),
+        }
+    }
+
+    /// Checks the partition that the step names, or else the first `count` partitions.
+    fn first_failing(
+        &self,
+        wait: &Wait,
+        count: usize,
+        holds: &dyn Fn(&PartitionState) -> bool,
+    ) -> Option<String> {
+        let is_wanted = |key: &String| wait.partition.as_ref().is_none_or(|wanted| wanted == key);
+        let partitions = self.cluster.partitions().filter(|(_, key)| is_wanted(key));
+        partitions.take(count).find_map(|(partition, key)| {
+            match self.cluster.partition_state(partition) {
+                None => Some(format!("no running broker reports {key}")),
+                Some(state) if holds(&state) => None,
+                Some(state) => Some(format!(
+                    "{key} has leader {} and ISR [{}]",
+                    state.leader.as_deref().unwrap_or("none"),
+                    state.isr.join(", ")
+                )),
+            }
+        })
+    }
+}

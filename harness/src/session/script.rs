@@ -1,0 +1,325 @@
+//! Runs the steps of a scenario in order.
+//!
+//! Consecutive `inject` steps start together, and so do consecutive `heal` steps. Any other step
+//! begins after they are verified. If a step cannot complete, no later step runs and the history
+//! records the reason, so that the run cannot be VALID.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use plimsoll_checkers::SCENARIO_INCOMPLETE;
+use plimsoll_nemesis::faults::{Aim, AimAt, ClusterView, Fault};
+use plimsoll_nemesis::schedule::script::{
+    Action, CURRENT_BROKER, Condition, Script, Span, Step, Wait,
+};
+use plimsoll_nemesis::schedule::{Planned, Timers, UNTIL_HEALED_MS};
+use serde_json::{Value, json};
+
+use super::condition::Observation;
+use super::faults::{Faults, Stage};
+use super::messages::Command;
+use super::timers::TimerKind;
+use super::{Out, record};
+
+const MS: u64 = 1_000_000;
+const CHECK_EVERY_MS: u64 = 20;
+/// Added to the default timeout for controller elections and replica catch-up.
+const TIMEOUT_MARGIN_MS: u64 = 60_000;
+
+enum Progress {
+    /// The step is complete. The value holds the fields of its history line.
+    Done(Value),
+    CheckAgainInMs(u64),
+}
+
+/// The step that is running.
+#[derive(Debug)]
+struct Running {
+    since_ns: u64,
+    acked_before: u64,
+    /// The target of its condition.
+    nodes: Vec<String>,
+}
+
+/// The remaining steps of a scenario.
+#[derive(Debug, Default)]
+pub(super) struct ScriptRunner {
+    steps: VecDeque<Step>,
+    running: Option<Running>,
+    timers: Timers,
+    start_limit_ms: u64,
+    /// Node names by assigned name.
+    roles: BTreeMap<String, String>,
+    /// The name and step number of every injected fault, by fault id.
+    injected: BTreeMap<u64, (Option<String>, String)>,
+    before_fault: Option<ClusterView>,
+    has_failed: bool,
+}
+
+impl ScriptRunner {
+    pub fn new(script: Script) -> Self {
+        Self {
+            steps: script.steps.into(),
+            timers: script.timers,
+            start_limit_ms: script.start_limit_ms,
+            ..Self::default()
+        }
+    }
+
+    pub fn is_finished(&self) -> bool {
+        self.steps.is_empty()
+    }
+
+    /// Runs steps until one has to wait.
+    pub fn advance(&mut self, faults: &mut Faults, stage: &mut Stage<'_>, out: Out<'_>) {
+        self.before_fault
+            .get_or_insert_with(|| stage.cluster.view());
+        let mut previous = None;
+        while let Some(step) = self.steps.pop_front() {
+            let kind = Some(std::mem::discriminant(&step.action));
+            if faults.is_changing() && kind != previous {
+                return self.steps.push_front(step);
+            }
+            match self.run(&step, faults, stage, out) {
+                Ok(Progress::Done(mut line)) => {
+                    line["step"] = step.number.into();
+                    out.push(Command::Record(Box::new(record::nemesis("step", line))));
+                    self.running = None;
+                    previous = kind;
+                }
+                Ok(Progress::CheckAgainInMs(ms)) => {
+                    let at_ns = stage.now_ns.saturating_add(ms.saturating_mul(MS));
+                    stage.timers.set(TimerKind::Fault, at_ns);
+                    return self.steps.push_front(step);
+                }
+                Err(why) => self.fail(&format!("step {} {why}", step.number), out),
+            }
+        }
+    }
+
+    /// Ends the scenario because one of its faults could not be injected.
+    pub fn fault_skipped(&mut self, id: u64, reason: &str, out: Out<'_>) {
+        if let Some((_, step)) = self.injected.get(&id) {
+            self.fail(
+                &format!("step {step} could not inject its fault: {reason}"),
+                out,
+            );
+        }
+    }
+
+    /// Ends the scenario because the clients have stopped.
+    pub fn stop(&mut self, out: Out<'_>) {
+        let Some(step) = self.steps.front() else {
+            return;
+        };
+        let waiting = match &step.action {
+            Action::Wait(wait) => format!(", waiting for {}", wait.condition),
+            _ => String::new(),
+        };
+        let number = &step.number;
+        self.fail(
+            &format!("the run reached --time-limit or was stopped at step {number}{waiting}"),
+            out,
+        );
+    }
+
+    fn fail(&mut self, reason: &str, out: Out<'_>) {
+        self.steps.clear();
+        if !std::mem::replace(&mut self.has_failed, true) {
+            let line = record::nemesis(SCENARIO_INCOMPLETE, json!({ "reason": reason }));
+            out.push(Command::Record(Box::new(line)));
+        }
+    }
+
+    fn run(
+        &mut self,
+        step: &Step,
+        faults: &mut Faults,
+        stage: &Stage<'_>,
+        out: Out<'_>,
+    ) -> Result<Progress, String> {
+        let line = match &step.action {
+            Action::Wait(wait) => return self.wait(wait, stage),
+            Action::Sleep(span) => return Ok(self.sleep(*span, stage)),
+            Action::Assign(roles) => self.assign(roles, stage)?,
+            Action::ForEachBroker(body) => self.unroll(&step.number, body, stage),
+            Action::Inject { fault, name, lasts } => {
+                let planned = self.plan(fault, *lasts, faults.elapsed_ms(stage));
+                self.injected
+                    .insert(planned.id, (name.clone(), step.number.clone()));
+                self.before_fault = Some(stage.cluster.view());
+                let line = json!({ "inject": planned });
+                faults.inject(planned, stage, out);
+                line
+            }
+            Action::Heal(wanted) => {
+                let named = self
+                    .injected
+                    .iter()
+                    .filter(|(_, (name, _))| wanted.is_none() || name == wanted);
+                let ids: Vec<u64> = named
+                    .map(|(id, _)| *id)
+                    .filter(|id| faults.is_active(*id))
+                    .collect();
+                ids.iter().for_each(|id| faults.heal_due(*id, out));
+                json!({ "heal": ids })
+            }
+        };
+        Ok(Progress::Done(line))
+    }
+
+    fn plan(&self, fault: &Fault, lasts: Option<Span>, at_ms: u64) -> Planned {
+        let mut fault = fault.clone();
+        fault.aim_mut().at = self.substitute(&fault.aim().at);
+        Planned {
+            id: self.injected.len() as u64 + 1,
+            at_ms,
+            lasts_ms: lasts.map_or(UNTIL_HEALED_MS, |span| span.ms(&self.timers)),
+            fault,
+        }
+    }
+
+    /// Replaces an assigned name with its node.
+    fn substitute(&self, at: &AimAt) -> AimAt {
+        match at {
+            AimAt::Node(name) => AimAt::Node(self.roles.get(name).unwrap_or(name).clone()),
+            other => other.clone(),
+        }
+    }
+
+    fn resolve(
+        &self,
+        at: &AimAt,
+        partition: Option<&String>,
+        stage: &Stage<'_>,
+    ) -> Result<Vec<String>, String> {
+        let view = stage.cluster.view();
+        if *at == AimAt::All {
+            return Ok(view.brokers);
+        }
+        let mut aim = Aim::new(self.substitute(at), 0);
+        aim.partition = partition.cloned();
+        aim.resolve(&view)
+            .map_err(|why| format!("could not find {at}: {why}"))
+    }
+
+    fn assign(
+        &mut self,
+        roles: &BTreeMap<String, Aim>,
+        stage: &Stage<'_>,
+    ) -> Result<Value, String> {
+        let mut assigned = BTreeMap::new();
+        for (name, aim) in roles {
+            let nodes = self.resolve(&aim.at, aim.partition.as_ref(), stage)?;
+            assigned.extend(nodes.into_iter().map(|node| (name.clone(), node)));
+        }
+        let line = json!({ "assign": assigned });
+        self.roles.extend(assigned);
+        Ok(line)
+    }
+
+    fn unroll(&mut self, number: &str, body: &[Step], stage: &Stage<'_>) -> Value {
+        let brokers = stage.cluster.view().brokers;
+        let rest = std::mem::take(&mut self.steps);
+        for broker in &brokers {
+            let aim = Aim::new(AimAt::Node(broker.clone()), 0);
+            self.steps.push_back(Step {
+                number: number.to_owned(),
+                action: Action::Assign([(CURRENT_BROKER.to_owned(), aim)].into()),
+            });
+            self.steps.extend(body.iter().cloned());
+        }
+        self.steps.extend(rest);
+        json!({ "for_each_broker": brokers })
+    }
+
+    fn sleep(&mut self, span: Span, stage: &Stage<'_>) -> Progress {
+        let running = self
+            .running
+            .get_or_insert_with(|| Running::new(stage, Vec::new()));
+        let ms = span.ms(&self.timers);
+        match ms.saturating_sub(running.elapsed_ms(stage)) {
+            0 => Progress::Done(json!({ "slept_ms": ms })),
+            left_ms => Progress::CheckAgainInMs(left_ms),
+        }
+    }
+
+    fn wait(&mut self, wait: &Wait, stage: &Stage<'_>) -> Result<Progress, String> {
+        let running = match self.running.take() {
+            Some(running) => running,
+            None => Running::new(stage, self.nodes_of(wait, stage)?),
+        };
+        let observation = Observation {
+            cluster: stage.cluster,
+            nodes: &running.nodes,
+            before_fault: self.before_fault.get_or_insert_default(),
+            acked: stage.stats.acked - running.acked_before,
+        };
+        let unmet = observation.unmet(wait);
+        let waited_ms = running.elapsed_ms(stage);
+        // An ISR that was full before the step began says nothing about a node that was just healed.
+        let is_stale = wait.condition == Condition::IsrFull
+            && !stage.cluster.was_polled_since(running.since_ns);
+        let awaited = running.describe(&wait.condition);
+        self.running = Some(running);
+        match unmet {
+            None if !is_stale => Ok(Progress::Done(
+                json!({ "waited_for": awaited, "waited_ms": waited_ms }),
+            )),
+            Some(state) if waited_ms >= self.timeout_ms(wait) => {
+                let seconds = std::time::Duration::from_millis(waited_ms).as_secs_f64();
+                Err(format!(
+                    "timed out after {seconds:.1} s waiting for {awaited}: {state}"
+                ))
+            }
+            _ => Ok(Progress::CheckAgainInMs(CHECK_EVERY_MS)),
+        }
+    }
+
+    fn nodes_of(&self, wait: &Wait, stage: &Stage<'_>) -> Result<Vec<String>, String> {
+        let Some(at) = wait.condition.target() else {
+            return Ok(Vec::new());
+        };
+        let nodes = self.resolve(at, wait.partition.as_ref(), stage)?;
+        let brokers = stage.cluster.view().brokers;
+        match nodes.iter().find(|node| !brokers.contains(node)) {
+            Some(node) => Err(format!("cannot wait for {node}, which is not a broker")),
+            None => Ok(nodes),
+        }
+    }
+
+    /// Kafka shrinks an ISR within 1.5 times the lag limit, and a new controller restarts all sessions.
+    fn timeout_ms(&self, wait: &Wait) -> u64 {
+        let timers = &self.timers;
+        let both_ms = timers
+            .session_timeout_ms
+            .saturating_add(timers.replica_lag_time_max_ms);
+        let default_ms = both_ms.saturating_mul(2).saturating_add(TIMEOUT_MARGIN_MS);
+        match (wait.timeout, &wait.condition) {
+            (Some(span), _) => span.ms(timers),
+            (None, Condition::Serving(_)) => default_ms.max(self.start_limit_ms),
+            (None, _) => default_ms,
+        }
+    }
+}
+
+impl Running {
+    fn new(stage: &Stage<'_>, nodes: Vec<String>) -> Self {
+        Self {
+            since_ns: stage.now_ns,
+            acked_before: stage.stats.acked,
+            nodes,
+        }
+    }
+
+    fn elapsed_ms(&self, stage: &Stage<'_>) -> u64 {
+        (stage.now_ns - self.since_ns) / MS
+    }
+
+    fn describe(&self, condition: &Condition) -> String {
+        let nodes = self.nodes.join(", ");
+        match condition.target().filter(|at| at.to_string() != nodes) {
+            Some(at) => format!("{condition} ({at} = {nodes})"),
+            None => condition.to_string(),
+        }
+    }
+}
