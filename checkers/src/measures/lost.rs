@@ -1,7 +1,10 @@
 //! The acknowledged records that are gone, with what a person asks about each.
 
+use std::cell::OnceCell;
+
 use serde::Serialize;
 
+use super::acknowledger::{Ack, LeaderTerms};
 use crate::anomalies;
 use crate::facts::faults::FaultWindow;
 use crate::facts::records::Send;
@@ -24,6 +27,9 @@ pub struct LostRecord {
     pub acked_ns: u64,
     /// Node that acknowledged it.
     pub node: Option<String>,
+    /// Whether `node` was inferred from the observed leaders because the client did not report it.
+    #[serde(default)]
+    pub node_inferred: bool,
     /// What stands at that offset in the end.
     pub instead: Option<i64>,
     /// Whether that is the barrier, which the harness itself wrote after the faults.
@@ -41,6 +47,7 @@ pub struct LostRecord {
 }
 
 pub(super) fn list(facts: &Facts<'_>) -> Vec<LostRecord> {
+    let terms = OnceCell::new();
     let mut lost = Vec::new();
     for partition in &facts.partitions {
         if partition.verified() {
@@ -48,18 +55,33 @@ pub(super) fn list(facts: &Facts<'_>) -> Vec<LostRecord> {
                 .sends
                 .iter()
                 .filter(|send| partition.is_lost(send));
-            lost.extend(sends.map(|send| record(facts, partition, send)));
+            lost.extend(sends.map(|send| record(facts, &terms, partition, send)));
         } else {
             let passed = anomalies::passed_over(partition).into_iter();
-            lost.extend(passed.map(|(send, _)| record(facts, partition, send)));
+            lost.extend(passed.map(|(send, _)| record(facts, &terms, partition, send)));
         }
     }
     lost.sort_by_key(|record| (record.acked_ns, record.op));
     lost
 }
 
-fn record(facts: &Facts<'_>, partition: &Partition<'_>, send: &Send) -> LostRecord {
+fn record<'h>(
+    facts: &Facts<'h>,
+    terms: &OnceCell<LeaderTerms<'h>>,
+    partition: &Partition<'_>,
+    send: &Send,
+) -> LostRecord {
     let ack = facts.op(send.ret);
+    let node = ack.node.as_deref().or_else(|| {
+        terms
+            .get_or_init(|| LeaderTerms::of(facts.history))
+            .acknowledger(&Ack {
+                key: partition.key,
+                offset: send.offset?,
+                value: send.value,
+                during_ns: facts.op(send.invoke).time..=ack.time,
+            })
+    });
     let place = send.offset.and_then(|offset| partition.offsets.of(offset));
     let on = facts
         .windows
@@ -67,7 +89,7 @@ fn record(facts: &Facts<'_>, partition: &Partition<'_>, send: &Send) -> LostReco
         .filter(|window| window.contains(ack.time));
     let faults: Vec<u64> = on.map(|window| window.id).collect();
     let near = match faults.is_empty() {
-        true => Near::find(&facts.windows, ack.time, ack.node.as_deref()),
+        true => Near::find(&facts.windows, ack.time, node),
         false => Near::default(),
     };
     let instead = place
@@ -78,7 +100,8 @@ fn record(facts: &Facts<'_>, partition: &Partition<'_>, send: &Send) -> LostReco
         value: send.value,
         offset: send.offset,
         acked_ns: ack.time,
-        node: ack.node.clone(),
+        node: node.map(str::to_owned),
+        node_inferred: node.is_some() && ack.node.is_none(),
         instead,
         instead_is_barrier: instead.is_some_and(|value| partition.is_barrier(value)),
         faults,

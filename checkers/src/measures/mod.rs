@@ -1,5 +1,6 @@
 //! What is counted and never accused.
 
+mod acknowledger;
 mod availability;
 mod counts;
 mod latency;

@@ -6,6 +6,7 @@
 //! does not bear out is said to be unknown.
 
 mod in_order;
+mod later_leader;
 mod never_came;
 mod questions;
 mod recovery;
@@ -34,6 +35,7 @@ pub use rows::lost_csv;
 pub use spread::{after, outage};
 pub use stage::{Loss, Stage, fault_of};
 
+use later_leader::LaterLeaders;
 use recovery::{by_kind, recoveries};
 use sightings::Sightings;
 use succession::Succession;
@@ -98,12 +100,15 @@ impl LossReport {
         let succession = disk.map(Succession::of);
         let measures = &verdict.measures;
         let begun_ns = begun_ns(history, verdict);
+        let later_leaders = LaterLeaders::of(history, &sightings, &measures.lost);
         let stage = |record: &plimsoll_checkers::LostRecord| {
             let begun_ns = begun_ns.get(&record.op).copied();
             let told = stage::stage_of(record, begun_ns.unwrap_or(0), &sightings, verdict);
             let by_disks = || succession.as_ref().and_then(|disks| disks.told(record));
             match told.stage {
-                Stage::Unknown => by_disks().unwrap_or(told),
+                Stage::Unknown => by_disks()
+                    .or_else(|| later_leaders.loss(record))
+                    .unwrap_or(told),
                 _ => told,
             }
         };

@@ -5,7 +5,7 @@ use plimsoll_checkers::promise::{Acks, Settings};
 use plimsoll_checkers::{Measures, Verdict};
 use serde::Serialize;
 
-use super::LossReport;
+use super::{LossReport, Recovery};
 use crate::report::numbers::{count, counted, duration_ms, share};
 
 /// One question.
@@ -143,6 +143,11 @@ impl Run<'_> {
         if restarts.is_empty() {
             return None;
         }
+        if let Some(why) = restarts.iter().find_map(|one| self.not_rolling(one)) {
+            return Some(format!(
+                "This run was not a rolling restart: {why}. Use `plimsoll scenario rolling-restart`."
+            ));
+        }
         let lost: u64 = restarts.iter().map(|one| one.all_lost()).sum();
         let outage = restarts
             .iter()
@@ -154,6 +159,27 @@ impl Run<'_> {
             capital(&counted(restarts.len() as u64, "controlled shutdown")),
             counted(lost, "acknowledged record"),
             duration_ms(outage as f64)
+        ))
+    }
+
+    /// Why a shutdown says nothing about restarting one broker at a time in a healthy cluster.
+    fn not_rolling(&self, shutdown: &Recovery) -> Option<String> {
+        let nodes = shutdown.targets.join(", ");
+        if shutdown.targets.len() > 1 {
+            return Some(format!("{nodes} were shut down together"));
+        }
+        let outlasts =
+            |one: &Recovery, other: &Recovery| one.to_ns.is_none_or(|to_ns| to_ns > other.from_ns);
+        let mut others = self
+            .losses
+            .recoveries
+            .iter()
+            .filter(|other| other.id != shutdown.id);
+        let other = others.find(|other| outlasts(other, shutdown) && outlasts(shutdown, other))?;
+        Some(format!(
+            "{nodes} was down during the {} of {}",
+            other.fault,
+            other.targets.join(", ")
         ))
     }
 

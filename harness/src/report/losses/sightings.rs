@@ -132,11 +132,28 @@ impl Sightings {
         Some(&holder.0)
     }
 
-    /// The epoch in which a node last said, up to a moment, that it leads.
+    /// The epoch that a node was leading according to its last report before a moment.
+    pub fn epoch_leading(&self, key: &str, node: &str, time_ns: u64) -> Option<i64> {
+        let last = self
+            .until(key, time_ns)
+            .iter()
+            .rfind(|one| one.node == node)?;
+        last.leads.then_some(last.epoch)
+    }
+
+    /// The epoch in which a node acknowledged a write at a moment. A new leader can do so before it is
+    /// first observed to lead.
     pub fn epoch_led(&self, key: &str, node: &str, until_ns: u64) -> Option<i64> {
-        let upto = self.until(key, until_ns).iter().rev();
-        let mut claims = upto.filter(|one| one.node == node && one.leads);
-        claims.next().map(|one| one.epoch)
+        let (before, after) = self.at(key).split_at(self.until(key, until_ns).len());
+        let next = || {
+            after
+                .iter()
+                .find(|one| one.node == node)
+                .filter(|one| one.leads)
+        };
+        let earlier = || before.iter().rfind(|one| one.node == node && one.leads);
+        self.epoch_leading(key, node, until_ns)
+            .or_else(|| Some(next().or_else(earlier)?.epoch))
     }
 
     /// The leader of the newest epoch known at a moment, by its number.

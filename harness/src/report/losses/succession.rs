@@ -86,6 +86,7 @@ mod tests {
             node: Some("n1".to_owned()),
             instead,
             instead_is_barrier: false,
+            node_inferred: false,
             faults: Vec::new(),
             before_fault: None,
             after_fault: None,

@@ -157,10 +157,20 @@ fn a_record_that_a_follower_had_was_truncated_at_the_fail_over() {
 }
 
 #[test]
-fn where_no_log_end_decides_the_stage_is_unknown() {
+fn where_no_log_end_decides_a_read_from_the_next_leader_does() {
     // The next leader is first seen when its log has already grown past the offset.
     let script = fail_over().seen(2500, 2, 2, 2, 5, "[2]");
     let history = script
+        .acked(2600, 1, 3, 1, "n2")
+        .end(4000, "[0,1],[1,3],[2,-1]", 2)
+        .history();
+    let report = LossReport::new(&history, &verdict_of(&history), None);
+    assert_eq!(report.losses[0].stage, Stage::NotOnLaterLeader);
+}
+
+#[test]
+fn without_a_later_leader_the_stage_is_unknown() {
+    let history = fail_over()
         .acked(2600, 1, 3, 1, "n2")
         .end(4000, "[0,1],[1,3],[2,-1]", 2)
         .history();
@@ -349,4 +359,48 @@ fn the_page_says_in_plain_sentences_what_the_faults_had_to_do_with_the_losses() 
     let page = page_of(&acknowledged().end(4000, "[0,1],[1,2],[2,-1]", 2).history());
     assert!(page.contains("No fault was injected."), "{page}");
     assert!(!page.contains("acked, later lost") && !page.contains("node killed</span>"));
+}
+
+#[test]
+fn the_acknowledging_broker_is_inferred_only_if_one_leader_fits() {
+    // n2 is elected while n1 still believes that it leads.
+    let inferred = |n2_log_end: i64| {
+        let script = acknowledged()
+            .seen(950, 2, 2, 2, n2_log_end, "[2]")
+            .acked(2600, 1, 3, 1, "n2")
+            .end(4000, "[0,1],[1,3],[2,-1]", 2);
+        let text = script.text().replace(r#""node":"n1","acks""#, r#""acks""#);
+        let history = formats::read(text.as_bytes()).expect("a history");
+        let lost = verdict_of(&history).measures.lost[0].clone();
+        (lost.node, lost.node_inferred)
+    };
+    assert_eq!(inferred(1), (Some("n1".to_owned()), true));
+    assert_eq!(inferred(2), (None, false));
+}
+
+#[test]
+fn overlapping_shutdowns_are_not_presented_as_a_rolling_restart() {
+    let answer = |events: [(u64, &str); 5]| {
+        let mut script = acknowledged();
+        for (at_ms, (id, phase)) in (1000..).zip(events) {
+            let value = format!(r#"{{"id":{id},"phase":"{phase}","targets":["n{id}"]}}"#);
+            script = script.nemesis(at_ms, "shutdown", &value);
+        }
+        let history = taken_over(script);
+        let questions = LossReport::new(&history, &verdict_of(&history), None).questions;
+        let asked = questions
+            .into_iter()
+            .find(|one| one.question.contains("rolling"));
+        asked.expect("an answer").answer
+    };
+    let mut events = [
+        (1, "installed"),
+        (1, "healed"),
+        (2, "started"),
+        (2, "installed"),
+        (2, "healed"),
+    ];
+    assert!(answer(events).starts_with("2 controlled shutdowns"));
+    events.swap(1, 2);
+    assert!(answer(events).contains("n1 was down during the shutdown of n2"));
 }

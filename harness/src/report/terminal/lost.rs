@@ -57,5 +57,14 @@ pub(super) fn ranges(verdict: &Verdict, losses: &LossReport, columns: usize) -> 
         true => format!("Lost records, the largest {} of {all_ranges}:", shown.len()),
         false => format!("Lost records, in {all_ranges}:"),
     };
-    format!("\n{title}\n{table}\n")
+    let note = match verdict
+        .measures
+        .lost
+        .iter()
+        .any(|record| record.node_inferred)
+    {
+        true => "The acknowledging broker is inferred from observed leaders and offsets.\n",
+        false => "",
+    };
+    format!("\n{title}\n{table}\n{note}")
 }
