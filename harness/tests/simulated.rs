@@ -95,6 +95,82 @@ fn a_search_finds_a_known_bug_and_keeps_the_first_run_that_shows_it() {
 }
 
 #[test]
+fn bundled_scenarios_reach_their_conditions_with_short_and_with_kafkas_default_timers() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let list = String::from_utf8(plimsoll(folder.path(), "scenario --list").stdout).expect("text");
+    let rows = list.lines().skip(1).take_while(|row| !row.is_empty());
+    let simulated = rows.filter(|row| !row.contains("[kafka") && !row.contains("[postgresql"));
+    let names: Vec<&str> = simulated
+        .filter_map(|row| row.split_whitespace().next())
+        .collect();
+    assert!(names.len() >= 15, "{list}");
+    for name in names {
+        for timers in ["", "--session-timeout 9s --replica-lag-time-max 30s"] {
+            let line = format!("scenario {name} --simulate --seed 1 --rate 30 {timers}");
+            let output = plimsoll(folder.path(), &line);
+            let text = said(&output);
+            assert!(
+                output.status.success() && text.contains("As expected"),
+                "{line}: {text}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_rolling_restart_stops_each_broker_only_after_the_previous_one_serves() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let line = "scenario rolling-restart --simulate --nodes 5 --seed 1 --rate 30 --format json";
+    let output = plimsoll(folder.path(), line);
+    let verdict: serde_json::Value = serde_json::from_slice(&output.stdout).expect("a verdict");
+    let windows = verdict["fault_windows"].as_array().expect("a list");
+    let targets: Vec<_> = windows
+        .iter()
+        .filter_map(|one| one["targets"][0].as_str())
+        .collect();
+    assert_eq!(targets, ["n1", "n2", "n3", "n4", "n5"].repeat(2));
+    let ns = |time: &serde_json::Value| time.as_u64().expect("a time");
+    assert!(
+        windows
+            .windows(2)
+            .all(|pair| ns(&pair[0]["to_ns"]) < ns(&pair[1]["from_ns"]))
+    );
+}
+
+#[test]
+fn a_scenario_that_does_not_reach_its_last_step_is_unknown() {
+    let folder = tempfile::tempdir().expect("a folder");
+    for (step, options, reason) in [
+        (
+            "{wait='isr-shrinks', timeout=1}",
+            "",
+            "waiting for the ISR to shrink: log-0 has leader",
+        ),
+        (
+            "{wait='leader-changes', timeout=1}",
+            "--workload register",
+            "step 2 timed out",
+        ),
+        ("{sleep=9}", "--time-limit 3", "--time-limit"),
+        (
+            "{inject='kill', target='n1'}, {inject='kill', target='n1'}",
+            "",
+            "step 3 could not inject",
+        ),
+    ] {
+        let text = format!("title='t'\nsteps=[{{wait='acknowledged', count=20}}, {step}]");
+        std::fs::write(folder.path().join("s.toml"), text).expect("room");
+        let run = format!("scenario s.toml --simulate --seed 1 --rate 50 {options}");
+        for line in [run.as_str(), "check results/latest"] {
+            let output = plimsoll(folder.path(), &format!("{line} --format json"));
+            assert_eq!(output.status.code(), Some(2), "{step}: {}", said(&output));
+            let verdict = String::from_utf8_lossy(&output.stdout);
+            assert!(verdict.contains(reason), "{step}: {verdict}");
+        }
+    }
+}
+
+#[test]
 fn each_bug_of_the_zoo_is_found_by_the_search_that_is_stated_for_it() {
     let folder = tempfile::tempdir().expect("a folder");
     let listed = plimsoll(folder.path(), "zoo --format json");

@@ -19,6 +19,15 @@ const WITHOUT_EFFECT: [&str; 10] = [
     "where",
 ];
 
+/// Options that steps adapt to, because they wait for conditions.
+const WITHOUT_EFFECT_ON_STEPS: [&str; 5] = [
+    "rate",
+    "replica-lag-time-max",
+    "session-timeout",
+    "system",
+    "time-limit",
+];
+
 /// What is expected with one option as it is here: "acks=1".
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Condition {
@@ -60,7 +69,11 @@ impl Scenario {
                 .map(|(_, value)| value)
         };
         let changes = given.iter().filter(|(name, value)| {
-            !WITHOUT_EFFECT.contains(&name.as_str()) && own(name) != Some(value)
+            let is_named = self.expect_loss_with.iter().any(|one| one.option == *name);
+            let adapts = !self.steps.is_empty()
+                && !is_named
+                && WITHOUT_EFFECT_ON_STEPS.contains(&name.as_str());
+            !adapts && !WITHOUT_EFFECT.contains(&name.as_str()) && own(name) != Some(value)
         });
         let mut applies = None;
         for (name, value) in changes {

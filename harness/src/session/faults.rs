@@ -340,7 +340,7 @@ mod tests {
     use plimsoll_nemesis::schedule::{ScheduleSettings, Timers as Aims};
 
     use super::*;
-    use crate::session::{NodeInfo, NodeReport};
+    use crate::session::{NodeInfo, NodeReport, ReplicaReport};
 
     /// Kills without an end, and what they do to one node that is slow to come back.
     struct Kills {
@@ -441,5 +441,33 @@ mod tests {
         let mut kills = Kills::new(true);
         assert_eq!(kills.next_within(5_000), Some(1));
         assert_eq!(kills.next_within(5_000), Some(2));
+    }
+
+    #[test]
+    fn a_kill_ends_only_when_the_restarted_node_reports_its_replicas() {
+        let mut kills = Kills::new(false);
+        let replica = ReplicaReport {
+            topic: "t".to_owned(),
+            ..ReplicaReport::default()
+        };
+        let serving = NodeReport {
+            partitions: vec![replica],
+            ..NodeReport::default()
+        };
+        kills.cluster.learn(0, Some(serving.clone()), 0);
+        assert_eq!(kills.next_within(5_000), Some(1));
+        let asked_before_restart = NodeReport {
+            took_ms: 5,
+            ..serving.clone()
+        };
+        for (report, healed) in [
+            (Some(asked_before_restart), 0),
+            (None, 0),
+            (Some(NodeReport::default()), 0),
+            (Some(serving), 1),
+        ] {
+            kills.cluster.learn(0, report, kills.now_ns);
+            assert_eq!(kills.with(Faults::record_recovered).len(), healed);
+        }
     }
 }
