@@ -17,6 +17,14 @@ use crate::settings::{
 };
 use crate::systems::{Description, Layout};
 
+/// Options of a scenario that do not apply to a compose cluster. Steps adapt to the cluster instead.
+const FIXED_BY_COMPOSE: [&str; 4] = [
+    "nodes",
+    "controllers",
+    "session-timeout",
+    "replica-lag-time-max",
+];
+
 /// One checked invocation of `test`.
 #[derive(Clone, Debug)]
 pub struct Invocation {
@@ -69,6 +77,11 @@ impl Invocation {
             found.expect_with(&given(&matches));
             if let Some(why) = not_simulated(&found, &args, &matches) {
                 return Err(usage(&why));
+            }
+            if matches!(args.system, SystemChoice::Compose(_)) && !found.steps.is_empty() {
+                found
+                    .options
+                    .retain(|(name, _)| !FIXED_BY_COMPOSE.contains(&name.as_str()));
             }
             merged = with_defaults(&found.options, &matches, &merged);
             scenario = Some(found);

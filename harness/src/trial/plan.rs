@@ -163,7 +163,10 @@ impl Plan<'_> {
 
     pub fn schedule(&self) -> Schedule {
         if let Some(scenario) = &self.invocation.scenario {
-            return scenario.schedule(self.effective.timers(), self.found.description.start_limit.ms);
+            return scenario.schedule(
+                self.configured_timers(),
+                self.found.description.start_limit.ms,
+            );
         }
         self.random_schedule()
     }

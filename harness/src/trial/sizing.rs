@@ -58,6 +58,11 @@ impl Plan<'_> {
         timers(self.args(), self.effective.controller_failover_ms)
     }
 
+    /// The timers without an allowance for controller failover.
+    pub(super) fn configured_timers(&self) -> Timers {
+        timers(self.args(), 0)
+    }
+
     pub(super) fn settle_limit_ms(&self) -> u64 {
         let timers = self.timers();
         let recovery_ms = timers.session_timeout_ms + timers.replica_lag_time_max_ms;
