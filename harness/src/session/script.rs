@@ -22,6 +22,8 @@ use super::{Out, record};
 
 const MS: u64 = 1_000_000;
 const CHECK_EVERY_MS: u64 = 20;
+/// How long the first step waits for leaders to be observed. Leaderless stores never have one.
+const FIRST_OBSERVATION_MS_MAX: u64 = 5_000;
 /// Added to the default timeout for controller elections and replica catch-up.
 const TIMEOUT_MARGIN_MS: u64 = 60_000;
 
@@ -71,8 +73,19 @@ impl ScriptRunner {
 
     /// Runs steps until one has to wait.
     pub fn advance(&mut self, faults: &mut Faults, stage: &mut Stage<'_>, out: Out<'_>) {
-        self.before_fault
-            .get_or_insert_with(|| stage.cluster.view());
+        if self.before_fault.is_none() {
+            let view = stage.cluster.view();
+            let has_leaders = view
+                .partitions
+                .values()
+                .all(|partition| partition.leader.is_some());
+            if !has_leaders && faults.elapsed_ms(stage) < FIRST_OBSERVATION_MS_MAX {
+                return stage
+                    .timers
+                    .set(TimerKind::Fault, stage.now_ns + CHECK_EVERY_MS * MS);
+            }
+            self.before_fault = Some(view);
+        }
         let mut previous = None;
         while let Some(step) = self.steps.pop_front() {
             let kind = Some(std::mem::discriminant(&step.action));
