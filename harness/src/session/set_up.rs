@@ -17,6 +17,8 @@ const TIMEOUT_MS: u64 = 3000;
 #[derive(Debug, Default)]
 pub struct Setup {
     begun: bool,
+    /// The limit counts from the first request, since starting the client libraries may have taken long.
+    deadline_ns: u64,
     topic_exists: bool,
     creation: TopicCreation,
     attempts: usize,
@@ -54,7 +56,7 @@ impl Session {
             faults.start(&mut stage);
             self.start_clients(out);
             self.set_warm_up_limit();
-        } else if self.now_ns > self.config.setup_limit_ms * MS {
+        } else if self.now_ns > self.setup.deadline_ns {
             out.push(self.give_up_set_up());
         }
     }
@@ -139,8 +141,9 @@ impl Session {
             let value = serde_json::json!({ "node": node.name, "incarnation": 1 });
             out.push(Command::Record(Box::new(record::nemesis("start", value))));
         }
-        let limit = self.config.setup_limit_ms * MS;
-        self.timers.set(TimerKind::Phase, limit + MS);
+        self.setup.deadline_ns = self.now_ns + self.config.setup_limit_ms * MS;
+        self.timers
+            .set(TimerKind::Phase, self.setup.deadline_ns + MS);
         self.set_up(out);
         for side in 0..self.sides.len() {
             self.refresh(side, out);
