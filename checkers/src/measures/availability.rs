@@ -118,7 +118,12 @@ fn both<'h>(facts: &Facts<'h>, counts: impl Fn(&Op) -> bool + Copy) -> Both<'h> 
 fn writes<'h>(facts: &Facts<'h>, counts: impl Fn(&Op) -> bool + Copy) -> ByPartition<'h> {
     let partitions = facts.partitions.iter();
     partitions
-        .map(|one| (one.key, writes_of(facts, one, counts).finish()))
+        .map(|one| {
+            (
+                one.key,
+                writes_of(facts, one, counts).finish(&facts.windows),
+            )
+        })
         .collect()
 }
 
@@ -216,7 +221,9 @@ fn reads<'h>(facts: &Facts<'h>, counts: impl Fn(&Op) -> bool) -> ByPartition<'h>
         }
     }
     let by_key = by_key.into_iter();
-    by_key.map(|(key, reads)| (key, reads.finish())).collect()
+    by_key
+        .map(|(key, reads)| (key, reads.finish(&facts.windows)))
+        .collect()
 }
 
 fn in_ms(ns: u64) -> u64 {

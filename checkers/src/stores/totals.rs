@@ -55,27 +55,24 @@ fn outage_ms(recorded: &Recorded<'_>, accesses: &[&Access]) -> Option<u64> {
         .filter(|(position, _)| *position != NEVER)
         .collect();
     events.sort_unstable_by_key(|(position, _)| *position);
-    let started_ns = startup_end_ns(recorded)?;
     let mut outages = Outages::default();
     for (position, access) in events {
-        let time = recorded.op(position).time.max(started_ns);
+        let time = recorded.op(position).time;
         match (position == access.inv, access.is_answered()) {
             (true, _) => outages.ask(time),
             (false, true) => outages.serve(time),
             (false, false) => outages.refuse(time),
         }
     }
-    let total_ns: u64 = outages.finish().iter().map(|(from, to)| to - from).sum();
-    (!accesses.is_empty()).then_some(total_ns / 1_000_000)
-}
-
-/// Startup is not an outage. It ends with the first response or the first fault.
-fn startup_end_ns(recorded: &Recorded<'_>) -> Option<u64> {
-    let answered = recorded
-        .accesses
+    let faults: Vec<_> = recorded
+        .faults
         .iter()
-        .filter(|access| access.is_answered());
-    let responses = answered.map(|access| recorded.op(access.end).time);
-    let faults = recorded.faults.iter().map(|fault| fault.window.from_ns);
-    responses.chain(faults).min()
+        .map(|fault| fault.window.clone())
+        .collect();
+    let total_ns: u64 = outages
+        .finish(&faults)
+        .iter()
+        .map(|(from, to)| to - from)
+        .sum();
+    (!accesses.is_empty()).then_some(total_ns / 1_000_000)
 }

@@ -6,6 +6,7 @@ use super::service::Service;
 use super::{LogStream, Streamed};
 use crate::anomalies::Guarantee;
 use crate::consistency::{Consistency, convergence_ms};
+use crate::facts::faults::FaultWindow;
 use crate::measures::{Availability, Both, Counted, Lag, Measures, by_window};
 use crate::models::Level;
 
@@ -86,9 +87,9 @@ impl LogStream {
         let mut by_place = vec![Both::default(); self.places.names.len()];
         let mut all = Both::default();
         for (partition, key) in self.partitions.into_iter().zip(&self.names) {
-            add(&mut all, key, partition.service, partition.named);
+            add(&mut all, key, partition.service, partition.named, windows);
             for (place, service) in by_place.iter_mut().zip(partition.by_place) {
-                add(place, key, service, partition.named);
+                add(place, key, service, partition.named, windows);
             }
         }
         let places = self.places.names.into_iter().zip(by_place);
@@ -111,11 +112,17 @@ impl LogStream {
     }
 }
 
-fn add<'k>(both: &mut Both<'k>, key: &'k str, service: Service, named: bool) {
+fn add<'k>(
+    both: &mut Both<'k>,
+    key: &'k str,
+    service: Service,
+    named: bool,
+    faults: &[FaultWindow],
+) {
     if named {
-        both.writes.insert(key, service.writes.finish());
+        both.writes.insert(key, service.writes.finish(faults));
     }
-    if let Some(reads) = service.reads.finish() {
+    if let Some(reads) = service.reads.finish(faults) {
         both.reads.insert(key, reads);
     }
 }

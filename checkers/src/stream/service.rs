@@ -1,5 +1,6 @@
 //! Who waits for answers of a partition: availability as it is met.
 
+use crate::facts::faults::FaultWindow;
 use crate::measures::Outages;
 
 /// Writes and reads of one partition, by all clients or by those of one place.
@@ -51,9 +52,9 @@ impl Reads {
     }
 
     /// All outages, where anybody read.
-    pub(super) fn finish(mut self) -> Option<Vec<(u64, u64)>> {
+    pub(super) fn finish(mut self, faults: &[FaultWindow]) -> Option<Vec<(u64, u64)>> {
         self.count_asked();
-        self.any.then(|| self.outages.finish())
+        self.any.then(|| self.outages.finish(faults))
     }
 
     #[inline]
@@ -81,6 +82,8 @@ mod tests {
     fn final_reads_leave_no_trace_in_the_outages_of_consumers() {
         let mut reads = Reads::default();
         reads.ask(1, 0);
+        reads.serve(0);
+        reads.ask(1, 0);
         reads.ask(2, S);
         reads.refuse(2, 2 * S);
         reads.serve(3 * S);
@@ -89,7 +92,7 @@ mod tests {
         assert_eq!(reads.forget(7), Ok(()));
         reads.refuse(8, 6 * S);
         assert_eq!(
-            reads.clone().finish(),
+            reads.clone().finish(&[]),
             Some(vec![(0, 3 * S), (5 * S, 6 * S)])
         );
         reads.ask(9, 7 * S);
@@ -102,6 +105,6 @@ mod tests {
         let mut reads = Reads::default();
         reads.ask(1, 0);
         assert_eq!(reads.forget(1), Ok(()));
-        assert_eq!(reads.finish(), None);
+        assert_eq!(reads.finish(&[]), None);
     }
 }
