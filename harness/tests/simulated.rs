@@ -4,7 +4,11 @@
 mod summaries;
 
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::{Command, Output, Stdio};
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 
 fn plimsoll(folder: &Path, line: &str) -> Output {
     let output = Command::new(env!("CARGO_BIN_EXE_plimsoll"))
@@ -42,6 +46,38 @@ fn the_same_seed_gives_the_same_history_to_the_byte_and_another_one_another() {
         assert!(first.iter().filter(|byte| **byte == b'\n').count() > 5_000);
         assert!(first == run(3, "second"), "{faults}");
         assert!(first != run(4, "third"), "{faults}");
+    }
+}
+
+/// Whether the journal of a run in `results` records a healed fault.
+fn has_healed_a_fault(results: &Path) -> bool {
+    let runs = std::fs::read_dir(results).into_iter().flatten().flatten();
+    runs.filter_map(|run| std::fs::read_to_string(run.path().join("history.jsonl")).ok())
+        .any(|journal| journal.contains("\"healed\""))
+}
+
+#[test]
+fn ctrl_c_ends_a_simulated_run_with_a_verdict() {
+    for workload in ["log", "register"] {
+        let folder = tempfile::tempdir().expect("a directory");
+        let mut run = Command::new(env!("CARGO_BIN_EXE_plimsoll"))
+            .args("test --simulate --time-limit 1h --rate 50 --faults delay --seed 1".split(' '))
+            .args(["--format", "json", "--workload", workload])
+            .current_dir(folder.path())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .expect("it starts");
+        while !has_healed_a_fault(&folder.path().join("results")) {
+            assert_eq!(run.try_wait().expect("a status"), None);
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        let pid = Pid::from_raw(run.id().try_into().expect("a pid"));
+        kill(pid, Signal::SIGINT).expect("it is running");
+        let output = run.wait_with_output().expect("it ends");
+        assert_eq!(output.status.code(), Some(0), "{}", said(&output));
+        let verdict: serde_json::Value = serde_json::from_slice(&output.stdout).expect("a verdict");
+        assert!(verdict["stopped"].is_string(), "{verdict}");
     }
 }
 

@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 use std::panic::AssertUnwindSafe;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, anyhow};
 use clap::{Args, FromArgMatches};
@@ -24,6 +24,7 @@ use super::{conclude, drawn_seed, failure};
 use crate::evidence;
 use crate::exit::Exit;
 use crate::journal::{Digest, Recorder};
+use crate::runner::real::stop::StopFlags;
 use crate::runner::simulated::{self, Coverage, Ended as Played, Journal, Run};
 use crate::runner::{Ended, Live, TestBedError};
 use crate::session::Driver;
@@ -71,15 +72,19 @@ fn plan(
 /// Runs with a journal in the run's folder.
 fn recorded(plan: &Plan<'_>) -> anyhow::Result<Ended> {
     let args = &plan.invocation.args;
-    let stage = Stage::new(plan)?;
+    let signals = StopFlags::listen().context("installing signal handlers")?;
+    let stage = Stage {
+        stop: Some(&signals.early),
+        ..Stage::new(plan)?
+    };
     let header = stage.header.clone();
     let mut recorder =
         Recorder::create(&plan.folder.journal(), &header).context("opening the journal")?;
     let live = args.stop_at_violation.then(|| Live::new(&header));
-    let never = AtomicBool::new(false);
-    let watch = Watch::until(&never);
+    let watch = Watch::until(&signals.at_once);
     let ended = stage.play(plan, &mut recorder, live, watch);
-    if args.workload.objects().is_none() {
+    let left = signals.at_once.load(Ordering::Relaxed);
+    if !left && args.workload.objects().is_none() {
         evidence::read_simulated(&ended.cluster, &plan.layout.nodes, &args.topic)
             .store(plan.folder.path())
             .context("keeping what the disks show")?;
@@ -87,10 +92,10 @@ fn recorded(plan: &Plan<'_>) -> anyhow::Result<Ended> {
     Ok(Ended {
         session: ended.session,
         recorder,
-        stopped: ended.violation.is_some(),
-        left: false,
+        stopped: ended.violation.is_some() || signals.early.load(Ordering::Relaxed),
+        left,
         violation: ended.violation,
-        failure: ended.failure.map(TestBedError),
+        failure: ended.failure.filter(|_| !left).map(TestBedError),
     })
 }
 
@@ -346,14 +351,16 @@ impl Journal for Stream {
 }
 
 /// Everything that a run needs before it begins.
-struct Stage {
+struct Stage<'a> {
     session: Box<dyn Driver>,
     header: Header,
     configs: Vec<NodeConfig>,
+    /// Set when the user stops the run early.
+    stop: Option<&'a AtomicBool>,
 }
 
-impl Stage {
-    fn new(plan: &Plan<'_>) -> anyhow::Result<Stage> {
+impl Stage<'_> {
+    fn new(plan: &Plan<'_>) -> anyhow::Result<Self> {
         let settings = plan.broker_settings();
         let system = plan.found.system(&plan.layout, &settings, "nodes".into());
         let (session, clients) = plan.session();
@@ -363,6 +370,7 @@ impl Stage {
             session,
             header,
             configs,
+            stop: None,
         })
     }
 
@@ -387,6 +395,7 @@ impl Stage {
             journal,
             live,
             dropped: watch.dropped,
+            stop: self.stop,
             coverage: watch.coverage,
         })
     }

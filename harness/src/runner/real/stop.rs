@@ -3,7 +3,11 @@
 
 use std::io;
 use std::process::exit;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
+
+use tokio::sync::oneshot;
 
 use crate::exit::Exit;
 use crate::signals::EndSignals;
@@ -49,6 +53,60 @@ impl StopSignals {
     }
 }
 
+/// Tells the user what happens after the first signal.
+pub(super) fn announce() {
+    say!("plimsoll: stopping: heals, then reads every replica to its end; once more ends at once");
+}
+
+/// Turns signals into flags for the simulator, which has no async runtime. Listens until dropped.
+pub struct StopFlags {
+    /// Set by the first signal.
+    pub early: Arc<AtomicBool>,
+    /// Set by the second signal.
+    pub at_once: Arc<AtomicBool>,
+    _listening: oneshot::Sender<()>,
+}
+
+impl StopFlags {
+    /// Installs the signal handlers before it returns.
+    ///
+    /// # Errors
+    /// If the handlers or their thread cannot be created.
+    pub fn listen() -> io::Result<StopFlags> {
+        let (listening, mut dropped) = oneshot::channel();
+        let flags = StopFlags {
+            early: Arc::default(),
+            at_once: Arc::default(),
+            _listening: listening,
+        };
+        let (early, at_once) = (Arc::clone(&flags.early), Arc::clone(&flags.at_once));
+        on_signal_thread(async move |mut signals| {
+            for flag in [early, at_once] {
+                let stop = tokio::select! {
+                    stop = signals.next() => stop,
+                    _ = &mut dropped => return,
+                };
+                if stop == Stop::Early {
+                    announce();
+                }
+                flag.store(true, Ordering::Relaxed);
+            }
+        })?;
+        Ok(flags)
+    }
+}
+
+fn on_signal_thread(listen: impl AsyncFnOnce(StopSignals) + Send + 'static) -> io::Result<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    let signals = runtime.block_on(async { StopSignals::new() })?;
+    let thread = std::thread::Builder::new().name("signals".to_owned());
+    thread
+        .spawn(move || runtime.block_on(listen(signals)))
+        .map(drop)
+}
+
 /// What a run that was ended at once leaves to its user.
 pub fn left_unjudged(folder: &str) -> Exit {
     say!("plimsoll: ended at once; `plimsoll check {folder}` judges what was recorded");
@@ -58,21 +116,12 @@ pub fn left_unjudged(folder: &str) -> Exit {
 /// From now on only judging is left: a signal ends the program at once, where an earlier one has
 /// stopped the run already, and else the next one does.
 pub fn while_judging(was_stopped: bool, folder: String) -> io::Result<()> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
-    let listen = async move {
-        let mut signals = StopSignals::new()?;
+    on_signal_thread(async move |mut signals| {
         // What was pressed for the run is not to count again.
         signals.first = was_stopped.then(Instant::now);
         while signals.next().await == Stop::Early {
             say!("plimsoll: only judging is left; once more ends that too");
         }
         exit(i32::from(left_unjudged(&folder).code()))
-    };
-    let listening = move || {
-        let _unheard: io::Result<()> = runtime.block_on(listen);
-    };
-    let thread = std::thread::Builder::new().name("signals".to_owned());
-    thread.spawn(listening).map(drop)
+    })
 }

@@ -59,6 +59,8 @@ pub struct Run<'a> {
     pub live: Option<Live>,
     /// Once this is set, nobody wants to know any more.
     pub dropped: &'a AtomicBool,
+    /// Once this is set, the run heals its faults and does the final read.
+    pub stop: Option<&'a AtomicBool>,
     /// Notes which states the cluster comes to.
     pub coverage: Option<&'a mut Coverage>,
 }
@@ -111,6 +113,7 @@ struct Shell<'a> {
     journal: &'a mut dyn Journal,
     live: Option<Live>,
     dropped: &'a AtomicBool,
+    stop: Option<&'a AtomicBool>,
     coverage: Option<&'a mut Coverage>,
     violation: Option<String>,
     reminders: BTreeMap<u64, Reminder>,
@@ -147,6 +150,7 @@ pub fn run(run: Run<'_>) -> Ended {
         journal: run.journal,
         live: run.live,
         dropped: run.dropped,
+        stop: run.stop,
         coverage: run.coverage,
         violation: None,
         reminders: BTreeMap::new(),
@@ -184,6 +188,8 @@ impl Shell<'_> {
             if self.dropped.load(Ordering::Relaxed) {
                 return self.fail("it was stopped".to_owned());
             }
+            let stop = self.stop.take_if(|stop| stop.load(Ordering::Relaxed));
+            self.events.extend(stop.map(|_| Event::Stop));
             match self.cluster.turn(u64::MAX) {
                 Some(turn) => self.take(turn),
                 None => self.fail("nothing is due any more".to_owned()),

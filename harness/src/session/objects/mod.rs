@@ -220,6 +220,7 @@ impl ObjectSession {
             Phase::Setup => self.advance_begin(out),
             Phase::WarmUp
                 if self.stats.acked > 0
+                    || self.stopping
                     || self.faults.is_script_finished()
                     || self.now_ns >= clients_end =>
             {
