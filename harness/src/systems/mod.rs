@@ -1,6 +1,7 @@
 //! What is tested: how its nodes are started and where their ports are. How a
 //! node lives, dies and comes back is the same for all systems (`process`).
 
+mod bounded_log;
 mod compose;
 #[cfg(test)]
 mod counterparts;
@@ -17,6 +18,7 @@ mod preparation;
 mod process;
 mod provisions;
 
+pub use bounded_log::BoundedLog;
 pub use compose::{Cluster, inspected, keep_logs};
 pub use described::{ClusterSettings, Described, admin_token};
 pub use description::{Description, State, Template};

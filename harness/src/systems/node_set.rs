@@ -126,6 +126,13 @@ impl NodeSet {
         }
     }
 
+    /// Limits the size of the log files that nodes write themselves.
+    pub fn trim_log_files(&self) {
+        if let Members::Processes(nodes) = &self.members {
+            nodes.iter().for_each(Node::trim_log_files);
+        }
+    }
+
     /// What a node printed last, by its position.
     pub fn last_words(&self, node: usize) -> Option<String> {
         match &self.members {

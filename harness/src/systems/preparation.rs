@@ -1,7 +1,6 @@
 //! What is done to a node before its first start, such as formatting its data:
 //! commands that must come to an end, and do so in time.
 
-use std::fs::OpenOptions;
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -13,7 +12,7 @@ use anyhow::{Context, bail};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 
-use super::{die_with_parent, last_words};
+use super::{BoundedLog, die_with_parent, last_words};
 
 const ENDED_POLL_EVERY: Duration = Duration::from_millis(5);
 
@@ -25,23 +24,23 @@ pub(super) fn run(
     limit: Duration,
     left: Duration,
 ) -> anyhow::Result<()> {
-    let file = OpenOptions::new().create(true).append(true).open(log)?;
-    command
-        .stdin(Stdio::null())
-        .stdout(file.try_clone()?)
-        .stderr(file)
-        .process_group(0);
+    let output = BoundedLog::capture(&mut command, log)?;
+    command.stdin(Stdio::null()).process_group(0);
     // This thread waits for it.
     die_with_parent(&mut command);
     let line = line_of(&command);
-    let mut child = command
-        .spawn()
-        .with_context(|| format!("starting {line}"))?;
-    match ended(&mut child, left)? {
+    let spawned = command.spawn();
+    drop(command);
+    let mut child = spawned.with_context(|| format!("starting {line}"))?;
+    let status = ended(&mut child, left)?;
+    if status.is_none() {
+        kill_group(&mut child);
+    }
+    drop(output);
+    match status {
         Some(status) if status.success() => Ok(()),
         Some(status) => bail!("{line} ended with {status}; {}", tail_of(log)),
         None => {
-            kill_group(&mut child);
             bail!(
                 "{line} did not end within limits.start, which is {}, and was killed; {}",
                 humantime::format_duration(limit),

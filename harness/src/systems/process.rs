@@ -2,7 +2,7 @@
 //! that ends without the nemesis having a hand in it is a failure of the test
 //! bed, reported with the tail of its log.
 
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io;
 use std::net::Ipv4Addr;
 use std::os::unix::process::CommandExt;
@@ -18,6 +18,7 @@ use nix::unistd::{Pid, getppid};
 use plimsoll_nemesis::inject::{Target, family};
 use plimsoll_nemesis::lab::{Lab, Place};
 
+use super::bounded_log::{self, BoundedLog};
 use super::last_words::last_words;
 use super::{KeeperPlan, NodeSpec, System};
 
@@ -25,6 +26,7 @@ const REAP_POLL_EVERY: Duration = Duration::from_millis(1);
 
 struct Inner {
     child: Option<Child>,
+    output: Option<BoundedLog>,
     /// The process that was started last, until its whole family has ended: it leads a group of its own.
     leader: Option<i32>,
     expected_down: bool,
@@ -43,6 +45,7 @@ impl Inner {
     fn forget(&mut self) {
         self.child = None;
         self.leader = None;
+        self.output = None;
     }
 
     fn kill_family(&self) {
@@ -86,6 +89,7 @@ impl Node {
             system: Arc::clone(system),
             inner: Arc::new(Mutex::new(Inner {
                 child: None,
+                output: None,
                 leader: None,
                 expected_down: false,
                 incarnation: 0,
@@ -124,6 +128,9 @@ impl Node {
                 )),
             };
         }
+        if let Some(output) = &self.lock().output {
+            output.drain();
+        }
         Some(format!(
             "node {} ended by itself ({status}); {}",
             self.spec.name,
@@ -142,6 +149,15 @@ impl Node {
         // What it was just starting when it was killed.
         inner.kill_family();
         inner.forget();
+        self.trim_log_files();
+    }
+
+    /// Limits the size of the log files that the node writes itself.
+    pub(super) fn trim_log_files(&self) {
+        for path in self.system.logs(&self.spec) {
+            // The node may not have created the file yet.
+            let _ = bounded_log::trim(&path);
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
@@ -169,16 +185,9 @@ impl Node {
         let mut command = system
             .command(&self.spec)
             .map_err(|e| io::Error::other(format!("{e:#}")))?;
-        let log = OpenOptions::new()
-            .create(true)
-            .append(true)
-            .open(&self.log)?;
+        let output = BoundedLog::capture(&mut command, &self.log)?;
         // A group of its own: a terminal's Ctrl-C is for the harness only.
-        command
-            .stdin(Stdio::null())
-            .stdout(log.try_clone()?)
-            .stderr(log)
-            .process_group(0);
+        command.stdin(Stdio::null()).process_group(0);
         match &self.place {
             Some(place) => place.put(&mut command),
             None => die_with_parent(&mut command),
@@ -191,10 +200,13 @@ impl Node {
             };
             io::Error::new(e.kind(), why)
         };
-        let child = command.spawn().map_err(starting)?;
+        let spawned = command.spawn();
+        drop(command);
+        let child = spawned.map_err(starting)?;
         let mut inner = self.lock();
         inner.leader = i32::try_from(child.id()).ok();
         inner.child = Some(child);
+        inner.output = Some(output);
         inner.expected_down = false;
         Ok(())
     }

@@ -261,10 +261,7 @@ impl Shell {
                 biased;
                 stop = stop.next() => match stop {
                     Stop::Early => {
-                        say!(
-                            "plimsoll: stopping: heals, then reads every replica to its end; \
-                             once more ends at once"
-                        );
+                        stop::announce();
                         self.stop();
                     }
                     Stop::AtOnce => self.end = Some(End::Left),
@@ -301,6 +298,7 @@ impl Shell {
     }
 
     fn watch(&mut self, nodes: &NodeSet, watcher: &mut dyn Watcher) {
+        nodes.trim_log_files();
         if let Some(fallen) = nodes.fallen() {
             self.fail(fallen);
         }

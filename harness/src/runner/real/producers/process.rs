@@ -18,7 +18,7 @@ use crate::clients::library::{Said, SendLine, said};
 use crate::clients::{Produce, RecordFormat};
 use crate::runner::real::{Message, Messages};
 use crate::session::ClientId;
-use crate::systems::{die_with_parent, last_words, shortened};
+use crate::systems::{BoundedLog, die_with_parent, last_words, shortened};
 
 const CHECK_EVERY: Duration = Duration::from_millis(500);
 /// Records written at once: one system call for all that wait.
@@ -30,12 +30,15 @@ type Orders = UnboundedReceiver<(ClientId, Produce)>;
 
 pub(super) struct Process {
     name: String,
-    log: ProducerLog,
     one_attempt: bool,
     report_limit: Duration,
     child: Child,
     stdin: ChildStdin,
     lines: Lines,
+    /// Declared after `child`, so that the process is killed before its output is drained.
+    stderr: BoundedLog,
+    /// Declared last, so that the file is complete when it is redacted.
+    log: ProducerLog,
 }
 
 impl Process {
@@ -48,12 +51,13 @@ impl Process {
         let (program, arguments) = plan.command.split_first().ok_or_else(no_program)?;
         fs::create_dir_all(&plan.logs).map_err(failed)?;
         let log = plan.logs.join(format!("{name}.log"));
+        let (stderr, pipe) = BoundedLog::open(&log).map_err(failed)?;
         let mut command = std::process::Command::new(program);
         command
             .args(arguments)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
-            .stderr(fs::File::create(&log).map_err(failed)?);
+            .stderr(pipe);
         die_with_parent(&mut command);
         if let Some(place) = place {
             place.put(&mut command);
@@ -73,6 +77,7 @@ impl Process {
             child,
             stdin,
             lines: Lines::of(stdout),
+            stderr,
         })
     }
 
@@ -106,7 +111,6 @@ impl Process {
         let ended = self.exchange(&mut orders, &mut open, &messages).await;
         if let Err(what) = ended {
             let _ = messages.send(Message::Failed(self.fault(&what)));
-            let _ = self.child.start_kill();
         }
         drop(self.stdin);
         let _ = timeout(END_MAX, self.child.wait()).await;
@@ -153,7 +157,10 @@ impl Process {
         how_it_ended(&mut self.child).await
     }
 
-    fn fault(&self, what: &str) -> String {
+    /// Kills the process and describes its failure.
+    fn fault(&mut self, what: &str) -> String {
+        let _ = self.child.start_kill();
+        self.stderr.drain();
         self.log.redact_file();
         let what = self.log.redact(what);
         let words = last_words(&self.log.path);
