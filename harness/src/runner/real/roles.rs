@@ -36,11 +36,13 @@ pub(super) async fn watch(
         key: String::new(),
         op: RegisterOp::Role,
     };
+    let mut led = false;
     loop {
         let asked = Instant::now();
         let report = match connection.call(&ask, POLL_TIMEOUT).await {
             Ok(RegisterAnswer::Role { leads, epoch }) => {
-                let leader = newest(&known, id, leads, epoch.unwrap_or(0));
+                let leader = newest(&known, id, (led, leads), epoch.unwrap_or(0));
+                led = leads;
                 Some(report(&settings.topic, (id, leads), leader, &all, asked))
             }
             Ok(_) | Err(NoAnswer::Broken(_) | NoAnswer::NotOffered(_)) => None,
@@ -59,9 +61,13 @@ pub(super) async fn watch(
 }
 
 /// Takes a claim in, where it is not older than the last; gives the leader with its term.
-fn newest(known: &Known, id: i32, leads: bool, epoch: u64) -> (u64, i32) {
+///
+/// `led` is the node's previous claim. Redis has no terms, so two primaries that keep repeating their
+/// claims would otherwise count as a failover at every poll.
+fn newest(known: &Known, id: i32, (led, leads): (bool, bool), epoch: u64) -> (u64, i32) {
     let mut known = known.lock().unwrap_or_else(PoisonError::into_inner);
     match leads {
+        true if led && epoch == known.0 && known.1 != NOBODY => {}
         true if epoch >= known.0 => *known = (epoch, id),
         false if *known == (epoch, id) => known.1 = NOBODY,
         _ => {}
@@ -102,12 +108,22 @@ mod tests {
     use super::*;
 
     #[test]
+    fn two_primaries_without_terms_are_one_failover() {
+        let known = Known::default();
+        assert_eq!(newest(&known, 1, (false, true), 0), (0, 1));
+        assert_eq!(newest(&known, 2, (false, true), 0), (0, 2));
+        assert_eq!(newest(&known, 1, (true, true), 0), (0, 2));
+        assert_eq!(newest(&known, 2, (true, false), 0), (0, NOBODY));
+        assert_eq!(newest(&known, 1, (true, true), 0), (0, 1));
+    }
+
+    #[test]
     fn an_old_leader_that_has_not_heard_of_the_new_one_is_not_believed() {
         let known = Known::default();
-        assert_eq!(newest(&known, 1, true, 3), (3, 1));
-        assert_eq!(newest(&known, 2, true, 4), (4, 2));
-        assert_eq!(newest(&known, 1, true, 3), (4, 2));
+        assert_eq!(newest(&known, 1, (false, true), 3), (3, 1));
+        assert_eq!(newest(&known, 2, (false, true), 4), (4, 2));
+        assert_eq!(newest(&known, 1, (true, true), 3), (4, 2));
         // Who says that it leads no more is believed at once.
-        assert_eq!(newest(&known, 2, false, 4), (4, NOBODY));
+        assert_eq!(newest(&known, 2, (true, false), 4), (4, NOBODY));
     }
 }
