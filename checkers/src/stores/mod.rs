@@ -31,7 +31,7 @@ pub use recorded::ReadLevel;
 pub use registers::Siblings;
 pub use staleness::{Age, Staleness};
 pub use verdict::{StoreDetail, StoreVerdict};
-pub use windows::{AtSide, Lane, Series, Service, Side, StoreWindow, When};
+pub use windows::{AtSide, Evidence, Lane, Series, Service, Side, StoreWindow, When};
 
 use crate::history::{History, HistoryError};
 use crate::models::Model;
@@ -41,7 +41,7 @@ use recorded::Recorded;
 use staleness::Stale;
 
 /// An answer that takes longer counts as none, unless somebody says otherwise.
-const DEADLINE_MS: u64 = 1_000;
+pub const DEADLINE_MS: u64 = 1_000;
 
 /// Letters of a value that a sentence shows.
 const SHOWN: usize = 60;
@@ -89,11 +89,17 @@ pub fn judge_store(
     let mut doubts = Vec::new();
     let convergence = diverged::find(&recorded, &mut look.found, &mut doubts);
     let staleness = staleness::measure(&recorded, &look.stale);
-    let (windows, series) = windows::measure(&recorded, &look.stale, deadline_ms);
+    let conclusive_ms = deadline_ms.saturating_add(store.failure_detection_ms.unwrap_or(0));
+    let thresholds = windows::Thresholds {
+        deadline_ms,
+        conclusive_ms,
+    };
+    let (windows, series) = windows::measure(&recorded, &look.stale, thresholds);
     let measured = verdict::Measured {
         convergence,
         staleness,
         deadline_ms,
+        conclusive_ms,
         windows,
         series,
     };

@@ -82,6 +82,8 @@ pub(super) struct Store {
     pub promises: StorePromises,
     /// Answers that take longer count as none.
     pub deadline_ms: Option<u64>,
+    /// How long the system takes to detect a failed node, in milliseconds.
+    pub failure_detection_ms: Option<u64>,
 }
 
 /// Whether a history is one of a store.

@@ -36,6 +36,7 @@ pub(super) struct Measured {
     pub convergence: Convergence,
     pub staleness: BTreeMap<ReadLevel, Staleness>,
     pub deadline_ms: u64,
+    pub conclusive_ms: u64,
     pub windows: Vec<StoreWindow>,
     pub series: Series,
 }
@@ -64,6 +65,9 @@ pub struct StoreDetail {
     pub siblings: Siblings,
     /// An answer that took longer counts as none.
     pub deadline_ms: u64,
+    /// The shortest fault that can show availability, in milliseconds: the deadline plus the failure
+    /// detection time, if the history states one.
+    pub conclusive_fault_ms: u64,
     /// What each side of each cut got.
     pub windows: Vec<StoreWindow>,
     /// The same over time.
@@ -148,6 +152,7 @@ pub(super) fn judge(
             staleness: measured.staleness,
             siblings: look.siblings,
             deadline_ms: measured.deadline_ms,
+            conclusive_fault_ms: measured.conclusive_ms,
             windows: measured.windows,
             series: measured.series,
         },

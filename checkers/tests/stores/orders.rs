@@ -114,7 +114,7 @@ fn registers(count: usize, chance: &mut Chance) -> (Kept, bool, bool) {
 }
 
 fn kept(recorder: &Recorder) -> Kept {
-    let mut levels = recorder.judge().levels;
+    let mut levels = recorder.judge().detail.levels;
     levels
         .remove(&ReadLevel::Newest)
         .unwrap_or_else(|| Kept::new(0))

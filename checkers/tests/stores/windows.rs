@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::Validity;
 use plimsoll_checkers::history::OpType;
-use plimsoll_checkers::stores::{Side, StoreOptions, When, judge_store};
+use plimsoll_checkers::stores::{Evidence, Side, StoreOptions, StoreWindow, When, judge_store};
 use serde_json::{Value as Json, json};
 
 use crate::recorder::{Asked, NODES, Recorder};
@@ -88,13 +88,13 @@ fn each_side_is_told_apart_before_during_and_after_the_cut() {
         assert_eq!(majority.writes.attempted, 20);
         assert_eq!(
             (majority.writes.yielded, minority.writes.yielded),
-            (kept, cut_off)
+            (Some(kept), Some(cut_off))
         );
         assert_eq!(
             (majority.writes.availability, minority.writes.availability),
-            (kept, cut_off)
+            (Some(kept), Some(cut_off))
         );
-        assert_eq!(minority.reads.yielded, 1.0);
+        assert_eq!(minority.reads.yielded, Some(1.0));
         let is_cut = window.when == When::Fault;
         // The first of them began before anything newer was acknowledged.
         assert_eq!(minority.reads.stale, if is_cut { 20 } else { 0 });
@@ -124,7 +124,10 @@ fn an_answer_after_the_deadline_is_none() {
     };
     let verdict = judge_store(&recorded().history(), &options).unwrap();
     let before = &verdict.windows[0].sides[0];
-    assert_eq!((before.writes.yielded, before.reads.yielded), (0.0, 1.0));
+    assert_eq!(
+        (before.writes.yielded, before.reads.yielded),
+        (Some(0.0), Some(1.0))
+    );
     assert_eq!(before.writes.p50_ms, Some(1.999));
 }
 
@@ -147,4 +150,119 @@ fn a_replica_that_fell_silent_while_it_was_asked_accuses_nobody() {
     assert_eq!(verdict.violations, [""; 0]);
     assert_eq!(verdict.convergence.agreed, None);
     assert!(verdict.reason.unwrap().contains("some replica never said"));
+}
+
+/// Windows of a run with these nemesis events and these writes to n1. Times are in milliseconds.
+fn windows_of(events: &[(u64, &str, Json)], writes: &[(u64, u64, OpType)]) -> Vec<StoreWindow> {
+    let mut recorder = Recorder::new("cas-register", "raft", json!({}));
+    for (at, f, value) in events {
+        recorder.nemesis(f, value.clone());
+        recorder.lines.last_mut().unwrap().time = at * MS;
+    }
+    let write = |node| Asked {
+        client: "c0".to_owned(),
+        f: "write",
+        key: "k".to_owned(),
+        node,
+        level: None,
+    };
+    let first_and_last = [(0, 1, OpType::Ok), (9999, 10_000, OpType::Ok)].map(|one| ("n2", one));
+    let all = writes.iter().map(|one| ("n1", *one)).chain(first_and_last);
+    for (process, (node, (from, to, outcome))) in (0..).zip(all) {
+        for (kind, at) in [(OpType::Invoke, from), (outcome, to)] {
+            recorder
+                .op(process, kind, &write(node), json!(process))
+                .time = at * MS;
+        }
+    }
+    recorder.lines.sort_by_key(|op| op.time);
+    (0..)
+        .zip(&mut recorder.lines)
+        .for_each(|(index, op)| op.index = index);
+    recorder.judge().detail.windows
+}
+
+/// n1 is isolated at 1 s. Verifying the heal takes 50 ms.
+fn partition(lasts_ms: u64, plane: &str, writes: &[(u64, u64, OpType)]) -> StoreWindow {
+    let installed = json!({"id": 1, "phase": "installed", "lasts_ms": lasts_ms, "plane": plane,
+        "cuts": [["n1", "n2"], ["n1", "n3"]]});
+    let healed = json!({"id": 1, "phase": "healed"});
+    let events = [
+        (1000, "partition", installed),
+        (1050 + lasts_ms, "partition", healed),
+    ];
+    windows_of(&events, writes).remove(1)
+}
+
+#[test]
+fn a_fault_shorter_than_the_deadline_measures_no_availability() {
+    let window = partition(
+        468,
+        "all",
+        &[(1001, 1002, OpType::Ok), (1010, 1700, OpType::Ok)],
+    );
+    assert_eq!(window.evidence, Some(Evidence::TooShort));
+    let writes = &window.sides[0].writes;
+    assert_eq!((writes.yielded, writes.availability), (None, None));
+}
+
+#[test]
+fn a_response_after_healing_began_is_not_service_during_the_fault() {
+    let writes = [(2900, 4100), (3500, 4100), (3600, 4020), (4010, 4011)];
+    let window = partition(
+        3000,
+        "all",
+        &writes.map(|(from, to)| (from, to, OpType::Ok)),
+    );
+    assert_eq!(window.evidence, Some(Evidence::Conclusive));
+    let writes = &window.sides[0].writes;
+    assert_eq!((writes.attempted, writes.undecided), (1, 2));
+    assert_eq!(
+        (writes.yielded, writes.availability),
+        (Some(0.0), Some(0.0))
+    );
+}
+
+#[test]
+fn a_write_in_flight_at_the_heal_does_not_count_against_an_available_store() {
+    let window = partition(
+        3000,
+        "all",
+        &[(2000, 2002, OpType::Ok), (3999, 4001, OpType::Ok)],
+    );
+    assert_eq!(window.sides[0].writes.yielded, Some(1.0));
+}
+
+#[test]
+fn a_partition_of_one_port_cannot_show_availability() {
+    assert_eq!(
+        partition(3000, "controller", &[]).evidence,
+        Some(Evidence::Partial)
+    );
+}
+
+#[test]
+fn a_restarted_node_is_not_healed_until_it_serves() {
+    let healed_from = |monitor_up: u64, writes: &[(u64, u64, OpType)]| {
+        let events = [
+            (
+                1000,
+                "kill",
+                json!({"id": 1, "phase": "installed", "targets": ["n1"]}),
+            ),
+            (1100, "observe", json!({"node": "n1", "up": false})),
+            (1500, "kill", json!({"id": 1, "phase": "healed"})),
+            (1500, "start", json!({"node": "n1", "incarnation": 2})),
+            (monitor_up, "observe", json!({"node": "n1", "up": true})),
+        ];
+        let windows = windows_of(&events, writes);
+        assert_eq!(windows[2].when, When::Recovering);
+        let healed = windows.iter().find(|window| window.when == When::Healed);
+        healed.map(|window| window.from_ns / MS)
+    };
+    let (refused, served) = ((2000, 2001, OpType::Fail), (5000, 5001, OpType::Ok));
+    assert_eq!(healed_from(3000, &[refused, served]), Some(5001));
+    assert_eq!(healed_from(3000, &[refused]), Some(3000), "a standby");
+    assert_eq!(healed_from(20_000, &[refused]), None);
+    assert_eq!(healed_from(3000, &[(9900, 9901, OpType::Fail)]), None);
 }

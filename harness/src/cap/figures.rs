@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::Context;
 use plimsoll_checkers::stores::{
-    AtSide, Convergence, ReadLevel, Service, Siblings, Side, Staleness, StoreWindow, When,
+    AtSide, Convergence, ReadLevel, Siblings, Side, Staleness, StoreWindow, When,
 };
 use plimsoll_checkers::{StoredVerdict, Validity};
 use serde::{Deserialize, Serialize};
@@ -76,10 +76,6 @@ pub struct StoreFigures {
 
 pub type RowVerdict = StoredVerdict<StoreFigures>;
 
-fn asked(service: &Service, share: f64) -> Share {
-    (service.attempted > 0).then_some(share)
-}
-
 impl Figures {
     /// Reads them out of verdict.json.
     pub fn of(verdict: &RowVerdict) -> anyhow::Result<Figures> {
@@ -120,10 +116,10 @@ impl Cut {
         let of = |name: Side| {
             let side = window.sides.iter().find(|side| side.side == name);
             side.map_or(Got::default(), |side| Got {
-                reads: asked(&side.reads, side.reads.availability),
-                writes: asked(&side.writes, side.writes.availability),
-                reads_yield: asked(&side.reads, side.reads.yielded),
-                writes_yield: asked(&side.writes, side.writes.yielded),
+                reads: side.reads.availability,
+                writes: side.writes.availability,
+                reads_yield: side.reads.yielded,
+                writes_yield: side.writes.yielded,
             })
         };
         Cut {

@@ -69,7 +69,8 @@ impl Plan<'_> {
             _ => (title.to_owned(), self.found.description.promised()),
         };
         promises.keeps_acknowledged |= args.strict;
-        json!({ "mode": mode, "promises": for_reads(args.reads, promises) })
+        json!({ "mode": mode, "promises": for_reads(args.reads, promises),
+            "failure_detection_ms": args.session_timeout.ms })
     }
 }
 

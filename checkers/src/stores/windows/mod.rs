@@ -6,6 +6,7 @@
 //! and those that no cut concerns. A window without a cut of its own is told by the sides of the cut
 //! before it, or else of the one after it, so that the same clients can be compared.
 
+mod recovery;
 mod series;
 mod service;
 mod sides;
@@ -32,8 +33,40 @@ pub enum When {
     Baseline,
     /// While a fault was on.
     Fault,
-    /// After a fault, until the next one or the end.
+    /// After a fault, while a restarted node does not serve yet.
+    Recovering,
+    /// After a fault and the recovery from it, until the next fault or the end.
     Healed,
+}
+
+/// What a fault can show about availability.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Evidence {
+    /// Nothing. It was shorter than the deadline, so a blocked operation could still complete in time.
+    TooShort,
+    /// Only unavailability. It left some ports open, or it ended less than a deadline after the system
+    /// could detect it. An isolated leader, for example, serves reads until its lease expires.
+    Partial,
+    /// Both availability and unavailability.
+    Conclusive,
+}
+
+/// The durations that a fault is compared with, in milliseconds.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Thresholds {
+    pub deadline_ms: u64,
+    pub conclusive_ms: u64,
+}
+
+impl Thresholds {
+    fn evidence(self, fault: &Fault, lasted_ns: u64) -> Evidence {
+        match lasted_ns / 1_000_000 {
+            ms if ms < self.deadline_ms => Evidence::TooShort,
+            ms if ms < self.conclusive_ms || fault.is_partial => Evidence::Partial,
+            _ => Evidence::Conclusive,
+        }
+    }
 }
 
 /// A stretch of the run with what each side got in it.
@@ -46,6 +79,9 @@ pub struct StoreWindow {
     pub fault: Option<FaultWindow>,
     /// Whether that cut nodes from each other.
     pub is_cut: bool,
+    /// What the fault can show about availability.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub evidence: Option<Evidence>,
     /// In nanoseconds since the run's start.
     pub from_ns: u64,
     /// The end, likewise.
@@ -71,13 +107,13 @@ pub struct AtSide {
 pub(super) fn measure(
     recorded: &Recorded<'_>,
     stale: &[Stale],
-    deadline_ms: u64,
+    thresholds: Thresholds,
 ) -> (Vec<StoreWindow>, Series) {
     let is_stale = service::flags(recorded, stale);
-    let clock = Clock::new(recorded, &is_stale, deadline_ms);
+    let clock = Clock::new(recorded, &is_stale, thresholds.deadline_ms);
     let places = sides::places(recorded);
     let mut windows = Vec::new();
-    for mut window in stretches(recorded) {
+    for mut window in stretches(recorded, thresholds) {
         let cut = sides::cut_near(recorded, &window);
         let sides = Sides::new(recorded, cut);
         let mut clients: BTreeMap<Side, Vec<u32>> = BTreeMap::new();
@@ -91,8 +127,8 @@ pub(super) fn measure(
                 .collect();
             lived.sort_unstable();
             lived.dedup();
-            let [reads, writes] = clock.serve((window.from_ns, window.to_ns), &clients);
-            if reads.attempted + writes.attempted > 0 {
+            let [reads, writes] = clock.serve(&window, &clients);
+            if reads.attempted + reads.undecided + writes.attempted + writes.undecided > 0 {
                 window.sides.push(AtSide {
                     side,
                     places: lived,
@@ -108,7 +144,7 @@ pub(super) fn measure(
 }
 
 /// The run cut into windows.
-fn stretches(recorded: &Recorded<'_>) -> Vec<StoreWindow> {
+fn stretches(recorded: &Recorded<'_>, thresholds: Thresholds) -> Vec<StoreWindow> {
     let Some((begin, end)) = service::span(recorded) else {
         return Vec::new();
     };
@@ -116,35 +152,37 @@ fn stretches(recorded: &Recorded<'_>) -> Vec<StoreWindow> {
         when,
         fault: None,
         is_cut: false,
+        evidence: None,
         from_ns,
         to_ns,
         sides: Vec::new(),
     };
+    let restarts = recovery::restarts(recorded);
+    let fault_free = |when, from_ns, to_ns| {
+        let serving_ns = recovery::all_serving_ns(recorded, &restarts, (from_ns, to_ns));
+        [
+            window(When::Recovering, from_ns, serving_ns),
+            window(when, serving_ns, to_ns),
+        ]
+    };
     let mut windows = Vec::new();
     let mut free_from = begin;
     let mut when = When::Baseline;
-    for Fault {
-        window: fault,
-        cuts,
-    } in &recorded.faults
-    {
-        if fault.from_ns > free_from {
-            windows.push(window(when, free_from, fault.from_ns.min(end)));
-        }
-        let to_ns = fault.to_ns.unwrap_or(end).min(end);
-        if to_ns > fault.from_ns {
-            windows.push(StoreWindow {
-                fault: Some(fault.clone()),
-                is_cut: !cuts.is_empty(),
-                ..window(When::Fault, fault.from_ns, to_ns)
-            });
-        }
-        free_from = free_from.max(to_ns);
+    for fault in &recorded.faults {
+        let from_ns = fault.window.from_ns;
+        let to_ns = fault.held_until_ns.unwrap_or(end).min(end);
+        windows.extend(fault_free(when, free_from, from_ns.min(end)));
+        windows.push(StoreWindow {
+            fault: Some(fault.window.clone()),
+            is_cut: !fault.cuts.is_empty(),
+            evidence: Some(thresholds.evidence(fault, to_ns.saturating_sub(from_ns))),
+            ..window(When::Fault, from_ns, to_ns)
+        });
+        // While a heal is in progress, the fault is neither known to hold nor known to be over.
+        free_from = free_from.max(fault.lifted_ns.unwrap_or(end));
         when = When::Healed;
     }
-    if end > free_from {
-        windows.push(window(when, free_from, end));
-    }
+    windows.extend(fault_free(when, free_from, end));
     windows.retain(|window| window.from_ns < window.to_ns);
     windows
 }

@@ -4,9 +4,13 @@
 //! is no answer, but a cas that found another value is one. Availability is the share of slices of 100 ms
 //! in which at least one such answer came, among those in which somebody got any answer or waited all the
 //! time: when nobody asks, nothing is unavailable.
+//!
+//! A response after the heal is not service during the fault. The operation counts as unanswered if its
+//! deadline passed during the fault. Otherwise it is undecided, and is left out of the yield.
 
 use serde::{Deserialize, Serialize};
 
+use super::{Evidence, StoreWindow};
 use crate::stores::recorded::{Access, Ended, NEVER, Recorded};
 use crate::stores::staleness::Stale;
 use crate::stores::{quantile, share};
@@ -18,21 +22,25 @@ const MOST_SLICES: u64 = 1_000_000;
 /// What became of the reads, or of the writes, of some clients.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Service {
-    /// Begun in this time.
+    /// Invoked in this window, excluding `undecided`.
     pub attempted: u64,
+    /// Still in flight, and within the deadline, when the fault was healed.
+    #[serde(default)]
+    pub undecided: u64,
     /// Answered within the deadline.
     pub answered: u64,
-    /// `answered` of `attempted`.
+    /// `answered` of `attempted`. `None` without attempts, or for a fault shorter than the deadline.
     #[serde(rename = "yield")]
-    pub yielded: f64,
+    pub yielded: Option<f64>,
     /// Certainly not done.
     pub failed: u64,
     /// Never answered.
     pub indeterminate: u64,
     /// Slices in which somebody asked.
     pub slices: u64,
-    /// Share of them in which somebody was answered.
-    pub availability: f64,
+    /// Share of them in which somebody was answered. `None` without slices, or for a fault shorter than
+    /// the deadline.
+    pub availability: Option<f64>,
     /// Median of the time to an answer, late ones included, in milliseconds.
     pub p50_ms: Option<f64>,
     /// One answer in a hundred took longer.
@@ -96,7 +104,8 @@ impl<'a, 'h> Clock<'a, 'h> {
     }
 
     /// The reads and the writes of these clients that began in this time.
-    pub fn serve(&self, (from_ns, to_ns): (u64, u64), clients: &[u32]) -> [Service; 2] {
+    pub fn serve(&self, window: &StoreWindow, clients: &[u32]) -> [Service; 2] {
+        let (from_ns, to_ns) = (window.from_ns, window.to_ns);
         let accesses = &self.recorded.accesses;
         let begin = |access: &Access| self.recorded.op(access.inv).time;
         let first = accesses.partition_point(|access| begin(access) < from_ns);
@@ -105,7 +114,7 @@ impl<'a, 'h> Clock<'a, 'h> {
         for &client in clients {
             is_asked[client as usize] = true;
         }
-        let mut tallies = [Tally::new(from_ns, to_ns), Tally::new(from_ns, to_ns)];
+        let mut tallies = [Tally::new(window), Tally::new(window)];
         for (at, access) in accesses.iter().enumerate().take(last).skip(first) {
             if is_asked[access.client as usize] {
                 let end = (access.end != NEVER).then(|| self.recorded.op(access.end).time);
@@ -120,6 +129,8 @@ impl<'a, 'h> Clock<'a, 'h> {
 
 struct Tally {
     service: Service,
+    /// Present for the window of a fault.
+    evidence: Option<Evidence>,
     from_ns: u64,
     to_ns: u64,
     took_ns: Vec<u64>,
@@ -136,11 +147,13 @@ struct Slice {
 }
 
 impl Tally {
-    fn new(from_ns: u64, to_ns: u64) -> Self {
+    fn new(window: &StoreWindow) -> Self {
+        let (from_ns, to_ns) = (window.from_ns, window.to_ns);
         let slice_ns = SLICE_NS.max((to_ns - from_ns) / MOST_SLICES);
         let slices = (to_ns - from_ns).div_ceil(slice_ns);
         Self {
             service: Service::default(),
+            evidence: window.evidence,
             from_ns,
             to_ns,
             took_ns: Vec::new(),
@@ -151,18 +164,19 @@ impl Tally {
 
     fn add(&mut self, access: &Access, (begin, end): (u64, Option<u64>), deadline_ns: u64) {
         let service = &mut self.service;
-        service.attempted += 1;
-        match access.ended {
-            Ended::Fail => service.failed += 1,
-            Ended::Unknown => service.indeterminate += 1,
-            Ended::Ok | Ended::Differs => {}
+        let outlived_fault = self.evidence.is_some() && end.is_none_or(|end| end > self.to_ns);
+        if outlived_fault && self.to_ns.saturating_sub(begin) < deadline_ns {
+            service.undecided += 1;
+        } else {
+            service.attempted += 1;
+            service.failed += u64::from(access.ended == Ended::Fail);
+            service.indeterminate += u64::from(access.ended == Ended::Unknown);
         }
-        let took = end.map_or(u64::MAX, |end| end - begin);
-        let in_time = access.is_answered() && took <= deadline_ns;
+        let response = end.filter(|_| access.is_answered() && !outlived_fault);
+        let took = response.map(|end| end - begin);
+        let in_time = took.is_some_and(|took| took <= deadline_ns);
         service.answered += u64::from(in_time);
-        if access.is_answered() {
-            self.took_ns.push(took);
-        }
+        self.took_ns.extend(took);
         let slice = |time: u64| ((time - self.from_ns) / self.slice_ns) as usize;
         let until = end.unwrap_or(u64::MAX).min(self.to_ns);
         let (first, last) = (slice(begin) + 1, slice(until));
@@ -186,6 +200,8 @@ impl Tally {
         }
         self.took_ns.sort_unstable();
         let in_ms = |ns: u64| (ns / 1000) as f64 / 1000.0;
+        let is_measurable = self.evidence != Some(Evidence::TooShort);
+        let share = |part, whole| (is_measurable && whole > 0).then(|| share(part, whole));
         Service {
             yielded: share(self.service.answered, self.service.attempted),
             availability: share(served, self.service.slices),

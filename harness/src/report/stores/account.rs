@@ -1,18 +1,14 @@
 //! What a store kept and what it gave up, in sentences with their numbers, and the verdict above them.
 
 use plimsoll_checkers::models::{Level, Model};
-use plimsoll_checkers::stores::{
-    Kept, PromisedLevel, ReadLevel, Service, Side, StoreVerdict, StoreWindow,
-};
+use plimsoll_checkers::stores::{Kept, PromisedLevel, ReadLevel, StoreVerdict};
 use plimsoll_checkers::{Component, Validity};
 
+use super::availability;
 use crate::report::attribution::sole_component;
 use crate::report::headline::{Headline, Outcome, sentence_of};
 use crate::report::numbers::{count, counted, duration_ms, share};
 use crate::settings::ModeChoice;
-
-/// A side that gets less than this share of answers in time has lost its service.
-const SERVED: f64 = 0.99;
 
 /// One sentence, and what it means for the promise.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,6 +22,8 @@ pub struct Item {
 pub struct Account {
     pub kept: Vec<Item>,
     pub given_up: Vec<Item>,
+    /// Claims that the run could not have refuted.
+    pub untested: Vec<Item>,
 }
 
 impl Account {
@@ -36,8 +34,12 @@ impl Account {
         }
         account.writes(verdict);
         account.replicas(verdict);
-        for side in [Side::Majority, Side::Minority, Side::Everywhere] {
-            account.service(verdict, side);
+        for claim in availability::claims(verdict) {
+            match claim.outcome {
+                Outcome::Kept => account.kept.push(claim),
+                Outcome::Unknown => account.untested.push(claim),
+                Outcome::Permitted | Outcome::Broken => account.given_up.push(claim),
+            }
         }
         account
     }
@@ -172,62 +174,6 @@ impl Account {
             self.give_up(verdict, &["siblings"], text);
         }
     }
-
-    /// What one side of all cuts together got.
-    fn service(&mut self, verdict: &StoreVerdict, side: Side) {
-        let cuts = verdict.windows.iter().filter(|window| window.is_cut);
-        let deadline = duration_ms(verdict.deadline_ms as f64);
-        let whose = match side {
-            Side::Majority => "the majority's side",
-            Side::Minority => "the minority's side",
-            Side::Everywhere => "those that were not cut off",
-        };
-        let shares = [
-            (
-                "reads",
-                answered(
-                    cuts.clone()
-                        .filter_map(|window| Some(&at(window, side)?.reads)),
-                ),
-            ),
-            (
-                "writes",
-                answered(cuts.filter_map(|window| Some(&at(window, side)?.writes))),
-            ),
-        ];
-        for is_served in [true, false] {
-            let of = shares
-                .iter()
-                .filter_map(|(what, share)| Some((what, (*share)?)));
-            let of = of
-                .filter(|(_, (part, whole))| (*part as f64 / *whole as f64 >= SERVED) == is_served);
-            let of = of.map(|(what, (part, whole))| format!("{} of {what}", share(part, whole)));
-            let of: Vec<String> = of.collect();
-            if of.is_empty() {
-                continue;
-            }
-            let text = format!(
-                "During cuts, {} on {whose} were answered within {deadline}.",
-                of.join(" and ")
-            );
-            match is_served {
-                true => self.keep(text),
-                false => self.give_up(verdict, &[], text),
-            }
-        }
-    }
-}
-
-/// How many of all were answered in time; nothing where nobody asked.
-fn answered<'v>(services: impl Iterator<Item = &'v Service>) -> Option<(u64, u64)> {
-    let sum = services.fold((0, 0), |(answered, attempted), one| {
-        (answered + one.answered, attempted + one.attempted)
-    });
-    (sum.1 > 0).then_some(sum)
-}
-
-fn at(window: &StoreWindow, side: Side) -> Option<&plimsoll_checkers::stores::AtSide> {
-    window.sides.iter().find(|one| one.side == side)
 }
 
 /// "a, b and c".

@@ -5,6 +5,7 @@
 //! Nothing here judges.
 
 mod account;
+mod availability;
 mod page;
 mod rows;
 mod terminal;

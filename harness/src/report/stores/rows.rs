@@ -5,6 +5,9 @@ use plimsoll_checkers::stores::{AtSide, Service, Side, StoreVerdict, StoreWindow
 use crate::report::fault_class::fault_in_words;
 use crate::report::numbers::{count, duration_ms, share};
 
+/// Stands for a share that the run could not measure.
+const NOT_MEASURED: &str = "n/a";
+
 /// One side in one window.
 pub struct Row<'v> {
     pub window: &'v StoreWindow,
@@ -28,6 +31,7 @@ pub fn when(window: &StoreWindow) -> String {
     match (&window.fault, window.when) {
         (Some(fault), _) => fault_in_words(fault),
         (None, When::Baseline) => "before".to_owned(),
+        (None, When::Recovering) => "restarting".to_owned(),
         (None, _) => "healed".to_owned(),
     }
 }
@@ -46,18 +50,36 @@ pub fn side(at: &AtSide) -> String {
 
 /// What share was answered in time; nothing where nobody asked.
 pub fn answered(service: &Service) -> String {
-    match service.attempted {
-        0 => String::new(),
-        attempted => share(service.answered, attempted),
+    match (service.yielded, service.attempted + service.undecided) {
+        (Some(_), _) => share(service.answered, service.attempted),
+        (None, 0) => String::new(),
+        (None, _) => NOT_MEASURED.to_owned(),
     }
 }
 
 /// For what share of the time somebody was answered.
 pub fn available(service: &Service) -> String {
-    match service.slices {
-        0 => String::new(),
-        _ => format!("{:.1} %", service.availability * 100.0),
+    match (service.availability, service.slices) {
+        (Some(share), _) => format!("{:.1} %", share * 100.0),
+        (None, 0) => String::new(),
+        (None, _) => NOT_MEASURED.to_owned(),
     }
+}
+
+/// Explains the labels that these rows use.
+pub fn legend<'v>(rows: impl Iterator<Item = Row<'v>>) -> String {
+    let (mut unmeasured, mut restarting) = (false, false);
+    for row in rows {
+        unmeasured |= [&row.at.reads, &row.at.writes]
+            .into_iter()
+            .any(|service| answered(service) == NOT_MEASURED);
+        restarting |= row.window.when == When::Recovering;
+    }
+    let notes = [
+        unmeasured.then_some("n/a: the fault ended before an operation could miss the deadline."),
+        restarting.then_some("restarting: a restarted node did not serve requests yet."),
+    ];
+    notes.into_iter().flatten().collect::<Vec<_>>().join(" ")
 }
 
 pub fn took(ms: Option<f64>) -> String {
@@ -66,7 +88,7 @@ pub fn took(ms: Option<f64>) -> String {
 
 /// How many reads were stale; nothing where none was answered.
 pub fn stale(service: &Service) -> String {
-    match service.answered {
+    match service.answered + service.stale {
         0 => String::new(),
         _ => count(service.stale),
     }

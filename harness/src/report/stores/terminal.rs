@@ -9,7 +9,7 @@ use tabled::settings::object::Columns;
 use tabled::settings::{Alignment, Modify, Style};
 
 use super::account::{Account, Item, headline};
-use super::rows::{answered, lasted, rows, side, stale, took, when};
+use super::rows::{answered, lasted, legend, rows, side, stale, took, when};
 use crate::escape::terminal::{Colour, printable};
 use crate::report::attribution;
 use crate::report::headline::Outcome;
@@ -36,6 +36,7 @@ pub fn store_terminal(verdict: &StoreVerdict, meta: &RunMeta, screen: Screen) ->
     let account = Account::new(verdict);
     text.push_str(&items("Kept", &account.kept, columns));
     text.push_str(&items("Given up", &account.given_up, columns));
+    text.push_str(&items("Not tested", &account.untested, columns));
     text.push_str(&windows(verdict, columns));
     text.push_str(&findings(verdict, columns));
     text.push_str(&places(
@@ -109,7 +110,11 @@ fn windows(verdict: &StoreVerdict, columns: usize) -> String {
         &format!("Answered within {deadline}, by side of the cut"),
         columns,
     );
-    format!("\n{title}{drawn}\n{more}")
+    let legend = match legend(rows(verdict).take(ROWS)).as_str() {
+        "" => String::new(),
+        legend => paragraph(legend, columns),
+    };
+    format!("\n{title}{drawn}\n{legend}{more}")
 }
 
 fn findings(verdict: &StoreVerdict, columns: usize) -> String {

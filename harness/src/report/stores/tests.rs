@@ -126,7 +126,7 @@ fn what_was_kept_and_what_was_given_up_stand_before_the_numbers_of_each_side() {
         "All replicas agreed when first asked, 1.5 s after the last fault.",
         "Given up\n",
         "Local reads: 9 of 60 were stale (15.0 %)",
-        "During cuts, 0.0 % of writes on the minority's side were answered within 1.0 s.",
+        "During partitions, 0.0 % of writes on the minority side were answered within 1.0 s.",
         "minority (n1)",
         "cut n1, 1.0 s",
         "healed",
@@ -138,6 +138,33 @@ fn what_was_kept_and_what_was_given_up_stand_before_the_numbers_of_each_side() {
         text.lines().all(|line| line.chars().count() <= 100),
         "{text}"
     );
+}
+
+#[test]
+fn availability_is_claimed_only_for_a_partition_that_could_have_refuted_it() {
+    let report = |timer: &str, ms: u64| {
+        let history = history("raft", true, "60");
+        let mut header = history.header().expect("a header").clone();
+        header.extra["store"][timer] = json!(ms);
+        let history = History::new(Some(header), history.ops().to_vec()).expect("a history");
+        store_terminal(&judge(&history), &RunMeta::default(), Screen::PLAIN)
+    };
+    let parts = [
+        "100.0 % of reads on the minority side",
+        " 0.0 % of writes on the minority side",
+        "Not tested",
+        "n/a",
+    ];
+    for (text, expected) in [
+        (report("deadline_ms", 500), [true, true, false, false]),
+        (
+            report("failure_detection_ms", 500),
+            [false, true, true, false],
+        ),
+        (report("deadline_ms", 1500), [false, false, true, true]),
+    ] {
+        assert_eq!(parts.map(|part| text.contains(part)), expected, "{text}");
+    }
 }
 
 #[test]

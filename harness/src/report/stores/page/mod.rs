@@ -71,8 +71,12 @@ fn settings(meta: &RunMeta) -> String {
 }
 
 fn account(account: &Account) -> String {
+    let untested = match account.untested.is_empty() {
+        true => String::new(),
+        false => list("What was not tested", &account.untested),
+    };
     format!(
-        "<section class=\"acc\" aria-label=\"Kept and given up\">{}{}</section>",
+        "<section class=\"acc\" aria-label=\"Kept and given up\">{}{}{untested}</section>",
         list("What was kept", &account.kept),
         list("What was given up", &account.given_up),
     )

@@ -7,7 +7,7 @@ use plimsoll_checkers::stores::{Service, StoreVerdict};
 use crate::report::html::escaped;
 use crate::report::numbers::{count, duration_ms};
 use crate::report::stores::rows::{
-    Row, answered, available, lasted, rows, side, stale, took, when,
+    Row, answered, available, lasted, legend, rows, side, stale, took, when,
 };
 
 /// Rows that are written; verdict.json has all.
@@ -22,13 +22,14 @@ pub fn section(verdict: &StoreVerdict) -> String {
         return String::new();
     }
     let deadline = duration_ms(verdict.deadline_ms as f64);
+    let legend = legend(rows(verdict).take(ROWS));
     let columns = "<th scope=col class=n>asked<th scope=col class=n>in time<th scope=col class=n>available\
         <th scope=col class=n>p50<th scope=col class=n>p99";
     format!(
         "<section aria-labelledby=h-win><h2 id=h-win>What each side got</h2>\
          <p class=\"sub\">In time: answered within {deadline}, rightly or wrongly; an error is no answer. \
          Available: the share of tenths of a second in which at least one such answer came, of those in \
-         which somebody asked.</p>\
+         which somebody asked. {legend}</p>\
          <div class=\"scroll\" tabindex=\"0\" role=\"region\" aria-label=\"Service by window and side\">\
          <table class=\"st win\"><thead><tr><td colspan=2><th scope=colgroup colspan=6>reads\
          <th scope=colgroup colspan=5>writes<tr><th scope=col>when<th scope=col>clients{columns}\
@@ -56,14 +57,14 @@ fn row_of(row: &Row<'_>) -> String {
 }
 
 fn service(what: &str, service: &Service) -> String {
-    let poor = match service.attempted > 0 && service.yielded < 0.99 {
+    let poor = match service.yielded.is_some_and(|share| share < 0.99) {
         true => " poor",
         false => "",
     };
     format!(
         "<td class=n data-h=\"{what} asked\">{}<td class=\"n{poor}\" data-h=\"{what} in time\">{}\
          <td class=n data-h=available>{}<td class=n data-h=p50>{}<td class=n data-h=p99>{}",
-        count(service.attempted),
+        count(service.attempted + service.undecided),
         answered(service),
         available(service),
         took(service.p50_ms),

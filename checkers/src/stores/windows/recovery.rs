@@ -1,0 +1,105 @@
+//! When restarted nodes serve again.
+//!
+//! A node serves from its first successful operation. Clients never complete an operation on some nodes,
+//! such as standbys, so a node also serves once it responds to the monitor and operations on it have
+//! stopped failing. The monitor alone is not enough: ZooKeeper responds before it has joined a quorum.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+
+use crate::facts::faults::nemesis_value;
+use crate::stores::recorded::{Access, NEVER, Recorded};
+
+/// Without a success, operations have stopped failing only after this long.
+const QUIET_NS: u64 = 1_000_000_000;
+
+/// One restart of a node. Times are in nanoseconds since the start of the run.
+pub(super) struct Restart<'h> {
+    node: &'h str,
+    at_ns: u64,
+    monitor_up_ns: Option<u64>,
+    first_success_ns: Option<u64>,
+}
+
+/// All restarts, in order.
+pub(super) fn restarts<'h>(recorded: &Recorded<'h>) -> Vec<Restart<'h>> {
+    let mut restarts = Vec::new();
+    let mut is_up = BTreeMap::new();
+    for op in recorded.history.ops() {
+        let field = |name: &str| nemesis_value(op)?.get(name);
+        let Some(node) = field("node").and_then(Json::as_str) else {
+            continue;
+        };
+        if op.f == "start" && field("incarnation").and_then(Json::as_u64) > Some(1) {
+            let success = on_node(recorded, node, op.time, u64::MAX).find(|one| one.is_answered());
+            restarts.push(Restart {
+                node,
+                at_ns: op.time,
+                // The monitor records only changes, and can miss a quick restart.
+                monitor_up_ns: (is_up.get(node) != Some(&false)).then_some(op.time),
+                first_success_ns: success.map(|access| recorded.op(access.end).time),
+            });
+        } else if let ("observe", Some(up)) = (op.f.as_str(), field("up").and_then(Json::as_bool)) {
+            let came_up = is_up.insert(node, up) == Some(false) && up;
+            for restart in restarts
+                .iter_mut()
+                .filter(|one| came_up && one.node == node)
+            {
+                restart.monitor_up_ns.get_or_insert(op.time);
+            }
+        }
+    }
+    restarts
+}
+
+/// The time within a fault-free interval from which all restarted nodes serve, or else its end.
+pub(super) fn all_serving_ns(
+    recorded: &Recorded<'_>,
+    restarts: &[Restart<'_>],
+    (from_ns, to_ns): (u64, u64),
+) -> u64 {
+    let earlier = restarts.iter().filter(|restart| restart.at_ns < to_ns);
+    let latest: BTreeMap<_, _> = earlier.map(|restart| (restart.node, restart)).collect();
+    let serving = latest
+        .values()
+        .map(|restart| restart.serving_ns(recorded, from_ns, to_ns));
+    serving.fold(from_ns, u64::max).min(to_ns)
+}
+
+impl Restart<'_> {
+    fn serving_ns(&self, recorded: &Recorded<'_>, from_ns: u64, to_ns: u64) -> u64 {
+        if let Some(success_ns) = self.first_success_ns.filter(|time| *time < to_ns) {
+            return success_ns;
+        }
+        let failures =
+            on_node(recorded, self.node, from_ns, to_ns).map(|access| match access.end {
+                NEVER => to_ns,
+                end => recorded.op(end).time,
+            });
+        match (self.monitor_up_ns, failures.max()) {
+            (Some(up_ns), None) => up_ns,
+            (Some(up_ns), Some(failed_ns)) if to_ns.saturating_sub(failed_ns) >= QUIET_NS => {
+                up_ns.max(failed_ns)
+            }
+            _ => to_ns,
+        }
+    }
+}
+
+/// Operations on `node` that were invoked in the interval.
+fn on_node<'r>(
+    recorded: &'r Recorded<'_>,
+    node: &'r str,
+    from_ns: u64,
+    to_ns: u64,
+) -> impl Iterator<Item = &'r Access> {
+    let invoked_ns = |access: &Access| recorded.op(access.inv).time;
+    let first = recorded
+        .accesses
+        .partition_point(|access| invoked_ns(access) < from_ns);
+    recorded.accesses[first..]
+        .iter()
+        .take_while(move |access| invoked_ns(access) < to_ns)
+        .filter(move |access| access.node != NEVER && recorded.nodes.name(access.node) == node)
+}
