@@ -382,9 +382,25 @@ fn what_only_real_runs_know_is_refused_by_name() {
 
 #[test]
 fn faults_at_leaders_without_a_failover_are_inconclusive() {
+    needs_a_failover("log");
+    needs_a_failover("register");
+}
+
+#[test]
+fn a_leaderless_store_needs_no_failover() {
+    let folder = tempfile::tempdir().expect("a directory");
+    let line = "test --simulate --workload register --mode quorum --faults pause --fault-target leader \
+                --session-timeout 9s --rate 20 --seed 1 --time-limit 8";
+    let output = plimsoll(folder.path(), line);
+    assert_eq!(output.status.code(), Some(0), "{}", said(&output));
+    assert!(!said(&output).contains("failover"), "{}", said(&output));
+}
+
+fn needs_a_failover(workload: &str) {
     let folder = tempfile::tempdir().expect("a directory");
     let options =
         "--simulate --faults pause --fault-target leader --session-timeout 9s --rate 20 --seed 1";
+    let options = format!("{options} --workload {workload}");
     let too_short = format!("test {options} --time-limit 8");
     for line in [&too_short, "check results/latest"] {
         let output = plimsoll(folder.path(), &format!("{line} --format json"));

@@ -115,6 +115,7 @@ struct Drawn {
     seed: u64,
     /// How many of the next faults are long, whatever the seed says.
     long_faults: usize,
+    min_duration_ms: u64,
     settings: ScheduleSettings,
     rng: ChaCha8Rng,
     /// The kinds that are still to come before any comes again.
@@ -141,6 +142,7 @@ impl Schedule {
             losses,
             seed,
             long_faults: 0,
+            min_duration_ms: 0,
             settings,
             rng,
             deck: Vec::new(),
@@ -176,6 +178,15 @@ impl Schedule {
             };
             let has_one = std::iter::from_fn(|| preview.next_fault()).any(is_long);
             drawn.long_faults = usize::from(!has_one);
+        }
+        self
+    }
+
+    /// Makes every random fault last at least `ms` milliseconds, unless the schedule ends first.
+    #[must_use]
+    pub fn with_min_duration(mut self, ms: u64) -> Schedule {
+        if let Source::Drawn(drawn) = &mut self.source {
+            drawn.min_duration_ms = ms;
         }
         self
     }
@@ -254,7 +265,9 @@ impl Drawn {
             multiple
         };
         self.long_faults = self.long_faults.saturating_sub(1);
-        let lasts_ms = scale(timer, multiple).min(self.settings.end_ms - at_ms);
+        let lasts_ms = scale(timer, multiple)
+            .max(self.min_duration_ms)
+            .min(self.settings.end_ms - at_ms);
         let planned = Planned {
             id: self.next_id,
             at_ms,

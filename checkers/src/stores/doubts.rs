@@ -3,7 +3,8 @@
 use super::recorded::{Ended, ReadLevel, Recorded};
 use super::verdict::Measured;
 use super::{Look, PromisedLevel, StorePromises};
-use crate::check::scenario_incomplete;
+use crate::check::{scenario_incomplete, test_bed_failed};
+use crate::exercised::Exercised;
 use crate::validity::Validity;
 
 /// Why it cannot be told that nothing is wrong.
@@ -23,6 +24,8 @@ pub(super) fn of(
         doubts.push("the history holds no operation of a client".to_owned());
     } else if !acked {
         doubts.push("no write was acknowledged, so nothing was put to the test".to_owned());
+    } else if look.gone == 0 && test_bed_failed(recorded.history).is_none() {
+        doubts.extend(exercised(recorded).missed_goal(recorded.history.header()));
     }
     if (promises.keeps_acknowledged || promises.converges) && measured.convergence.agreed.is_none()
     {
@@ -59,4 +62,16 @@ pub(super) fn of(
         ));
     }
     doubts
+}
+
+fn exercised(recorded: &Recorded<'_>) -> Exercised {
+    let faults = recorded.faults.iter();
+    let durations =
+        faults.filter_map(|fault| fault.held_until_ns?.checked_sub(fault.window.from_ns));
+    Exercised {
+        faults: recorded.faults.len() as u64,
+        longest_fault_ms: durations.max().unwrap_or(0) / 1_000_000,
+        leader_changes: recorded.cluster.leader_changes,
+        isr_shrinks: recorded.cluster.isr_shrinks,
+    }
 }

@@ -2,7 +2,6 @@
 
 use super::recorded::{Access, Ended, NEVER, Recorded};
 use super::{Look, StorePromises};
-use crate::facts::cluster::Watch;
 use crate::measures::{Latencies, Latency, Outages};
 use crate::models::Model;
 use crate::totals::{Totals, measured};
@@ -25,17 +24,14 @@ pub(super) fn measure(recorded: &Recorded<'_>, look: &Look, promises: &StoreProm
         duplicates: measured(look.found.count(&["duplicate"]), shows_duplicates),
         stale_reads: measured(look.stale.len() as u64, has_reads),
         faults: Some(recorded.faults.len() as u64),
-        leader_changes: leader_changes(recorded),
+        leader_changes: measured(
+            recorded.cluster.leader_changes,
+            recorded.cluster.has_leaders(),
+        ),
         unavailable_ms: outage_ms(recorded, &writes),
         reads_unavailable_ms: outage_ms(recorded, &reads),
         latency_ms: latency(recorded, &writes),
     }
-}
-
-fn leader_changes(recorded: &Recorded<'_>) -> Option<u64> {
-    let mut watch = Watch::default();
-    recorded.history.ops().iter().for_each(|op| watch.see(op));
-    measured(watch.cluster.leader_changes, watch.cluster.has_leaders())
 }
 
 fn latency(recorded: &Recorded<'_>, writes: &[&Access]) -> Latency {

@@ -1,11 +1,14 @@
 //! Sizes random faults and the run's limits from the cluster's timers.
 
+use plimsoll_broker::core::metadata::Mode;
 use plimsoll_checkers::exercised::{FaultGoal, Requirement};
+use plimsoll_checkers::stores::DEADLINE_MS;
 use plimsoll_nemesis::faults::{AimAt, FaultKind, Plane};
 use plimsoll_nemesis::schedule::{Schedule, ScheduleSettings, Timers};
 
 use super::invocation::Invocation;
 use super::plan::Plan;
+use crate::clients::registers::Speaks;
 use crate::settings::{SystemChoice, TestArgs};
 
 const STREAM_FAULTS: u64 = 0x6661_756c_7473;
@@ -91,7 +94,8 @@ impl Plan<'_> {
             end_ms: args.time_limit.ms,
             timers: self.timers(),
         };
-        let schedule = Schedule::drawn(self.seed ^ STREAM_FAULTS, settings);
+        let schedule = Schedule::drawn(self.seed ^ STREAM_FAULTS, settings)
+            .with_min_duration(self.min_fault_ms());
         // Third-party clusters have time for few faults, so none of the first round is left to chance.
         if args.system != SystemChoice::Builtin && args.replication_factor > 1 {
             schedule.with_long_first_round()
@@ -99,6 +103,23 @@ impl Plan<'_> {
             schedule.with_a_long_fault()
         } else {
             schedule
+        }
+    }
+
+    /// A fault on a third-party key-value store lasts until operations that were invoked after its
+    /// detection have had time to miss their deadline. The built-in store keeps its short faults, which
+    /// search for bugs on both sides of each timeout.
+    fn min_fault_ms(&self) -> u64 {
+        match self.found.description.speaks {
+            Some(_) => self.timers().session_timeout_ms + 2 * DEADLINE_MS,
+            None => 0,
+        }
+    }
+
+    fn has_leaders(&self) -> bool {
+        match self.found.description.speaks {
+            Some(protocol) => protocol != Speaks::Cassandra,
+            None => self.args().mode.mode != Mode::Quorum,
         }
     }
 
@@ -112,7 +133,7 @@ impl Plan<'_> {
         let at_leaders = args.fault_target.aim() == AimAt::Leader && args.replication_factor > 1;
         let partitions = has(FaultKind::Partition).then(|| args.fault_plane.plane());
         let requires = match partitions {
-            _ if !at_leaders => Requirement::Fault,
+            _ if !at_leaders || !self.has_leaders() => Requirement::Fault,
             // A leader that still reaches the controllers keeps its partitions.
             Some(Plane::Replication) => Requirement::FailoverOrIsrShrink,
             _ if has(FaultKind::Kill) || has(FaultKind::Pause) => Requirement::Failover,
@@ -125,5 +146,38 @@ impl Plan<'_> {
             detection_ms,
             suggested_time_limit_ms: (TIME_LIMIT_FACTOR * detection_ms).max(2 * args.time_limit.ms),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::systems::Description;
+    use crate::trial::{find, simulated::schedule_of};
+
+    #[test]
+    fn faults_on_third_party_stores_outlast_failure_detection_and_the_deadline() {
+        let builtin = Invocation::parse(&[]).expect("defaults");
+        let mut found = find(&builtin.args).expect("the built-in system");
+        for (system, detection_ms) in [
+            ("zookeeper", 2000),
+            ("etcd", 2000),
+            ("redis", 1500),
+            ("postgresql", 1500),
+            ("cassandra", 19_000),
+        ] {
+            let words = ["--workload", "register", "--system", system].map(str::to_owned);
+            let invocation = Invocation::parse(&words).expect("valid options");
+            found.description = Description::built_in(system).expect("a description");
+            for seed in 0..50 {
+                let mut faults = schedule_of(&invocation, &found, seed);
+                faults.retain(|fault| fault.ends_ms() < invocation.args.time_limit.ms);
+                let shortest_ms = faults.iter().map(|fault| fault.lasts_ms).min();
+                assert!(
+                    shortest_ms > Some(detection_ms + DEADLINE_MS),
+                    "{system}: {faults:?}"
+                );
+            }
+        }
     }
 }

@@ -12,6 +12,7 @@ pub(super) use faults::Fault;
 use names::Names;
 pub(super) use replicas::{Replicas, Round, texts};
 
+use crate::facts::cluster::{Cluster, Watch};
 use crate::history::{History, HistoryError, Op, OpType, Process, Value};
 use crate::models::{Model, only};
 
@@ -98,12 +99,16 @@ pub(super) struct Recorded<'h> {
     pub accesses: Vec<Access>,
     pub replicas: Replicas<'h>,
     pub faults: Vec<Fault>,
+    /// Leaders as the monitor saw them.
+    pub cluster: Cluster,
 }
 
 impl<'h> Recorded<'h> {
     pub fn new(history: &'h History) -> Result<Self, HistoryError> {
         let model = model_of(history)?;
         only(history, model)?;
+        let mut watch = Watch::default();
+        history.ops().iter().for_each(|op| watch.see(op));
         let mut recorded = Self {
             history,
             model,
@@ -113,6 +118,7 @@ impl<'h> Recorded<'h> {
             accesses: Vec::with_capacity(history.ops().len() / 2),
             replicas: Replicas::default(),
             faults: faults::read(history),
+            cluster: watch.cluster,
         };
         let header = history.header();
         let nodes = header.and_then(|header| header.extra.get("nodes")?.as_array());

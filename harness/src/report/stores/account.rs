@@ -1,5 +1,8 @@
 //! What a store kept and what it gave up, in sentences with their numbers, and the verdict above them.
 
+use std::collections::BTreeSet;
+
+use plimsoll_broker::core::metadata::Mode;
 use plimsoll_checkers::models::{Level, Model};
 use plimsoll_checkers::stores::{Kept, PromisedLevel, ReadLevel, StoreVerdict};
 use plimsoll_checkers::{Component, Validity};
@@ -230,7 +233,7 @@ pub fn headline(verdict: &StoreVerdict) -> Headline {
         Validity::Unknown => (
             Outcome::Unknown,
             "Unknown",
-            format!("{store}: it cannot be told whether its promise was kept."),
+            format!("{store}: the run is inconclusive."),
         ),
     };
     let first = verdict.anomalies.iter().find(|one| !one.permitted);
@@ -240,7 +243,7 @@ pub fn headline(verdict: &StoreVerdict) -> Headline {
     ) {
         (Some(reason), _) => sentence_of(reason),
         (None, Some(first)) => first.message.clone(),
-        (None, None) => String::new(),
+        (None, None) => exercised(verdict),
     };
     let stopped = verdict
         .stopped
@@ -253,6 +256,37 @@ pub fn headline(verdict: &StoreVerdict) -> Headline {
         lost: None,
         sentence,
         why: format!("{stopped} {why}").trim().to_owned(),
+    }
+}
+
+/// The faults and failovers that a valid verdict rests on.
+fn exercised(verdict: &StoreVerdict) -> String {
+    let faults = match verdict.totals.faults {
+        None | Some(0) => {
+            return "No fault was injected, so fault tolerance was not tested.".to_owned();
+        }
+        Some(faults) => counted(faults, "fault"),
+    };
+    let windows = verdict.windows.iter();
+    let kinds: BTreeSet<&str> = windows
+        .filter_map(|window| Some(window.fault.as_ref()?.fault.as_str()))
+        .collect();
+    let kinds = match Vec::from_iter(kinds).as_slice() {
+        [] => String::new(),
+        kinds => format!(" ({})", kinds.join(", ")),
+    };
+    // The built-in broker names a leader for every partition, but quorum replication does not use it.
+    let is_leaderless =
+        ModeChoice::parse(&verdict.mode).is_ok_and(|choice| choice.mode == Mode::Quorum);
+    match verdict.totals.leader_changes.filter(|_| !is_leaderless) {
+        None => format!("Tested with {faults}{kinds}."),
+        Some(0) => {
+            format!("Tested with {faults}{kinds}. No leader changed, so failover was not tested.")
+        }
+        Some(changes) => format!(
+            "Tested with {faults}{kinds} and {}.",
+            counted(changes, "leader change")
+        ),
     }
 }
 
