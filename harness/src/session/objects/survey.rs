@@ -183,7 +183,8 @@ impl ObjectSession {
 
     fn finish_round(&mut self, is_confirmed: bool, out: Out<'_>) {
         let was_asked = self.survey.confirmed.take().is_some();
-        let is_last = is_confirmed || self.stopping || self.now_ns >= self.survey.deadline_ns;
+        // A stopped run waits too: replicas that had no time to catch up have not diverged.
+        let is_last = is_confirmed || self.now_ns >= self.survey.deadline_ns;
         // Where the store never says what is newest, the replicas' word has to do.
         let agree = is_confirmed || was_asked && is_last;
         self.record_round(is_last, was_asked, out);
