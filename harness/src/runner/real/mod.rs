@@ -198,7 +198,7 @@ fn watch_nodes(wiring: &Arc<Wiring>, messages: &Messages) {
             }
         }
         StateSource::Roles(ids) => {
-            let known = roles::Known::default();
+            let known = roles::no_leader_yet();
             for (node, id) in ids.iter().enumerate() {
                 let (wiring, messages) = (Arc::clone(wiring), messages.clone());
                 let known = Arc::clone(&known);

@@ -8,7 +8,9 @@ use super::monitor::took_ms;
 use super::own_failure::NoAnswer;
 use super::registers::RegisterConnection;
 use super::{Message, Messages, Wiring};
-use crate::clients::registers::{RegisterAnswer, RegisterOp, RegisterRequest, protocol_for_roles};
+use crate::clients::registers::{
+    RegisterAnswer, RegisterOp, RegisterRequest, Speaks, protocol_for_roles,
+};
 use crate::session::{Event, NodeIndex, NodeReport, ReplicaReport};
 
 const POLL_EVERY: Duration = Duration::from_millis(100);
@@ -17,6 +19,10 @@ const NOBODY: i32 = -1;
 
 /// The newest leader that any node has claimed to be, with its term.
 pub(super) type Known = Arc<Mutex<(u64, i32)>>;
+
+pub(super) fn no_leader_yet() -> Known {
+    Arc::new(Mutex::new((0, NOBODY)))
+}
 
 /// Watches one node until nobody listens any more.
 pub(super) async fn watch(
@@ -40,6 +46,8 @@ pub(super) async fn watch(
     loop {
         let asked = Instant::now();
         let report = match connection.call(&ask, POLL_TIMEOUT).await {
+            // ZooKeeper reports no epoch while it does not serve, and the next fault must wait for it.
+            Ok(RegisterAnswer::Role { epoch: None, .. }) if *speaks == Speaks::Zookeeper => None,
             Ok(RegisterAnswer::Role { leads, epoch }) => {
                 let leader = newest(&known, id, (led, leads), epoch.unwrap_or(0));
                 led = leads;
@@ -109,7 +117,8 @@ mod tests {
 
     #[test]
     fn two_primaries_without_terms_are_one_failover() {
-        let known = Known::default();
+        let known = no_leader_yet();
+        assert_eq!(newest(&known, 3, (false, false), 0), (0, NOBODY));
         assert_eq!(newest(&known, 1, (false, true), 0), (0, 1));
         assert_eq!(newest(&known, 2, (false, true), 0), (0, 2));
         assert_eq!(newest(&known, 1, (true, true), 0), (0, 2));
@@ -119,7 +128,7 @@ mod tests {
 
     #[test]
     fn an_old_leader_that_has_not_heard_of_the_new_one_is_not_believed() {
-        let known = Known::default();
+        let known = no_leader_yet();
         assert_eq!(newest(&known, 1, (false, true), 3), (3, 1));
         assert_eq!(newest(&known, 2, (false, true), 4), (4, 2));
         assert_eq!(newest(&known, 1, (true, true), 3), (4, 2));
