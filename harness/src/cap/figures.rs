@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::Context;
 use plimsoll_checkers::stores::{
-    AtSide, Convergence, ReadLevel, Siblings, Side, Staleness, StoreWindow, When,
+    AtSide, Convergence, Evidence, ReadLevel, Siblings, Side, Staleness, StoreWindow, When,
 };
 use plimsoll_checkers::{StoredVerdict, Validity};
 use serde::{Deserialize, Serialize};
@@ -29,6 +29,8 @@ pub struct Got {
 pub struct Cut {
     pub majority: Got,
     pub minority: Got,
+    /// It ended too early to show that a side stays available.
+    pub too_short: bool,
 }
 
 /// What a scheme kept, and what it gave up.
@@ -81,7 +83,12 @@ impl Figures {
     pub fn of(verdict: &RowVerdict) -> anyhow::Result<Figures> {
         let (totals, store) = (&verdict.totals, &verdict.detail.0);
         let windows = &store.windows;
-        let mut cuts = windows.iter().filter(|window| window.is_cut).map(Cut::of);
+        // By position in cuts.toml, because either partition may have been skipped.
+        let cut = |id| {
+            let is_it =
+                |window: &&StoreWindow| window.fault.as_ref().is_some_and(|fault| fault.id == id);
+            windows.iter().find(is_it).map(Cut::of).unwrap_or_default()
+        };
         let staleness = || store.staleness.values();
         let baseline = windows.iter().find(|window| window.when == When::Baseline);
         let median = |of: fn(&AtSide) -> Option<f64>| {
@@ -89,8 +96,8 @@ impl Figures {
             sides.filter_map(of).reduce(f64::max)
         };
         Ok(Figures {
-            leader_alone: cuts.next().unwrap_or_default(),
-            follower_alone: cuts.next().unwrap_or_default(),
+            leader_alone: cut(1),
+            follower_alone: cut(2),
             reads: staleness().map(|level| level.reads).sum(),
             stale_reads: staleness().map(|level| level.stale).sum(),
             stale_ms_max: staleness()
@@ -125,6 +132,7 @@ impl Cut {
         Cut {
             majority: of(Side::Majority),
             minority: of(Side::Minority),
+            too_short: window.evidence != Some(Evidence::Conclusive),
         }
     }
 }

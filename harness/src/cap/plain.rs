@@ -3,10 +3,13 @@
 use plimsoll_checkers::Validity;
 use serde::Serialize;
 
-use super::figures::{Figures, Share};
+use super::figures::{Cut, Figures, Got, Share};
 
-/// Answers for more than this share of the time are service, for less they are none.
-const SERVED: f64 = 0.5;
+/// A side that answered for at least this share of a partition stayed available.
+const AVAILABLE: f64 = 0.8;
+/// A side that answered for at most this share became unavailable. An isolated leader answers until it
+/// notices, so a share between the two could be either.
+const UNAVAILABLE: f64 = 0.6;
 
 /// What a store did when it could not have both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -45,11 +48,7 @@ impl Choice {
 
     /// By what the side got that the majority could not be asked on.
     pub fn of(figures: &Figures) -> Choice {
-        let cuts = [&figures.leader_alone, &figures.follower_alone];
-        let served = |of: fn(&super::figures::Got) -> Share| {
-            let yields = cuts.iter().filter_map(|cut| of(&cut.minority));
-            yields.reduce(f64::max).map(|most| most >= SERVED)
-        };
+        let served = |share: fn(&Got) -> Share| minority_served(figures, share);
         let lost = figures.lost.is_some_and(|lost| lost > 0);
         let is_lossy = lost || figures.loss_permitted == Some(true);
         let is_invalid = figures.valid == Validity::Invalid;
@@ -67,6 +66,18 @@ impl Choice {
     }
 }
 
+/// Whether a minority side stayed available, or `None` if the run cannot tell.
+fn minority_served(figures: &Figures, share: fn(&Got) -> Share) -> Option<bool> {
+    let (leader, follower) = (&figures.leader_alone, &figures.follower_alone);
+    let is_available = |cut: &Cut| !cut.too_short && share(&cut.minority) >= Some(AVAILABLE);
+    if is_available(leader) || is_available(follower) {
+        return Some(true);
+    }
+    // An isolated follower that refuses requests says nothing about an isolated leader.
+    let most = share(&leader.minority)?.max(share(&follower.minority).unwrap_or(0.0));
+    (most <= UNAVAILABLE).then_some(false)
+}
+
 /// One sentence.
 pub fn sentence(figures: &Figures) -> String {
     let price = price(figures);
@@ -74,14 +85,15 @@ pub fn sentence(figures: &Figures) -> String {
     match Choice::of(figures) {
         Choice::Consistency => {
             let others = match large {
-                Some(share) if share >= SERVED => format!(
-                    "the majority went on, and could write {} of the time in which the leader was alone",
+                Some(share) if share > 0.0 => format!(
+                    "the majority could write {} of the time in which the leader was alone",
                     percent(large)
                 ),
-                _ => "writes stood still on both sides".to_owned(),
+                Some(_) => "writes stood still on both sides".to_owned(),
+                None => "writes on the majority side were not measured".to_owned(),
             };
             let lease = match leader_went_on(figures) {
-                true => ", once the lease of its old leader had run out",
+                true => ", after the old leader had answered for part of the partition",
                 false => "",
             };
             format!("Who was cut off got errors instead of old values{lease}; {others}.")
@@ -92,18 +104,16 @@ pub fn sentence(figures: &Figures) -> String {
             figures
                 .reason
                 .as_deref()
-                .unwrap_or("loss or minority-side availability was not measured")
+                .unwrap_or("the run did not establish loss or minority-side availability")
         ),
         Choice::Mixed | Choice::LossyWrites => {
             let wrote = match leader_went_on(figures) {
-                true => "the old leader went on writing until its lease ran out",
+                true => "the old leader went on writing for part of the partition",
                 false => "only a majority wrote",
             };
             format!("Every node went on reading, {wrote}. The price: {price}.")
         }
-        Choice::Neither => format!(
-            "Who was cut off was served only until the lease of the old leader ran out, and yet {price}."
-        ),
+        Choice::Neither => format!("The minority side became unavailable, and yet {price}."),
     }
 }
 
@@ -170,7 +180,6 @@ pub fn percent(share: Share) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::figures::{Cut, Got};
     use super::*;
 
     fn figures(reads: f64, writes: f64) -> Figures {
@@ -181,6 +190,7 @@ mod tests {
         };
         Figures {
             leader_alone: Cut {
+                too_short: false,
                 majority: got(0.7, 0.7),
                 minority: got(reads, writes),
             },
@@ -189,6 +199,17 @@ mod tests {
             lost: Some(0),
             valid: Validity::Valid,
             ..Figures::default()
+        }
+    }
+
+    #[test]
+    fn a_partition_that_could_not_refute_a_class_gives_none() {
+        let mut short = figures(1.0, 1.0);
+        short.leader_alone.too_short = true;
+        let mut follower_only = figures(0.0, 0.0);
+        follower_only.follower_alone = std::mem::take(&mut follower_only.leader_alone);
+        for figures in [short, follower_only, figures(0.7, 0.7)] {
+            assert_eq!(Choice::of(&figures), Choice::Unknown, "{figures:?}");
         }
     }
 

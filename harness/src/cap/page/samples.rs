@@ -20,6 +20,7 @@ fn cut([minority, majority]: Answered) -> Cut {
         ..Got::default()
     };
     Cut {
+        too_short: false,
         majority: got(majority),
         minority: got(minority),
     }
