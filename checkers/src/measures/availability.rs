@@ -29,8 +29,8 @@ pub struct Availability {
 pub struct AtPlace {
     /// No send of theirs was acknowledged.
     pub writes: Unavailable,
-    /// No read of theirs was answered.
-    pub reads: Unavailable,
+    /// No read of theirs was answered. `None` if none of them read.
+    pub reads: Option<Unavailable>,
 }
 
 /// Sums of outages by partition.
@@ -67,7 +67,8 @@ impl Availability {
     ) -> Self {
         let at = |theirs: Both<'h>| AtPlace {
             writes: Unavailable::of(&joined(theirs.writes, &all.writes)),
-            reads: Unavailable::of(&joined(theirs.reads, &all.reads)),
+            reads: (!theirs.reads.is_empty())
+                .then(|| Unavailable::of(&joined(theirs.reads, &all.reads))),
         };
         let places = by_place.into_iter();
         Self {
@@ -233,6 +234,25 @@ fn in_ms(ns: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_side_without_consumers_has_no_read_figure() {
+        let reads = ByPartition::from([("log-0", Vec::new())]);
+        let all = Both {
+            reads,
+            ..Both::default()
+        };
+        let sides = [
+            ("n1".to_owned(), all.clone()),
+            ("n2".to_owned(), Both::default()),
+        ];
+        let sides = Availability::of(&all, sides).by_place;
+        assert_eq!(
+            sides["n1"].reads.as_ref().map(|reads| reads.worst_ms),
+            Some(0)
+        );
+        assert_eq!(sides["n2"].reads, None);
+    }
 
     #[test]
     fn a_part_of_the_clients_is_out_for_as_long_as_all_of_them_are() {

@@ -10,7 +10,7 @@
 use crate::facts::faults::FaultWindow;
 
 /// Shorter waits are latency, not unavailability.
-const PATIENCE_NS: u64 = 500_000_000;
+pub(super) const PATIENCE_NS: u64 = 500_000_000;
 
 /// Outages (from, to) in nanoseconds, in order.
 pub(crate) type Spans = Vec<(u64, u64)>;

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::LostRecord;
-use super::outages::Spans;
+use super::outages::{PATIENCE_NS, Spans};
 use crate::facts::faults::FaultWindow;
 
 /// One fault and what happened while it was on.
@@ -21,8 +21,9 @@ pub struct FaultWindowMeasures {
     /// Lost ones that its target acknowledged just after it was healed, while no fault was on.
     pub lost_just_after: u64,
     /// For how long the worst partition acknowledged nothing: in all while it was on, and then until the
-    /// outage that it left behind was over, or the next fault began.
-    pub unavailable_ms: u64,
+    /// outage that it left behind was over, or the next fault began. `None` if there was no outage and the
+    /// fault was too short for a blocked write to count as one.
+    pub unavailable_ms: Option<u64>,
 }
 
 /// How many of something had happened at the moments at which faults began and ended.
@@ -93,7 +94,7 @@ pub(crate) fn by_window(
 
 /// The worst partition's outage of writes that a fault began, or found. A node that was killed is started
 /// again at once, and its partitions have no leader for much longer.
-fn unavailable_ms(outages: &[Spans], window: &FaultWindow, all: &[FaultWindow]) -> u64 {
+fn unavailable_ms(outages: &[Spans], window: &FaultWindow, all: &[FaultWindow]) -> Option<u64> {
     let healed = window.to_ns.unwrap_or(u64::MAX);
     let begins = all.iter().map(|other| other.from_ns);
     let next = begins.filter(|from| *from >= healed).min();
@@ -103,7 +104,9 @@ fn unavailable_ms(outages: &[Spans], window: &FaultWindow, all: &[FaultWindow]) 
         false => 0,
     };
     let sums = outages.iter().map(|spans| spans.iter().map(outage).sum());
-    sums.max().unwrap_or(0_u64) / 1_000_000
+    let worst_ns: u64 = sums.max().unwrap_or(0);
+    let is_long_enough = healed.saturating_sub(window.from_ns) >= PATIENCE_NS;
+    (worst_ns > 0 || is_long_enough).then_some(worst_ns / 1_000_000)
 }
 
 #[cfg(test)]
@@ -122,6 +125,13 @@ mod tests {
     }
 
     #[test]
+    fn only_a_fault_that_could_have_caused_an_outage_shows_that_there_was_none() {
+        let lasting = |ns| unavailable_ms(&[Vec::new()], &window(0, Some(ns)), &[]);
+        assert_eq!(lasting(PATIENCE_NS - 1), None);
+        assert_eq!(lasting(PATIENCE_NS), Some(0));
+    }
+
+    #[test]
     fn an_outage_is_put_down_to_its_fault_until_it_is_over_or_the_next_one_begins() {
         let ms = |from: u64, to: u64| (from * 1_000_000, to * 1_000_000);
         let on = |from, to| {
@@ -133,7 +143,7 @@ mod tests {
         let each = windows
             .iter()
             .map(|one| unavailable_ms(&outages, one, &windows));
-        assert_eq!(each.collect::<Vec<_>>(), [20, 8, 8]);
+        assert_eq!(each.collect::<Vec<_>>(), [20, 8, 8].map(Some));
     }
 
     #[test]

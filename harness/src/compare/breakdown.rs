@@ -78,7 +78,10 @@ impl MeanOutages {
         let writes = runs.iter().map(|run| run.writes.worst_ms as f64);
         Self {
             writes_ms_mean: mean(writes).filter(|_| has_acks),
-            reads_ms_mean: mean(runs.iter().map(|run| run.reads.worst_ms as f64)),
+            reads_ms_mean: mean(
+                runs.iter()
+                    .filter_map(|run| Some(run.reads.as_ref()?.worst_ms as f64)),
+            ),
         }
     }
 }
@@ -96,7 +99,7 @@ impl FaultCost {
             to_new_leader_ms_median: median_of(|one| one.to_new_leader_ms),
             to_first_ack_ms_median: median_of(|one| one.to_first_ack_ms),
             heal_to_full_isr_ms_median: median_of(|one| one.heal_to_full_isr_ms),
-            unavailable_ms_median: median_of(|one| Some(one.unavailable_ms)).filter(|_| has_acks),
+            unavailable_ms_median: median_of(|one| one.unavailable_ms).filter(|_| has_acks),
             lost: faults.iter().map(lost).sum(),
         }
     }

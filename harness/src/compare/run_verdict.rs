@@ -32,7 +32,7 @@ pub struct Outages {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PlaceOutages {
     pub writes: Outage,
-    pub reads: Outage,
+    pub reads: Option<Outage>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -54,7 +54,7 @@ pub struct FaultFigures {
     pub to_new_leader_ms: Option<u64>,
     pub to_first_ack_ms: Option<u64>,
     pub heal_to_full_isr_ms: Option<u64>,
-    pub unavailable_ms: u64,
+    pub unavailable_ms: Option<u64>,
     pub lost: u64,
     pub lost_just_before: u64,
     pub lost_just_after: u64,

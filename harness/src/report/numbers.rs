@@ -87,10 +87,11 @@ pub fn after_ms(ms: u64) -> String {
 }
 
 /// How long something was missing.
-pub fn outage_ms(ms: u64) -> String {
-    match ms {
-        0 => "none".to_owned(),
-        ms => duration_ms(ms as f64),
+pub fn outage_ms(ms: impl Into<Option<u64>>) -> String {
+    match ms.into() {
+        None => NOT_MEASURED.to_owned(),
+        Some(0) => "none".to_owned(),
+        Some(ms) => duration_ms(ms as f64),
     }
 }
 

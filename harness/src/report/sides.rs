@@ -7,7 +7,8 @@ use plimsoll_checkers::Verdict;
 pub struct Side {
     pub name: String,
     pub writes_ms: u64,
-    pub reads_ms: u64,
+    /// `None` for a side without consumers.
+    pub reads_ms: Option<u64>,
 }
 
 /// All clients together, then each side; nothing where all were on one side, or nobody met an outage.
@@ -18,7 +19,7 @@ pub fn sides(verdict: &Verdict) -> Vec<Side> {
     let mut sides = vec![Side {
         name: "all clients together".to_owned(),
         writes_ms: unavailable.writes.worst_ms,
-        reads_ms: unavailable.reads.worst_ms,
+        reads_ms: Some(unavailable.reads.worst_ms),
     }];
     sides.extend(unavailable.by_place.iter().map(|(place, at)| Side {
         name: match place.as_str() {
@@ -28,9 +29,11 @@ pub fn sides(verdict: &Verdict) -> Vec<Side> {
             node => format!("on the side of {node}"),
         },
         writes_ms: at.writes.worst_ms,
-        reads_ms: at.reads.worst_ms,
+        reads_ms: at.reads.as_ref().map(|reads| reads.worst_ms),
     }));
-    let met = sides.iter().any(|side| side.writes_ms + side.reads_ms > 0);
+    let met = sides
+        .iter()
+        .any(|side| side.writes_ms > 0 || side.reads_ms > Some(0));
     match met && sides.len() > 1 {
         true => sides,
         false => Vec::new(),

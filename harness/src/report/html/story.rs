@@ -41,8 +41,8 @@ fn sentence(one: &FaultWindowMeasures, end_ns: u64) -> String {
         lost => format!(", {} of them lost", count(lost)),
     };
     let outage = match one.unavailable_ms {
-        0 => String::new(),
-        ms => format!(
+        None | Some(0) => String::new(),
+        Some(ms) => format!(
             "; a partition acknowledged nothing for {}",
             duration_ms(ms as f64)
         ),

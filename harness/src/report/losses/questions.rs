@@ -6,7 +6,7 @@ use plimsoll_checkers::{Measures, Verdict};
 use serde::Serialize;
 
 use super::{LossReport, Recovery};
-use crate::report::numbers::{count, counted, duration_ms, share};
+use crate::report::numbers::{count, counted, duration_ms, outage_ms, share};
 
 /// One question.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -149,16 +149,12 @@ impl Run<'_> {
             ));
         }
         let lost: u64 = restarts.iter().map(|one| one.all_lost()).sum();
-        let outage = restarts
-            .iter()
-            .map(|one| one.unavailable_ms)
-            .max()
-            .unwrap_or(0);
+        let outage = restarts.iter().filter_map(|one| one.unavailable_ms).max();
         Some(format!(
-            "{}: {} lost around them; at worst a partition acknowledged nothing for {} at one.",
+            "{}: {} lost around them; longest write outage: {}.",
             capital(&counted(restarts.len() as u64, "controlled shutdown")),
             counted(lost, "acknowledged record"),
-            duration_ms(outage as f64)
+            outage_ms(outage.filter(|_| self.losses.writes_measurable))
         ))
     }
 

@@ -34,7 +34,7 @@ pub struct Recovery {
     pub shrank: bool,
     /// From the heal until all in-sync sets were full, where one had shrunk.
     pub heal_to_full_isr_ms: Option<u64>,
-    pub unavailable_ms: u64,
+    pub unavailable_ms: Option<u64>,
     pub acks: u64,
     pub lost: u64,
     pub lost_just_before: u64,
@@ -91,7 +91,7 @@ pub fn by_kind(recoveries: &[Recovery]) -> Vec<KindOfFault> {
         to_new_leader_ms: spread(&all, |one| one.to_new_leader_ms),
         to_first_ack_ms: spread(&all, |one| one.to_first_ack_ms),
         heal_to_full_isr_ms: spread(&all, |one| one.heal_to_full_isr_ms),
-        unavailable_ms: spread(&all, |one| Some(one.unavailable_ms)),
+        unavailable_ms: spread(&all, |one| one.unavailable_ms),
         lost: all.iter().map(|one| one.all_lost()).sum(),
     };
     kinds.into_iter().map(kind).collect()

@@ -31,7 +31,10 @@ pub fn after(spread: Option<Spread>, faults: u64) -> String {
 
 /// How long something was missing meanwhile.
 pub fn outage(spread: Option<Spread>, faults: u64) -> String {
-    in_words(spread, faults, outage_ms)
+    match spread {
+        None => outage_ms(None),
+        Some(_) => in_words(spread, faults, outage_ms),
+    }
 }
 
 fn in_words(spread: Option<Spread>, faults: u64, words: fn(u64) -> String) -> String {
