@@ -72,10 +72,24 @@ impl Account {
             ReadLevel::Newest => "Reads of the newest value",
             ReadLevel::Local => "Local reads",
         };
+        let caveat = |observed| match verdict.promises.level < observed {
+            true => " in this run, which the store does not guarantee",
+            false => "",
+        };
         match &kept.level {
-            Level::Linearizable => self.keep(format!("{reads} were linearizable.")),
-            Level::Sequential => self.keep(format!("{reads} were sequentially consistent.")),
-            Level::Sessions(names) => self.keep(format!("{reads} kept {}.", listed(names))),
+            Level::Linearizable => self.keep(format!(
+                "{reads} were linearizable{}.",
+                caveat(PromisedLevel::Linearizable)
+            )),
+            Level::Sequential => self.keep(format!(
+                "{reads} were sequentially consistent{}.",
+                caveat(PromisedLevel::Sequential)
+            )),
+            Level::Sessions(names) => self.keep(format!(
+                "{reads} kept {}{}.",
+                listed(names),
+                caveat(PromisedLevel::Sessions)
+            )),
             Level::Eventual | Level::None | Level::Unknown => {}
         }
         let broken = kept

@@ -110,7 +110,7 @@ impl Totals {
     }
 
     fn had_outage(&self) -> bool {
-        self.served_slices < MIN_UPTIME * self.slices
+        self.answered < self.attempted && self.served_slices < MIN_UPTIME * self.slices
     }
 
     fn outcome(&self) -> Outcome {
@@ -127,7 +127,9 @@ impl Totals {
     fn downtime(&self, kind: &str) -> Option<String> {
         (self.answered > 0 && self.had_outage()).then(|| {
             let percent = 100.0 * (1.0 - self.served_slices / self.slices);
-            format!(" No {kind} were answered for {percent:.0} % of the time.")
+            format!(
+                " No {kind} were answered for {percent:.0} % of the time that any were pending."
+            )
         })
     }
 }

@@ -123,6 +123,7 @@ fn what_was_kept_and_what_was_given_up_stand_before_the_numbers_of_each_side() {
     let parts = [
         "Tested with 1 fault (partition).",
         "Kept\n",
+        "not guarantee",
         "None of 50 acknowledged writes was lost",
         "All replicas agreed when first asked, 1.5 s after the last fault.",
         "Given up\n",
