@@ -10,7 +10,7 @@ use serde::{Serialize, Serializer};
 
 use super::folder::Plan;
 use super::options::{EXAMPLES, HELP, OWN};
-use super::run_verdict::RunVerdict;
+use super::run_verdict::{RunVerdict, actual_time_limit_ms};
 use crate::settings::{Acks, TestArgs, test_command, usage};
 use crate::trial::Invocation;
 
@@ -84,7 +84,7 @@ impl Cell {
             min_insync: actual.map_or(args.min_insync().into(), |it| it.min_insync.into()),
             unclean_elections: actual.map_or(args.unclean_elections, |it| it.unclean_elections),
             varied: self.values.clone(),
-            time_limit_ms: args.time_limit.ms,
+            time_limit_ms: actual_time_limit_ms(runs).unwrap_or(args.time_limit.ms),
             replication_factor: actual.map_or(args.replication_factor.into(), |it| {
                 it.replication_factor.into()
             }),

@@ -19,6 +19,8 @@ pub struct LogFigures {
     pub isr_shrinks: Option<u64>,
     pub unavailable: Option<Outages>,
     pub loss_report: Option<LossFigures>,
+    /// The default time limit depends on the cluster's timers.
+    pub time_limit_ms: Option<u64>,
     pub promise: Option<Promise>,
 }
 
@@ -58,6 +60,13 @@ pub struct FaultFigures {
     pub lost: u64,
     pub lost_just_before: u64,
     pub lost_just_after: u64,
+}
+
+/// Returns the time limit that the runs had, if they state it.
+pub fn actual_time_limit_ms(runs: &[&RunVerdict]) -> Option<u64> {
+    runs.iter()
+        .filter_map(|run| run.detail.0.time_limit_ms)
+        .max()
 }
 
 /// Returns the number of records sent with acks=0, if there were any.

@@ -114,6 +114,7 @@ impl Shared<'_> {
             }
         }
         let (done, all) = self.schedule.progress();
+        let done = done as u64 + self.failures.by_cell.values().sum::<u64>();
         say!("compare: {done} of {all} runs done");
     }
 }

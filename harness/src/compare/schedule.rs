@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::intervals::{lost_share, mean_outage};
-use super::run_verdict::RunVerdict;
+use super::run_verdict::{RunVerdict, actual_time_limit_ms};
 
 /// Why a cell got no further run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -149,10 +149,9 @@ impl State {
     fn width(&self) -> f64 {
         let verdicts: Vec<&RunVerdict> = self.verdicts.values().collect();
         let lost = lost_share(&verdicts).map_or(f64::INFINITY, |share| share.width());
-        let outage = mean_outage(&verdicts, self.time_limit_ms);
-        outage.map_or(lost, |outage| {
-            lost.max(outage.width() / self.time_limit_ms.max(1.0))
-        })
+        let limit_ms = actual_time_limit_ms(&verdicts).map_or(self.time_limit_ms, |ms| ms as f64);
+        let outage = mean_outage(&verdicts, limit_ms);
+        outage.map_or(lost, |outage| lost.max(outage.width() / limit_ms.max(1.0)))
     }
 }
 

@@ -6,7 +6,7 @@ use super::cells::acks_name;
 use super::schedule::Stop;
 use super::statistics::CellSummary;
 use super::view;
-use crate::report::numbers::measured;
+use crate::report::numbers::{count, measured};
 use crate::report::{fitted, natural_width, paragraph};
 
 /// What every screen shows, if need be with its words wrapped, and what is added while there is room.
@@ -139,7 +139,10 @@ fn numbers(cell: &CellSummary) -> [String; 11] {
         Stop::Runs | Stop::Shards => cell.runs.to_string(),
         _ => format!("{} ({})", cell.runs, view::stopped(cell)),
     };
-    let (lost, acked) = view::lost_of(cell);
+    let (mut lost, acked) = view::lost_of(cell);
+    if let (Some(_), Some(unverified @ 1..)) = (cell.sums.lost_acked, cell.sums.unverified) {
+        lost = format!("{lost} ({} unverified)", count(unverified));
+    }
     [
         runs,
         acked,
@@ -165,11 +168,13 @@ mod tests {
         let mut cell = samples::cell(false, &[(0, 1260), (0, 1500), (0, 1740)]);
         cell.settings.varied = vec!["all".to_owned(), "3".to_owned()];
         cell.stopped = Stop::Budget;
+        cell.sums.unverified = Some(12);
         let axes = ["acks".to_owned(), "retries".to_owned()];
         let table = render(std::slice::from_ref(&cell), &axes, 220);
         for word in [
             "retries",
             "3 valid",
+            "(12 unverified)",
             "(stopped: budget)",
             "too few runs to rule out loss",
             "[0.9, 2.1]",

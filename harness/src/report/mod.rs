@@ -56,6 +56,7 @@ pub mod parts {
 struct VerdictFile<'a> {
     #[serde(flatten)]
     verdict: &'a Verdict,
+    time_limit_ms: Option<u64>,
     loss_report: &'a LossReport,
 }
 
@@ -63,6 +64,7 @@ struct VerdictFile<'a> {
 pub fn verdict_json(verdict: &Verdict, meta: &RunMeta, losses: &LossReport) -> String {
     let file = VerdictFile {
         verdict: &named(verdict, meta),
+        time_limit_ms: meta.time_limit_ms,
         loss_report: losses,
     };
     let text = serde_json::to_string_pretty(&file).unwrap_or_else(|error| {

@@ -6,6 +6,7 @@ use plimsoll_nemesis::schedule::Planned;
 use crate::scenario::Scenario;
 use crate::session::key;
 use crate::settings::{Duration, TestArgs};
+use crate::trial::ResolvedPlan;
 
 /// One run.
 #[derive(Clone, Debug)]
@@ -78,6 +79,17 @@ impl Case {
             args.time_limit.to_string(),
         ]
         .join(", ")
+    }
+
+    /// Replaces what the options imply with what the run actually used.
+    pub fn adopt(&mut self, resolved: &ResolvedPlan) {
+        self.args.time_limit.ms = resolved.time_limit_ms;
+        self.args.nodes = resolved.nodes;
+        self.args.replication_factor = resolved.replication_factor;
+        self.args.min_insync = Some(resolved.min_insync);
+        if let Some(faults) = &resolved.faults {
+            self.faults.clone_from(faults);
+        }
     }
 
     /// Drops random faults that the run had to skip, because a scenario may not contain them.

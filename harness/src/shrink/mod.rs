@@ -30,7 +30,7 @@ use crate::report::in_order;
 use crate::report::numbers::counted;
 use crate::settings::{Format, TestArgs, given, test_command, usage};
 use crate::store::RunFolder;
-use crate::trial::{self, Found, Invocation, simulated};
+use crate::trial::{self, Found, Invocation, ResolvedPlan, simulated};
 
 /// With so many seeds the smallest run is tried in the end.
 const SEEDS_AT_THE_END: u64 = 20;
@@ -69,6 +69,8 @@ struct Recorded {
     words: Vec<String>,
     seed: u64,
     target: Target,
+    /// Absent in runs of earlier versions.
+    resolved: Option<ResolvedPlan>,
 }
 
 /// Runs `shrink`.
@@ -232,8 +234,13 @@ fn read(args: &ShrinkArgs) -> Result<Recorded, clap::Error> {
     struct TestFile {
         words: Vec<String>,
         seed: u64,
+        resolved: Option<ResolvedPlan>,
     }
-    let TestFile { words, seed } = read_json(&args.run.join("test.json"))?;
+    let TestFile {
+        words,
+        seed,
+        resolved,
+    } = read_json(&args.run.join("test.json"))?;
     let verdict = read_json(&args.run.join("verdict.json"))?;
     let target = Target::choose(&verdict, args.anomaly.as_deref())
         .map_err(|why| usage(&format!("{}: {why}", args.run.display())))?;
@@ -242,6 +249,7 @@ fn read(args: &ShrinkArgs) -> Result<Recorded, clap::Error> {
         words,
         seed,
         target,
+        resolved,
     })
 }
 
@@ -260,7 +268,7 @@ fn read_json<T: DeserializeOwned>(file: &Path) -> Result<T, clap::Error> {
 fn case_of(recorded: &Recorded, simulate: bool) -> anyhow::Result<(Case, Found)> {
     let mut words = recorded.words.clone();
     let invocation = Invocation::parse(&words)?;
-    let mut invocation = match simulate {
+    let invocation = match simulate {
         false => invocation,
         true => {
             words = without_places(&words)?;
@@ -270,15 +278,7 @@ fn case_of(recorded: &Recorded, simulate: bool) -> anyhow::Result<(Case, Found)>
         }
     };
     let found = trial::find(&invocation.args)?;
-    let mut faults = simulated::schedule_of(&invocation, &found, recorded.seed);
-    if invocation
-        .scenario
-        .as_ref()
-        .is_some_and(|scenario| !scenario.steps.is_empty())
-    {
-        let history = crate::check::read_history(&recorded.run)?;
-        (faults, invocation.args.time_limit.ms) = crate::scenario::timed_faults(&history);
-    }
+    let faults = simulated::schedule_of(&invocation, &found, recorded.seed);
     let of_scenario = invocation.scenario.iter().flat_map(|it| it.options.clone());
     let matches = test_command().try_get_matches_from(&words)?;
     let own = given(&matches);
@@ -286,7 +286,7 @@ fn case_of(recorded: &Recorded, simulate: bool) -> anyhow::Result<(Case, Found)>
     let inherited = of_scenario
         .filter(|(name, _)| !is_own(name))
         .collect::<Vec<_>>();
-    let case = Case {
+    let mut case = Case {
         args: TestArgs {
             simulate,
             ..invocation.args
@@ -295,6 +295,16 @@ fn case_of(recorded: &Recorded, simulate: bool) -> anyhow::Result<(Case, Found)>
         seed: recorded.seed,
         given: inherited.into_iter().chain(own.iter().cloned()).collect(),
     };
+    if let Some(resolved) = &recorded.resolved {
+        case.adopt(resolved);
+    }
+    if invocation
+        .scenario
+        .is_some_and(|scenario| !scenario.steps.is_empty())
+    {
+        let history = crate::check::read_history(&recorded.run)?;
+        (case.faults, case.args.time_limit.ms) = crate::scenario::timed_faults(&history);
+    }
     Ok((case.without_impossible_faults(), found))
 }
 
@@ -314,12 +324,46 @@ mod tests {
     use super::*;
 
     #[test]
+    fn shrinking_starts_from_the_limits_and_faults_that_the_run_derived_from_its_cluster() {
+        let mut recorded = Recorded {
+            run: PathBuf::new(),
+            words: Vec::new(),
+            seed: 7,
+            resolved: None,
+            target: Target {
+                anomaly: "lost-write".to_owned(),
+                is_violation: true,
+            },
+        };
+        let mut fault = case_of(&recorded, true)
+            .expect("defaults")
+            .0
+            .faults
+            .remove(0);
+        (fault.at_ms, fault.lasts_ms) = (100_000, 14_000);
+        recorded.resolved = Some(ResolvedPlan {
+            time_limit_ms: 132_000,
+            nodes: 3,
+            replication_factor: 3,
+            min_insync: 1,
+            faults: Some(vec![fault.clone()]),
+        });
+        let (case, _) = case_of(&recorded, true).expect("defaults");
+        assert_eq!(
+            (case.args.time_limit.ms, case.args.min_insync()),
+            (132_000, 1)
+        );
+        assert_eq!(case.faults, [fault]);
+    }
+
+    #[test]
     fn a_run_that_virtual_time_does_not_know_is_to_be_shrunk_on_real_processes() {
         for words in ["--system=kafka:4.1.0", "--client=java"] {
             let recorded = Recorded {
                 run: PathBuf::new(),
                 words: vec![words.to_owned(), "--where=lab".to_owned()],
                 seed: 7,
+                resolved: None,
                 target: Target {
                     anomaly: "lost-write".to_owned(),
                     is_violation: true,

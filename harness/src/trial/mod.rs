@@ -11,6 +11,7 @@ mod lab;
 mod objects;
 mod plan;
 mod progress;
+mod resolved;
 mod shown_settings;
 pub mod simulated;
 mod sizing;
@@ -19,6 +20,7 @@ mod traffic;
 
 pub use invocation::Invocation;
 pub use plan::quoted;
+pub use resolved::ResolvedPlan;
 pub use system::{Found, find};
 
 use std::borrow::Cow;

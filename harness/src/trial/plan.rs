@@ -406,6 +406,7 @@ impl Plan<'_> {
             "started_utc": self.started_utc,
             "seed": self.seed,
             "replay": self.replay(),
+            "resolved": super::ResolvedPlan::of(self),
             "words": self.invocation.words,
             "settings": self.settings().into_iter().collect::<BTreeMap<_, _>>(),
             "scenario": self.invocation.scenario.as_ref().map(|s| json!({

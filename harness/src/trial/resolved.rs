@@ -1,0 +1,37 @@
+//! What a run derived from the cluster's configuration. Its options alone do not determine these values, so
+//! `test.json` records them for `shrink`.
+
+use plimsoll_nemesis::schedule::Planned;
+use serde::{Deserialize, Serialize};
+
+use super::plan::Plan;
+
+/// Bounds the size of `test.json` when the time limit is very long.
+const FAULTS_MAX: usize = 10_000;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ResolvedPlan {
+    pub time_limit_ms: u64,
+    pub nodes: u16,
+    pub replication_factor: u16,
+    pub min_insync: u16,
+    /// The planned faults; `None` if there are too many to list.
+    pub faults: Option<Vec<Planned>>,
+}
+
+impl ResolvedPlan {
+    pub(super) fn of(plan: &Plan<'_>) -> Self {
+        let args = plan.args();
+        let mut schedule = plan.schedule();
+        let faults: Vec<Planned> = std::iter::from_fn(|| schedule.next_fault())
+            .take(FAULTS_MAX)
+            .collect();
+        Self {
+            time_limit_ms: args.time_limit.ms,
+            nodes: args.nodes,
+            replication_factor: args.replication_factor,
+            min_insync: args.min_insync(),
+            faults: (faults.len() < FAULTS_MAX).then_some(faults),
+        }
+    }
+}
