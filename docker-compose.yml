@@ -4,8 +4,7 @@
 #   COMPOSE_PROFILES=kafka plimsoll test --system compose:docker-compose.yml   Apache Kafka
 #
 # or, for a look with a client of your own: docker compose --profile builtin up --build, and then
-# kcat -b localhost:19092 -L. The labels make a container a node; docs/SYSTEMS.md lists them.
-# Addresses are fixed, so that a container that was killed comes back where it was.
+# kcat -b localhost:19092 -L. Labels and fixed addresses are optional; see docs/COMPOSE.md.
 x-builtin: &builtin
   image: "${PLIMSOLL_IMAGE:-plimsoll}"
   build: .

@@ -9,6 +9,7 @@ use super::{Cli, Command, manual};
 use crate::exit::Exit;
 use crate::scenario::{isr_recovery, stories};
 use crate::settings::usage;
+use crate::systems::{serve_guard, serve_helper};
 use crate::trial::{self, Invocation};
 use crate::{
     bench, cap, check, clients, compare, convert, doctor, explore, merge, shrink, soak, status, zoo,
@@ -38,6 +39,8 @@ impl Cli {
             Command::Check(args) => Ok(check::command(&args)),
             Command::Convert(args) => Ok(convert::command(&args)),
             Command::Producer => clients::library::serve(),
+            Command::ComposeHelper => serve_helper().map(|()| Exit::Valid),
+            Command::ComposeGuard { project } => serve_guard(&project).map(|()| Exit::Valid),
             Command::Completions(args) => manual::completions(&args),
             Command::Man(args) => manual::man(&args),
             Command::Bench(args) => bench::bench(&args),

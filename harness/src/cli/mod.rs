@@ -66,6 +66,12 @@ pub enum Command {
     /// Send records with librdkafka, as standard input says (docs/CLIENTS.md)
     #[command(hide = true)]
     Producer,
+    /// Serve a compose run from inside its helper container
+    #[command(hide = true)]
+    ComposeHelper,
+    /// Clean up after a compose run once standard input closes
+    #[command(hide = true)]
+    ComposeGuard { project: String },
     /// Measure how many operations a second the harness can record
     #[command(after_help = examples::BENCH)]
     Bench(BenchArgs),

@@ -171,12 +171,10 @@ impl TestArgs {
         }
         let compose = matches!(self.system, SystemChoice::Compose(_));
         if compose
-            && (self.cut_with == Some(CutWith::Nft)
-                || self.place == Where::Local
-                || self.controllers > 0)
+            && (self.cut_with.is_some() || self.place == Where::Local || self.controllers > 0)
         {
             return Some(
-                "a compose cluster runs where its file says and is cut with iptables; leave --cut-with, --where and --controllers out"
+                "the compose file defines the nodes and their network; leave --cut-with, --where and --controllers out"
                     .to_owned(),
             );
         }

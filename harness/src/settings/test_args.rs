@@ -175,7 +175,7 @@ pub struct TestArgs {
     #[arg(long, default_value_t = 0, value_name = "N", help_heading = FAULTS,
           value_parser = clap::value_parser!(u16).range(0..=10))]
     pub lost_nodes: u16,
-    /// What drops the packets of a partition [default: the fabric; containers: iptables]
+    /// What drops the packets of a partition [default: the fabric]
     #[arg(long, value_enum, help_heading = FAULTS)]
     pub cut_with: Option<CutWith>,
     /// Faults at set times, instead of random ones

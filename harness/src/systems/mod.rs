@@ -19,7 +19,7 @@ mod process;
 mod provisions;
 
 pub use bounded_log::BoundedLog;
-pub use compose::{Cluster, inspected, keep_logs};
+pub use compose::{Cluster, inspected, serve_guard, serve_helper};
 pub use described::{ClusterSettings, Described, admin_token};
 pub use description::{Description, State, Template};
 pub use kafka::Kafka;

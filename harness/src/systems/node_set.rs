@@ -180,8 +180,8 @@ fn watch(containers: Vec<Container>, fallen: &Arc<Mutex<Option<String>>>) -> io:
     let watching = move || {
         loop {
             std::thread::sleep(CONTAINERS_WATCHED_EVERY);
-            let found = containers.iter().find_map(Container::fallen);
             let Some(told) = told.upgrade() else { return };
+            let found = containers.iter().find_map(Container::fallen);
             if found.is_some() {
                 *told.lock().unwrap_or_else(PoisonError::into_inner) = found;
                 return;

@@ -47,7 +47,7 @@ impl Invocation {
     }
 
     /// Whether any fault of this run may be of a kind.
-    fn has_fault(&self, is: impl Fn(FaultKind) -> bool) -> bool {
+    pub(super) fn has_fault(&self, is: impl Fn(FaultKind) -> bool) -> bool {
         match &self.scenario {
             Some(scenario) => scenario.fault_kinds().into_iter().any(is),
             None => self.args.faults.kinds.iter().any(|kind| is(*kind)),
@@ -169,6 +169,10 @@ fn checked(
     scenario: Option<Scenario>,
     words: &[String],
 ) -> Result<Invocation, clap::Error> {
+    if matches!(args.system, SystemChoice::Compose(_)) && !was_given(&matches, "nodes") {
+        // The options are checked again when the number of brokers is known.
+        args.nodes = args.replication_factor.max(2 * args.lost_nodes + 1);
+    }
     if let Some(conflict) = args.conflict(was_given(&matches, "faults")) {
         return Err(usage(&conflict));
     }
@@ -214,7 +218,7 @@ fn checked(
     })
 }
 
-fn stage(args: &TestArgs) -> Stage {
+pub(super) fn stage(args: &TestArgs) -> Stage {
     // The nodes of containers are named by their file.
     let known = !matches!(args.system, SystemChoice::Compose(_));
     let layout = || Layout::new(args.nodes, args.controllers);

@@ -2,8 +2,8 @@
 //! when the fault heals.
 
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
 
+use super::link_map::LinkMap;
 use super::proof::prove;
 use super::reach::Reach;
 use super::table::CutMeans;
@@ -37,15 +37,11 @@ impl CutNemesis {
     }
 
     /// Cuts nodes that have namespaces of their own, which their targets tell.
-    pub fn of_nodes(
-        means: Box<dyn CutMeans>,
-        nodes: BTreeMap<String, Ipv4Addr>,
-        ports: PlanePorts,
-    ) -> CutNemesis {
+    pub fn of_nodes(means: Box<dyn CutMeans>, links: LinkMap) -> CutNemesis {
         CutNemesis {
             means,
             installed: BTreeMap::new(),
-            reach: Reach::of_nodes(nodes, ports),
+            reach: Reach::of_nodes(links),
         }
     }
 

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 
+use super::link_map::LinkMap;
 use super::places::Places;
 use super::probe::{Probes, Seen, Way};
 use super::reach::Reach;
@@ -67,15 +68,11 @@ impl ImpairNemesis {
     }
 
     /// Impairs links of nodes that have namespaces of their own, which their targets tell.
-    pub fn of_nodes(
-        means: Box<dyn ImpairMeans>,
-        nodes: BTreeMap<String, Ipv4Addr>,
-        ports: PlanePorts,
-    ) -> ImpairNemesis {
+    pub fn of_nodes(means: Box<dyn ImpairMeans>, links: LinkMap) -> ImpairNemesis {
         ImpairNemesis {
             means,
             installed: BTreeMap::new(),
-            reach: Reach::of_nodes(nodes, ports),
+            reach: Reach::of_nodes(links),
         }
     }
 

@@ -11,32 +11,27 @@ use crate::links::{Link, Links};
 /// The addresses of nodes and of places whose clients follow a node.
 #[derive(Clone, Debug)]
 pub struct LinkMap {
-    nodes: BTreeMap<String, Ipv4Addr>,
+    nodes: BTreeMap<String, (Ipv4Addr, PlanePorts)>,
     clients: BTreeMap<String, Ipv4Addr>,
-    ports: PlanePorts,
 }
 
 impl LinkMap {
     /// Takes every place of a lab; those named as pinned follow their node.
     pub fn new<'a>(places: impl Iterator<Item = &'a Place>, ports: PlanePorts) -> LinkMap {
-        let all: BTreeMap<_, _> = places.map(|p| (p.name().to_owned(), p.addr())).collect();
-        let clients = all
+        let nodes = LinkMap::of_nodes(places.map(|place| (place, ports.clone()))).nodes;
+        let clients = nodes
             .keys()
-            .filter_map(|node| Some((node.clone(), *all.get(&pinned_place(node))?)))
+            .filter_map(|node| Some((node.clone(), nodes.get(&pinned_place(node))?.0)))
             .collect();
-        LinkMap {
-            nodes: all,
-            clients,
-            ports,
-        }
+        LinkMap { nodes, clients }
     }
 
-    /// Nodes by name, without clients that follow them.
-    pub fn of_nodes(nodes: BTreeMap<String, Ipv4Addr>, ports: PlanePorts) -> LinkMap {
+    /// Nodes that each have their own ports, without clients that follow them.
+    pub fn of_nodes<'a>(nodes: impl Iterator<Item = (&'a Place, PlanePorts)>) -> LinkMap {
+        let nodes = nodes.map(|(place, ports)| (place.name().to_owned(), (place.addr(), ports)));
         LinkMap {
-            nodes,
+            nodes: nodes.collect(),
             clients: BTreeMap::new(),
-            ports,
         }
     }
 
@@ -44,48 +39,28 @@ impl LinkMap {
     pub fn links(&self, grudge: &Grudge, plane: Plane) -> Links {
         let mut links = Links::default();
         for (from, to) in grudge {
-            let (Some(a), Some(b)) = (self.nodes.get(from), self.nodes.get(to)) else {
+            let (Some((a, a_ports)), Some((b, b_ports))) =
+                (self.nodes.get(from), self.nodes.get(to))
+            else {
                 continue;
             };
-            for port in self.ports.of(plane) {
-                links.requests.insert(Link {
-                    from: *a,
-                    to: *b,
-                    port,
-                });
-                links.replies.insert(Link {
-                    from: *a,
-                    to: *b,
-                    port,
-                });
+            links.requests.extend(between(*a, *b, &b_ports.of(plane)));
+            links.replies.extend(between(*a, *b, &a_ports.of(plane)));
+            // Clients on one side cannot reach the other side's node or receive its replies.
+            let client = |node| self.clients.get(node).filter(|_| plane.concerns_clients());
+            if let Some(client) = client(from) {
+                links.requests.extend(between(*client, *b, &b_ports.client));
             }
-            if plane.concerns_clients() {
-                self.cut_clients(from, to, &mut links);
+            if let Some(client) = client(to) {
+                links.replies.extend(between(*a, *client, &a_ports.client));
             }
         }
         links
     }
+}
 
-    /// Clients of the one side do not reach the other side's node, and its
-    /// replies do not reach them.
-    fn cut_clients(&self, from: &str, to: &str, links: &mut Links) {
-        for port in self.ports.client.iter().copied() {
-            if let (Some(client), Some(node)) = (self.clients.get(from), self.nodes.get(to)) {
-                links.requests.insert(Link {
-                    from: *client,
-                    to: *node,
-                    port,
-                });
-            }
-            if let (Some(node), Some(client)) = (self.nodes.get(from), self.clients.get(to)) {
-                links.replies.insert(Link {
-                    from: *node,
-                    to: *client,
-                    port,
-                });
-            }
-        }
-    }
+fn between(from: Ipv4Addr, to: Ipv4Addr, ports: &[u16]) -> impl Iterator<Item = Link> {
+    ports.iter().map(move |&port| Link { from, to, port })
 }
 
 #[cfg(test)]
@@ -94,15 +69,25 @@ mod tests {
 
     fn map() -> LinkMap {
         let addr = |last| Ipv4Addr::new(10, 77, 1, last);
+        let ports = PlanePorts {
+            client: vec![9092],
+            replication: vec![9093],
+            controller: vec![9094],
+        };
+        let node = |n| (format!("n{n}"), (addr(n), ports.clone()));
         LinkMap {
-            nodes: [("n1".to_owned(), addr(1)), ("n2".to_owned(), addr(2))].into(),
+            nodes: [node(1), node(2)].into(),
             clients: [("n1".to_owned(), addr(101)), ("n2".to_owned(), addr(102))].into(),
-            ports: PlanePorts {
-                client: vec![9092],
-                replication: vec![9093],
-                controller: vec![9094],
-            },
         }
+    }
+
+    #[test]
+    fn requests_use_the_receivers_port_and_replies_the_senders() {
+        let mut map = map();
+        map.nodes.get_mut("n2").expect("a node").1.replication = vec![7000];
+        let links = map.links(&one_way(), Plane::Replication);
+        assert!(links.requests.iter().map(|link| link.port).eq([7000]));
+        assert!(links.replies.iter().map(|link| link.port).eq([9093]));
     }
 
     fn one_way() -> Grudge {

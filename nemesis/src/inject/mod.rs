@@ -10,6 +10,7 @@ mod impair;
 mod kill;
 mod link_map;
 mod netem;
+mod overlay;
 mod pause;
 mod places;
 mod probe;
@@ -29,6 +30,7 @@ pub use impair::{ImpairMeans, ImpairNemesis};
 pub use kill::KillNemesis;
 pub use link_map::LinkMap;
 pub use netem::Netem;
+pub use overlay::OverlayFaults;
 pub use pause::PauseNemesis;
 pub use places::Places;
 pub use rules::RuleTable;
@@ -37,7 +39,7 @@ pub use target::{Target, Targets};
 
 use std::io;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::faults::{ClusterView, Cut, Fault, FaultKind};
 use crate::lab::LabError;
@@ -45,7 +47,7 @@ use crate::schedule::Planned;
 use crate::switch::Tally;
 
 /// A fault that holds.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Installed {
     pub targets: Vec<String>,
     /// The directed links that are cut.
@@ -57,14 +59,14 @@ pub struct Installed {
 }
 
 /// A fault that is over.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Healed {
     /// What an impairment did to each link.
     pub links: Vec<ImpairedLink>,
 }
 
 /// One directed link that was impaired, between places by their names.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImpairedLink {
     pub from: String,
     pub to: String,
@@ -75,7 +77,7 @@ pub struct ImpairedLink {
 }
 
 /// What became of a fault.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Injection {
     Installed(Installed),
     /// It does not apply now, and nothing was done.

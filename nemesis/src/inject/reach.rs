@@ -1,9 +1,6 @@
 //! What faults of links can reach: which links lie between which nodes, and
 //! where both ends live. Partitions and impairments choose their links alike.
 
-use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
-
 use super::link_map::LinkMap;
 use super::places::Places;
 use crate::faults::{Aim, ClusterView, Ground, Grudge, GrudgeShape, Plane, PlanePorts};
@@ -28,9 +25,9 @@ impl Reach {
     }
 
     /// Nodes that have namespaces of their own, which their targets tell.
-    pub fn of_nodes(nodes: BTreeMap<String, Ipv4Addr>, ports: PlanePorts) -> Reach {
+    pub fn of_nodes(links: LinkMap) -> Reach {
         Reach {
-            links: LinkMap::of_nodes(nodes, ports),
+            links,
             places: Places::default(),
             pinned_clients: false,
         }

@@ -7,11 +7,18 @@ use std::net::Ipv4Addr;
 use std::os::fd::{AsRawFd, BorrowedFd, OwnedFd};
 
 use netlink_packet_core::{
-    NLM_F_ACK, NLM_F_CREATE, NLM_F_EXCL, NLM_F_REQUEST, NetlinkMessage, NetlinkPayload,
+    NLM_F_ACK, NLM_F_CREATE, NLM_F_EXCL, NLM_F_REPLACE, NLM_F_REQUEST, NetlinkMessage,
+    NetlinkPayload,
 };
 use netlink_packet_route::address::{AddressAttribute, AddressMessage};
 use netlink_packet_route::link::{
     InfoBridge, InfoData, InfoKind, InfoVeth, LinkAttribute, LinkFlags, LinkInfo, LinkMessage,
+};
+use netlink_packet_route::neighbour::{
+    NeighbourAddress, NeighbourAttribute, NeighbourMessage, NeighbourState,
+};
+use netlink_packet_route::route::{
+    RouteAddress, RouteAttribute, RouteHeader, RouteMessage, RouteProtocol, RouteScope, RouteType,
 };
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
 use nix::sys::socket::{
@@ -81,6 +88,67 @@ impl Rtnl {
         self.ask(RouteNetlinkMessage::NewAddress(message), new)
     }
 
+    /// Moves a device to another namespace, where it arrives down and without addresses.
+    pub fn move_link(&mut self, index: u32, netns: BorrowedFd<'_>) -> io::Result<()> {
+        let mut link = numbered(index);
+        link.attributes
+            .push(LinkAttribute::NetNsFd(netns.as_raw_fd()));
+        self.ask(RouteNetlinkMessage::SetLink(link), 0)
+    }
+
+    pub fn delete_link(&mut self, index: u32) -> io::Result<()> {
+        self.ask(RouteNetlinkMessage::DelLink(numbered(index)), 0)
+    }
+
+    pub fn set_host_route(&mut self, index: u32, to: Ipv4Addr, source: Ipv4Addr) -> io::Result<()> {
+        let mut route = host_route(index, to);
+        route
+            .attributes
+            .push(RouteAttribute::PrefSource(RouteAddress::Inet(source)));
+        self.ask(
+            RouteNetlinkMessage::NewRoute(route),
+            NLM_F_CREATE | NLM_F_REPLACE,
+        )
+    }
+
+    pub fn delete_host_route(&mut self, index: u32, to: Ipv4Addr) -> io::Result<()> {
+        self.ask(RouteNetlinkMessage::DelRoute(host_route(index, to)), 0)
+    }
+
+    /// The index of the device that a packet would leave through; `None` if there is no route.
+    pub fn output_device(&mut self, to: Ipv4Addr) -> io::Result<Option<u32>> {
+        match self.exchange(RouteNetlinkMessage::GetRoute(route_to(to)), 0) {
+            Ok(Some(RouteNetlinkMessage::NewRoute(route))) => {
+                Ok(route
+                    .attributes
+                    .iter()
+                    .find_map(|attribute| match attribute {
+                        RouteAttribute::Oif(index) => Some(*index),
+                        _ => None,
+                    }))
+            }
+            Ok(other) => Err(io::Error::other(format!("expected a route: {other:?}"))),
+            Err(e) if e.kind() == io::ErrorKind::NetworkUnreachable => Ok(None),
+            Err(e) => Err(e),
+        }
+    }
+
+    /// Adds or replaces a permanent ARP entry.
+    pub fn set_neighbor(&mut self, index: u32, addr: Ipv4Addr, mac: [u8; 6]) -> io::Result<()> {
+        let mut entry = NeighbourMessage::default();
+        entry.header.family = AddressFamily::Inet;
+        entry.header.ifindex = index;
+        entry.header.state = NeighbourState::Permanent;
+        entry.attributes = vec![
+            NeighbourAttribute::Destination(NeighbourAddress::Inet(addr)),
+            NeighbourAttribute::LinkLayerAddress(mac.to_vec()),
+        ];
+        self.ask(
+            RouteNetlinkMessage::NewNeighbour(entry),
+            NLM_F_CREATE | NLM_F_REPLACE,
+        )
+    }
+
     pub fn set_up(&mut self, index: u32) -> io::Result<()> {
         self.set_flags(index, LinkFlags::Up)
     }
@@ -105,9 +173,18 @@ impl Rtnl {
 
     /// One request and the kernel's answer to it.
     fn ask(&mut self, request: RouteNetlinkMessage, flags: u16) -> io::Result<()> {
+        self.exchange(request, flags | NLM_F_ACK).map(drop)
+    }
+
+    /// Returns the response, or `None` for a plain acknowledgment.
+    fn exchange(
+        &mut self,
+        request: RouteNetlinkMessage,
+        flags: u16,
+    ) -> io::Result<Option<RouteNetlinkMessage>> {
         self.sequence += 1;
         let mut message = NetlinkMessage::from(request);
-        message.header.flags = NLM_F_REQUEST | NLM_F_ACK | flags;
+        message.header.flags = NLM_F_REQUEST | flags;
         message.header.sequence_number = self.sequence;
         message.finalize();
         let mut bytes = vec![0; message.buffer_len()];
@@ -118,7 +195,8 @@ impl Rtnl {
         let answer = NetlinkMessage::<RouteNetlinkMessage>::deserialize(&answer[..length])
             .map_err(io::Error::other)?;
         match answer.payload {
-            NetlinkPayload::Error(error) if error.code.is_none() => Ok(()),
+            NetlinkPayload::Error(error) if error.code.is_none() => Ok(None),
+            NetlinkPayload::InnerMessage(message) => Ok(Some(message)),
             NetlinkPayload::Error(error) => Err(error.to_io()),
             other => Err(io::Error::other(format!(
                 "an answer of another kind: {other:?}"
@@ -145,6 +223,26 @@ impl Device<'_> {
         link.attributes.extend(netns.map(LinkAttribute::NetNsFd));
         link
     }
+}
+
+fn route_to(to: Ipv4Addr) -> RouteMessage {
+    let mut route = RouteMessage::default();
+    route.header.address_family = AddressFamily::Inet;
+    route.header.destination_prefix_length = 32;
+    route
+        .attributes
+        .push(RouteAttribute::Destination(RouteAddress::Inet(to)));
+    route
+}
+
+fn host_route(index: u32, to: Ipv4Addr) -> RouteMessage {
+    let mut route = route_to(to);
+    route.header.table = RouteHeader::RT_TABLE_MAIN;
+    route.header.protocol = RouteProtocol::Static;
+    route.header.scope = RouteScope::Link;
+    route.header.kind = RouteType::Unicast;
+    route.attributes.push(RouteAttribute::Oif(index));
+    route
 }
 
 fn numbered(index: u32) -> LinkMessage {

@@ -161,7 +161,7 @@ fn device(name: &str, index: u32, mac: [u8; 6]) -> Device<'_> {
 }
 
 /// An end of a wire at the fabric; nothing is ever sent to its own address.
-fn port_device(name: &str, index: u32) -> Device<'_> {
+pub(super) fn port_device(name: &str, index: u32) -> Device<'_> {
     let [_, _, high, low] = index.to_be_bytes();
     Device {
         name,

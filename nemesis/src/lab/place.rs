@@ -5,7 +5,7 @@
 use std::fs::File;
 use std::io;
 use std::net::Ipv4Addr;
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::sync::Arc;
@@ -48,6 +48,10 @@ impl Place {
                 .map(|stat| (stat.st_dev, stat.st_ino))
         };
         Arc::ptr_eq(&self.netns, &other.netns) || (of(self).is_some() && of(self) == of(other))
+    }
+
+    pub(super) fn netns(&self) -> BorrowedFd<'_> {
+        self.netns.as_fd()
     }
 
     pub fn name(&self) -> &str {

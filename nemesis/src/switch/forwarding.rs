@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::net::Ipv4Addr;
 use std::os::fd::AsFd;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -29,6 +30,8 @@ const STOP: u64 = u64::MAX;
 
 pub(super) struct Forwarder {
     ports: Vec<PortSocket>,
+    /// The address by which rules refer to each port.
+    addrs: Vec<Ipv4Addr>,
     by_mac: BTreeMap<Mac, usize>,
     shared: Arc<Shared>,
     epoll: Epoll,
@@ -53,6 +56,7 @@ impl Forwarder {
         }
         Ok(Forwarder {
             ports: sockets,
+            addrs: ports.iter().map(|port| port.addr).collect(),
             by_mac,
             shared,
             epoll,
@@ -115,7 +119,7 @@ impl Forwarder {
                 Destination::Everybody => self.flood(from, frame)?,
                 Destination::One(mac) => {
                     if let Some(to) = self.by_mac.get(&mac).copied() {
-                        self.pass(to, frame, &mut rules, now)?;
+                        self.pass(from, to, frame, &mut rules, now)?;
                     }
                 }
             }
@@ -132,14 +136,17 @@ impl Forwarder {
 
     fn pass(
         &mut self,
+        from: usize,
         to: usize,
         frame: &mut [u8],
         rules: &mut Rules,
         now: Instant,
     ) -> io::Result<()> {
-        let Some(way) = frame::segment(frame) else {
+        let Some(mut way) = frame::segment(frame) else {
             return self.ports[to].send(frame);
         };
+        // A container can have several addresses, and new ones after a restart. Its port stays.
+        (way.from, way.to) = (self.addrs[from], self.addrs[to]);
         if rules.impairs(&way)
             && let Some(mut parts) = segments(frame)
         {

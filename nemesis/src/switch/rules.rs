@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use rand::rngs::ChaCha8Rng;
 use rand::{Rng, SeedableRng};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::effects::{Effect, Fate, effect_of};
 use super::frame::Segment;
@@ -14,7 +14,7 @@ use crate::faults::Impairment;
 use crate::links::{Counted, Link, Links};
 
 /// What was decided about the packets of one link.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tally {
     pub packets: u64,
     pub dropped: u64,

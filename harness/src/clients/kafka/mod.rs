@@ -12,9 +12,8 @@ pub use apis::api_versions::{self, Offer};
 pub use apis::{Api, Need};
 pub use batch::{encode_batch, number, read_batches};
 pub use encode::{Asking, encode};
-pub use reader::Malformed;
+pub use reader::{Malformed, Reader};
 
-use self::reader::Reader;
 use super::{Request, Response};
 
 /// The replica id of a tool that looks: followers answer it too.

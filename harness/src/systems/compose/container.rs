@@ -1,51 +1,79 @@
-//! A container as a node: killed, paused and started by Docker; cut off in its
-//! own network namespace.
+//! A container as a fault target.
+//!
+//! Restart policies are never changed. Docker does not apply them to a container that was sent
+//! SIGKILL or its stop signal through the API, so a killed node stays down until it is healed.
 
 use std::io;
 use std::net::Ipv4Addr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use nix::sys::signal::Signal;
 use plimsoll_nemesis::inject::Target;
-use plimsoll_nemesis::lab::Place;
+use plimsoll_nemesis::lab::{Attachment, Place};
 
-use super::docker::{self, Inspected, docker};
-use crate::systems::NodeSpec;
+use super::docker::{self, Call, docker};
+use super::guard::{Guard, Notice};
+use super::helper::{Helper, Request};
+use super::inspect::{Inspected, inspect_one};
+use super::lock;
 
-const STATE_POLL_EVERY: Duration = Duration::from_millis(20);
-const START_MAX: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-struct Inner {
+/// What the containers of a cluster share.
+pub struct Supervision {
+    pub helper: Helper,
+    /// Present if the containers are the user's and must be restored.
+    pub guard: Option<Arc<Guard>>,
+    /// For this long after a restart, a node that exits is started again instead of failing the run.
+    pub retry_starts_for: Duration,
+}
+
+#[derive(Default)]
+struct Lifecycle {
     expected_down: bool,
+    restarted_at: Option<Instant>,
+    /// `docker kill` returns only after the exit. It runs in the background so that nodes die together.
+    killing: Option<Call>,
+}
+
+struct State {
+    attachment: Option<Attachment>,
     incarnation: u64,
 }
 
-/// One container; clones are the same container.
+/// One node's container. Clones share their state.
 #[derive(Clone)]
 pub struct Container {
-    id: String,
     name: String,
-    container: String,
-    addr: Ipv4Addr,
-    inner: Arc<Mutex<Inner>>,
+    initial: Arc<Inspected>,
+    supervision: Arc<Supervision>,
+    /// Held across Docker calls, so that the watcher and the nemesis take turns.
+    lifecycle: Arc<Mutex<Lifecycle>>,
+    /// Never held across Docker calls, because client connections need it.
+    state: Arc<Mutex<State>>,
 }
 
 impl Container {
-    pub fn new(spec: &NodeSpec, inspected: &Inspected) -> Container {
+    pub(super) fn new(
+        name: &str,
+        inspected: &Inspected,
+        supervision: &Arc<Supervision>,
+    ) -> Container {
         Container {
-            id: inspected.id.clone(),
-            name: spec.name.clone(),
-            container: inspected.name.clone(),
-            addr: spec.addr,
-            inner: Arc::new(Mutex::new(Inner {
-                expected_down: false,
+            name: name.to_owned(),
+            initial: Arc::new(inspected.clone()),
+            supervision: Arc::clone(supervision),
+            lifecycle: Arc::default(),
+            state: Arc::new(Mutex::new(State {
+                attachment: inspected.attachment(),
                 incarnation: 1,
             })),
         }
     }
 
     pub fn id(&self) -> &str {
-        &self.id
+        &self.initial.id
     }
 
     /// The node's name.
@@ -54,144 +82,186 @@ impl Container {
     }
 
     pub fn incarnation(&self) -> u64 {
-        self.lock().incarnation
+        lock(&self.state).incarnation
     }
 
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        // The state is two plain fields: still sound if a holder panicked.
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+    /// The current process and addresses; `None` while the node is down.
+    pub fn attachment(&self) -> Option<Attachment> {
+        lock(&self.state).attachment.clone()
     }
 
-    fn inspect(&self) -> io::Result<Inspected> {
-        let found = docker::inspect(std::slice::from_ref(&self.id)).map_err(other)?;
-        let gone = || io::Error::other(format!("container {} is gone", self.container));
-        found.into_iter().next().ok_or_else(gone)
-    }
-
-    fn docker(&self, words: &[&str]) -> io::Result<()> {
-        docker(words).map(drop).map_err(other)
-    }
-
-    /// A sentence, where the container ended though nobody meant it to.
+    /// Describes an exit that no fault caused, even if a restart policy has hidden it since.
     pub fn fallen(&self) -> Option<String> {
-        if self.lock().expected_down {
-            return None;
+        self.supervise().err().map(|error| error.to_string())
+    }
+
+    /// The end of the container's log.
+    pub fn last_words(&self) -> Option<String> {
+        Some(docker::log_tail(self.id()))
+    }
+
+    fn supervise(&self) -> io::Result<()> {
+        let lifecycle = lock(&self.lifecycle);
+        if lifecycle.expected_down || self.is_running()? {
+            return Ok(());
         }
-        // A daemon that does not answer now is asked again soon.
-        let inspected = self.inspect().ok()?;
-        // It may have been killed on purpose meanwhile.
-        (inspected.pid.is_none() && !self.lock().expected_down).then(|| {
-            format!(
-                "container {} of node {} ended by itself ({}); see docker logs {}",
-                self.container, self.name, inspected.status, self.container
-            )
+        let window = self.supervision.retry_starts_for;
+        if lifecycle
+            .restarted_at
+            .is_some_and(|at| at.elapsed() < window)
+        {
+            return self.start();
+        }
+        Err(io::Error::other(format!(
+            "container {} (node {}) exited unexpectedly; {}",
+            self.initial.name,
+            self.name,
+            docker::log_tail(self.id())
+        )))
+    }
+
+    fn is_running(&self) -> io::Result<bool> {
+        let ask = |at: Attachment| self.supervision.helper.call(Request::IsRunning(at.pid));
+        self.attachment().map_or(Ok(false), ask)
+    }
+
+    fn start(&self) -> io::Result<()> {
+        self.docker(&["start"])?;
+        let attachment = self.inspect()?.attachment();
+        lock(&self.state).attachment.clone_from(&attachment);
+        // If it has exited again already, the watcher deals with that.
+        let Some(attachment) = attachment else {
+            return Ok(());
+        };
+        let reattach = Request::Reattach(self.name.clone(), attachment);
+        self.unless_exited(self.supervision.helper.call(reattach))
+    }
+
+    fn terminate(&self) -> io::Result<()> {
+        let signal = self.initial.stop_signal.as_deref().unwrap_or("TERM");
+        self.unless_exited(self.docker(&["kill", "--signal", signal]))?;
+        let forward = |at: Attachment| {
+            self.supervision
+                .helper
+                .call(Request::ForwardTermination(at.pid))
+        };
+        self.attachment().map_or(Ok(()), forward)
+    }
+
+    /// Ignores an error if the container has exited in the meantime.
+    fn unless_exited(&self, result: io::Result<()>) -> io::Result<()> {
+        match result {
+            Err(_) if !self.is_running()? => Ok(()),
+            result => result,
+        }
+    }
+
+    fn restore_later(&self, stopping: bool) -> io::Result<()> {
+        let id = self.id().to_owned();
+        let guard = self.supervision.guard.as_ref();
+        guard.map_or(Ok(()), |guard| {
+            guard.notify(&Notice::Restore { id, stopping })
         })
     }
 
-    /// Where what it said can be read.
-    pub fn last_words(&self) -> Option<String> {
-        Some(format!("see docker logs {}", self.container))
+    fn inspect(&self) -> io::Result<Inspected> {
+        inspect_one(self.id()).map_err(io_error)
     }
 
-    /// Lifts a pause and starts it, where a run ended in the midst of a fault.
-    pub fn restore(&self) -> anyhow::Result<()> {
-        let inspected = self.inspect()?;
-        if inspected.paused {
-            docker(&["unpause", &self.id])?;
-        }
-        if inspected.pid.is_none() {
-            docker(&["start", &self.id])?;
-        }
-        Ok(())
+    fn docker(&self, args: &[&str]) -> io::Result<()> {
+        docker(&[args, &[self.id()]].concat())
+            .map(drop)
+            .map_err(io_error)
     }
 }
 
-fn other(error: anyhow::Error) -> io::Error {
+fn io_error(error: anyhow::Error) -> io::Error {
     io::Error::other(format!("{error:#}"))
 }
 
 impl Target for Container {
     fn pids(&self) -> Vec<i32> {
-        let inspected = self.inspect().ok();
-        inspected
-            .and_then(|inspected| inspected.pid)
-            .into_iter()
-            .collect()
+        self.attachment().map(|at| at.pid).into_iter().collect()
     }
 
     fn addr(&self) -> Ipv4Addr {
-        self.addr
+        let current = self
+            .attachment()
+            .and_then(|at| at.addresses.into_values().next());
+        current.unwrap_or(Ipv4Addr::UNSPECIFIED)
     }
 
+    /// Only the helper container can enter it.
     fn netns(&self) -> Option<Place> {
-        let pid = self.inspect().ok()?.pid?;
-        Place::of_process(&self.name, self.addr, pid).ok()
+        None
     }
 
     fn expect_down(&mut self) {
-        self.lock().expected_down = true;
+        lock(&self.lifecycle).expected_down = true;
     }
 
     fn reaped(&mut self, within: Duration) -> io::Result<bool> {
-        let until = Instant::now() + within;
-        while self.inspect()?.pid.is_some() {
-            if Instant::now() > until {
+        let killing = lock(&self.lifecycle).killing.take();
+        if let Some(call) = killing {
+            self.unless_exited(call.finish().map(drop).map_err(io_error))?;
+        }
+        let deadline = Instant::now() + within;
+        while self.is_running()? {
+            if Instant::now() > deadline {
                 return Ok(false);
             }
-            std::thread::sleep(STATE_POLL_EVERY);
+            std::thread::sleep(POLL_INTERVAL);
+        }
+        let was_up = lock(&self.state).attachment.take().is_some();
+        if was_up {
+            // Until the engine has noticed the exit, `docker start` would do nothing.
+            self.docker(&["stop", "-t", "0"])?;
         }
         Ok(true)
     }
 
     fn restart(&mut self) -> io::Result<()> {
-        self.docker(&["start", &self.id])?;
-        let until = Instant::now() + START_MAX;
-        let inspected = loop {
-            let inspected = self.inspect()?;
-            if inspected.pid.is_some() {
-                break inspected;
-            }
-            if Instant::now() > until {
-                return Err(io::Error::other(format!(
-                    "container {} does not start",
-                    self.container
-                )));
-            }
-            std::thread::sleep(STATE_POLL_EVERY);
+        let mut lifecycle = lock(&self.lifecycle);
+        self.start()?;
+        *lifecycle = Lifecycle {
+            expected_down: false,
+            restarted_at: Some(Instant::now()),
+            killing: None,
         };
-        if inspected.addr != Some(self.addr) {
-            return Err(io::Error::other(format!(
-                "container {} had the address {} and came back with another; give it a fixed one (ipv4_address in the compose file)",
-                self.container, self.addr
-            )));
-        }
-        let mut inner = self.lock();
-        inner.expected_down = false;
-        inner.incarnation += 1;
-        Ok(())
+        lock(&self.state).incarnation += 1;
+        self.restore_later(false)
     }
 
     fn signal(&mut self, signal: i32) -> io::Result<()> {
-        self.docker(&["kill", "--signal", &signal.to_string(), &self.id])
+        self.restore_later(true)?;
+        if signal == Signal::SIGTERM as i32 {
+            return self.terminate();
+        }
+        let call = docker::start(&["kill", "--signal", &signal.to_string(), self.id()]);
+        lock(&self.lifecycle).killing = Some(call.map_err(io_error)?);
+        Ok(())
     }
 
     fn freeze(&mut self) -> io::Result<Option<String>> {
-        self.docker(&["pause", &self.id])?;
-        if self.inspect()?.paused {
-            return Ok(Some(format!("Docker shows {} as paused", self.container)));
+        self.restore_later(lock(&self.lifecycle).expected_down)?;
+        // The node may be between two attempts to start.
+        self.supervise()?;
+        // This fails if an overlapping fault has paused it already.
+        let paused = self.docker(&["pause"]);
+        let name = &self.initial.name;
+        if self.inspect()?.status == "paused" {
+            return Ok(Some(format!("Docker shows {name} as paused")));
         }
-        Err(io::Error::other(format!(
-            "Docker does not show {} as paused",
-            self.container
-        )))
+        paused.and(Err(io::Error::other(format!(
+            "Docker does not show {name} as paused"
+        ))))
     }
 
     fn thaw(&mut self) -> io::Result<()> {
-        let inspected = self.inspect()?;
-        // It was killed while it was paused: there is nothing to let go on.
-        if inspected.paused {
-            self.docker(&["unpause", &self.id])?;
+        match self.docker(&["unpause"]) {
+            // It was killed while it was paused.
+            Err(_) if self.inspect()?.status != "paused" => Ok(()),
+            result => result,
         }
-        Ok(())
     }
 }

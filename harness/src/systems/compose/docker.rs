@@ -1,240 +1,209 @@
-//! The docker command, and compose in either of its two forms. Every call is
-//! bounded and says what it was when it fails.
+//! Runs the `docker` command. Calls have a timeout, and errors name the call.
 
-use std::io::{self, Read};
-use std::net::Ipv4Addr;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::io::{self, BufWriter, Read, Write};
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, Command, Output, Stdio};
 use std::thread::{Builder, JoinHandle};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, anyhow, bail};
-use serde_json::Value;
+use anyhow::{Context, anyhow, ensure};
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
 
-/// An image may have to be built or fetched first.
-const UP_MAX: Duration = Duration::from_secs(900);
-const CALL_MAX: Duration = Duration::from_secs(90);
-/// An engine that is there tells its version at once.
-const ENGINE_MAX: Duration = Duration::from_secs(30);
-/// Of what a command said before it failed.
+use super::interrupt::Interrupt;
+
+/// Compose's label for a project's containers, networks and volumes.
+pub const PROJECT_LABEL: &str = "com.docker.compose.project";
+/// Marks what a run creates without Compose. Compose would treat its own label as an orphan's.
+pub const RUN_LABEL: &str = "plimsoll.run";
+pub const CALL_TIMEOUT: Duration = Duration::from_secs(90);
+/// How much of a failed command's output is shown.
 const LAST_LINES: usize = 5;
-/// Which of a file's clusters is meant; a file without profiles does not mind.
-const PROFILES: &str = "COMPOSE_PROFILES";
-const PROFILE_DEFAULT: &str = "builtin";
-const POLL_EVERY: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// A container as Docker shows it.
-#[derive(Clone, Debug)]
-pub struct Inspected {
-    pub id: String,
-    pub name: String,
-    /// Of its main process, while it runs.
-    pub pid: Option<i32>,
-    pub paused: bool,
-    pub status: String,
-    pub addr: Option<Ipv4Addr>,
-    pub labels: serde_json::Map<String, Value>,
-}
+/// A tar archive that is being streamed to Docker.
+pub type Archive<'a> = tar::Builder<&'a mut dyn Write>;
 
-/// One compose file and how to call compose for it.
-#[derive(Clone, Debug)]
-pub struct Compose {
-    program: Vec<String>,
-    file: PathBuf,
-    project: Option<String>,
-    settings: Vec<(String, String)>,
-}
-
-impl Compose {
-    /// Finds compose: the plugin of the docker command, or the program of its own.
-    pub fn find(file: &Path, settings: &[(String, String)]) -> anyhow::Result<Compose> {
-        let forms = [vec!["docker", "compose"], vec!["docker-compose"]];
-        let works = |form: &Vec<&str>| {
-            let mut command = Command::new(form[0]);
-            command.args(&form[1..]).arg("version").stdin(Stdio::null());
-            command.stdout(Stdio::null()).stderr(Stdio::null());
-            command.status().is_ok_and(|status| status.success())
-        };
-        let form = forms.iter().find(|form| works(form)).context(
-            "neither `docker compose` nor `docker-compose` can be run; install Docker with compose (Debian: docker.io docker-compose)",
-        )?;
-        Ok(Compose {
-            program: form.iter().map(|word| (*word).to_owned()).collect(),
-            file: file.to_owned(),
-            project: None,
-            settings: settings.to_vec(),
-        })
-    }
-
-    pub fn with_project(mut self, project: String) -> Compose {
-        self.project = Some(project);
-        self
-    }
-
-    fn words(&self, rest: &[&str]) -> Vec<String> {
-        let mut words = self.program.clone();
-        words.extend(["-f".to_owned(), self.file.display().to_string()]);
-        if let Some(project) = &self.project {
-            words.extend(["-p".to_owned(), project.clone()]);
-        }
-        words.extend(rest.iter().map(|word| (*word).to_owned()));
-        words
-    }
-
-    fn call(&self, rest: &[&str], within: Duration) -> anyhow::Result<Output> {
-        let words = self.words(rest);
-        let mut command = Command::new(&words[0]);
-        command.args(&words[1..]);
-        command.envs(self.settings.iter().map(|(name, value)| (name, value)));
-        if std::env::var_os(PROFILES).is_none() {
-            command.env(PROFILES, PROFILE_DEFAULT);
-        }
-        run(command, &words.join(" "), within)
-    }
-
-    /// The command line that takes the cluster down, for whoever must do it.
-    pub fn down_words(&self) -> Vec<String> {
-        self.words(&["down", "-v", "--timeout", "1"])
-    }
-
-    pub fn up(&self) -> anyhow::Result<()> {
-        self.call(&["up", "-d"], UP_MAX).map(drop)
-    }
-
-    pub fn down(&self) -> anyhow::Result<()> {
-        self.call(&["down", "-v", "--timeout", "1"], CALL_MAX)
-            .map(drop)
-    }
-
-    /// The ids of the containers that run.
-    pub fn containers(&self) -> anyhow::Result<Vec<String>> {
-        let output = self.call(&["ps", "-q"], CALL_MAX)?;
-        let text = String::from_utf8_lossy(&output.stdout).into_owned();
-        Ok(text.split_whitespace().map(str::to_owned).collect())
-    }
-
-    pub fn logs_hint(&self) -> String {
-        format!("see {}", self.words(&["logs"]).join(" "))
-    }
-}
-
-/// Why no containers can be started, in a sentence, where no engine answers: compose itself would
-/// say it in a page.
-pub fn engine_answers() -> anyhow::Result<()> {
+/// A `docker` command that Ctrl-C in the terminal does not reach.
+pub fn command(args: &[&str]) -> Command {
     let mut command = Command::new("docker");
-    command.args(["version", "--format", "{{.Server.Version}}"]);
-    let Err(error) = run(command, "docker version", ENGINE_MAX) else {
-        return Ok(());
-    };
-    let place = match std::env::var("DOCKER_HOST") {
-        Ok(host) if !host.is_empty() => format!("at DOCKER_HOST={host}"),
-        _ => "at docker's default address, since DOCKER_HOST is not set".to_owned(),
-    };
-    bail!(
-        "no Docker engine answers {place}; start one (systemctl start docker, or dockerd), or set DOCKER_HOST to where one listens ({error:#})"
+    command.args(args).process_group(0);
+    command
+}
+
+/// Starts `docker` without waiting for it.
+pub fn start(args: &[&str]) -> anyhow::Result<Call> {
+    let shown = args.iter().copied().filter(|arg| !arg.starts_with("--"));
+    Call::start(
+        command(args),
+        &format!("docker {}", Vec::from_iter(shown).join(" ")),
     )
 }
 
-/// Calls the docker command.
-pub fn docker(words: &[&str]) -> anyhow::Result<Output> {
-    let mut command = Command::new("docker");
-    command.args(words);
-    run(command, &format!("docker {}", words.join(" ")), CALL_MAX)
+/// Runs `docker` and returns its standard output.
+pub fn docker(args: &[&str]) -> anyhow::Result<String> {
+    Ok(String::from_utf8_lossy(&start(args)?.finish()?.stdout).into_owned())
 }
 
-/// What a container printed, both streams in one file.
-pub fn logs(id: &str, into: &Path) -> anyhow::Result<()> {
-    let file = std::fs::File::create(into)?;
-    let mut command = Command::new("docker");
-    command
-        .args(["logs", "--timestamps", id])
-        .stdin(Stdio::null());
-    command.stdout(file.try_clone()?).stderr(file);
-    let status = command.status().context("running docker")?;
-    if !status.success() {
-        bail!("docker logs {id}: {status}");
-    }
-    Ok(())
+/// Runs `docker` and returns the lines of its standard output.
+pub fn list(args: &[&str]) -> anyhow::Result<Vec<String>> {
+    Ok(docker(args)?.lines().map(str::to_owned).collect())
 }
 
-pub fn inspect(ids: &[String]) -> anyhow::Result<Vec<Inspected>> {
-    if ids.is_empty() {
-        return Ok(Vec::new());
-    }
-    let words: Vec<&str> = std::iter::once("inspect")
-        .chain(ids.iter().map(String::as_str))
-        .collect();
-    let output = docker(&words)?;
-    parse(&output.stdout).context("docker inspect did not answer with what was expected")
+/// Runs `docker` with a tar archive as its standard input.
+pub fn upload(
+    args: &[&str],
+    fill: impl FnOnce(&mut Archive<'_>) -> io::Result<()>,
+) -> anyhow::Result<()> {
+    let call = start(args)?.feed(|stdin| {
+        let mut archive = Archive::new(stdin);
+        fill(&mut archive)?;
+        archive.finish()
+    })?;
+    call.finish().map(drop)
 }
 
-/// What `docker inspect` says of containers.
-pub fn parse(json: &[u8]) -> Option<Vec<Inspected>> {
-    let all: Value = serde_json::from_slice(json).ok()?;
-    all.as_array()?.iter().map(one).collect()
+/// The option that limits a listing to objects with this label.
+pub fn label_filter(label: &str, value: &str) -> String {
+    format!("--filter=label={label}={value}")
 }
 
-fn one(container: &Value) -> Option<Inspected> {
-    let text = |pointer: &str| container.pointer(pointer).and_then(Value::as_str);
-    let networks = container
-        .pointer("/NetworkSettings/Networks")
-        .and_then(Value::as_object);
-    let mut addrs = networks.into_iter().flat_map(|networks| networks.values());
-    let addr = addrs.find_map(|network| network.get("IPAddress")?.as_str()?.parse().ok());
-    let running = container.pointer("/State/Running").and_then(Value::as_bool) == Some(true);
-    let pid = container.pointer("/State/Pid").and_then(Value::as_i64);
-    Some(Inspected {
-        id: text("/Id")?.to_owned(),
-        name: text("/Name")?.trim_start_matches('/').to_owned(),
-        pid: pid
-            .filter(|pid| running && *pid > 0)
-            .and_then(|pid| i32::try_from(pid).ok()),
-        paused: container.pointer("/State/Paused").and_then(Value::as_bool) == Some(true),
-        status: text("/State/Status").unwrap_or_default().to_owned(),
-        addr,
-        labels: container
-            .pointer("/Config/Labels")
-            .and_then(Value::as_object)
-            .cloned()
-            .unwrap_or_default(),
-    })
+/// Explains the failure of the first call to the engine.
+pub fn no_engine(error: anyhow::Error) -> anyhow::Error {
+    let place = match std::env::var("DOCKER_HOST") {
+        Ok(host) if !host.is_empty() => format!("DOCKER_HOST={host}"),
+        _ => "the default socket".to_owned(),
+    };
+    anyhow!(
+        "no Docker engine answers at {place}; start one, set DOCKER_HOST, or get access to its socket through the docker group ({error:#})"
+    )
 }
 
-fn run(mut command: Command, what: &str, within: Duration) -> anyhow::Result<Output> {
+/// Saves the end of a container's output. A long-running container can have gigabytes.
+pub fn save_log(id: &str, path: &Path) -> anyhow::Result<()> {
+    let file = std::fs::File::create(path)?;
+    let mut command = command(&["logs", "--timestamps", "--tail=100000", id]);
     command
         .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped());
-    let mut child = command.spawn().with_context(|| format!("running {what}"))?;
-    let readers = (reader(child.stdout.take())?, reader(child.stderr.take())?);
-    let deadline = Instant::now() + within;
-    let status = loop {
-        if let Some(status) = child.try_wait()? {
-            break status;
-        }
-        if Instant::now() > deadline {
-            let _ = child.kill();
-            let _ = child.wait();
-            bail!("{what}: not done after {} s", within.as_secs());
-        }
-        std::thread::sleep(POLL_EVERY);
-    };
-    let (stdout, stderr) = (readers.0.join(), readers.1.join());
-    let died = |_| anyhow!("{what}: its output could not be read");
-    let (stdout, stderr) = (stdout.map_err(died)?, stderr.map_err(died)?);
-    if !status.success() {
-        bail!("{what}: {status}: {}", last_lines(&stderr));
+        .stdout(file.try_clone()?)
+        .stderr(file);
+    // Some logging drivers cannot be read. The file then holds Docker's explanation.
+    command.status().map(drop).context("running docker")
+}
+
+/// The last lines of a container's output, as the end of an error message.
+pub fn log_tail(id: &str) -> String {
+    match start(&["logs", "--tail=200", id]).and_then(Call::finish) {
+        Ok(log) if log.stdout.is_empty() && log.stderr.is_empty() => "its log is empty".to_owned(),
+        Ok(log) => format!(
+            "its log ends with:\n{}",
+            [log.stderr, log.stdout]
+                .map(|text| last_lines(&text))
+                .join("\n")
+                .trim()
+        ),
+        Err(error) => format!("its log is not available: {error:#}"),
     }
-    Ok(Output {
-        status,
-        stdout,
-        stderr,
-    })
+}
+
+/// A command that is running in a process group of its own. Dropping it kills the group.
+pub struct Call {
+    child: Child,
+    name: String,
+    /// Of standard output and standard error.
+    readers: Vec<JoinHandle<Vec<u8>>>,
+}
+
+impl Call {
+    pub fn start(mut command: Command, name: &str) -> anyhow::Result<Call> {
+        command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .process_group(0);
+        let mut child = command.spawn().with_context(|| format!("running {name}"))?;
+        let readers = vec![reader(child.stdout.take())?, reader(child.stderr.take())?];
+        Ok(Call {
+            child,
+            name: name.to_owned(),
+            readers,
+        })
+    }
+
+    pub fn process_group(&self) -> i32 {
+        self.child.id().cast_signed()
+    }
+
+    /// Writes the command's standard input and closes it.
+    pub fn feed(
+        mut self,
+        write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+    ) -> io::Result<Call> {
+        let stdin = self.child.stdin.take().ok_or(io::ErrorKind::BrokenPipe)?;
+        let mut stdin = BufWriter::with_capacity(64 << 10, stdin);
+        match write(&mut stdin).and_then(|()| stdin.flush()) {
+            Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
+            // If the command has exited early, its own message says why.
+            _ => Ok(self),
+        }
+    }
+
+    /// Like [`Call::wait`], with the default timeout.
+    pub fn finish(self) -> anyhow::Result<Output> {
+        self.wait(CALL_TIMEOUT, &Interrupt::default())
+    }
+
+    /// Waits for the command to succeed.
+    pub fn wait(mut self, timeout: Duration, interrupt: &Interrupt) -> anyhow::Result<Output> {
+        self.child.stdin = None;
+        let (name, deadline) = (&self.name, Instant::now() + timeout);
+        let status = loop {
+            if let Some(status) = self.child.try_wait()? {
+                break status;
+            }
+            interrupt.check()?;
+            ensure!(
+                Instant::now() < deadline,
+                "{name}: timed out after {} s",
+                timeout.as_secs()
+            );
+            std::thread::sleep(POLL_INTERVAL);
+        };
+        let mut outputs = self
+            .readers
+            .drain(..)
+            .map_while(|reader| reader.join().ok());
+        let (stdout, stderr) = outputs
+            .next()
+            .zip(outputs.next())
+            .with_context(|| format!("{name}: cannot read its output"))?;
+        ensure!(
+            status.success(),
+            "{name}: {status}: {}",
+            last_lines(&stderr)
+        );
+        Ok(Output {
+            status,
+            stdout,
+            stderr,
+        })
+    }
+}
+
+impl Drop for Call {
+    fn drop(&mut self) {
+        if let Ok(None) = self.child.try_wait() {
+            // Both fail only if the command has just exited.
+            let _ = killpg(Pid::from_raw(self.process_group()), Signal::SIGKILL);
+            let _ = self.child.wait();
+        }
+    }
 }
 
 /// The last lines of what was said; indented ones, such as the calls of a traceback, only where
 /// there are no others.
-fn last_lines(said: &[u8]) -> String {
+pub fn last_lines(said: &[u8]) -> String {
     let said = String::from_utf8_lossy(said);
     let spoken: Vec<&str> = said
         .lines()
@@ -262,20 +231,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_container_is_read_with_its_address_and_process() {
-        let json = br#"[{"Id":"ab","Name":"/x_broker-1_1","State":{"Running":true,"Paused":false,
-            "Pid":71,"Status":"running"},"Config":{"Labels":{"plimsoll.node-id":"1"}},
-            "NetworkSettings":{"Networks":{"x_log":{"IPAddress":"172.30.77.11"}}}}]"#;
-        let read = parse(json).expect("sound");
-        assert_eq!(
-            (read[0].name.as_str(), read[0].pid),
-            ("x_broker-1_1", Some(71))
-        );
-        assert_eq!(read[0].addr, Some(Ipv4Addr::new(172, 30, 77, 11)));
-        assert!(parse(b"{}").is_none());
-    }
-
-    #[test]
     fn a_traceback_is_told_by_its_last_words() {
         let said = "Traceback (most recent call last):\n  File \"x.py\", line 7\n    call()\n\
                     ConnectionRefusedError: refused\n\nDuring handling of it:\n\n  File \"y.py\"\n\
@@ -293,7 +248,8 @@ mod tests {
     fn a_command_that_fails_says_which_and_why() {
         let mut command = Command::new("sh");
         command.args(["-c", "echo no such thing >&2; exit 3"]);
-        let error = run(command, "a test", CALL_MAX)
+        let error = Call::start(command, "a test")
+            .and_then(Call::finish)
             .expect_err("it fails")
             .to_string();
         assert!(

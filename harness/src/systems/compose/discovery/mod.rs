@@ -1,0 +1,250 @@
+//! Finds the brokers, controllers and ZooKeeper servers among a project's containers, and waits until
+//! they form a cluster. Other containers are never connected to or targeted by faults.
+
+mod probe;
+mod server;
+#[cfg(test)]
+mod tests;
+mod topology;
+
+use std::time::{Duration, Instant};
+
+use anyhow::{bail, ensure};
+
+use self::server::Server;
+pub use self::topology::{Member, Topology};
+use super::docker::log_tail;
+use super::helper::{Helper, Request, Snapshot};
+use super::inspect::{Inspected, inspect};
+use super::interrupt::Interrupt;
+
+const KAFKA_PORT: u16 = 9092;
+const TIMEOUT: Duration = Duration::from_secs(300);
+/// How long to wait when nothing suggests that a broker is starting.
+const NO_BROKER_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(150);
+const INSPECT_INTERVAL: Duration = Duration::from_secs(2);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(20);
+/// Some files rely on a restart policy until ZooKeeper is up, so a few crashes are normal.
+const RESTARTS_MAX: i64 = 5;
+const NO_BROKER: &str = "no container runs a Kafka broker; for a broker that is not recognized, set the label plimsoll.client-port";
+
+/// Waits for the cluster in the named containers.
+pub fn discover(
+    names: &[String],
+    helper: &Helper,
+    interrupt: &Interrupt,
+) -> anyhow::Result<Topology> {
+    let started = Instant::now();
+    let (mut inspected_at, mut reported_at) = (started, started);
+    let mut containers = inspect(names)?;
+    loop {
+        interrupt.check()?;
+        let survey = Survey::of(with_snapshots(&containers, helper)?)?;
+        survey.check_containers()?;
+        let has_work = !survey.members.is_empty() || !survey.starting.is_empty();
+        let timeout = if has_work { TIMEOUT } else { NO_BROKER_TIMEOUT };
+        let obstacle = match survey.probe(helper)? {
+            Ok(topology) => return Ok(topology),
+            Err(obstacle) => obstacle,
+        };
+        if started.elapsed() > timeout || containers.iter().all(|it| it.status == "exited") {
+            let failed = containers.iter().find(|it| it.exit_code != 0);
+            let failed = failed
+                .map(|it| format!("; {}", not_running(it)))
+                .unwrap_or_default();
+            bail!(
+                "the cluster is not ready after {} s: {obstacle}{failed}",
+                started.elapsed().as_secs()
+            );
+        }
+        if reported_at.elapsed() > PROGRESS_INTERVAL {
+            say!("waiting for the cluster: {obstacle}");
+            reported_at = Instant::now();
+        }
+        std::thread::sleep(POLL_INTERVAL);
+        if inspected_at.elapsed() > INSPECT_INTERVAL {
+            (containers, inspected_at) = (inspect(names)?, Instant::now());
+        }
+    }
+}
+
+fn with_snapshots(
+    containers: &[Inspected],
+    helper: &Helper,
+) -> anyhow::Result<Vec<(Inspected, Snapshot)>> {
+    // There is no process 0, so the snapshot of a stopped container is empty.
+    let pids = containers.iter().map(|it| it.pid.unwrap_or(0)).collect();
+    let snapshots: Vec<Snapshot> = helper.call(Request::Snapshots(pids))?;
+    Ok(containers.iter().cloned().zip(snapshots).collect())
+}
+
+fn not_running(container: &Inspected) -> String {
+    let Inspected {
+        name,
+        status,
+        exit_code,
+        id,
+        ..
+    } = container;
+    match status.as_str() {
+        "paused" => format!("container {name} is paused; unpause it first"),
+        _ => format!(
+            "container {name} is not running ({status}, exit code {exit_code}); {}",
+            log_tail(id)
+        ),
+    }
+}
+
+/// The containers that matter, at one instant.
+struct Survey {
+    members: Vec<Member>,
+    /// Containers that are expected to run a server and do not.
+    starting: Vec<Inspected>,
+}
+
+impl Survey {
+    fn of(mut containers: Vec<(Inspected, Snapshot)>) -> anyhow::Result<Survey> {
+        containers.retain(|(it, _)| it.label("ignore") != Some("true"));
+        let member = |container: &Inspected, snapshot: &Snapshot, server| Member {
+            container: container.clone(),
+            server,
+            listening: snapshot.listening.clone(),
+            listener: None,
+        };
+        let (mut members, mut others) = (Vec::new(), Vec::new());
+        for (container, snapshot) in &containers {
+            match Server::running(container, snapshot)? {
+                Some(server) => members.push(member(container, snapshot, server)),
+                None => others.push((container, snapshot)),
+            }
+        }
+        let starting: Vec<Inspected> = others
+            .iter()
+            .map(|(it, _)| *it)
+            .filter(|it| is_awaited(it, &members))
+            .cloned()
+            .collect();
+        // Beside a known broker, something else on Kafka's port would be a proxy.
+        if members.is_empty() && starting.is_empty() {
+            others.retain(|(container, snapshot)| {
+                !container.addresses.is_empty()
+                    && snapshot.listening.iter().any(|it| it.port() == KAFKA_PORT)
+            });
+            members.extend(
+                others
+                    .iter()
+                    .map(|(it, snapshot)| member(it, snapshot, Server::unknown_broker())),
+            );
+        }
+        Ok(Survey { members, starting })
+    }
+
+    /// Fails on what waiting cannot fix.
+    fn check_containers(&self) -> anyhow::Result<()> {
+        for container in self
+            .members
+            .iter()
+            .map(|it| &it.container)
+            .chain(&self.starting)
+        {
+            let may_recover =
+                container.status == "restarting" && container.restart_count < RESTARTS_MAX;
+            ensure!(
+                container.status == "running" || may_recover,
+                not_running(container)
+            );
+        }
+        for Member {
+            container, server, ..
+        } in &self.members
+        {
+            let name = &container.name;
+            ensure!(
+                container.pid.is_none() || !container.addresses.is_empty(),
+                "container {name} has no IPv4 network of its own, so faults could not be confined to it; remove its `network_mode`"
+            );
+            ensure!(
+                !server.is_broker || server.client_ports != Some(Vec::new()),
+                "container {name} has only TLS and SASL listeners; add a PLAINTEXT listener, which need not be published"
+            );
+        }
+        Ok(())
+    }
+
+    /// Asks every broker for metadata. The inner error says what to wait for.
+    fn probe(mut self, helper: &Helper) -> anyhow::Result<Result<Topology, String>> {
+        if let Some(container) = self.starting.first() {
+            return Ok(Err(format!(
+                "container {} has not started its server; if it is not a node, label it plimsoll.ignore=true",
+                container.name
+            )));
+        }
+        if let Some(member) = self.members.iter().find(|it| it.listening.is_empty()) {
+            return Ok(Err(format!(
+                "container {} has no open port",
+                member.container.name
+            )));
+        }
+        let brokers = self.members.iter_mut().filter(|it| it.server.is_broker);
+        let probes: Vec<_> = brokers
+            .map(|broker| {
+                let pid = broker.container.pid.unwrap_or(0);
+                let probe = probe::first_listener(helper.clone(), pid, broker.client_sockets());
+                (broker, helper.runtime().spawn(probe))
+            })
+            .collect();
+        if probes.is_empty() {
+            return Ok(Err(NO_BROKER.to_owned()));
+        }
+        for (broker, probe) in probes {
+            match helper.runtime().block_on(probe)? {
+                Ok(listener) => broker.listener = Some(listener),
+                Err(why) => {
+                    return Ok(Err(format!(
+                        "container {} is not serving: {why}",
+                        broker.container.name
+                    )));
+                }
+            }
+        }
+        check_single_cluster(&self.members)?;
+        Ok(Topology::assemble(self.members))
+    }
+}
+
+/// Init containers often share a broker's environment, so looking like a node is not enough.
+fn is_awaited(container: &Inspected, members: &[Member]) -> bool {
+    // A node that is configured only by a mounted file still starts the way its peers do.
+    let is_twin = |it: &Member| {
+        (&it.container.image, &it.container.command) == (&container.image, &container.command)
+    };
+    if members.iter().any(is_twin) {
+        return true;
+    }
+    let has_completed = container.status == "exited" && container.exit_code == 0;
+    let Some(expected) = Server::expected(container).filter(|_| !has_completed) else {
+        return false;
+    };
+    let is_same = |it: &Member| {
+        (it.server.id, it.server.is_zookeeper) == (expected.id, expected.is_zookeeper)
+    };
+    expected.id.is_none() || !members.iter().any(is_same)
+}
+
+fn check_single_cluster(members: &[Member]) -> anyhow::Result<()> {
+    let clusters = members
+        .iter()
+        .filter_map(|it| Some((&it.container.name, &it.listener.as_ref()?.cluster_id)));
+    // Redpanda reports a placeholder until the cluster has formed.
+    let mut clusters =
+        clusters.filter(|(_, id)| !["", "redpanda.initializing"].contains(&id.as_str()));
+    if let Some((first, id)) = clusters.next()
+        && let Some((second, _)) = clusters.find(|(_, other)| *other != id)
+    {
+        bail!(
+            "containers {first} and {second} belong to different Kafka clusters; label the nodes of all but one with plimsoll.ignore=true"
+        );
+    }
+    Ok(())
+}

@@ -1,0 +1,149 @@
+//! The helper container does everything that would otherwise need root on the Docker host: it looks
+//! at the processes of containers, connects to them, and injects network faults.
+//!
+//! The harness talks to it over its standard input and output, so the two share neither a network
+//! nor a file system. The helper exits when the harness does.
+
+mod image;
+mod mux;
+mod procfs;
+mod server;
+
+use std::io;
+use std::net::SocketAddrV4;
+use std::process::Stdio;
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use plimsoll_nemesis::faults::{ClusterView, FaultKind};
+use plimsoll_nemesis::inject::{Healed, InjectError, Injection, Nemesis, Targets};
+use plimsoll_nemesis::schedule::Planned;
+use serde::de::DeserializeOwned;
+use tokio::io::DuplexStream;
+use tokio::runtime::Handle;
+use tokio::time::timeout;
+
+pub use self::image::create_empty_container;
+use self::mux::{Channel, Mux};
+pub use self::procfs::{Process, Snapshot};
+use self::server::Opening;
+pub use self::server::{Request, serve};
+use super::docker;
+
+const CALL_TIMEOUT: Duration = Duration::from_secs(90);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A connection to the helper container. Clones share it.
+#[derive(Clone)]
+pub struct Helper {
+    mux: Mux,
+    runtime: Handle,
+    /// Whether this process is on the engine's network, where container addresses are meaningful.
+    pub is_local: bool,
+}
+
+impl Helper {
+    /// Creates and starts the container, which runs until `runtime` shuts down.
+    pub fn start(project: &str, runtime: &Handle) -> anyhow::Result<Helper> {
+        let name = image::create(project).context("creating the helper container")?;
+        let _context = runtime.enter();
+        let mut command =
+            tokio::process::Command::from(docker::command(&["start", "--interactive", &name]));
+        command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
+        let mut child = command.spawn().context("running docker")?;
+        let (input, output) = child
+            .stdout
+            .take()
+            .zip(child.stdin.take())
+            .context("docker has no pipes")?;
+        let mut helper = Helper {
+            mux: Mux::start(input, output).0,
+            runtime: runtime.clone(),
+            is_local: false,
+        };
+        let Ok(engine) = helper.call::<Option<String>>(Request::EngineNetwork) else {
+            let output = runtime.block_on(timeout(EXIT_TIMEOUT, child.wait_with_output()));
+            let output = output.context("the helper container does not respond")??;
+            bail!(
+                "the helper container did not start: {}\nThe engine must run this machine's binaries and allow --pid=host and --cap-add.",
+                docker::last_lines(&output.stderr)
+            );
+        };
+        runtime.spawn(child.wait_with_output());
+        helper.is_local =
+            engine.is_some() && engine == procfs::network_identity(std::process::id());
+        Ok(helper)
+    }
+
+    /// The runtime that carries this connection.
+    pub fn runtime(&self) -> &Handle {
+        &self.runtime
+    }
+
+    /// Sends a request and blocks until its response arrives.
+    pub fn call<T: DeserializeOwned + Send + 'static>(&self, request: Request) -> io::Result<T> {
+        let (sender, receiver) = std::sync::mpsc::channel();
+        let helper = self.clone();
+        self.runtime.spawn(async move {
+            let response = helper.open(Opening::Call(Box::new(request))).await;
+            // The caller may have timed out.
+            let _ = sender.send(response.map(|(value, _)| value));
+        });
+        let response = receiver.recv_timeout(CALL_TIMEOUT);
+        response.map_err(|_| io::Error::other("the helper container does not respond"))?
+    }
+
+    /// Opens a TCP connection from inside the container of process `pid`.
+    pub async fn connect(&self, pid: i32, addr: SocketAddrV4) -> io::Result<DuplexStream> {
+        let ((), channel) = self.open(Opening::Connect(pid, addr)).await?;
+        let (near, far) = tokio::io::duplex(64 << 10);
+        tokio::spawn(channel.relay(far));
+        Ok(near)
+    }
+
+    async fn open<T: DeserializeOwned>(&self, opening: Opening) -> io::Result<(T, Channel)> {
+        let mut channel = self.mux.open(serde_json::to_vec(&opening)?);
+        let response = channel.receive().await;
+        let response =
+            response.ok_or_else(|| io::Error::other("the helper container has exited"))?;
+        let result: Result<T, String> = serde_json::from_slice(&response)?;
+        Ok((result.map_err(io::Error::other)?, channel))
+    }
+}
+
+impl Nemesis for Helper {
+    fn supports(&self, kind: FaultKind) -> bool {
+        kind.is_of_links()
+    }
+
+    fn start(
+        &mut self,
+        planned: &Planned,
+        view: &ClusterView,
+        _: &mut Targets,
+    ) -> Result<bool, InjectError> {
+        let doing = "starting a network fault".to_owned();
+        self.call(Request::Start(planned.clone(), view.clone()))
+            .map_err(|error| InjectError::Io { doing, error })
+    }
+
+    fn inject(
+        &mut self,
+        planned: &Planned,
+        view: &ClusterView,
+        _: &mut Targets,
+    ) -> Result<Injection, InjectError> {
+        let doing = "injecting a network fault".to_owned();
+        self.call(Request::Inject(planned.clone(), view.clone()))
+            .map_err(|error| InjectError::Io { doing, error })
+    }
+
+    fn heal(&mut self, id: u64, _: &mut Targets) -> Result<Healed, InjectError> {
+        let doing = "healing a network fault".to_owned();
+        self.call(Request::Heal(id))
+            .map_err(|error| InjectError::Io { doing, error })
+    }
+}

@@ -1,0 +1,137 @@
+//! What the helper reads about containers from the Docker host's `/proc`.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::path::PathBuf;
+
+use nix::fcntl::{OFlag, OpenHow, ResolveFlag, openat2};
+use serde::{Deserialize, Serialize};
+
+const CONFIG_BYTES_MAX: u64 = 1 << 20;
+const DOCKER_DNS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 11);
+const TCP_LISTEN: &str = "0A";
+
+/// The processes and listening sockets of a container.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Snapshot {
+    pub processes: Vec<Process>,
+    pub listening: Vec<SocketAddrV4>,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Process {
+    pub pid: i32,
+    pub args: Vec<String>,
+    /// The contents of the `.properties` or `.cfg` file that the command line names.
+    pub config: Option<String>,
+}
+
+/// Takes a snapshot of each container, given its main process.
+pub fn snapshots(main_pids: &[i32]) -> Vec<Snapshot> {
+    let mounts = |pid: i32| fs::read_link(format!("/proc/{pid}/ns/mnt")).ok();
+    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    let all: Vec<(i32, PathBuf)> = pids.filter_map(|pid| Some((pid, mounts(pid)?))).collect();
+    let snapshot = |&main: &i32| {
+        let own = mounts(main);
+        let inside = all.iter().filter(|(_, ns)| Some(ns) == own.as_ref());
+        let tables = read(main, "net/tcp") + &read(main, "net/tcp6");
+        Snapshot {
+            processes: inside.map(|(pid, _)| process(*pid)).collect(),
+            listening: tables.lines().filter_map(listening_socket).collect(),
+        }
+    };
+    main_pids.iter().map(snapshot).collect()
+}
+
+/// Empty if the process has exited.
+fn read(pid: i32, file: &str) -> String {
+    let bytes = fs::read(format!("/proc/{pid}/{file}")).unwrap_or_default();
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+pub fn is_running(pid: i32) -> bool {
+    !read(pid, "stat").is_empty()
+}
+
+/// Whether the process has a handler for the signal. Process 1 ignores signals that have none.
+pub fn handles_signal(pid: i32, signal: i32) -> bool {
+    let status = read(pid, "status");
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigCgt:"));
+    let mask = mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
+    mask.is_some_and(|mask| (mask >> (signal - 1)) & 1 == 1)
+}
+
+/// Identifies the network namespace of a process across machines.
+pub fn network_identity(pid: u32) -> Option<String> {
+    let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+    let namespace = fs::read_link(format!("/proc/{pid}/ns/net")).ok()?;
+    Some(format!("{} {}", boot.trim(), namespace.display()))
+}
+
+/// The version in the name of the Kafka server jar that the process has open.
+pub fn kafka_version(pid: i32) -> Option<String> {
+    let mut open = fs::read_dir(format!("/proc/{pid}/fd")).ok()?.flatten();
+    open.find_map(|entry| {
+        let path = fs::read_link(entry.path()).ok()?;
+        let jar = path.file_name()?.to_str()?.strip_suffix(".jar")?;
+        Some(jar.strip_prefix("kafka_2.")?.split_once('-')?.1.to_owned())
+    })
+}
+
+fn process(pid: i32) -> Process {
+    let args: Vec<String> = read(pid, "cmdline")
+        .split_terminator('\0')
+        .map(str::to_owned)
+        .collect();
+    let is_config = |arg: &&String| {
+        !arg.starts_with('-') && (arg.ends_with(".properties") || arg.ends_with(".cfg"))
+    };
+    let config = args
+        .iter()
+        .rfind(is_config)
+        .and_then(|path| read_inside(pid, path));
+    Process { pid, args, config }
+}
+
+/// Reads a file as the process sees it. Symbolic links resolve inside its container.
+fn read_inside(pid: i32, path: &str) -> Option<String> {
+    let root = File::open(format!("/proc/{pid}/root")).ok()?;
+    let path = fs::read_link(format!("/proc/{pid}/cwd")).ok()?.join(path);
+    let how = OpenHow::new()
+        .flags(OFlag::O_NONBLOCK)
+        .resolve(ResolveFlag::RESOLVE_IN_ROOT);
+    let file = File::from(openat2(&root, &path, how).ok()?);
+    let mut bytes = Vec::new();
+    file.take(CONFIG_BYTES_MAX).read_to_end(&mut bytes).ok()?;
+    Some(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+/// Parses a line of `net/tcp` or `net/tcp6`. The JVM listens on IPv4-mapped IPv6 addresses.
+fn listening_socket(line: &str) -> Option<SocketAddrV4> {
+    let mut fields = line.split_whitespace();
+    let (addr, port) = fields.nth(1)?.split_once(':')?;
+    let last_word = addr.get(addr.len().checked_sub(8)?..)?;
+    let addr = Ipv4Addr::from(u32::from_str_radix(last_word, 16).ok()?.to_ne_bytes());
+    let port = u16::from_str_radix(port, 16).ok()?;
+    (fields.nth(1)? == TCP_LISTEN && addr != DOCKER_DNS).then(|| SocketAddrV4::new(addr, port))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_snapshot_has_listening_sockets_but_not_connected_ones() {
+        let listener = std::net::TcpListener::bind("127.0.0.3:0").expect("a port");
+        let addr = listener.local_addr().expect("bound");
+        let client = std::net::TcpStream::connect(addr).expect("connected");
+        let pid = nix::unistd::getpid().as_raw();
+        let snapshot = snapshots(&[pid]).remove(0);
+        let has =
+            |addr: std::net::SocketAddr| snapshot.listening.iter().any(|a| addr == (*a).into());
+        assert!(has(addr) && !has(client.local_addr().expect("bound")));
+        assert!(snapshot.processes.iter().any(|process| process.pid == pid));
+    }
+}

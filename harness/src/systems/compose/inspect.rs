@@ -1,0 +1,181 @@
+//! Containers as `docker inspect` describes them.
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+
+use anyhow::Context;
+use plimsoll_nemesis::lab::Attachment;
+use serde_json::Value;
+
+use super::docker::docker;
+
+/// The state and configuration of a container.
+#[derive(Clone, Debug, Default)]
+pub struct Inspected {
+    pub id: String,
+    pub name: String,
+    pub image: String,
+    /// The main process on the Docker host, while it runs.
+    pub pid: Option<i32>,
+    /// `created`, `running`, `paused`, `restarting`, `exited` or `dead`.
+    pub status: String,
+    pub exit_code: i64,
+    pub restart_count: i64,
+    pub stop_signal: Option<String>,
+    /// The entry point and the command, split at white space.
+    pub command: Vec<String>,
+    pub environment: BTreeMap<String, String>,
+    pub labels: BTreeMap<String, String>,
+    /// IPv4 addresses by network name.
+    pub addresses: BTreeMap<String, Ipv4Addr>,
+    pub has_ipv6: bool,
+    /// The names under which other containers resolve this one.
+    pub host_names: Vec<String>,
+    /// The ports published on the host.
+    pub host_ports: Vec<u16>,
+    /// Mount points whose contents vanish when the container stops.
+    pub tmpfs: Vec<String>,
+}
+
+impl Inspected {
+    /// The value of the label `plimsoll.NAME`.
+    pub fn label(&self, name: &str) -> Option<&str> {
+        self.labels
+            .get(&format!("plimsoll.{name}"))
+            .map(String::as_str)
+    }
+
+    /// `None` unless the container is running.
+    pub fn attachment(&self) -> Option<Attachment> {
+        Some(Attachment {
+            pid: self.pid?,
+            addresses: self.addresses.clone(),
+        })
+    }
+
+    /// Whether `host` is a name or an address of this container on a Docker network.
+    pub fn is_host(&self, host: &str) -> bool {
+        let in_network = |network: &String| host.strip_suffix(network)?.strip_suffix('.');
+        let short = self.addresses.keys().find_map(in_network).unwrap_or(host);
+        let matches =
+            |name: &String| name.eq_ignore_ascii_case(short) || name.eq_ignore_ascii_case(host);
+        self.host_names.iter().any(matches)
+            || self
+                .addresses
+                .values()
+                .any(|addr| host.parse() == Ok(*addr))
+    }
+}
+
+pub fn inspect(ids: &[String]) -> anyhow::Result<Vec<Inspected>> {
+    if ids.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut args = vec!["container", "inspect"];
+    args.extend(ids.iter().map(String::as_str));
+    parse(docker(&args)?.as_bytes()).context("cannot parse the output of docker inspect")
+}
+
+pub fn inspect_one(id: &str) -> anyhow::Result<Inspected> {
+    inspect(&[id.to_owned()])?
+        .pop()
+        .with_context(|| format!("container {id} no longer exists"))
+}
+
+/// Parses the output of `docker inspect`.
+pub fn parse(json: &[u8]) -> Option<Vec<Inspected>> {
+    let all: Value = serde_json::from_slice(json).ok()?;
+    all.as_array()?.iter().map(container).collect()
+}
+
+fn container(json: &Value) -> Option<Inspected> {
+    let (state, config) = (&json["State"], &json["Config"]);
+    let name = json["Name"].as_str()?.trim_start_matches('/').to_owned();
+    let networks = || entries(&json["NetworkSettings"]["Networks"]);
+    let aliases = networks().flat_map(|(_, network)| items(&network["Aliases"]));
+    let qualified = text(&config["Hostname"]).zip(text(&config["Domainname"]));
+    let qualified = qualified.map(|(host, domain)| format!("{host}.{domain}"));
+    let host_names = aliases
+        .chain([&config["Hostname"]])
+        .filter_map(text)
+        .chain(qualified);
+    let bindings = entries(&json["NetworkSettings"]["Ports"]).flat_map(|(_, bound)| items(bound));
+    let command = items(&config["Entrypoint"])
+        .chain(items(&config["Cmd"]))
+        .filter_map(Value::as_str);
+    let variables = items(&config["Env"]).filter_map(|pair| pair.as_str()?.split_once('='));
+    let tmpfs = items(&json["Mounts"]).filter(|mount| mount["Type"] == "tmpfs");
+    let tmpfs = tmpfs.filter_map(|mount| text(&mount["Destination"]));
+    let pid = state["Pid"].as_i64().filter(|pid| *pid > 0);
+    Some(Inspected {
+        id: text(&json["Id"])?,
+        image: text(&config["Image"]).unwrap_or_default(),
+        pid: pid.and_then(|pid| i32::try_from(pid).ok()),
+        status: text(&state["Status"])?,
+        exit_code: state["ExitCode"].as_i64().unwrap_or_default(),
+        restart_count: json["RestartCount"].as_i64().unwrap_or_default(),
+        stop_signal: text(&config["StopSignal"]),
+        command: command
+            .flat_map(str::split_whitespace)
+            .map(str::to_owned)
+            .collect(),
+        environment: variables
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .collect(),
+        labels: entries(&config["Labels"])
+            .filter_map(|(name, value)| Some((name.clone(), text(value)?)))
+            .collect(),
+        addresses: networks()
+            .filter_map(|(name, network)| {
+                Some((name.clone(), text(&network["IPAddress"])?.parse().ok()?))
+            })
+            .collect(),
+        has_ipv6: networks().any(|(_, network)| text(&network["GlobalIPv6Address"]).is_some()),
+        host_names: host_names.chain([name.clone()]).collect(),
+        host_ports: bindings
+            .filter_map(|binding| text(&binding["HostPort"])?.parse().ok())
+            .collect(),
+        tmpfs: entries(&json["HostConfig"]["Tmpfs"])
+            .map(|(path, _)| path.clone())
+            .chain(tmpfs)
+            .collect(),
+        name,
+    })
+}
+
+fn text(value: &Value) -> Option<String> {
+    value
+        .as_str()
+        .filter(|text| !text.is_empty())
+        .map(str::to_owned)
+}
+
+fn items(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
+fn entries(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    value.as_object().into_iter().flatten()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_container_is_known_by_all_of_its_names_and_addresses() {
+        let json = br#"[{"Id":"ab","Name":"/x-kafka-1","State":{"Pid":71,"Status":"running"},
+            "Config":{"Hostname":"ab12"},"NetworkSettings":{"Ports":{"1/tcp":null,"2/tcp":[{"HostPort":"92"}]},
+            "Networks":{"x_log":{"IPAddress":"172.30.77.11","Aliases":["kafka"]}}}}]"#;
+        let container = parse(json).expect("valid").remove(0);
+        assert_eq!(
+            (container.pid, &container.host_ports[..]),
+            (Some(71), &[92][..])
+        );
+        for host in ["kafka", "ab12", "x-kafka-1.x_log", "172.30.77.11"] {
+            assert!(container.is_host(host), "{host}");
+        }
+        assert!(!container.is_host("localhost") && !container.is_host("kafka.example.com"));
+        assert!(parse(b"{}").is_none());
+    }
+}

@@ -1,0 +1,333 @@
+//! Edits a resolved compose model so that its containers cannot write to anything that exists.
+//!
+//! The model is the output of `compose config`, v1 or v2, in which `$` is escaped as `$$`.
+//! A mount that is not understood is refused.
+
+use std::collections::BTreeSet;
+use std::os::unix::fs::FileTypeExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail, ensure};
+use serde_json::{Map, Value, json};
+
+/// Monitoring sidecars mount these. A copy would be useless, so they become read-only.
+const SYSTEM_PATHS: [&str; 7] = [
+    "/",
+    "/proc",
+    "/sys",
+    "/dev",
+    "/run",
+    "/var/lib/docker",
+    "/var/lib/docker/containers",
+];
+
+/// Isolates `model`, and returns the host paths that were substituted.
+///
+/// `copy` stores the nth path under the name `n` in a directory on the Docker host, which it returns.
+pub fn isolate(
+    model: &mut Value,
+    taken_names: &[&str],
+    copy: impl FnOnce(&[PathBuf]) -> anyhow::Result<PathBuf>,
+) -> anyhow::Result<Vec<PathBuf>> {
+    for (name, service) in section(model, "services") {
+        check_service(service).with_context(|| format!("service {name}"))?;
+        release_name(service, taken_names);
+    }
+    // On a shared network, `kafka` or `zookeeper` could resolve to a node of another cluster.
+    for network in section(model, "networks").filter_map(|(_, it)| it.as_object_mut()) {
+        network.retain(|key, _| key != "name" && key != "external");
+    }
+    replace_volumes(model);
+    let writable = writable_paths(model)?;
+    if !writable.is_empty() {
+        redirect_binds(model, &writable, &copy(&writable)?)?;
+    }
+    Ok(writable)
+}
+
+fn section<'a>(
+    model: &'a mut Value,
+    name: &str,
+) -> impl Iterator<Item = (&'a String, &'a mut Value)> + use<'a> {
+    model
+        .get_mut(name)
+        .and_then(Value::as_object_mut)
+        .into_iter()
+        .flatten()
+}
+
+fn service_mounts(service: &mut Value) -> impl Iterator<Item = &mut Value> {
+    service
+        .get_mut("volumes")
+        .and_then(Value::as_array_mut)
+        .into_iter()
+        .flatten()
+}
+
+fn mounts(model: &mut Value) -> impl Iterator<Item = &mut Value> {
+    section(model, "services").flat_map(|(_, service)| service_mounts(service))
+}
+
+fn check_service(service: &mut Value) -> anyhow::Result<()> {
+    let inherited = service["volumes_from"].as_array().into_iter().flatten();
+    for source in inherited.filter_map(Value::as_str) {
+        ensure!(
+            !source.starts_with("container:") || source.ends_with(":ro"),
+            "`volumes_from: {source}` could write to an existing container's data; make it read-only with `:ro`"
+        );
+    }
+    for device in service["devices"].as_array().into_iter().flatten() {
+        let source = device["source"]
+            .as_str()
+            .or_else(|| device.as_str()?.split(':').next());
+        let metadata = Path::new(source.unwrap_or_default()).metadata();
+        ensure!(
+            !metadata.is_ok_and(|it| it.file_type().is_block_device()),
+            "{device} is a block device, which has no temporary substitute; use a volume"
+        );
+    }
+    for mount in service_mounts(service) {
+        Mount::parse(mount).with_context(|| {
+            format!("cannot tell whether the mount {mount} would write to existing data")
+        })?;
+    }
+    Ok(())
+}
+
+/// Turns a `container_name` that is in use into a network alias, so that peers still resolve it.
+fn release_name(service: &mut Value, taken: &[&str]) {
+    let is_taken = service["container_name"]
+        .as_str()
+        .is_some_and(|name| taken.contains(&name));
+    let Some(service) = service.as_object_mut().filter(|_| is_taken) else {
+        return;
+    };
+    let name = service.remove("container_name");
+    if service.contains_key("network_mode") {
+        return;
+    }
+    let networks = service
+        .entry("networks")
+        .or_insert(json!({ "default": null }));
+    for network in networks
+        .as_object_mut()
+        .into_iter()
+        .flat_map(Map::values_mut)
+    {
+        let aliases = network["aliases"].as_array().into_iter().flatten();
+        network["aliases"] = aliases
+            .filter(|it| Some(*it) != name.as_ref())
+            .chain(&name)
+            .cloned()
+            .collect();
+    }
+}
+
+/// Makes named volumes new and empty. `name`, `external` and `driver_opts` all lead to existing data.
+fn replace_volumes(model: &mut Value) {
+    let all = mounts(model).filter_map(|mount| Mount::parse(mount));
+    let written: BTreeSet<String> = all.filter(|it| !it.read_only).map(|it| it.source).collect();
+    let mut kept = BTreeSet::new();
+    for (name, volume) in section(model, "volumes") {
+        let is_external = volume["external"] == true || volume["external"].is_object();
+        match is_external && !written.contains(name) {
+            true => drop(kept.insert(name.clone())),
+            false => *volume = json!({}),
+        }
+    }
+    for json in mounts(model) {
+        // Docker fills an empty volume from the image, even for a read-only mount.
+        if let Some(mount) = Mount::parse(json).filter(|it| kept.contains(&it.source)) {
+            if json.is_string() {
+                *json = json!({ "type": "volume", "source": mount.source, "target": mount.target, "read_only": true });
+            }
+            json["volume"]["nocopy"] = json!(true);
+        }
+    }
+}
+
+/// The host paths that a service could write to, without those inside another one.
+fn writable_paths(model: &mut Value) -> anyhow::Result<Vec<PathBuf>> {
+    let mut paths = BTreeSet::new();
+    for json in mounts(model) {
+        let Some(mut mount) = Mount::parse(json).filter(|it| it.is_bind && !it.read_only) else {
+            continue;
+        };
+        let path = mount.host_path()?;
+        match path.metadata().map(|it| it.file_type()) {
+            Ok(kind) if kind.is_block_device() => bail!(
+                "{} is a block device, which has no temporary substitute; use a volume",
+                path.display()
+            ),
+            Ok(kind) if kind.is_socket() || kind.is_char_device() => {}
+            _ if SYSTEM_PATHS.iter().any(|it| path == Path::new(it))
+                || path.starts_with("/sys") =>
+            {
+                mount.read_only = true;
+                *json = mount.to_bind(&path);
+            }
+            _ => drop(paths.insert(path)),
+        }
+    }
+    let mut paths = Vec::from_iter(paths);
+    paths.dedup_by(|inner, outer| inner.starts_with(outer));
+    Ok(paths)
+}
+
+/// Read-only mounts are redirected too: a broker may read what an init container has written.
+fn redirect_binds(model: &mut Value, copied: &[PathBuf], directory: &Path) -> anyhow::Result<()> {
+    for json in mounts(model) {
+        let Some(mount) = Mount::parse(json).filter(|it| it.is_bind) else {
+            continue;
+        };
+        let path = mount.host_path()?;
+        for (number, original) in copied.iter().enumerate() {
+            if let Ok(rest) = path.strip_prefix(original) {
+                let mut copy = directory.join(number.to_string());
+                copy.extend(rest);
+                *json = mount.to_bind(&copy);
+            }
+        }
+    }
+    Ok(())
+}
+
+/// An entry of a service's `volumes`, in short or long syntax.
+struct Mount {
+    /// A host path or a volume name. Empty for an anonymous volume and for tmpfs.
+    source: String,
+    target: String,
+    is_bind: bool,
+    read_only: bool,
+}
+
+impl Mount {
+    fn parse(json: &Value) -> Option<Mount> {
+        let (source, target, read_only) = match json.as_str() {
+            Some(short) => match short.split(':').collect::<Vec<_>>()[..] {
+                [target] => ("", target, false),
+                [source, target] => (source, target, false),
+                [source, target, mode] => (source, target, mode.split(',').any(|it| it == "ro")),
+                _ => return None,
+            },
+            None if matches!(
+                json["type"].as_str()?,
+                "bind" | "volume" | "tmpfs" | "image"
+            ) =>
+            {
+                let source = json["source"].as_str().filter(|_| json["type"] != "image");
+                (
+                    source.unwrap_or_default(),
+                    json["target"].as_str()?,
+                    json["read_only"] == true,
+                )
+            }
+            None => return None,
+        };
+        let is_bind =
+            json["type"] == "bind" || source.contains('/') || source.starts_with(['.', '~']);
+        (!is_bind || source.starts_with('/')).then(|| Mount {
+            source: source.to_owned(),
+            target: target.to_owned(),
+            is_bind,
+            read_only,
+        })
+    }
+
+    /// The source without symbolic links, which could lead from a copy back to the original.
+    fn host_path(&self) -> anyhow::Result<PathBuf> {
+        let source = PathBuf::from(self.source.replace("$$", "$"));
+        let existing = source
+            .ancestors()
+            .find(|path| path.symlink_metadata().is_ok());
+        let existing = existing.unwrap_or(Path::new("/"));
+        let unresolved = || format!("cannot resolve the bind mount {}", source.display());
+        let mut path = existing.canonicalize().with_context(unresolved)?;
+        path.extend(source.strip_prefix(existing)?);
+        ensure!(path.iter().all(|part| part != ".."), unresolved());
+        Ok(path)
+    }
+
+    fn to_bind(&self, source: &Path) -> Value {
+        let source = source.to_string_lossy().replace('$', "$$");
+        let mode = if self.read_only { "ro" } else { "rw" };
+        json!(format!("{source}:{}:{mode}", self.target))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn isolated(mut model: Value) -> anyhow::Result<Value> {
+        isolate(&mut model, &["taken"], |_| Ok("/scratch".into())).map(|_| model)
+    }
+
+    #[test]
+    fn no_writable_volume_or_network_refers_to_an_existing_one() {
+        let model = isolated(json!({
+            "services": { "kafka": { "volumes": ["named:/a:rw", "outside:/b", "device:/c", "certs:/d:ro"] } },
+            "volumes": {
+                "named": { "name": "orders" },
+                "outside": { "external": true },
+                "device": { "driver_opts": { "o": "bind", "device": "/srv/kafka" } },
+                "certs": { "external": true },
+            },
+            "networks": { "shared": { "name": "live", "external": true } },
+        })).expect("accepted");
+        assert_eq!(
+            model["volumes"],
+            json!({ "named": {}, "outside": {}, "device": {}, "certs": { "external": true } })
+        );
+        assert_eq!(
+            model["services"]["kafka"]["volumes"][3]["volume"]["nocopy"],
+            true
+        );
+        assert_eq!(model["networks"], json!({ "shared": {} }));
+    }
+
+    #[test]
+    fn writable_binds_are_redirected_and_stay_shared() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let path = |name: &str| directory.path().join(name).display().to_string();
+        for name in ["data", "disk"] {
+            std::fs::create_dir(path(name)).expect("created");
+        }
+        std::os::unix::fs::symlink(path("disk"), path("data/link")).expect("linked");
+        let model = isolated(json!({ "services": { "kafka": { "volumes": [
+            { "type": "bind", "source": path("data"), "target": "/a" },
+            path("data/id") + ":/b:ro,z",
+            path("data/link/kafka") + ":/c",
+            path("config") + ":/d:ro",
+            "/:/host",
+        ] } } }))
+        .expect("accepted");
+        let expected = json!([
+            "/scratch/0:/a:rw",
+            "/scratch/0/id:/b:ro",
+            "/scratch/1:/c:rw",
+            path("config") + ":/d:ro",
+            "/:/host:ro"
+        ]);
+        assert_eq!(model["services"]["kafka"]["volumes"], expected);
+    }
+
+    #[test]
+    fn storage_without_a_substitute_is_refused() {
+        for service in [
+            json!({ "volumes_from": ["container:live"] }),
+            json!({ "volumes": [{ "type": "cluster", "source": "live", "target": "/data" }] }),
+            json!({ "volumes": ["./unresolved:/data"] }),
+        ] {
+            let error = isolated(json!({ "services": { "kafka": service } })).expect_err("refused");
+            assert_eq!(error.to_string(), "service kafka");
+        }
+    }
+
+    #[test]
+    fn only_a_container_name_that_is_in_use_becomes_an_alias() {
+        let model = json!({ "services": { "a": { "container_name": "taken" }, "b": { "container_name": "free" } } });
+        let expected = json!({ "a": { "networks": { "default": { "aliases": ["taken"] } } }, "b": { "container_name": "free" } });
+        assert_eq!(isolated(model).expect("accepted")["services"], expected);
+    }
+}

@@ -1,0 +1,206 @@
+//! Finds the running project of a compose file, or starts a disposable copy of it.
+
+mod isolate;
+mod scratch;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context, bail, ensure};
+use serde_json::Value;
+
+use super::docker::{self, CALL_TIMEOUT, Call, PROJECT_LABEL, docker};
+use super::guard::{Guard, Notice};
+use super::interrupt::Interrupt;
+
+/// Images may have to be pulled or built first.
+const UP_TIMEOUT: Duration = Duration::from_secs(900);
+
+/// A container that existed before this run.
+pub struct Existing {
+    name: String,
+    is_up: bool,
+    project: String,
+    /// The compose files that it was created from.
+    files: Vec<PathBuf>,
+}
+
+/// Lists all containers. This is the first call to the engine, so it explains a missing one.
+pub fn existing_containers() -> anyhow::Result<Vec<Existing>> {
+    let labels = ["", ".working_dir", ".config_files"]
+        .map(|suffix| format!("{{{{.Label \"{PROJECT_LABEL}{suffix}\"}}}}"));
+    let format = format!(
+        "--format={{{{.Names}}}}\t{{{{.State}}}}\t{}",
+        labels.join("\t")
+    );
+    let listing = docker(&["ps", "--all", &format]).map_err(docker::no_engine)?;
+    Ok(listing.lines().filter_map(parse_existing).collect())
+}
+
+fn parse_existing(line: &str) -> Option<Existing> {
+    let [name, state, project, directory, files] = line.split('\t').collect::<Vec<_>>()[..] else {
+        return None;
+    };
+    let resolve = |file: &Path| match file.is_absolute() {
+        true => file.canonicalize().ok(),
+        // Compose v1 records the path as it was typed.
+        false => Path::new(directory)
+            .join(file.file_name()?)
+            .canonicalize()
+            .ok(),
+    };
+    Some(Existing {
+        name: name.to_owned(),
+        is_up: matches!(state, "running" | "paused" | "restarting"),
+        project: project.to_owned(),
+        files: files
+            .split(',')
+            .map(Path::new)
+            .filter_map(resolve)
+            .collect(),
+    })
+}
+
+/// The name of the project that is running from `file`.
+///
+/// The default project name is not enough to tell: all files in a directory share it.
+pub fn running(file: &Path, existing: &[Existing]) -> anyhow::Result<Option<String>> {
+    let file = file.canonicalize()?;
+    let chosen = std::env::var("COMPOSE_PROJECT_NAME")
+        .ok()
+        .filter(|name| !name.is_empty());
+    let up = existing
+        .iter()
+        .filter(|it| it.is_up && it.files.contains(&file));
+    let mut projects: BTreeSet<String> = up.map(|it| it.project.clone()).collect();
+    projects.retain(|name| chosen.as_ref().is_none_or(|chosen| chosen == name));
+    if projects.len() > 1 {
+        bail!(
+            "{} is running as several projects ({}); choose one with COMPOSE_PROJECT_NAME",
+            file.display(),
+            Vec::from_iter(projects).join(", ")
+        );
+    }
+    Ok(projects.pop_first())
+}
+
+/// The names of a project's service containers that come from `file`, or from any file.
+pub fn containers(
+    project: &str,
+    file: Option<(&Path, &[Existing])>,
+) -> anyhow::Result<Vec<String>> {
+    let services = "--filter=label=com.docker.compose.oneoff=False";
+    let mut names = docker::list(&[
+        "ps",
+        "--all",
+        "--format={{.Names}}",
+        &docker::label_filter(PROJECT_LABEL, project),
+        services,
+    ])?;
+    if let Some((file, existing)) = file {
+        let file = file.canonicalize()?;
+        names.retain(|name| {
+            existing
+                .iter()
+                .any(|it| it.name == *name && it.files.contains(&file))
+        });
+    }
+    Ok(names)
+}
+
+/// A project that this run starts and removes.
+pub struct Disposable<'a> {
+    pub name: &'a str,
+    pub file: &'a Path,
+    /// Extra variables for interpolation in the file.
+    pub variables: &'a [(String, String)],
+    pub guard: &'a Guard,
+    pub interrupt: &'a Interrupt,
+}
+
+impl Disposable<'_> {
+    /// Starts the services of the file, isolated from existing volumes, directories and networks.
+    pub fn up(&self, existing: &[Existing]) -> anyhow::Result<()> {
+        let has_plugin = docker(&["compose", "version"]).is_ok();
+        let mut model = self.resolve(has_plugin)?;
+        let taken: Vec<&str> = existing.iter().map(|it| it.name.as_str()).collect();
+        let copies = isolate::isolate(&mut model, &taken, |paths| scratch::copy(self.name, paths))?;
+        for path in copies {
+            say!("using a temporary substitute for {}", path.display());
+        }
+        self.interrupt.check()?;
+        let mut command = self.compose(has_plugin);
+        command.args(["--file", "-", "up", "--detach"]);
+        let call = Call::start(command, "compose up")?;
+        self.guard
+            .notify(&Notice::ComposeUp(Some(call.process_group())))?;
+        // JSON is valid YAML. Standard input keeps interpolated secrets off the disk.
+        let call = call.feed(|stdin| Ok(serde_json::to_writer(stdin, &model)?))?;
+        call.wait(UP_TIMEOUT, self.interrupt)?;
+        Ok(self.guard.notify(&Notice::ComposeUp(None))?)
+    }
+
+    /// Lets Compose resolve `.env`, anchors, `extends`, `include` and relative paths.
+    fn resolve(&self, has_plugin: bool) -> anyhow::Result<Value> {
+        let mut command = self.compose(has_plugin);
+        command.arg("--file").arg(self.file).arg("config");
+        let call = Call::start(command, "compose config").context(
+            "neither `docker compose` nor `docker-compose` is available; install Docker Compose",
+        )?;
+        let yaml = call.wait(CALL_TIMEOUT, self.interrupt)?.stdout;
+        let model: Value =
+            serde_norway::from_slice(&yaml).context("parsing the output of compose config")?;
+        ensure!(
+            model["services"]
+                .as_object()
+                .is_some_and(|all| !all.is_empty()),
+            "{} has no enabled service; if it uses profiles, set COMPOSE_PROFILES",
+            self.file.display()
+        );
+        Ok(model)
+    }
+
+    fn compose(&self, has_plugin: bool) -> Command {
+        let mut command = match has_plugin {
+            true => docker::command(&["compose"]),
+            false => Command::new("docker-compose"),
+        };
+        command.args(["--project-name", self.name, "--project-directory"]);
+        command.arg(self.file.parent().unwrap_or(Path::new("/")));
+        command.envs(self.variables.iter().cloned());
+        command
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_project_that_is_up_from_the_same_file_is_used() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let file = directory.path().join("test.yml");
+        for name in ["test.yml", "live.yml"] {
+            std::fs::write(directory.path().join(name), "").expect("written");
+        }
+        let found = |state: &str, files: &str| {
+            let line = format!(
+                "kafka\t{state}\tshop\t{}\t{files}",
+                directory.path().display()
+            );
+            running(&file, &[parse_existing(&line).expect("valid")]).expect("one project")
+        };
+        assert_eq!(
+            found("running", "./deploy/test.yml").as_deref(),
+            Some("shop")
+        );
+        assert_eq!(
+            found("running", &file.to_string_lossy()).as_deref(),
+            Some("shop")
+        );
+        assert_eq!(found("running", "live.yml"), None);
+        assert_eq!(found("exited", "test.yml"), None);
+    }
+}
