@@ -13,6 +13,7 @@ use crate::core::replica::{Damage, RecoveredLog};
 use crate::core::seam::{CleaningPlan, TimeSearch, TimedOffset};
 use crate::kafka::batch::{self, BatchHeader, Record};
 use crate::kafka::compaction::{Compactor, Evidence};
+use crate::kafka::compression::OpenedBatch;
 
 type Batch = (BatchHeader, Bytes);
 
@@ -68,7 +69,8 @@ impl Log {
     pub fn records_from(&self, from: i64) -> impl Iterator<Item = (i32, Record)> + '_ {
         let of_batch = |(header, bytes): &Batch| {
             let epoch = header.leader_epoch;
-            let records = batch::records(header, bytes).into_iter();
+            let opened = OpenedBatch::of(header, bytes).into_iter();
+            let records = opened.flat_map(|opened| opened.iter());
             records.map(move |record| (epoch, record))
         };
         let first = (self.batches).partition_point(|(header, _)| header.last_offset() < from);
