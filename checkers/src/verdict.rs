@@ -292,6 +292,7 @@ fn shared_counts(measures: &Measures, judged: &[Judged]) -> BTreeMap<&'static st
         ("duplicated_count", measures.duplicates),
         ("unexpected_count", phantoms.count() as u64),
         ("recovered_count", measures.unacked_but_present),
+        ("removed_count", measures.removed.total()),
         ("unverified_count", measures.unverified),
         ("stale_count", measures.stale_reads),
         ("read_count", measures.reads),

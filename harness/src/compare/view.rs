@@ -176,8 +176,15 @@ pub fn verdicts(cell: &CellSummary) -> String {
 
 /// Lost, or missing where no acknowledgement was asked for, and of how many.
 pub fn lost_of(cell: &CellSummary) -> (String, String) {
+    let unverified = cell.sums.unverified.filter(|number| *number > 0);
+    let unverified = unverified.map_or(String::new(), |number| {
+        format!(" ({} unverified)", count(number))
+    });
     match cell.sums.unacknowledged {
-        None | Some(0) => (measured(cell.sums.lost_acked), measured(cell.sums.acked)),
+        None | Some(0) => (
+            measured(cell.sums.lost_acked) + &unverified,
+            measured(cell.sums.acked),
+        ),
         Some(sent) => (
             format!("{} missing", measured(cell.sums.missing_unacknowledged)),
             format!("0 ({} sent)", count(sent)),

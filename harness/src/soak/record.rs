@@ -75,6 +75,10 @@ pub struct Record {
     pub faults: Option<u64>,
     /// The longest time without a write, of the worst partition.
     pub writes_unavailable_ms: Option<u64>,
+    /// Records removed by retention or compaction; `None` for key-value workloads.
+    pub removed: Option<u64>,
+    /// Acknowledged records that no read covered; `None` for key-value workloads.
+    pub unverified: Option<u64>,
     pub wall_ms: u64,
     /// Largest process of the run, and this soak's own.
     pub run_rss_kib: u64,
@@ -99,6 +103,8 @@ impl Record {
         self.lost_acked = totals.lost_acked;
         self.faults = totals.faults;
         self.writes_unavailable_ms = totals.unavailable_ms;
+        self.removed = verdict.counts.get("removed_count").copied();
+        self.unverified = verdict.counts.get("unverified_count").copied();
         self.violations = violations(verdict);
         (self.ending, self.finding) = match verdict.valid {
             Validity::Valid if verdict.has_permitted_loss() => {
@@ -151,6 +157,8 @@ pub(super) mod tests {
             lost_acked: Some(0),
             faults: Some(2),
             writes_unavailable_ms: Some(1200),
+            removed: None,
+            unverified: None,
             wall_ms: 10_000,
             run_rss_kib: 50_000,
             soak_rss_kib: 9_000,

@@ -110,6 +110,8 @@ impl<'a> Assignment<'a> {
             lost_acked: None,
             faults: None,
             writes_unavailable_ms: None,
+            removed: None,
+            unverified: None,
             wall_ms: super::terms::millis(clock.elapsed()),
             run_rss_kib: finished.max_rss_kib,
             soak_rss_kib: 0,

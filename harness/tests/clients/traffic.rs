@@ -228,3 +228,23 @@ fn kafka_runs_retention_and_compaction_from_broker_settings() {
         assert!(log.contains(message), "{message}");
     }
 }
+
+#[test]
+fn summaries_show_unverified_records() {
+    let folder = tempfile::tempdir().unwrap();
+    let suite = "title = 't'\n[[run]]\nname = 'r'\n[run.test]\nsimulate = true\nfaults = 'none'\nrate = 2\n\
+        topic-config = 'retention.ms=2000,segment.ms=500'";
+    fs::write(folder.path().join("s.toml"), suite).unwrap();
+    let compare =
+        format!("compare --simulate --faults none --rate 2 {RETENTION} --keys 0 --keys 5");
+    for line in ["soak s.toml", &compare] {
+        let output = std::process::Command::new(env!("CARGO_BIN_EXE_plimsoll"))
+            .args(line.split_whitespace())
+            .args(["--runs", "1", "--seed", "1"])
+            .current_dir(folder.path())
+            .output()
+            .unwrap();
+        let text = said(&output) + &String::from_utf8_lossy(&output.stdout);
+        assert!(text.contains("unverified"), "{text}");
+    }
+}

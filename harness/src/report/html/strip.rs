@@ -75,7 +75,7 @@ pub fn strip(verdict: &Verdict, losses: &LossReport) -> String {
     if let Some(reordered) = measures.reordered {
         further("Reordered", reordered, "within a producer");
     }
-    further("Removed", measures.removed.total(), "by cleanup.policy");
+    further("Removed", measures.removed.total(), "by log cleanup");
     further("Unverified", measures.unverified, "acked, not read");
     further("Late", measures.late, "after the barrier");
     further(

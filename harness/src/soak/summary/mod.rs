@@ -137,8 +137,16 @@ pub fn progress(ledger: &Ledger, record: &Record) -> String {
                 Some(0) => String::new(),
                 lost => format!(", {}", labeled(lost, "lost")),
             };
+            let [removed, unverified] = [
+                (record.removed, "removed"),
+                (record.unverified, "unverified"),
+            ]
+            .map(|(number, label)| match number {
+                None | Some(0) => String::new(),
+                number => format!(", {}", labeled(number, label)),
+            });
             format!(
-                "{}: {}, {}{lost}",
+                "{}: {}, {}{lost}{removed}{unverified}",
                 record.cell,
                 record.ending.name(),
                 labeled(record.acked, "acked")
