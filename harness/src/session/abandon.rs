@@ -19,6 +19,8 @@ impl Session {
         for worker in 0..self.workers.len() {
             if let State::Sending(op) = self.workers[worker].state.clone() {
                 self.abandon_send(worker, &op, "the settle limit was reached", out);
+                // The client used up the time, which says nothing about the cluster.
+                self.start_settle_limit();
             }
         }
     }

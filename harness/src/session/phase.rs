@@ -98,6 +98,10 @@ impl Session {
                 other => self.workers[worker].state = other,
             }
         }
+        self.start_settle_limit();
+    }
+
+    pub(super) fn start_settle_limit(&mut self) {
         let deadline = self.now_ns + self.config.settle_limit_ms * MS;
         self.endgame.begin(deadline);
         self.timers.set(TimerKind::Phase, deadline);

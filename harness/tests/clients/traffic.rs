@@ -211,21 +211,36 @@ fn cleanup_is_not_loss_and_does_not_hide_a_broker_bug() {
 #[test]
 #[ignore = "nightly: starts a Kafka cluster"]
 fn kafka_runs_retention_and_compaction_from_broker_settings() {
-    let folder = tempfile::tempdir().unwrap();
-    let line = "--system kafka --faults none --rate 100 --partitions 2 --keys 10 --time-limit 25 --broker-config \
-        log.cleanup.policy=[compact,delete],log.retention.ms=12000,log.roll.ms=2000";
-    let verdict = verdict(&run(folder.path(), "raw", line));
-    assert_eq!(verdict["valid"], true, "{verdict:#}");
-    let log = fs::read_to_string(folder.path().join("results/latest/nodes/n1/broker.log")).unwrap();
-    for (cause, message) in [
-        ("by_retention", "due to log retention time"),
-        ("by_compaction", "cleaned log log-0"),
+    // Separate runs: the cleaner merges old segments with new ones, which keeps them from expiring.
+    for (config, cause, message) in [
+        (
+            "log.retention.ms=4000",
+            "by_retention",
+            "due to log retention time",
+        ),
+        (
+            "log.cleanup.policy=compact",
+            "by_compaction",
+            "cleaned log log-0",
+        ),
     ] {
-        assert!(
-            verdict["removed"][cause].as_u64().unwrap() > 0,
-            "{verdict:#}"
+        let folder = tempfile::tempdir().unwrap();
+        let line = format!(
+            "--system kafka --faults none --rate 100 --partitions 1 --time-limit 20 \
+             --broker-config log.roll.ms=2000,{config}"
         );
-        assert!(log.contains(message), "{message}");
+        let verdict = verdict(&run(folder.path(), "raw", &line));
+        assert_eq!(verdict["valid"], true, "{verdict:#}");
+        assert!(verdict["removed"][cause].as_u64().unwrap() > 0, "{cause}");
+        let logs = ["n1", "n2", "n3"].map(|node| {
+            fs::read_to_string(
+                folder
+                    .path()
+                    .join(format!("results/latest/nodes/{node}/broker.log")),
+            )
+            .unwrap()
+        });
+        assert!(logs.concat().contains(message), "{message}");
     }
 }
 
