@@ -224,13 +224,15 @@ fn a_response_after_healing_began_is_not_service_during_the_fault() {
 }
 
 #[test]
-fn a_write_in_flight_at_the_heal_does_not_count_against_an_available_store() {
-    let window = partition(
-        3000,
-        "all",
-        &[(2000, 2002, OpType::Ok), (3999, 4001, OpType::Ok)],
-    );
-    assert_eq!(window.sides[0].writes.yielded, Some(1.0));
+fn a_write_in_flight_at_the_heal_leaves_only_a_small_sample_undecided() {
+    for (served, expected) in [(20, Some(1.0)), (3, None)] {
+        let mut writes = vec![(2000, 2002, OpType::Ok); served];
+        writes.push((3999, 4001, OpType::Ok));
+        assert_eq!(
+            partition(3000, "all", &writes).sides[0].writes.yielded,
+            expected
+        );
+    }
 }
 
 #[test]

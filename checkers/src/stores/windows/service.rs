@@ -29,7 +29,8 @@ pub struct Service {
     pub undecided: u64,
     /// Answered within the deadline.
     pub answered: u64,
-    /// `answered` of `attempted`. `None` without attempts, or for a fault shorter than the deadline.
+    /// `answered` of `attempted`. `None` without attempts, for a fault shorter than the deadline, or if
+    /// it would be 100% while more than a tenth of the operations are undecided.
     #[serde(rename = "yield")]
     pub yielded: Option<f64>,
     /// Certainly not done.
@@ -202,8 +203,15 @@ impl Tally {
         let in_ms = |ns: u64| (ns / 1000) as f64 / 1000.0;
         let is_measurable = self.evidence != Some(Evidence::TooShort);
         let share = |part, whole| (is_measurable && whole > 0).then(|| share(part, whole));
+        let Service {
+            attempted,
+            answered,
+            undecided,
+            ..
+        } = self.service;
+        let is_undecided = answered == attempted && 10 * undecided > attempted + undecided;
         Service {
-            yielded: share(self.service.answered, self.service.attempted),
+            yielded: share(answered, attempted).filter(|_| !is_undecided),
             availability: share(served, self.service.slices),
             p50_ms: quantile(&self.took_ns, 50).map(in_ms),
             p99_ms: quantile(&self.took_ns, 99).map(in_ms),
