@@ -35,6 +35,8 @@ pub struct Inspected {
     pub host_ports: Vec<u16>,
     /// Mount points whose contents vanish when the container stops.
     pub tmpfs: Vec<String>,
+    /// Volume names with their mount points.
+    pub volumes: Vec<(String, String)>,
 }
 
 impl Inspected {
@@ -74,6 +76,23 @@ pub fn inspect(ids: &[String]) -> anyhow::Result<Vec<Inspected>> {
     let mut args = vec!["container", "inspect"];
     args.extend(ids.iter().map(String::as_str));
     parse(docker(&args)?.as_bytes()).context("cannot parse the output of docker inspect")
+}
+
+/// Adds volumes that are backed by memory to `tmpfs`. Docker unmounts them when the container stops.
+///
+/// # Errors
+/// If Docker cannot describe the volumes.
+pub fn find_memory_volumes(container: &mut Inspected) -> anyhow::Result<()> {
+    for (name, mount_point) in &container.volumes {
+        let volume: Value = serde_json::from_str(&docker(&["volume", "inspect", name])?)?;
+        if matches!(
+            volume[0]["Options"]["type"].as_str(),
+            Some("tmpfs" | "ramfs")
+        ) {
+            container.tmpfs.push(mount_point.clone());
+        }
+    }
+    Ok(())
 }
 
 pub fn inspect_one(id: &str) -> anyhow::Result<Inspected> {
@@ -138,6 +157,9 @@ fn container(json: &Value) -> Option<Inspected> {
         tmpfs: entries(&json["HostConfig"]["Tmpfs"])
             .map(|(path, _)| path.clone())
             .chain(tmpfs)
+            .collect(),
+        volumes: items(&json["Mounts"])
+            .filter_map(|mount| text(&mount["Name"]).zip(text(&mount["Destination"])))
             .collect(),
         name,
     })

@@ -116,8 +116,14 @@ impl Cluster {
                 project::containers(name, None)
             }
         })?;
-        let topology = discovery::discover(&names, &helper, &interrupt)?;
+        let mut topology = discovery::discover(&names, &helper, &interrupt)?;
         let was_running = running.is_some();
+        // A disposable copy has only plain volumes.
+        if was_running {
+            for (_, member) in &mut topology.nodes {
+                inspect::find_memory_volumes(&mut member.container)?;
+            }
+        }
         let containers = supervise(&topology, &helper, was_running.then(|| Arc::clone(&guard)));
         Ok(Cluster {
             run_id,

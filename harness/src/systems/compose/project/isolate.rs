@@ -29,8 +29,11 @@ pub fn isolate(
     taken_names: &[&str],
     copy: impl FnOnce(&[PathBuf]) -> anyhow::Result<PathBuf>,
 ) -> anyhow::Result<Vec<PathBuf>> {
+    let hosts = host_names(model);
     for (name, service) in section(model, "services") {
-        check_service(service).with_context(|| format!("service {name}"))?;
+        check_service(service)
+            .and_then(|()| check_network(service, &hosts))
+            .with_context(|| format!("service {name}"))?;
         release_name(service, taken_names);
     }
     // On a shared network, `kafka` or `zookeeper` could resolve to a node of another cluster.
@@ -90,6 +93,69 @@ fn check_service(service: &mut Value) -> anyhow::Result<()> {
         Mount::parse(mount).with_context(|| {
             format!("cannot tell whether the mount {mount} would write to existing data")
         })?;
+    }
+    Ok(())
+}
+
+/// The names and fixed addresses by which the services reach each other, in lowercase.
+fn host_names(model: &Value) -> BTreeSet<String> {
+    let mut names = vec!["localhost", "127.0.0.1", "0.0.0.0"];
+    for (name, service) in model["services"].as_object().into_iter().flatten() {
+        let networks = || {
+            service["networks"]
+                .as_object()
+                .into_iter()
+                .flat_map(Map::values)
+        };
+        let lists = networks()
+            .map(|network| &network["aliases"])
+            .chain([&service["links"]]);
+        let others = lists
+            .filter_map(Value::as_array)
+            .flatten()
+            .chain(networks().map(|network| &network["ipv4_address"]))
+            .chain([&service["hostname"], &service["container_name"]]);
+        names.push(name);
+        names.extend(
+            others
+                .filter_map(Value::as_str)
+                .flat_map(|name| name.split(':')),
+        );
+    }
+    names.into_iter().map(str::to_lowercase).collect()
+}
+
+/// Refuses a service that would reach or join a live cluster as soon as it starts.
+fn check_network(service: &Value, hosts: &BTreeSet<String>) -> anyhow::Result<()> {
+    let mode = service["network_mode"].as_str().unwrap_or_default();
+    ensure!(
+        mode != "host" && !mode.starts_with("container:"),
+        "with `network_mode: {mode}`, localhost may be a cluster that is in use; remove it, or start the cluster yourself"
+    );
+    let domain = format!(".{}", service["domainname"].as_str().unwrap_or_default());
+    for (name, value) in service["environment"].as_object().into_iter().flatten() {
+        if ![
+            "ZOOKEEPER_CONNECT",
+            "QUORUM_VOTERS",
+            "QUORUM_BOOTSTRAP_SERVERS",
+        ]
+        .iter()
+        .any(|ending| name.ends_with(ending))
+        {
+            continue;
+        }
+        // An endpoint is `[id@]host:port`. Confluent's examples put placeholders without a port here.
+        let endpoints = value.as_str().unwrap_or_default().split([',', '@']);
+        for (host, _port) in endpoints.filter_map(|endpoint| endpoint.trim().split_once(':')) {
+            let short = host.strip_suffix(&domain).unwrap_or(host);
+            ensure!(
+                host.is_empty()
+                    || [host, short]
+                        .iter()
+                        .any(|it| hosts.contains(&it.to_lowercase())),
+                "{name} names {host}, which is not a service of this file, so the service could join a cluster that is in use; use a service name, or start the cluster yourself"
+            );
+        }
     }
     Ok(())
 }
@@ -322,6 +388,17 @@ mod tests {
             let error = isolated(json!({ "services": { "kafka": service } })).expect_err("refused");
             assert_eq!(error.to_string(), "service kafka");
         }
+    }
+
+    #[test]
+    fn a_service_that_could_reach_a_live_cluster_is_refused() {
+        let with = |kafka| {
+            isolated(json!({ "services": { "kafka": kafka, "zk": { "hostname": "zoo" } } }))
+        };
+        let connecting = |to| with(json!({ "environment": { "KAFKA_ZOOKEEPER_CONNECT": to } }));
+        assert!(connecting("zk:2181,zoo:2181/kafka").is_ok());
+        assert!(connecting("zk.example.com:2181").is_err());
+        assert!(with(json!({ "network_mode": "host" })).is_err());
     }
 
     #[test]
