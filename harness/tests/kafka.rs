@@ -75,7 +75,7 @@ fn a_setting_that_kafka_ignores_is_a_usage_error() {
     let words = [
         "--nodes=1",
         "--replication-factor=1",
-        "--broker-config=min.insync.replica=3,ssl.key.password=x",
+        "--broker-config=min.insync.replica=3,num.io.threads=2",
     ];
     let output = plimsoll(&words, out.path());
     let said = String::from_utf8_lossy(&output.stderr).into_owned();

@@ -4,6 +4,7 @@ use plimsoll_broker::core::metadata::Mode;
 
 use super::acks::Acks;
 use super::client::{ClientChoice, DELIVERY_TIMEOUT_MS};
+use super::client_config::is_secret;
 use super::duration::Duration;
 use super::fabric::FabricChoice;
 use super::faults::CutWith;
@@ -19,6 +20,11 @@ use super::workload::{ObjectKind, WorkloadChoice};
 pub const NOTHING_TO_COUNT: &str = "--strict counts acknowledged records that are lost, and acks=0 asks \
      for no acknowledgement; use acks=1 or all, or leave --strict out: the report tells how many records \
      are missing";
+
+/// Numbers such as `delegation.token.max.lifetime.ms` and provider references (KIP-297) reveal nothing.
+fn is_literal_secret(name: &str, value: &str) -> bool {
+    is_secret(name) && !name.ends_with(".ms") && !value.starts_with("${")
+}
 
 impl TestArgs {
     /// Why these options cannot be used together, if they cannot.
@@ -47,6 +53,12 @@ impl TestArgs {
         if self.strict && self.acks == Acks::None {
             return Some(NOTHING_TO_COUNT.to_owned());
         }
+        let mut settings = self.broker_config.iter().chain(self.topic_config.iter());
+        if let Some((name, _)) = settings.find(|(name, value)| is_literal_secret(name, value)) {
+            return Some(format!(
+                "{name} looks like a secret, and reports include the command line; set it in a compose file or system description, or use a config provider"
+            ));
+        }
         self.conflict_of_workload()
             .or_else(|| self.conflict_of_mode())
             .or_else(|| self.conflict_of_simulation())
@@ -69,6 +81,17 @@ impl TestArgs {
             || self.compression != Compression::None
         {
             return Some("--client-config, --record-size, --keys and --compression apply only to --workload log".to_owned());
+        }
+        let removes_records =
+            |name: &str| name.starts_with("retention.") || name == "cleanup.policy";
+        if let Some((name, _)) = self
+            .topic_config
+            .iter()
+            .find(|(name, _)| removes_records(name))
+        {
+            return Some(format!(
+                "--topic-config {name} would delete the store's data; it applies only to --workload log"
+            ));
         }
         if self.acks != Acks::All || self.idempotent || self.retries.is_some() {
             return Some(
@@ -124,6 +147,13 @@ impl TestArgs {
             return self.aimed.then(|| {
                 "--aimed strikes between two steps of a node, which only --simulate can".to_owned()
             });
+        }
+        if self
+            .topic_config
+            .iter()
+            .any(|(name, value)| name == "compression.type" && value != "producer")
+        {
+            return Some("the simulated broker does not recompress; use --compression instead of --topic-config compression.type".to_owned());
         }
         let real = if self.system != SystemChoice::Builtin {
             "the built-in broker only; leave --system out"

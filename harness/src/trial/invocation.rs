@@ -302,6 +302,26 @@ mod tests {
             ("--lost-nodes 2", "raise --nodes"),
             ("--nodes 5 --lost-nodes 2", "lower --min-insync"),
             ("--where local --cut-with iptables", "leave --cut-with out"),
+            (
+                "--workload set --topic-config retention.ms=300",
+                "only to --workload log",
+            ),
+            (
+                "--simulate --topic-config compression.type=zstd",
+                "use --compression",
+            ),
+            (
+                "--topic-config retension.ms=1",
+                "did you mean retention.ms?",
+            ),
+            (
+                "--system kafka --broker-config ssl.key.password=x",
+                "looks like a secret",
+            ),
+            (
+                "--acks all --client exec:x --client-config topic.request.required.acks=0",
+                "--acks",
+            ),
             ("--topic a/b", "letters"),
             ("--broker-config a=1", "docs/BROKER.md"),
             ("--system kafka --broker-config a", "no NAME=VALUE"),

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::io::Read;
 
+pub(super) use self::names::is_secret;
 use super::broker_config::BrokerConfig;
 use super::client::DELIVERY_TIMEOUT_MS;
 
@@ -65,7 +66,9 @@ impl ClientConfig {
     /// Values to remove from a client's output before it is quoted.
     pub fn secrets(&self) -> Vec<String> {
         let settings = self.settings.iter();
-        let secrets = settings.filter(|(name, value)| names::is_secret(name) && !value.is_empty());
+        let has_login = |value: &str| value.contains("://") && value.contains('@');
+        let secrets = settings
+            .filter(|(name, value)| (is_secret(name) || has_login(value)) && !value.is_empty());
         secrets.map(|(_, value)| value.clone()).collect()
     }
 

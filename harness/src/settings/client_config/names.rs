@@ -64,7 +64,13 @@ pub(super) fn canonical(name: &str) -> &str {
         "queue.buffering.max.ms" => "linger.ms",
         "compression.codec" => "compression.type",
         "metadata.broker.list" => "bootstrap.servers",
-        other => other,
+        // librdkafka also accepts its per-topic settings with this prefix.
+        other => other
+            .strip_prefix("topic.")
+            .filter(|rest| !rest.starts_with("topic."))
+            .map(canonical)
+            .filter(|name| is_standard(name))
+            .unwrap_or(other),
     }
 }
 
@@ -83,7 +89,7 @@ pub(super) fn is_ignored(name: &str) -> bool {
 }
 
 /// Whether the name suggests a credential.
-pub(super) fn is_secret(name: &str) -> bool {
+pub fn is_secret(name: &str) -> bool {
     let name = name.to_lowercase();
     let hints = [
         "passw",
