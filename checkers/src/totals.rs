@@ -19,6 +19,8 @@ pub struct Totals {
     /// Acknowledged writes that were proved lost. For registers and counters this is a lower bound.
     /// `None` if no loss was found and the final read did not finish.
     pub lost_acked: Option<u64>,
+    /// Acknowledged records that could not be checked, for example because retention removed them unread.
+    pub unverified: Option<u64>,
     /// Whether the configuration permits losing acknowledged writes.
     pub loss_permitted: Option<bool>,
     /// Values that were stored more than once. Registers and counters cannot show duplicates.
@@ -50,6 +52,7 @@ impl Totals {
             failed: Some(measures.failed),
             indeterminate: Some(measures.indeterminate),
             lost_acked: measured(measures.lost_acked, was_read),
+            unverified: Some(measures.unverified),
             loss_permitted: Some(promise.permits("lost-write", Scope::Any).is_some()),
             duplicates: measured(measures.duplicates, was_read),
             stale_reads: measured(measures.stale_reads, measures.reads > 0),

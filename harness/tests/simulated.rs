@@ -412,3 +412,19 @@ fn needs_a_failover(workload: &str) {
     let sized = plimsoll(folder.path(), &format!("test {options}"));
     assert_eq!(sized.status.code(), Some(0), "{}", said(&sized));
 }
+
+#[test]
+fn retention_does_not_hide_records_that_acks_0_lost() {
+    let folder = tempfile::tempdir().expect("a directory");
+    let missing = |faults: &str| {
+        let line = format!(
+            "test --simulate --rate 50 --seed 1 --time-limit 14 --fault-interval 2 --fault-target leader \
+             --acks 0 --topic-config retention.ms=300 --format json --faults {faults}"
+        );
+        let output = plimsoll(folder.path(), &line);
+        let verdict: serde_json::Value = serde_json::from_slice(&output.stdout).expect("a verdict");
+        verdict["missing_unacknowledged"].as_u64().expect("a count")
+    };
+    assert!(missing("kill,pause,partition") > 0);
+    assert_eq!(missing("none"), 0);
+}

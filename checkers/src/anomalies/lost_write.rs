@@ -11,6 +11,7 @@
 //! or compaction removed (`facts::cleanup`).
 
 use super::{Checker, Find, witness};
+use crate::facts::cluster::Cluster;
 use crate::facts::records::{NEVER, Send};
 use crate::facts::{Facts, FinalLog, Partition};
 use crate::finding::{Finding, Found};
@@ -24,6 +25,21 @@ pub(super) const CHECKER: Checker = Checker {
 };
 
 fn find(facts: &Facts<'_>, partition: &Partition<'_>, found: &mut Found) {
+    let before = found.findings.len();
+    find_losses(facts, partition, found);
+    let losses = &mut found.findings[before..];
+    // Settings permit loss only through a failover or a disk fault.
+    if !losses.is_empty()
+        && facts.windows.is_empty()
+        && Cluster::new(facts).has_one_epoch(partition.key)
+    {
+        losses
+            .iter_mut()
+            .for_each(|loss| loss.scope = Scope::Undisturbed);
+    }
+}
+
+fn find_losses(facts: &Facts<'_>, partition: &Partition<'_>, found: &mut Found) {
     if partition.verified() {
         let sends = partition.sends.iter();
         for send in sends.filter(|send| partition.is_lost(send)) {

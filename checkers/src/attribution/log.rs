@@ -86,7 +86,9 @@ impl Provenance {
             Scope::Unacknowledged => promise.permits(finding.anomaly, Scope::Any),
             scope => promise.permits(finding.anomaly, scope),
         };
-        if let Some(reason) = permitted.filter(|_| promise.settings.is_some()) {
+        // Retries cannot duplicate or reorder records within a batch, whatever the settings permit.
+        let is_explained = promise.settings.is_some() && !self.is_within_one_batch(finding);
+        if let Some(reason) = permitted.filter(|_| is_explained) {
             return Attribution::of_settings(reason);
         }
         match self.by_batches(finding) {
@@ -99,6 +101,19 @@ impl Provenance {
             }
             None => self.by_observers(finding),
         }
+    }
+
+    fn is_within_one_batch(&self, finding: &Finding) -> bool {
+        let copies = finding
+            .values
+            .iter()
+            .filter_map(|value| self.copies.get(&finding.key)?.get(value));
+        let batches: Vec<_> = copies.flat_map(Copies::values).collect();
+        matches!(finding.anomaly, "duplicate" | producer_order::NAME)
+            && batches.len() > 1
+            && batches
+                .iter()
+                .all(|batch| batch.is_some() && *batch == batches[0])
     }
 
     fn by_batches(&self, finding: &Finding) -> Option<Attribution> {

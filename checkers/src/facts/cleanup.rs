@@ -95,13 +95,25 @@ impl Partition<'_> {
         let missing = (0..self.sends.len()).filter(|&row| self.sends[row].kept_at.is_none());
         let missing: Vec<usize> = missing.collect();
         let removed = self.restore_removed(&sightings);
-        let unplaced = self.absence_without_offset();
+        let (unplaced, mut free_offsets) = self.absence_without_offset();
         for row in missing {
             let send = &self.sends[row];
             self.sends[row].absence = match (removed.get(&row), send.offset) {
                 (Some(&absence), _) => Some(absence),
                 (None, Some(offset)) => Some(self.absence_of_ack(send, offset, &sightings)),
                 (None, None) if send.read_at.is_some() => Some(Absence::Gone),
+                (None, None)
+                    if send.ended == Ended::Ok
+                        && send.acks == Some(0)
+                        && !self.cleaned.reads_may_vanish =>
+                {
+                    free_offsets -= 1;
+                    Some(if free_offsets < 0 {
+                        Absence::Gone
+                    } else {
+                        unplaced
+                    })
+                }
                 (None, None) => (send.ended == Ended::Ok).then_some(unplaced),
             };
         }
@@ -213,8 +225,8 @@ impl Partition<'_> {
     }
 
     /// A record that was neither read nor given an offset (acks=0) can have been removed only from
-    /// an offset whose record is unknown.
-    fn absence_without_offset(&self) -> Absence {
+    /// an offset whose record is unknown. Also returns the number of such offsets.
+    fn absence_without_offset(&self) -> (Absence, i64) {
         let barrier = self.barrier.map_or(0, |barrier| barrier.offset);
         let read = self.reads.iter().flat_map(|read| read.records);
         let acked = self.sends.iter().filter_map(|send| send.offset);
@@ -222,10 +234,12 @@ impl Partition<'_> {
         let named: BTreeSet<i64> = named.collect();
         let Cleaned { policy, .. } = self.cleaned;
         let expires = self.cleaned.old_before > 0 || policy.retention_records.is_some();
-        match (0..barrier).find(|offset| !named.contains(offset)) {
+        let free_offsets = barrier.max(0) - named.range(0..barrier.max(0)).count() as i64;
+        let absence = match (0..barrier).find(|offset| !named.contains(offset)) {
             Some(offset) if expires && offset < self.cleaned.log_start => Absence::Expired,
             Some(_) if policy.compacted_keys.is_some() => Absence::Compacted,
             _ => Absence::Gone,
-        }
+        };
+        (absence, free_offsets)
     }
 }

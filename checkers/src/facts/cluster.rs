@@ -30,6 +30,12 @@ impl Cluster {
         !self.leaders.is_empty()
     }
 
+    /// Whether the partition was observed in exactly one leader epoch. Old brokers report no epochs.
+    pub(crate) fn has_one_epoch(&self, key: &str) -> bool {
+        let epochs = (key.to_owned(), 0)..=(key.to_owned(), i64::MAX);
+        self.leaders.range(epochs).count() == 1
+    }
+
     /// Whether the node may have led the partition in that epoch: it was seen
     /// to, or nobody watched the partition.
     pub(crate) fn may_lead(&self, key: &str, epoch: i64, node: i64) -> bool {

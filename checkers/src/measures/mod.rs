@@ -62,6 +62,7 @@ pub struct Measures {
     /// Records that appeared after the barrier.
     pub late: u64,
     /// Acknowledged records of which nothing can be told.
+    #[serde(skip)]
     pub unverified: u64,
     /// Records that retention or compaction removed. They are not lost.
     pub removed: Removed,

@@ -23,6 +23,8 @@ pub enum Scope {
     Unacknowledged,
     /// Only those that the truncation of committed records could explain.
     Truncation,
+    /// Losses without a fault or a new leader epoch. No setting permits them.
+    Undisturbed,
     /// Only those of consumers whose partitions are assigned to them.
     Subscribed,
     /// Those that every log of this kind shows; no promise is against them.
@@ -32,7 +34,7 @@ pub enum Scope {
 impl Scope {
     /// Whether a price of this scope covers a finding of `other`.
     pub fn covers(self, other: Scope) -> bool {
-        self == Scope::Any || self == other
+        self == other || (self == Scope::Any && other != Scope::Undisturbed)
     }
 }
 

@@ -20,6 +20,7 @@ pub(super) fn measure(recorded: &Recorded<'_>, look: &Look, promises: &StoreProm
         failed: Some(count(Ended::Fail) + count(Ended::Differs)),
         indeterminate: Some(count(Ended::Unknown)),
         lost_acked: measured(look.lost_adds.unwrap_or(look.gone), has_final_read),
+        unverified: None,
         loss_permitted: Some(!promises.keeps_acknowledged),
         duplicates: measured(look.found.count(&["duplicate"]), shows_duplicates),
         stale_reads: measured(look.stale.len() as u64, has_reads),

@@ -14,7 +14,6 @@ pub struct LogFigures {
     pub unacknowledged: Option<u64>,
     pub missing_unacknowledged: Option<u64>,
     pub unacked_but_present: Option<u64>,
-    pub unverified: Option<u64>,
     pub late: Option<u64>,
     pub isr_shrinks: Option<u64>,
     pub unavailable: Option<Outages>,

@@ -51,7 +51,7 @@ impl Sums {
             unacknowledged: sum(|run| run.detail.0.unacknowledged),
             missing_unacknowledged: sum(|run| run.detail.0.missing_unacknowledged),
             unacked_but_present: sum(|run| run.detail.0.unacked_but_present),
-            unverified: sum(|run| run.detail.0.unverified),
+            unverified: sum(|run| run.totals.unverified),
             late: sum(|run| run.detail.0.late),
             isr_shrinks: sum(|run| run.detail.0.isr_shrinks),
             reordered: found(&REORDERED).filter(|_| is_log),

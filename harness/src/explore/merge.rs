@@ -8,6 +8,7 @@ use anyhow::Context;
 use serde_json::json;
 
 use super::record::{Failing, Record};
+use super::search::lost_and_unverified;
 use crate::escape;
 use crate::exit::Exit;
 use crate::report::numbers::{counted, labeled, sum_measured};
@@ -84,6 +85,7 @@ fn added(sum: Record, part: Record) -> Record {
         runs: sum.runs + part.runs,
         acked: sum_measured([sum.acked, part.acked]),
         lost_acked: sum_measured([sum.lost_acked, part.lost_acked]),
+        unverified: sum_measured([sum.unverified, part.unverified]),
         simulated_ms: sum.simulated_ms + part.simulated_ms,
         // Shards run side by side.
         took_ms: sum.took_ms.max(part.took_ms),
@@ -107,7 +109,7 @@ fn tell(whole: &Record, out: &Path) {
         time(whole.simulated_ms),
         time(whole.cpu_ms),
         labeled(whole.acked, "acknowledged"),
-        labeled(whole.lost_acked, "lost")
+        lost_and_unverified(whole.lost_acked, whole.unverified)
     );
     for lack in &whole.lacks {
         say!("merge: {lack}");

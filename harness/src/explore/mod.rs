@@ -103,6 +103,7 @@ pub fn explore(words: &[String]) -> anyhow::Result<Exit> {
         let mut found = json!({
             "valid": record.exit().validity(), "finished": finished, "runs": record.runs,
             "unknown": record.unknown, "first_seed": first, "acked": record.acked, "lost_acked": record.lost_acked,
+            "unverified": record.unverified,
         });
         if own.wants_digest {
             found["digest"] = format!("{:016x}", searched.digest).into();

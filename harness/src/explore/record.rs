@@ -37,6 +37,7 @@ pub struct Record {
     /// Sums over the runs that measured them.
     pub acked: Option<u64>,
     pub lost_acked: Option<u64>,
+    pub unverified: Option<u64>,
     /// The runs' own time, the clock's, and that of all processors.
     pub simulated_ms: u64,
     pub took_ms: u64,
@@ -88,6 +89,7 @@ impl Record {
             runs: searched.runs,
             acked: searched.acked,
             lost_acked: searched.lost_acked,
+            unverified: searched.unverified,
             simulated_ms: millis(searched.simulated),
             took_ms: millis(searched.took),
             cpu_ms: cpu_ms(),

@@ -31,6 +31,7 @@ pub struct Searched {
     pub runs: u64,
     pub acked: Option<u64>,
     pub lost_acked: Option<u64>,
+    pub unverified: Option<u64>,
     /// The runs' own time.
     pub simulated: Duration,
     pub took: Duration,
@@ -131,6 +132,18 @@ fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
         .unwrap_or_else(|poisoned| poisoned.into_inner())
 }
 
+/// Formats the losses, qualified by the records that could not be checked.
+pub fn lost_and_unverified(lost: Option<u64>, unverified: Option<u64>) -> String {
+    match unverified {
+        None | Some(0) => labeled(lost, "lost"),
+        Some(_) => format!(
+            "{}, {}",
+            labeled(lost, "lost"),
+            labeled(unverified, "unverified")
+        ),
+    }
+}
+
 impl Searched {
     /// Counts a run; true where the search is over with it.
     fn add(&mut self, nth: u64, made: Made) -> bool {
@@ -142,6 +155,7 @@ impl Searched {
         self.runs += 1;
         self.acked = sum_measured([self.acked, looked.totals.acked]);
         self.lost_acked = sum_measured([self.lost_acked, looked.totals.lost_acked]);
+        self.unverified = sum_measured([self.unverified, looked.totals.unverified]);
         self.simulated += Duration::from_nanos(looked.lasted_ns);
         // The same whichever run is over first.
         self.digest = self.digest.wrapping_add(looked.digest.unwrap_or(0));
@@ -183,7 +197,7 @@ impl Searched {
             self.took.as_secs_f64(),
             self.simulated.as_secs_f64() / 3600.0,
             labeled(self.acked, "acknowledged"),
-            labeled(self.lost_acked, "lost"),
+            lost_and_unverified(self.lost_acked, self.unverified),
         )
     }
 }

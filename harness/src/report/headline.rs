@@ -1,6 +1,6 @@
 //! The verdict in plain words: one sentence, and why.
 
-use plimsoll_checkers::promise::{Acks, Promise, Replication};
+use plimsoll_checkers::promise::{Acks, Promise, Replication, Scope};
 use plimsoll_checkers::{Component, Validity, Verdict};
 
 use super::attribution::sole_component;
@@ -276,6 +276,9 @@ fn forbids(promise: &Promise) -> String {
     match (&promise.settings, promise.strict) {
         (Some(_), true) => "Every loss counts, as --strict asks.".to_owned(),
         (None, true) => "Every loss counts, since no settings are known.".to_owned(),
+        (Some(_), false) if promise.permits("lost-write", Scope::Any).is_some() => {
+            "No fault or leader change explains this.".to_owned()
+        }
         (Some(settings), false) => match settings.mode {
             Replication::Isr => format!("acks={} forbids this.", settings.acks),
             Replication::PrimarySync => "A synchronous primary forbids this.".to_owned(),

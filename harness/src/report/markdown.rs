@@ -323,7 +323,7 @@ fn faults(verdict: &Verdict, losses: &LossReport) -> String {
                     true => outage(kind.unavailable_ms, kind.faults),
                     false => "not measurable".to_owned(),
                 },
-                count(kind.lost),
+                measured(verdict.totals.lost_acked.and(Some(kind.lost))),
             ]
         })
         .collect();

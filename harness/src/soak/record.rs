@@ -104,7 +104,7 @@ impl Record {
         self.faults = totals.faults;
         self.writes_unavailable_ms = totals.unavailable_ms;
         self.removed = verdict.counts.get("removed_count").copied();
-        self.unverified = verdict.counts.get("unverified_count").copied();
+        self.unverified = totals.unverified;
         self.violations = violations(verdict);
         (self.ending, self.finding) = match verdict.valid {
             Validity::Valid if verdict.has_permitted_loss() => {

@@ -96,6 +96,20 @@ fn without_librdkafka_its_client_is_a_usage_error_that_says_how_to_build_it() {
 }
 
 #[test]
+fn acks_1_does_not_permit_loss_without_a_fault_or_a_leader_change() {
+    let liar = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/clients/liar.py");
+    let folder = tempfile::tempdir().unwrap();
+    let client = format!("exec:python3 {}", liar.display());
+    let output = run(
+        folder.path(),
+        &client,
+        &format!("{LOCAL} --acks 1 --session-timeout 9s"),
+    );
+    let violations = verdict(&output)["violations"].to_string();
+    assert!(violations.contains("lost-write"), "{violations}");
+}
+
+#[test]
 fn a_client_that_acknowledges_what_it_never_sent_is_caught() {
     if !installed(&["python3"]) {
         return;

@@ -7,7 +7,7 @@ use plimsoll_checkers::Verdict;
 use super::escape::escaped;
 use crate::report::fault_class::fault_in_words;
 use crate::report::losses::{COUNTED_TWICE, KindOfFault, LossReport, Recovery, after, outage};
-use crate::report::numbers::{about, after_ms, count, outage_ms};
+use crate::report::numbers::{about, after_ms, count, measured, outage_ms};
 
 /// Rows of single faults.
 const FAULTS: usize = 200;
@@ -40,14 +40,14 @@ fn faults(verdict: &Verdict, losses: &LossReport) -> String {
     let kinds: String = losses
         .by_kind
         .iter()
-        .map(|kind| of_kind(kind, measurable))
+        .map(|kind| of_kind(verdict, kind, measurable))
         .collect();
     let mut each = String::new();
     // Both are in the order in which faults were injected.
     let windows = verdict.measures.fault_windows.iter();
     for (one, window) in losses.recoveries.iter().zip(windows).take(FAULTS) {
         let words = fault_in_words(&window.window);
-        let _ = write!(each, "{}", of_fault(one, &words, measurable));
+        let _ = write!(each, "{}", of_fault(verdict, one, &words, measurable));
     }
     let twice = match losses.counts_twice(verdict) {
         true => format!("<p class=\"cap\">{COUNTED_TWICE}</p>"),
@@ -66,7 +66,7 @@ fn faults(verdict: &Verdict, losses: &LossReport) -> String {
     )
 }
 
-fn of_kind(kind: &KindOfFault, measurable: bool) -> String {
+fn of_kind(verdict: &Verdict, kind: &KindOfFault, measurable: bool) -> String {
     let spread = |times| escaped(&after(times, kind.faults)).into_owned();
     let of_writes = |words: String| match measurable {
         true => words,
@@ -82,11 +82,11 @@ fn of_kind(kind: &KindOfFault, measurable: bool) -> String {
         of_writes(spread(kind.to_first_ack_ms)),
         spread(kind.heal_to_full_isr_ms),
         of_writes(outage(kind.unavailable_ms, kind.faults)),
-        count(kind.lost),
+        measured(verdict.totals.lost_acked.and(Some(kind.lost))),
     )
 }
 
-fn of_fault(one: &Recovery, words: &str, measurable: bool) -> String {
+fn of_fault(verdict: &Verdict, one: &Recovery, words: &str, measurable: bool) -> String {
     let leader = match (one.to_new_leader_ms, one.led) {
         (Some(ms), led) if one.changed_leader < led => format!(
             "{} <small>{} of {led}</small>",
@@ -121,8 +121,13 @@ fn of_fault(one: &Recovery, words: &str, measurable: bool) -> String {
         escaped(words),
         about(one.from_ns),
         count(one.led),
-        count(one.lost),
-        count(one.lost_just_before + one.lost_just_after),
+        measured(verdict.totals.lost_acked.and(Some(one.lost))),
+        measured(
+            verdict
+                .totals
+                .lost_acked
+                .and(Some(one.lost_just_before + one.lost_just_after))
+        ),
     )
 }
 

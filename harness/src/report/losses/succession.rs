@@ -51,7 +51,8 @@ impl<'d> Succession<'d> {
         let instead = record.instead?;
         let log = self.partitions.get(record.key.as_str())?;
         let (epoch, node) = *log.at.get(&(offset, instead))?;
-        let begin = *log.begins.get(&epoch)?;
+        // Epoch 0 is that of the first leader, which succeeded no other.
+        let begin = *log.begins.get(&epoch).filter(|_| epoch > 0)?;
         Some(Loss {
             stage: Stage::NotOnLaterLeader,
             shown_by: format!(

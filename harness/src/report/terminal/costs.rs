@@ -6,7 +6,7 @@ use tabled::settings::{Alignment, Modify, Style};
 
 use super::layout::{entry, fitted, natural_width};
 use crate::report::losses::{COUNTED_TWICE, LossReport, TO_FIRST_ACK, after};
-use crate::report::numbers::{count, counted, outage_ms};
+use crate::report::numbers::{count, counted, measured, outage_ms};
 
 const NOT_MEASURABLE: &str = "not measurable";
 
@@ -45,7 +45,7 @@ pub(super) fn faults(verdict: &Verdict, losses: &LossReport, columns: usize) -> 
                 false => NOT_MEASURABLE.to_owned(),
             },
             spread(kind.heal_to_full_isr_ms),
-            count(kind.lost),
+            measured(verdict.totals.lost_acked.and(Some(kind.lost))),
         ]);
     }
     if natural_width(&rows) > columns {

@@ -110,6 +110,7 @@ fn rows(verdict: &Verdict, losses: &LossReport) -> Vec<[String; 3]> {
 pub fn in_the_log(measures: &Measures) -> String {
     match (measures.indeterminate, measures.unacked_but_present) {
         (0, _) => String::new(),
+        (_, 0) if measures.final_read_incomplete => String::new(),
         (_, 0) => "none of them in the log".to_owned(),
         (_, present) => format!("{} of them in the log", count(present)),
     }
