@@ -46,9 +46,20 @@ pub const TOPIC_SETTINGS: [&str; 26] = [
 
 /// Returns the known name closest to `name`, if one is close enough to be a likely typo.
 pub fn nearest_name<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let distances = known
-        .into_iter()
-        .map(|known| (strsim::osa_distance(name, known), known));
+    // Many broker settings are a topic setting with this prefix.
+    let differs_by_prefix = |known: &str| {
+        name.strip_prefix("log.") == Some(known) || known.strip_prefix("log.") == Some(name)
+    };
+    let distances = known.into_iter().map(|known| {
+        (
+            if differs_by_prefix(known) {
+                1
+            } else {
+                strsim::osa_distance(name, known)
+            },
+            known,
+        )
+    });
     let (distance, nearest) = distances.min()?;
     (1..=(name.len() / 3).max(2))
         .contains(&distance)
