@@ -40,7 +40,9 @@ fn an_unmodified_file_takes_every_kind_of_fault_and_existing_data_is_untouched()
         return;
     };
     // A container name, the volume and the data directory exist already.
-    fixture.write("data/meta.properties", "precious");
+    // The broker would refuse to start on a copy of another node's data.
+    fixture.write("data/quorum.log", "precious");
+    fixture.write("data/node-id", "99");
     fixture.shell("docker create --name $NAME-a $NAME");
     let in_volume = "docker run --rm --network none -v $NAME-orders:/v --entrypoint /busybox $NAME";
     fixture.shell(&format!("{in_volume} touch /v/precious"));

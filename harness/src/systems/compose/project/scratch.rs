@@ -13,8 +13,13 @@ use crate::systems::compose::docker::{self, Archive, RUN_LABEL, docker};
 use crate::systems::compose::helper::create_empty_container;
 
 const COPY_MIB_MAX: u64 = 512;
-/// Entries that mark the data directory of Kafka, ZooKeeper and Redpanda.
-const DATA_MARKERS: [&str; 3] = ["meta.properties", "version-2", "redpanda/controller"];
+/// Entries that mark the data directory of Kafka, ZooKeeper, Redpanda and the built-in broker.
+const DATA_MARKERS: [&str; 4] = [
+    "meta.properties",
+    "version-2",
+    "redpanda/controller",
+    "quorum.log",
+];
 /// ZooKeeper keeps this piece of configuration among its data.
 const ZOOKEEPER_ID: &str = "myid";
 
