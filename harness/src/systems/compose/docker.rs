@@ -12,6 +12,7 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 
 use super::interrupt::Interrupt;
+use crate::systems::BoundedLog;
 
 /// Compose's label for a project's containers, networks and volumes.
 pub const PROJECT_LABEL: &str = "com.docker.compose.project";
@@ -82,14 +83,13 @@ pub fn no_engine(error: anyhow::Error) -> anyhow::Error {
 
 /// Saves the end of a container's output. A long-running container can have gigabytes.
 pub fn save_log(id: &str, path: &Path) -> anyhow::Result<()> {
-    let file = std::fs::File::create(path)?;
     let mut command = command(&["logs", "--timestamps", "--tail=100000", id]);
-    command
-        .stdin(Stdio::null())
-        .stdout(file.try_clone()?)
-        .stderr(file);
+    let _log = BoundedLog::capture(command.stdin(Stdio::null()), path)?;
     // Some logging drivers cannot be read. The file then holds Docker's explanation.
-    command.status().map(drop).context("running docker")
+    let status = command.status();
+    // The command holds the pipe open.
+    drop(command);
+    status.map(drop).context("running docker")
 }
 
 /// The last lines of a container's output, as the end of an error message.
