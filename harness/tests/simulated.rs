@@ -428,3 +428,12 @@ fn retention_does_not_hide_records_that_acks_0_lost() {
     assert!(missing("kill,pause,partition") > 0);
     assert_eq!(missing("none"), 0);
 }
+
+#[test]
+fn a_run_whose_sends_were_all_rejected_names_the_error() {
+    let folder = tempfile::tempdir().expect("a directory");
+    let line = "test --simulate --topic-config max.message.bytes=1000 --record-size 2KiB --time-limit 2 --rate 20 --seed 1";
+    let output = plimsoll(folder.path(), line);
+    assert_eq!(output.status.code(), Some(2));
+    assert!(said(&output).contains("TOO_LARGE"), "{}", said(&output));
+}

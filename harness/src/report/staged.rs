@@ -69,7 +69,7 @@ impl Staged {
         };
         let open = |why: String| CameOut {
             as_expected: None,
-            words: format!("Whether this came out cannot be told: {why}."),
+            words: format!("The expected result could not be checked: {why}."),
         };
         Some(match (expected, lost) {
             (ExpectedLoss::Some, 1..) if verdict.valid != Validity::Unknown => told(true),

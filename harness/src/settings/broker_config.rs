@@ -10,7 +10,7 @@ pub struct BrokerConfig(Vec<(String, String)>);
 impl BrokerConfig {
     pub fn parse(text: &str) -> Result<BrokerConfig, String> {
         let pair = |pair: &str| {
-            let wanted = || format!("\"{pair}\" is no NAME=VALUE");
+            let wanted = || format!("\"{pair}\" is not NAME=VALUE; write a list as NAME=[A,B]");
             let (name, value) = pair.split_once('=').ok_or_else(wanted)?;
             let (name, value) = (name.trim(), value.trim());
             let list = value.strip_prefix('[').and_then(|v| v.strip_suffix(']'));

@@ -103,7 +103,7 @@ pub struct TestArgs {
     #[arg(long, value_name = "PAIRS", default_value = "", hide_default_value = true, help_heading = SETTINGS,
           value_parser = BrokerConfig::parse)]
     pub topic_config: BrokerConfig,
-    /// Accept broker, topic and client settings that are not recognized, such as those of plugins
+    /// Accept broker, topic and client library settings that are not recognized, such as those of plugins
     #[arg(long, help_heading = SETTINGS)]
     pub allow_unknown_config: bool,
     /// Eligible leader replicas, KIP-966 [default: off; Kafka: as that version has it]

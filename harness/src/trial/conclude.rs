@@ -1,6 +1,7 @@
 //! The end of a run: the journal is read back as anyone would read it, judged,
 //! and reported.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 
 use anyhow::Context;
@@ -40,6 +41,11 @@ pub fn conclude(plan: &Plan<'_>, ended: Ended) -> anyhow::Result<Exit> {
     if let Some((stopped, at)) = verdict.stopped.as_mut().zip(at) {
         stopped.push_str(&at);
     }
+    if let (Some(0), Some(reason)) = (verdict.totals.acked, &mut verdict.reason)
+        && let Some(error) = most_common_send_error(&history)
+    {
+        reason.push_str(&format!("; the most common send error was: {error}"));
+    }
     let meta = meta(plan, &history);
     let losses = report::losses(Some(plan.folder.path()), &history, &verdict)?;
     report::write(plan.folder.path(), &history, &verdict, &meta, &losses)?;
@@ -65,6 +71,16 @@ pub fn conclude(plan: &Plan<'_>, ended: Ended) -> anyhow::Result<Exit> {
         }
     }
     Ok(Exit::of(verdict.valid))
+}
+
+fn most_common_send_error(history: &History) -> Option<&str> {
+    let mut counts = BTreeMap::new();
+    let sends = history.ops().iter().filter(|op| op.f == "send");
+    for error in sends.filter_map(|op| op.error.as_deref()) {
+        *counts.entry(error).or_insert(0u64) += 1;
+    }
+    let most = counts.into_iter().max_by_key(|(_, count)| *count);
+    most.map(|(error, _)| error)
 }
 
 /// What a run was stopped at was seen as it went by. Judged as a whole it may be another anomaly: a

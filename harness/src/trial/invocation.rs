@@ -324,7 +324,7 @@ mod tests {
             ),
             ("--topic a/b", "letters"),
             ("--broker-config a=1", "docs/BROKER.md"),
-            ("--system kafka --broker-config a", "no NAME=VALUE"),
+            ("--system kafka --broker-config a", "not NAME=VALUE"),
             (
                 "--scenario laggard-joins-isr --simulate",
                 "leave --simulate out",
