@@ -79,12 +79,20 @@ fn reordering_is_attributed_by_producer_id_epoch_and_sequence() {
 }
 
 #[test]
-fn reordering_within_a_batch_is_due_to_the_client_unless_the_settings_permit_it() {
-    for (max_in_flight, expected) in [(1, Client), (5, Configuration)] {
+fn reordering_within_a_batch_is_due_to_the_client_even_if_the_settings_permit_it() {
+    let (one_batch, two_batches) = (&[(0, 1)][..], &[(0, 0), (1, 1)][..]);
+    for (max_in_flight, batches, expected) in [
+        (1, one_batch, Client),
+        (5, one_batch, Client),
+        (5, two_batches, Configuration),
+    ] {
         let mut run = LibraryRun::new(&[1, 2]);
         run.settings.idempotent = false;
         run.settings.max_in_flight = Some(max_in_flight);
-        run.batches = vec![(0, 1, -1, -1, -1).into()];
+        run.batches = batches
+            .iter()
+            .map(|&(first, last)| (first, last, -1, -1, -1).into())
+            .collect();
         assert_eq!(
             component(&run.ack(SWAPPED).verdict(SWAPPED), "producer-order"),
             expected
