@@ -109,7 +109,8 @@ impl Session {
 
     /// Settling starts when no op is open and no fault is on.
     fn advance_heal(&mut self, out: Out<'_>) {
-        if self.now_ns >= self.endgame.deadline_ns {
+        // Benchmarks skip settling with a limit of 0, but still wait for their last responses.
+        if self.config.settle_limit_ms > 0 && self.now_ns >= self.endgame.deadline_ns {
             self.abandon_overdue_sends(out);
         }
         if self.workers.iter().all(super::worker::Worker::is_idle) && self.faults.all_healed() {
