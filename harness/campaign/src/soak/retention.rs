@@ -3,6 +3,7 @@
 //! A run writes to `running/` and moves to `kept/` if it fails. When the soak's directory grows too
 //! large, the oldest kept runs are *thinned*: their least useful files are deleted.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -10,6 +11,8 @@ use plimsoll_engine::run_dir::MANIFEST;
 
 pub const RUNNING: &str = "running";
 const KEPT: &str = "kept";
+/// The unit of `st_blocks`.
+const BLOCK_BYTES: u64 = 512;
 /// The marker file in a thinned run directory.
 const THINNED: &str = "THINNED";
 
@@ -125,7 +128,8 @@ fn entries(dir: &Path) -> impl Iterator<Item = PathBuf> {
 fn size(path: &Path) -> u64 {
     match fs::symlink_metadata(path) {
         Ok(metadata) if metadata.is_dir() => entries(path).map(|entry| size(&entry)).sum(),
-        metadata => metadata.map_or(0, |metadata| metadata.len()),
+        // Kafka's index files are sparse, with a length of 10 MB each.
+        metadata => metadata.map_or(0, |file| file.len().min(file.blocks() * BLOCK_BYTES)),
     }
 }
 
@@ -163,6 +167,14 @@ mod tests {
         assert!(last.join("nodes/n1/broker.log").exists());
         assert_eq!(kept_and_thinned(dir), (3, 2));
         assert!(disk_usage(dir) <= 112_000 && thin(dir, 112_000)?.is_empty());
+        Ok(())
+    }
+
+    #[test]
+    fn holes_in_sparse_files_take_no_space() -> io::Result<()> {
+        let out = tempfile::tempdir()?;
+        fs::File::create(out.path().join("0.index"))?.set_len(10 << 20)?;
+        assert!(size(out.path()) < 1 << 20);
         Ok(())
     }
 
