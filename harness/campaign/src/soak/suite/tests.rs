@@ -178,12 +178,12 @@ fn rejects_too_many_cells_before_expanding_them() {
 }
 
 #[test]
-fn the_clients_suite_has_two_cells_per_library() {
+fn the_clients_suite_has_six_cells_per_library() {
     let suite = Suite::parse(
         "clients.toml",
         include_str!("../../../../suites/clients.toml"),
     );
-    assert_eq!(suite.expect("valid").cells.len(), 10);
+    assert_eq!(suite.expect("valid").cells.len(), 30);
 }
 
 #[test]
