@@ -26,11 +26,21 @@ pub enum CreationError {
 /// State kept between attempts.
 #[derive(Debug, Default)]
 pub struct TopicCreation {
-    /// An earlier attempt was indeterminate, so an existing topic may be ours.
+    /// Whether an existing topic may be ours, for example after an indeterminate attempt.
     may_have_created: bool,
 }
 
 impl TopicCreation {
+    /// Starts to create a topic that was absent a moment ago.
+    ///
+    /// Even the first attempt can then find that it exists, because a broker repeats a request that
+    /// it forwarded to a slow controller.
+    pub fn of_absent_topic() -> Self {
+        Self {
+            may_have_created: true,
+        }
+    }
+
     /// Interprets the result of one CreateTopics request.
     ///
     /// # Errors
@@ -67,5 +77,25 @@ impl TopicCreation {
                 Err(CreationError::Retriable(error))
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_topic_that_was_absent_may_exist_after_the_first_attempt() {
+        let exists = || {
+            Ok(Response::TopicCreated {
+                code: TOPIC_ALREADY_EXISTS,
+                message: String::new(),
+            })
+        };
+        assert_eq!(
+            TopicCreation::of_absent_topic().interpret("log", exists()),
+            Ok(())
+        );
+        assert!(TopicCreation::default().interpret("log", exists()).is_err());
     }
 }

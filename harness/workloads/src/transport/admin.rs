@@ -171,7 +171,12 @@ impl<'a> Admin<'a> {
     /// # Errors
     /// If the cluster rejects the topic, or does not create it within the start limit.
     pub fn create_topic(&mut self, topic: &NewTopic, brokers: usize) -> Result<(), AdminError> {
-        let mut creation = TopicCreation::default();
+        let mut creation = match self.call_optional(0, &Request::Metadata)? {
+            Some(Response::Metadata(metadata)) if metadata.code == UNKNOWN_TOPIC => {
+                TopicCreation::of_absent_topic()
+            }
+            _ => TopicCreation::default(),
+        };
         let mut unanswered = 0;
         for node in (0..brokers).cycle() {
             let result = self.call(node, Request::CreateTopic(topic.clone()))?;
