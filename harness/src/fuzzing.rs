@@ -95,7 +95,11 @@ static KAFKA_REQUESTS: LazyLock<[Request; 17]> = LazyLock::new(|| {
         Request::Group(GroupRequest::FindCoordinator(CoordinatorKey::Transaction(
             "t".to_owned(),
         ))),
-        Request::Group(GroupRequest::Offsets("g".to_owned(), vec![0])),
+        Request::Group(GroupRequest::Offsets {
+            group: "g".to_owned(),
+            partitions: vec![0],
+            require_stable: true,
+        }),
         Request::Group(GroupRequest::DescribeClassic("g".to_owned())),
         Request::Group(GroupRequest::DescribeConsumer("g".to_owned())),
     ]

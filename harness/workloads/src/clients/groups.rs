@@ -18,8 +18,16 @@ pub enum GroupRequest {
     List,
     /// Finds a coordinator.
     FindCoordinator(CoordinatorKey),
-    /// Fetches a group's committed offsets for these partitions of the topic.
-    Offsets(String, Vec<i32>),
+    /// Fetches a group's committed offsets.
+    Offsets {
+        /// The group id.
+        group: String,
+        /// The partitions of the topic.
+        partitions: Vec<i32>,
+        /// Waits for pending commits, if the broker can (KIP-447). Otherwise, a new coordinator of
+        /// Kafka 4 returns old offsets until its high watermark has caught up.
+        require_stable: bool,
+    },
     /// Describes a group that uses the classic protocol.
     DescribeClassic(String),
     /// Describes a group that uses the consumer protocol (KIP-848).

@@ -8,6 +8,7 @@ use plimsoll_checkers::history::pipeline::{
 use plimsoll_engine::session::{self, GroupReport, NodeIndex};
 
 use super::PipelineContext;
+use crate::PipelineKind;
 use crate::clients::groups::{CoordinatorKey, GroupRequest, GroupResponse, MemberDescription};
 
 const INTERVAL: Duration = Duration::from_millis(100);
@@ -130,7 +131,13 @@ async fn fetch_offsets(
     group: &str,
 ) -> Option<CommittedOffsets> {
     let start_ns = cx.tasks.now_ns();
-    let request = GroupRequest::Offsets(group.to_owned(), (0..cx.input.partitions).collect());
+    let request = GroupRequest::Offsets {
+        group: group.to_owned(),
+        partitions: (0..cx.input.partitions).collect(),
+        // A stale offset would look like a lost commit. The other workloads do not check commits,
+        // and their open transactions would hide the offsets.
+        require_stable: cx.config.kind == PipelineKind::Group,
+    };
     let GroupResponse::Offsets(offsets) = cx.input.group_call(node, request).await? else {
         return None;
     };

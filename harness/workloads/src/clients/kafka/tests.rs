@@ -31,10 +31,14 @@ use crate::clients::{
 /// Encodes `message` in every supported version and passes each decoded response to `check`.
 fn in_every_version(request: &Request, message: &impl Encodable, check: impl Fn(i16, Response)) {
     let (min, max) = Api::for_request(request).supported_versions();
+    let key = Api::for_request(request).key();
     for version in min..=max {
         // DescribeLogDirs version 0 must be encoded as the identical version 1.
         let encoder_version = version.max(i16::from(matches!(request, Request::LogDirs(_))));
-        let frame = framed(message, encoder_version);
+        let mut frame = framed(message, encoder_version);
+        if matches!(request, Request::Group(_)) && key.response_header_version(version) == 1 {
+            frame.insert(4, 0); // The header's tagged fields.
+        }
         let read = decode(request, version, "log", 7, &frame);
         check(
             version,
@@ -359,6 +363,14 @@ fn create_request() -> Request {
     })
 }
 
+fn offsets_request() -> Request {
+    Request::Group(GroupRequest::Offsets {
+        group: "g".to_owned(),
+        partitions: vec![0, 1, 2],
+        require_stable: true,
+    })
+}
+
 fn every_request() -> [Request; 16] {
     let partitions = vec![0];
     [
@@ -379,7 +391,7 @@ fn every_request() -> [Request; 16] {
         Request::Group(GroupRequest::FindCoordinator(CoordinatorKey::Transaction(
             "t".to_owned(),
         ))),
-        Request::Group(GroupRequest::Offsets("g".to_owned(), vec![0])),
+        offsets_request(),
         Request::Group(GroupRequest::DescribeClassic("g".to_owned())),
         Request::Group(GroupRequest::DescribeConsumer("g".to_owned())),
     ]
@@ -502,6 +514,21 @@ fn keys_and_headers_survive_every_codec() {
 }
 
 #[test]
+fn requires_stable_offsets_if_the_broker_supports_it() {
+    use kafka_protocol::messages::OffsetFetchRequest;
+    use kafka_protocol::protocol::Decodable;
+    let Request::Group(request) = offsets_request() else {
+        panic!("not a group request");
+    };
+    for (version, expected) in [(6, false), (newest(&offsets_request()), true)] {
+        let mut body = BytesMut::new();
+        apis::groups::encode(&request, "log", &mut body, version).expect("it encodes");
+        let sent = OffsetFetchRequest::decode(&mut body.freeze(), version).expect("it decodes");
+        assert_eq!(sent.require_stable, expected);
+    }
+}
+
+#[test]
 fn an_offset_fetch_error_is_not_a_missing_commit() {
     use kafka_protocol::messages::offset_fetch_response::*;
     let partitions = [(0, 5, 0), (1, -1, 0), (2, -1, 3)].map(|(index, offset, code)| {
@@ -511,7 +538,7 @@ fn an_offset_fetch_error_is_not_a_missing_commit() {
             .with_error_code(code)
     });
     let topic = OffsetFetchResponseTopic::default().with_partitions(partitions.to_vec());
-    let request = Request::Group(GroupRequest::Offsets("g".to_owned(), vec![0, 1, 2]));
+    let request = offsets_request();
     for (code, expected) in [
         (0, GroupResponse::Offsets(vec![(0, 5), (1, -1)])),
         (14, GroupResponse::Error(14)),

@@ -18,9 +18,12 @@ use crate::clients::kafka::reader::{Malformed, Reader};
 
 pub const LIST_VERSIONS: Versions = (1, 2);
 pub const FIND_VERSIONS: Versions = (1, 2);
-pub const OFFSETS_VERSIONS: Versions = (3, 5);
+pub const OFFSETS_VERSIONS: Versions = (3, 7);
 pub const CLASSIC_VERSIONS: Versions = (1, 4);
 pub const CONSUMER_VERSIONS: Versions = (0, 0);
+
+const OFFSETS_FLEXIBLE: i16 = 6;
+const OFFSETS_WITH_REQUIRE_STABLE: i16 = 7;
 
 type Decoded = Result<GroupResponse, Malformed>;
 
@@ -28,7 +31,7 @@ pub fn api(request: &GroupRequest) -> Api {
     match request {
         GroupRequest::List => Api::ListGroups,
         GroupRequest::FindCoordinator(_) => Api::FindCoordinator,
-        GroupRequest::Offsets(..) => Api::OffsetFetch,
+        GroupRequest::Offsets { .. } => Api::OffsetFetch,
         GroupRequest::DescribeClassic(_) => Api::DescribeGroups,
         GroupRequest::DescribeConsumer(_) => Api::ConsumerGroupDescribe,
     }
@@ -50,13 +53,18 @@ pub fn encode(
                 .with_key_type(matches!(key, CoordinatorKey::Transaction(_)).into())
                 .encode(out, version)
         }
-        GroupRequest::Offsets(group, partitions) => {
+        GroupRequest::Offsets {
+            group,
+            partitions,
+            require_stable,
+        } => {
             let topic = OffsetFetchRequestTopic::default()
                 .with_name(topic_name(topic))
                 .with_partition_indexes(partitions.clone());
             OffsetFetchRequest::default()
                 .with_group_id(GroupId(text(group)))
                 .with_topics(Some(vec![topic]))
+                .with_require_stable(*require_stable && version >= OFFSETS_WITH_REQUIRE_STABLE)
                 .encode(out, version)
         }
         GroupRequest::DescribeClassic(group) => DescribeGroupsRequest::default()
@@ -69,7 +77,12 @@ pub fn encode(
 }
 
 pub fn decode(request: &GroupRequest, reader: &mut Reader<'_>, version: i16) -> Decoded {
-    if let GroupRequest::DescribeConsumer(_) = request {
+    let is_flexible = match request {
+        GroupRequest::Offsets { .. } => version >= OFFSETS_FLEXIBLE,
+        GroupRequest::DescribeConsumer(_) => true,
+        _ => false,
+    };
+    if is_flexible {
         // The response header of a flexible version ends with tagged fields.
         reader.tags()?;
     }
@@ -77,7 +90,8 @@ pub fn decode(request: &GroupRequest, reader: &mut Reader<'_>, version: i16) -> 
     match request {
         GroupRequest::List => unless_error(reader, groups),
         GroupRequest::FindCoordinator(_) => unless_error(reader, coordinator),
-        GroupRequest::Offsets(..) => offsets(reader, version),
+        GroupRequest::Offsets { .. } if is_flexible => flexible_offsets(reader),
+        GroupRequest::Offsets { .. } => offsets(reader, version),
         GroupRequest::DescribeClassic(_) => {
             let _one_group = reader.count(1)?;
             unless_error(reader, |reader| classic_group(reader, version))
@@ -129,6 +143,23 @@ fn offsets(reader: &mut Reader<'_>, version: i16) -> Decoded {
                 offsets.push(committed);
             }
         }
+    }
+    unless_error(reader, |_| Ok(GroupResponse::Offsets(offsets)))
+}
+
+fn flexible_offsets(reader: &mut Reader<'_>) -> Decoded {
+    let mut offsets = Vec::new();
+    for _ in 0..reader.compact_count(3)? {
+        let _topic = reader.compact_string()?;
+        for _ in 0..reader.compact_count(20)? {
+            let committed = (reader.i32()?, reader.i64()?);
+            let (_leader_epoch, _metadata) = (reader.i32()?, reader.compact_string()?);
+            if reader.i16()? == 0 {
+                offsets.push(committed);
+            }
+            reader.tags()?;
+        }
+        reader.tags()?;
     }
     unless_error(reader, |_| Ok(GroupResponse::Offsets(offsets)))
 }

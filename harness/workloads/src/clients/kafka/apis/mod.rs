@@ -9,7 +9,7 @@ mod describe_log_dirs;
 mod describe_quorum;
 mod features;
 mod fetch;
-mod groups;
+pub(super) mod groups;
 mod init_producer_id;
 mod list_offsets;
 mod metadata;
