@@ -19,6 +19,9 @@ pub(super) struct ProcessGroup {
     pub output: BoundedLog,
     /// Set once the leader has been reaped.
     status: Option<ExitStatus>,
+    /// Descendants in other process groups, such as those under `timeout`, that were told to exit.
+    /// They can no longer be found through the leader once it has exited.
+    detached: Vec<i32>,
 }
 
 impl ProcessGroup {
@@ -51,24 +54,35 @@ impl ProcessGroup {
             child,
             output,
             status: None,
+            detached: Vec::new(),
         })
     }
 
     /// Returns the pids of the leader and its descendants, as far as they are alive.
     pub fn pids(&self) -> Vec<i32> {
-        process_tree(self.child.id().cast_signed())
+        let mut pids = process_tree(self.child.id().cast_signed());
+        for pid in self.detached.iter().flat_map(|&root| process_tree(root)) {
+            if !pids.contains(&pid) {
+                pids.push(pid);
+            }
+        }
+        pids
     }
 
     /// Sends `signal` once to each process. A second SIGTERM often aborts a graceful shutdown.
-    pub fn signal(&self, signal: Signal) {
+    pub fn signal(&mut self, signal: Signal) {
         let leader = Pid::from_raw(self.child.id().cast_signed());
-        // Signal the group first: scanning /proc is slow and needs descriptors, which may have run
-        // out. The group id cannot be reused before the leader is reaped.
+        let is_detached = |pid: &i32| getpgid(Some(Pid::from_raw(*pid))) != Ok(leader);
+        if !matches!(signal, Signal::SIGSTOP | Signal::SIGCONT) {
+            self.detached = self.pids().into_iter().filter(is_detached).collect();
+        }
+        // This works even if /proc cannot be read because descriptors have run out. The group id
+        // cannot be reused before the leader is reaped.
         let reached_group = self.status.is_none() && killpg(leader, signal).is_ok();
-        for pid in self.pids().into_iter().map(Pid::from_raw) {
-            if !reached_group || getpgid(Some(pid)) != Ok(leader) {
+        for pid in self.pids() {
+            if !reached_group || is_detached(&pid) {
                 // The process may already have exited.
-                let _ = kill(pid, signal);
+                let _ = kill(Pid::from_raw(pid), signal);
             }
         }
     }

@@ -135,7 +135,8 @@ impl<'a> Consumer<'a> {
             .sleep(Duration::from_millis(rng.random_range(PROCESS_MS)))
             .await;
         // On SIGTERM the adapter auto-commits the batch, like an application that has finished it.
-        if incarnation.is_running() || self.config.commit != CommitMode::Before {
+        let may_finish = self.config.commit != CommitMode::Before;
+        if incarnation.is_running() || may_finish && !incarnation.was_killed() {
             op.ok(Value::None);
         } else {
             op.fail("the client exited");

@@ -71,6 +71,11 @@ impl Incarnation {
         status.is_running && status.incarnation == self.number
     }
 
+    /// Returns whether the process has ended without a chance to close its client.
+    pub fn was_killed(&self) -> bool {
+        self.instance.status().last_killed == Some(self.number)
+    }
+
     /// Waits for `duration`, or until the process exits.
     pub async fn sleep(&self, duration: Duration) {
         let deadline = Instant::now() + duration;

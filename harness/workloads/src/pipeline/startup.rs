@@ -102,11 +102,15 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
 }
 
 fn require_running(cx: &PipelineContext) -> Result<()> {
+    let hint = match cx.config.kind == PipelineKind::App && cx.group_state().is_none() {
+        true => "; check that it connects to KAFKA_BOOTSTRAP_SERVERS or {bootstrap}",
+        false => "",
+    };
     for instance in cx.instances.iter() {
         let status = instance.status();
         if status.unexpected_exits >= EXITS_MAX {
             bail!(
-                "{} does not start: {} exited {} times before any fault ({}); {}",
+                "{} does not start: {} exited {} times before any fault ({}){hint}; {}",
                 subject_name(cx),
                 instance.name(),
                 status.unexpected_exits,

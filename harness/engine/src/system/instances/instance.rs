@@ -34,6 +34,8 @@ pub struct InstanceStatus {
     pub unexpected_exits: u64,
     /// The status of the last such exit, such as `exit status: 1`.
     pub last_exit: Option<String>,
+    /// The latest incarnation that ended with SIGKILL and had no chance to shut down.
+    pub last_killed: Option<u64>,
     /// Its latest IP address, unless it shares the host's.
     pub addr: Option<Ipv4Addr>,
 }
@@ -65,6 +67,8 @@ struct Control {
 struct Incarnation {
     started_at: Instant,
     is_stopping: bool,
+    /// The first of SIGTERM and SIGKILL that it was sent.
+    stop_signal: Option<Signal>,
     kill_at: Option<Instant>,
     resume_at: Option<Instant>,
 }
@@ -81,6 +85,9 @@ impl Control {
         let Some(current) = &mut self.incarnation else {
             return Ok(());
         };
+        if matches!(signal, Signal::SIGTERM | Signal::SIGKILL) {
+            current.stop_signal.get_or_insert(signal);
+        }
         if signal == Signal::SIGTERM {
             current.kill_at.get_or_insert(Instant::now() + GRACE_PERIOD);
         }
@@ -133,11 +140,11 @@ impl Instance {
         if let Some(control) = &*lock(&self.0.control) {
             control.process.save_log(self.log());
         }
-        format!(
-            "the end of {}:\n{}",
-            self.log().display(),
-            log_tail(self.log())
-        )
+        let (path, tail) = (self.log().display(), log_tail(self.log()));
+        match tail.is_empty() {
+            true => format!("its log {path} is empty"),
+            false => format!("the end of {path}:\n{tail}"),
+        }
     }
 
     /// Sends SIGKILL now, and restarts the instance after `down_for`. Returns `false` if it is down
@@ -194,7 +201,11 @@ impl Instance {
     pub(super) fn stop(&self) {
         self.or_fail(|control| {
             control.expect_down();
-            control.signal(Signal::SIGTERM)
+            control.signal(Signal::SIGTERM)?;
+            if let Some(current) = &mut control.incarnation {
+                current.kill_at = None;
+            }
+            Ok(())
         });
     }
 
@@ -230,6 +241,7 @@ impl Instance {
         control.incarnation = Some(Incarnation {
             started_at: Instant::now(),
             is_stopping: false,
+            stop_signal: None,
             kill_at: None,
             resume_at: None,
         });
@@ -246,6 +258,7 @@ impl Instance {
         let Some(Incarnation {
             started_at,
             is_stopping,
+            stop_signal,
             ..
         }) = control.incarnation
         else {
@@ -257,6 +270,9 @@ impl Instance {
         control.incarnation = None;
         let mut status = lock(&self.0.status);
         status.is_running = false;
+        if stop_signal == Some(Signal::SIGKILL) {
+            status.last_killed = Some(status.incarnation);
+        }
         if !is_stopping {
             control.backoff = match started_at.elapsed() > BACKOFF_MAX {
                 true => BACKOFF_MIN,

@@ -92,7 +92,7 @@ impl InstanceProcess for LocalProcess {
     }
 
     fn signal(&mut self, signal: Signal) -> io::Result<()> {
-        if let Some(group) = &self.group {
+        if let Some(group) = &mut self.group {
             group.signal(signal);
         }
         Ok(())

@@ -2,6 +2,8 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::Command;
 use std::time::Instant;
 
+use nix::sys::signal::Signal;
+
 use super::*;
 
 struct Fixture {
@@ -69,6 +71,7 @@ fn every_incarnation_hands_over_its_pipes() {
         assert!(paused_at.elapsed() >= pause);
         assert!(run.first.kill(Duration::ZERO));
         assert!(lines.next().is_none());
+        wait_until(|| run.first.status().last_killed == Some(incarnation));
     }
     assert_eq!(run.first.status().unexpected_exits, 0);
 }
@@ -78,8 +81,23 @@ fn the_child_of_a_wrapper_gets_the_grace_period_and_is_then_killed() {
     let run = start(shell("(trap '' TERM; echo ready; sleep 600); exit"));
     wait_until(|| run.first.log_tail().ends_with("ready"));
     let stopped_at = Instant::now();
-    run.instances.stop();
+    let mut instance = run.first.clone();
+    instance.expect_down();
+    instance.signal(Signal::SIGTERM as i32).unwrap();
     wait_until(|| !run.instances.is_any_running());
     assert!(stopped_at.elapsed() >= Duration::from_secs(2));
     assert_eq!(run.first.status().unexpected_exits, 0);
+    assert_eq!(run.first.status().last_killed, None);
+}
+
+#[test]
+fn a_final_shutdown_waits_for_a_slow_child_in_another_process_group() {
+    // The child outlives both its parent and the grace period of a fault.
+    let script = r#"setsid sh -c 'trap "sleep 3; echo flushed; exit" TERM; echo ready
+        while :; do sleep 1; done'; exit"#;
+    let run = start(shell(script));
+    wait_until(|| run.first.log_tail().ends_with("ready"));
+    run.instances.stop();
+    wait_until(|| !run.instances.is_any_running());
+    wait_until(|| run.first.log_tail().ends_with("flushed"));
 }
