@@ -31,6 +31,8 @@ pub struct InstanceFault {
     pub gap_ms: u64,
     /// Whether the fault is extended until the instance has left or joined the group.
     pub awaits_rebalance: bool,
+    /// Whether the fault waits for the next offset commit after the gap, and hits the committer.
+    pub follows_commit: bool,
 }
 
 /// A sequence of faults on client instances, one at a time. Their IDs are odd.
@@ -40,6 +42,7 @@ pub struct InstanceSchedule {
     /// The remaining faults of the round, last first.
     round: Vec<Fault>,
     rounds: u64,
+    crashes: u64,
     next_id: u64,
     free_from_ms: u64,
 }
@@ -51,6 +54,7 @@ impl InstanceSchedule {
             random: RandomSchedule::new(seed, settings),
             round: Vec::new(),
             rounds: 0,
+            crashes: 0,
             next_id: 1,
             free_from_ms: 0,
         }
@@ -96,6 +100,11 @@ impl Iterator for InstanceSchedule {
             true => LONG_MS,
             false => DURATIONS_MS[rng.random_range(0..DURATIONS_MS.len())],
         };
+        // Committed records that are still in memory are at risk only briefly. The other crashes
+        // come at a random time, when there is more uncommitted output to duplicate.
+        let is_crash = matches!(&fault, Fault::Kill(kill) if kill.mode == KillMode::Kill);
+        self.crashes += u64::from(is_crash);
+        let follows_commit = is_crash && self.crashes % 2 == 1;
         let planned = PlannedFault {
             id: self.next_id,
             at_ms: self.free_from_ms + gap_ms,
@@ -108,6 +117,7 @@ impl Iterator for InstanceSchedule {
             planned,
             gap_ms,
             awaits_rebalance,
+            follows_commit,
         })
     }
 }

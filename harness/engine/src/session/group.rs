@@ -131,6 +131,21 @@ impl GroupTracker {
         members.filter(move |member| member.instance.as_ref().is_none_or(|name| name == instance))
     }
 
+    /// Returns a partition whose committed offset has advanced since `since_ns`.
+    pub fn committed_since(&self, since_ns: u64) -> Option<&str> {
+        let mut partitions = self.commits.iter();
+        let (partition, _) = partitions.find(|(_, it)| it.advanced_ns >= Some(since_ns))?;
+        Some(partition)
+    }
+
+    /// Returns the running regular instance that owns `partition`, if it is known.
+    pub fn owner(&self, partition: &str) -> Option<&str> {
+        let mut members = self.report.members.iter();
+        let owner = members.find(|it| it.partitions.iter().any(|name| name == partition))?;
+        let instance = owner.instance.as_deref();
+        instance.filter(|name| self.instances.get(*name) == Some(&true))
+    }
+
     /// Returns the running instances that have committed recently, and since the last disturbance.
     pub fn working(&self) -> Vec<String> {
         let is_recent = |commits: &Commits| commits.is_recent(self.disturbed_ns, self.now_ns);

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use plimsoll_nemesis::faults::{Fault, TargetRole};
 use plimsoll_nemesis::schedule::{InstanceFault, PlannedFault};
 
 use super::group::GroupTracker;
@@ -63,11 +64,19 @@ impl InstanceLane {
             *working_since_ns = None;
             return None;
         }
-        if now_ns < *working_since_ns.get_or_insert(now_ns) + self.fault.gap_ms * MS {
+        let due_ns = *working_since_ns.get_or_insert(now_ns) + self.fault.gap_ms * MS;
+        if now_ns < due_ns {
             return None;
         }
+        let mut planned = self.fault.planned.clone();
+        if self.fault.follows_commit && !group.working().is_empty() && now_ns < due_ns + STABLE_NS {
+            let partition = group.committed_since(due_ns)?;
+            if let (Fault::Kill(kill), Some(owner)) = (&mut planned.fault, group.owner(partition)) {
+                kill.selector.role = TargetRole::Node(owner.to_owned());
+            }
+        }
         self.state = State::Injected;
-        Some(self.fault.planned.clone())
+        Some(planned)
     }
 
     pub fn installed(&mut self, targets: &[String], group: &GroupTracker, now_ns: u64) {
@@ -107,7 +116,7 @@ fn member_ids(group: &GroupTracker, instance: &str) -> BTreeSet<String> {
 
 #[cfg(test)]
 mod tests {
-    use plimsoll_nemesis::faults::{Fault, Pause, TargetSelector};
+    use plimsoll_nemesis::faults::{Kill, KillMode, Pause, TargetSelector};
 
     use super::*;
     use crate::session::{GroupMember, GroupReport, InstanceEvent};
@@ -142,6 +151,7 @@ mod tests {
                     planned,
                     gap_ms: 1_000,
                     awaits_rebalance: true,
+                    follows_commit: false,
                 },
                 0,
             ),
@@ -178,6 +188,26 @@ mod tests {
         assert_eq!(group.working(), ["app-2"]);
         assert!(lane.poll(&group, 35 * SECOND).is_some());
         assert_eq!(lane.poll(&group, 36 * SECOND), None);
+    }
+
+    #[test]
+    fn a_crash_can_follow_the_next_commit_of_its_target() {
+        let (mut lane, mut group) = setup();
+        let kill = |role| {
+            Fault::Kill(Kill {
+                selector: TargetSelector::new(role, 0),
+                mode: KillMode::Kill,
+            })
+        };
+        lane.fault.planned.fault = kill(TargetRole::App);
+        lane.fault.follows_commit = true;
+        for second in 1..6 {
+            group.observe(report("app-2", 5, false), second * SECOND);
+            assert_eq!(lane.poll(&group, second * SECOND), None, "at {second} s");
+        }
+        group.observe(report("app-2", 9, false), 6 * SECOND);
+        let fault = lane.poll(&group, 6 * SECOND).map(|planned| planned.fault);
+        assert_eq!(fault, Some(kill(TargetRole::Node("app-2".into()))));
     }
 
     #[test]
