@@ -12,6 +12,9 @@ use crate::measures::Measures;
 /// The header field that holds the [`FaultGoal`].
 pub const HEADER_FIELD: &str = "fault_goal";
 
+/// Two crashes and two other faults on instances.
+const INSTANCE_FAULTS_MIN: u64 = 4;
+
 /// An event that must happen at least once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -58,6 +61,18 @@ impl FaultCoverage {
             leader_changes: measures.leader_changes,
             isr_shrinks: measures.isr_shrinks,
         }
+    }
+
+    /// Returns a caveat if so few faults hit an instance that a bug could easily have been missed.
+    pub(crate) fn caveat(self, header: Option<&Header>) -> Option<String> {
+        let goal = FaultGoal::deserialize(header?.extra.get(HEADER_FIELD)?).ok()?;
+        let is_weak = (1..INSTANCE_FAULTS_MIN).contains(&self.instance_faults);
+        (goal.requires == Requirement::InstanceFault && is_weak).then(|| {
+            format!(
+                "only {} of the faults hit an instance, which is weak evidence. Raise --time-limit: each one can cost a session.timeout.ms, so the clients' default of 45 s needs about 300 s",
+                self.instance_faults
+            )
+        })
     }
 
     /// Explains how the run missed the goal in `header` and what to change, if it did.

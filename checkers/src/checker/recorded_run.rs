@@ -62,8 +62,10 @@ pub(super) fn apply(verdict: &mut ModelVerdict, history: &History) {
     if let Some(reason) = reason.filter(|_| harness_failure(history).is_none()) {
         add_unknown_reason(verdict, &reason);
     }
-    if verdict.valid == Validity::Unknown {
-        verdict.level = Level::Unknown;
+    match verdict.valid {
+        Validity::Unknown => verdict.level = Level::Unknown,
+        Validity::Valid => verdict.notes.extend(exercised.caveat(history.header())),
+        Validity::Invalid => {}
     }
 }
 

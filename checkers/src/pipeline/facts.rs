@@ -6,6 +6,7 @@ use std::ops::Deref;
 use serde::de::DeserializeOwned;
 
 use crate::checker::CheckError;
+use crate::facts::cluster::ClusterTracker;
 use crate::facts::faults::FaultWindow;
 use crate::guarantees::Scope;
 use crate::history::pipeline::{
@@ -13,6 +14,9 @@ use crate::history::pipeline::{
     PartitionRead, PipelineInfo,
 };
 use crate::history::{Header, History, HistoryError, Op, OpType, Outcome, Process};
+
+/// An operation that takes this long has exceeded the timeouts that the workloads set.
+const BLOCKED_NS: u64 = 30_000_000_000;
 
 /// What the harness itself wrote, observed and read back.
 #[derive(Debug)]
@@ -43,6 +47,7 @@ pub struct Facts<'h> {
     pub drained: bool,
     /// The verified faults, in order of time.
     pub faults: Vec<FaultWindow>,
+    has_leader_change: bool,
 }
 
 /// A record that was sent to the input topic.
@@ -133,7 +138,12 @@ impl<'h> Facts<'h> {
         let [input_log, output_log] = final_reads(history, header, &info)?;
         let drain = Observed::<Drain>::all(history)?.pop();
         let consuming = Observed::<Consuming>::all(history)?;
+        let mut monitor = ClusterTracker::default();
+        let ops = history.ops().iter();
+        ops.filter(|op| op.process == Process::Nemesis)
+            .for_each(|op| monitor.observe(op));
         Ok(Self {
+            has_leader_change: monitor.cluster.leader_changes > 0,
             history,
             header,
             info,
@@ -197,8 +207,14 @@ impl<'h> Facts<'h> {
     }
 
     /// Returns the reason that the cluster's settings permit losing committed records, if they do.
+    /// No setting permits that without a broker fault or a leader change.
     pub fn broker_loss_permitted(&self) -> Option<&str> {
-        self.header.guarantees.permits("vanished-read", Scope::Any)
+        let reason = self
+            .header
+            .guarantees
+            .permits("vanished-read", Scope::Any)?;
+        let mut targets = self.faults.iter().flat_map(|fault| &fault.targets);
+        (self.has_leader_change || targets.any(|name| !self.is_instance(name))).then_some(reason)
     }
 
     /// Explains why the absence of a record proves nothing, if that is so.
@@ -208,10 +224,33 @@ impl<'h> Facts<'h> {
         };
         if !drain.drained {
             let reason = drain.reason.as_deref().unwrap_or("no reason was recorded");
-            return Some(format!("the input was not fully processed: {reason}"));
+            let blocked = self.blocked_member(drain.op).unwrap_or_default();
+            return Some(format!(
+                "the input was not fully processed: {reason}{blocked}"
+            ));
         }
         let output = self.info.output.as_ref().map(|_| &self.output_log);
         self.input_log.failure().or_else(|| output?.failure())
+    }
+
+    /// Describes the oldest operation that a member was blocked in at the end of the drain.
+    fn blocked_member(&self, drain: &Op) -> Option<String> {
+        self.history.operations().find_map(|operation| {
+            let Op {
+                client, f, time, ..
+            } = operation.invocation;
+            let is_open = operation
+                .completion
+                .is_none_or(|end| end.index > drain.index);
+            let is_blocked = is_open && drain.time.saturating_sub(*time) >= BLOCKED_NS;
+            let member = client
+                .as_ref()
+                .filter(|name| is_blocked && self.is_instance(name))?;
+            Some(format!(
+                ", and {member} had been waiting for its client library in one {f} since {}",
+                super::seconds(*time)
+            ))
+        })
     }
 }
 

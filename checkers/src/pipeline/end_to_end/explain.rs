@@ -78,13 +78,17 @@ impl<'f> Explainer<'f> {
             self.facts.info.output.is_some() && cause.is_some_and(|cause| !cause.is_instance);
         let finding = if may_be_lost_output {
             finding.attributed_to(Component::Unknown, "A broker fault was near, so the output may have been written and then lost. Check the producer's acks and error handling.")
-        } else if self.may_be_cut_off(range) {
-            finding.attributed_to(Component::Unknown, "No later input of the partition has an output. Either the application stopped writing, or --output-command prints only part of the sink.")
-        } else {
+        } else if !self.is_last_of_application(range) {
             self.attribute(
                 finding,
+                range,
                 "The records are in the input topic, and the consumer moved past them.",
             )
+        } else if self.facts.info.output.is_some() {
+            self.attribute(finding, range, "No later input of the partition has an output, even after a wait and SIGTERM. The application stopped writing, or does not flush its buffer on shutdown.")
+        } else {
+            // A query with a row limit looks the same.
+            finding.attributed_to(Component::Unknown, "No later input of the partition has an output, even after a wait and SIGTERM. The application stopped writing or does not flush its buffer on shutdown, or --output-command prints only part of the sink.")
         };
         finding.permitted_if(self.expectation.delivery.permits_loss())
     }
@@ -104,17 +108,44 @@ impl<'f> Explainer<'f> {
             None => "no commit was observed".to_owned(),
         };
         let finding = finding(DUPLICATE, range, [event, result], commit, cause);
-        self.attribute(finding, "The output has more copies than the input topic.")
-            .permitted_if(self.expectation.delivery.permits_duplicates())
+        self.attribute(
+            finding,
+            range,
+            "The output has more copies than the input topic.",
+        )
+        .permitted_if(self.expectation.delivery.permits_duplicates())
     }
 
-    /// A query with a row limit looks the same as an application that stopped writing.
-    fn may_be_cut_off(&self, range: &InputRange<'_>) -> bool {
+    /// The drain shuts down an application whose last inputs have no output.
+    fn is_last_of_application(&self, range: &InputRange<'_>) -> bool {
         let last = self.tally.last_delivered.get(range.first.partition);
-        self.facts.info.output.is_none() && last < Some(&range.first_offset)
+        self.expectation.subject == Component::Application && last < Some(&range.first_offset)
     }
 
-    fn attribute(&self, finding: Anomaly, evidence: &str) -> Anomaly {
+    /// Describes a rollback of the committed offset that may have made a consumer repeat or skip
+    /// `range`.
+    fn rollback(&self, range: &InputRange<'_>) -> Option<String> {
+        let rollback = self.timeline.rollbacks.iter().find(|it| {
+            it.partition == range.first.partition
+                && it.to <= range.last_offset
+                && it.time_ns.saturating_add(AFTER_COMMIT_NS) >= range.first.sent_ns
+        })?;
+        let change = match rollback.to {
+            ..0 => "disappeared".to_owned(),
+            to => format!("fell to {to}"),
+        };
+        Some(format!(
+            "Committed offset {} of {} {change} at {}, so the coordinator may have lost it.",
+            rollback.from,
+            rollback.partition,
+            seconds(rollback.time_ns)
+        ))
+    }
+
+    fn attribute(&self, finding: Anomaly, range: &InputRange<'_>, evidence: &str) -> Anomaly {
+        if let Some(evidence) = self.rollback(range) {
+            return finding.attributed_to(Component::Unknown, evidence);
+        }
         if self.is_broker_suspect {
             let evidence = "The broker lost committed records or is configured to allow that, so it may also have lost outputs or offsets.";
             return finding.attributed_to(Component::Unknown, evidence);

@@ -76,10 +76,13 @@ pub fn check_output(
         verdict.add(explainer.duplicate(range));
     }
     check_unexpected(facts, output, verdict);
-    if expectation.ordered {
-        order::check(facts, output, expectation.subject, verdict);
-    }
+    let reordered = expectation
+        .ordered
+        .then(|| order::check(facts, output, expectation.subject, verdict));
     measure(&tally, output, expectation.delivery, is_conclusive, verdict);
+    if let Some(lost) = verdict.totals().lost_acked {
+        verdict.summary(summary(&tally, expectation.delivery, lost, reordered));
+    }
 }
 
 /// Detects ids that were extracted from the wrong field, such as a timestamp or a quantity. They
@@ -167,7 +170,9 @@ fn measure(
     totals.loss_permitted = Some(delivery.permits_loss().is_some());
     let outputs = output.complete.then(|| output.ids().count() as u64);
     verdict.metric("outputs", outputs, Unit::Count);
-    let Some(lost) = lost else { return };
+    if !is_conclusive {
+        return;
+    }
     for (label, number) in [
         ("lost by the broker", tally.undelivered_by_broker),
         (
@@ -187,9 +192,16 @@ fn measure(
             tally.unverified
         ));
     }
+}
+
+fn summary(tally: &Tally<'_>, delivery: Delivery, lost: u64, reordered: Option<u64>) -> String {
     let compared = tally.acked - tally.skipped_probes;
     let [compared, lost, duplicated] = [compared, lost, tally.duplicated].map(with_separators);
-    verdict.summary(format!(
-        "Expected {delivery}: {lost} of {compared} inputs lost, {duplicated} duplicated."
-    ));
+    let counts = format!("{lost} of {compared} inputs lost, {duplicated} duplicated");
+    match reordered.map(with_separators) {
+        Some(reordered) => {
+            format!("Expected {delivery}, in order: {counts}, {reordered} reordered.")
+        }
+        None => format!("Expected {delivery}: {counts}."),
+    }
 }

@@ -1,7 +1,7 @@
 //! `reordered-output`: two inputs with the same key have their outputs in the opposite order.
 //!
 //! Only the first output of each input counts, because redelivery repeats earlier records. Outputs
-//! in different partitions have no order.
+//! in different partitions have no order, and neither do the ids in one output.
 
 use std::collections::BTreeMap;
 
@@ -9,22 +9,23 @@ use super::tally::input_offsets;
 use crate::attribution::Component;
 use crate::history::record_key;
 use crate::models::Anomaly;
-use crate::pipeline::{Facts, FinalRead, StoredRecord, VerdictBuilder};
+use crate::pipeline::{Facts, FinalRead, SINK, StoredRecord, VerdictBuilder};
 
 const NAME: &str = "reordered-output";
 
+/// Returns the number of outputs that come after the output of a later input.
 pub(super) fn check(
     facts: &Facts<'_>,
     output: &FinalRead<'_>,
     subject: Component,
     verdict: &mut VerdictBuilder,
-) {
+) -> u64 {
     verdict.checked(NAME, "the outputs of one key are not in input order");
     let offsets = input_offsets(facts);
     // The offset of an input that the broker lost may have been reused.
     let mut is_pending = Vec::from_iter(facts.copies_in(&facts.input_log).iter().map(|&n| n == 1));
     let copies = facts.copies_in(output);
-    let mut compared = 0;
+    let (mut compared, mut reordered) = (0, 0);
     for (&partition, records) in &output.partitions {
         let mut local_copies = BTreeMap::new();
         records
@@ -41,17 +42,21 @@ pub(super) fn check(
             }
             let key = facts.info.keys.map(|keys| record_key(record.id, keys));
             let key = (facts.inputs[index].partition, key);
-            if let Some((offset, previous)) = latest.insert(key, (offsets[index], record)) {
+            if let Some((offset, previous)) = latest.insert(key, (offsets[index], record))
+                && previous.offset < record.offset
+            {
                 compared += 1;
-                if offset > offsets[index] && previous.offset < record.offset {
+                if offset > offsets[index] {
+                    reordered += 1;
                     verdict.add(finding(partition, previous, record, subject));
                 }
             }
         }
     }
     if compared == 0 && output.complete {
-        verdict.unknown("no output partition has two inputs with the same key, so order was not tested; lower --keys");
+        verdict.unknown("no output partition has separate outputs with the same key, so order was not tested; lower --keys, or print one output per line");
     }
+    reordered
 }
 
 fn finding(
@@ -60,9 +65,17 @@ fn finding(
     late: &StoredRecord<'_>,
     subject: Component,
 ) -> Anomaly {
+    let positions = match partition {
+        SINK => format!(
+            "on lines {} and {}",
+            late.offset.saturating_add(1),
+            early.offset.saturating_add(1)
+        ),
+        _ => format!("at offsets {} and {}", late.offset, early.offset),
+    };
     let message = format!(
-        "Input {} precedes input {} of the same key, but their first outputs are at offsets {} and {} of {partition}.",
-        late.id, early.id, late.offset, early.offset
+        "Input {} precedes input {} of the same key, but their first outputs are {positions} of {partition}.",
+        late.id, early.id
     );
     Anomaly::from_events(NAME, message, [early.op, late.op])
         .with_key(partition)

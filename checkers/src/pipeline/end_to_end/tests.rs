@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::Component;
 use crate::Validity::{Invalid, Unknown, Valid};
 use crate::history::pipeline::{Consuming, GroupMember, GroupState, Observation, PartitionRead};
-use crate::history::{Op, OpType, Process};
+use crate::history::{Op, OpType, Process, Value};
 use crate::pipeline::SINK;
 use crate::pipeline::test_run::TestRun;
 
@@ -14,6 +14,14 @@ const IDS: &[i64] = &[0, 1, 2, 3, 4];
 fn run(expect: &str) -> TestRun {
     let mut run = TestRun::new("app", json!({"expect": expect, "ordered": false}));
     run.feed(IDS);
+    run
+}
+
+fn run_with_fault_goal() -> TestRun {
+    let mut run = run("at-least-once");
+    let goal =
+        json!({"requires": "instance-fault", "detection_ms": 1, "suggested_time_limit_ms": 1});
+    run.header.extra.insert("fault_goal".to_owned(), goal);
     run
 }
 
@@ -269,13 +277,52 @@ fn a_valid_run_reports_only_the_exits_that_no_fault_caused() {
 #[test]
 fn a_run_whose_faults_missed_the_instances_is_unknown() {
     for (target, valid) in [("n1", Unknown), ("app-1", Valid)] {
-        let mut run = run("at-least-once");
-        let goal =
-            json!({"requires": "instance-fault", "detection_ms": 1, "suggested_time_limit_ms": 1});
-        run.header.extra.insert("fault_goal".to_owned(), goal);
-        assert_eq!(
-            run.fault("kill", target).finish(IDS, IDS).check().valid,
-            valid
-        );
+        let mut run = run_with_fault_goal();
+        let verdict = run.fault("kill", target).finish(IDS, IDS).check();
+        assert_eq!(verdict.valid, valid);
     }
+}
+
+#[test]
+fn a_valid_run_with_few_faults_on_instances_has_a_caveat() {
+    for (faults, has_caveat) in [(1, true), (4, false)] {
+        let mut run = run_with_fault_goal();
+        (0..faults).for_each(|_| _ = run.fault("kill", "app-1"));
+        let verdict = run.finish(IDS, IDS).check();
+        let caveat = verdict.notes.iter().find(|it| it.contains("weak evidence"));
+        assert_eq!((verdict.valid, caveat.is_some()), (Valid, has_caveat));
+    }
+}
+
+#[test]
+fn an_exit_just_before_its_kill_is_recorded_belongs_to_the_kill() {
+    let exit = json!({"instance": "app-1", "expected": true});
+    let exit = Op::new(Process::Nemesis, OpType::Info, "instance-exit", exit.into());
+    let mut run = run("at-least-once");
+    run.commit(5).push(exit).fault("kill", "app-1");
+    let message = &run.finish(IDS, &[0, 1, 4]).check().anomalies[0].message;
+    assert!(message.contains("app-1 was killed at 0.5 s"), "{message}");
+}
+
+#[test]
+fn does_not_blame_the_application_if_its_committed_offset_disappeared() {
+    for (later, component) in [(-1, Component::Unknown), (5, Component::Application)] {
+        let mut run = run("at-most-once");
+        run.commit(3).commit(later).commit(5);
+        let verdict = run.finish(IDS, &[0, 1, 2, 1, 2, 3, 4]).check();
+        assert_eq!(verdict.violations, ["duplicate-output"]);
+        assert_eq!(verdict.anomalies[0].attribution().component, component);
+    }
+}
+
+#[test]
+fn order_is_unknown_if_all_ids_are_in_one_output() {
+    let mut run = TestRun::new("app", json!({"expect": "at-least-once", "ordered": true}));
+    run.feed(IDS).finish(IDS, &[4, 3, 2, 1]);
+    let summary = run.check().summary.clone().unwrap();
+    assert!(summary.ends_with("0 duplicated, 2 reordered."), "{summary}");
+    let read = run.ops.iter_mut().rfind(|op| op.value.polled().is_some());
+    let records = [("output-0".to_owned(), vec![(0, 4), (0, 3), (0, 2), (0, 1)])];
+    read.unwrap().value = Value::Poll(Some(records.into_iter().collect()));
+    assert!(run.check().reason.unwrap().contains("order was not tested"));
 }

@@ -7,6 +7,9 @@ use crate::facts::faults::{FaultWindow, nemesis_value};
 use crate::history::Op;
 use crate::pipeline::Facts;
 
+/// A fault that stops an instance is recorded only after the exit, but within this time.
+const VERIFICATION_NS: u64 = 1_000_000_000;
+
 /// An observation of a committed offset that is higher than all earlier ones.
 pub(super) struct Commit<'f> {
     offset: i64,
@@ -28,7 +31,17 @@ pub(super) struct Disruption<'f> {
     unaffected: Vec<&'f str>,
 }
 
+/// An observation of a committed offset that is lower than the previous one.
+pub(super) struct Rollback<'f> {
+    pub partition: &'f str,
+    pub from: i64,
+    /// -1 if the commit disappeared.
+    pub to: i64,
+    pub time_ns: u64,
+}
+
 pub(super) struct Timeline<'f> {
+    pub rollbacks: Vec<Rollback<'f>>,
     commits: BTreeMap<&'f str, Vec<Commit<'f>>>,
     disruptions: Vec<Disruption<'f>>,
 }
@@ -42,6 +55,7 @@ impl<'f> Timeline<'f> {
         let ops = facts.history.ops().iter();
         let exits = ops.filter_map(|op| Disruption::from_exit(facts, op));
         Self {
+            rollbacks: rollbacks(facts),
             commits: commits(facts),
             disruptions: faults.chain(exits).collect(),
         }
@@ -102,15 +116,18 @@ impl<'f> Disruption<'f> {
     fn from_exit(facts: &'f Facts<'_>, op: &Op) -> Option<Self> {
         let fields = nemesis_value(op).filter(|_| op.f == "instance-exit")?;
         let name = fields.get("instance")?.as_str()?;
+        let is_expected = fields.get("expected")?.as_bool()?;
+        let verified_by_ns = op.time.saturating_add(VERIFICATION_NS);
         let describes_exit = |fault: &FaultWindow| {
+            let follows = is_expected && (op.time..=verified_by_ns).contains(&fault.from_ns);
             fault.description.stops_node()
-                && fault.contains(op.time)
+                && (follows || fault.contains(op.time))
                 && fault.targets.iter().any(|target| target == name)
         };
         if facts.faults.iter().any(describes_exit) {
             return None;
         }
-        let text = match fields.get("expected")?.as_bool()? {
+        let text = match is_expected {
             true => format!("instance {name} was stopped"),
             false => format!(
                 "instance {name} exited ({})",
@@ -163,4 +180,20 @@ fn commits<'f>(facts: &'f Facts<'_>) -> BTreeMap<&'f str, Vec<Commit<'f>>> {
         }
     }
     commits
+}
+
+fn rollbacks<'f>(facts: &'f Facts<'_>) -> Vec<Rollback<'f>> {
+    let (mut latest, mut rollbacks) = (BTreeMap::new(), Vec::new());
+    for observed in &facts.commits {
+        for (partition, &to) in &observed.offsets {
+            let from = latest.insert(partition, to).filter(|&from| from > to);
+            rollbacks.extend(from.map(|from| Rollback {
+                partition,
+                from,
+                to,
+                time_ns: observed.op.time,
+            }));
+        }
+    }
+    rollbacks
 }

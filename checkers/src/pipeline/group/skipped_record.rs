@@ -65,7 +65,17 @@ fn finding(
         }
         _ => None,
     };
+    let (component, evidence) = match cx.settings.commit {
+        CommitMode::Before | CommitMode::Auto if was_delivered => (
+            Component::Client,
+            "The offsets were committed before the member had processed the records.",
+        ),
+        _ => (
+            Component::Unknown,
+            "The records are in the log. The history does not show whether a broker or the library omitted them.",
+        ),
+    };
     let finding = Anomaly::from_events(NAME, message, [first.op, passed.op])
-        .attributed_to(Component::Unknown, "The records are in the log. The history does not show whether a broker or the library omitted them.");
+        .attributed_to(component, evidence);
     Some(finding.permitted_if(permitted.filter(|_| !cx.facts.header.guarantees.strict)))
 }

@@ -5,6 +5,7 @@ use std::ops::Range;
 use serde_json::json;
 
 use crate::Validity;
+use crate::guarantees::{PermittedAnomaly, Scope};
 use crate::history::member::commit_value;
 use crate::history::pipeline::{CommittedOffsets, GroupMember, GroupState, Observation};
 use crate::history::{Op, OpType, Process, Value};
@@ -68,7 +69,7 @@ impl Run {
             member,
             "poll",
             Value::Poll(None),
-            Value::Poll(Some(records.into())),
+            Value::Poll(Some(records.into_iter().collect())),
         );
         self
     }
@@ -365,4 +366,34 @@ fn committing_first_forbids_a_zombie_to_process_records_again() {
     run()
         .op(A, "process")
         .expect(&["redelivery"], &["redelivery"]);
+}
+
+#[test]
+fn unsafe_settings_permit_a_lost_commit_only_after_a_broker_fault() {
+    let run = |target| {
+        let mut run = start("after").commit(A, 3).fault("kill", target);
+        run.0.header.guarantees.permitted.push(PermittedAnomaly {
+            anomaly: "vanished-read".to_owned(),
+            scope: Scope::Any,
+            reason: "unclean election".to_owned(),
+        });
+        run.observe("n1", 0)
+    };
+    run("n1").expect(&[], &["lost-commit"]);
+    run(B).expect(&["lost-commit"], &[]);
+}
+
+#[test]
+fn a_failed_drain_names_a_member_that_is_blocked_in_its_library() {
+    for (seconds, is_named) in [(1, false), (40, true)] {
+        let mut run = start("after").commit(A, 3);
+        run.0.ops.pop();
+        let verdict = run.wait(seconds).0.drain(false).read(KEY, &IDS).check();
+        let reason = verdict.reason.unwrap();
+        assert_eq!(
+            reason.contains("app-1 had been waiting"),
+            is_named,
+            "{reason}"
+        );
+    }
 }

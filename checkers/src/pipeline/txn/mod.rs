@@ -18,9 +18,7 @@ use crate::checker::CheckError;
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(), CheckError> {
     let settings = facts.settings()?;
     // Losing committed records also loses markers, offsets and the coordinator's state.
-    let mut targets = facts.faults.iter().flat_map(|fault| &fault.targets);
-    let has_broker_fault = targets.any(|target| !facts.is_instance(target));
-    let permission = facts.broker_loss_permitted().filter(|_| has_broker_fault);
+    let permission = facts.broker_loss_permitted();
     verdict.permit_later_findings(permission);
 
     let transactions = Transactions::new(facts);

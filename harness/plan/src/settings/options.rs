@@ -121,7 +121,7 @@ declare_options! {
         /// Size of each record value, such as 500 or 16KiB. By default it holds only a number
         record_size: Option<u32> => "record-size", parse::record_size, value("BYTES");
         /// Number of distinct record keys. Defaults to 0 (null keys), or 100 on a compacted topic
-        /// and for an application
+        /// and for an application. With --ordered, the default is two per partition
         keys: Option<u32> => "keys", number(0..=u32::MAX), value("N");
         /// The producer's compression.type
         compression: Compression = "none"
@@ -207,7 +207,8 @@ declare_options! {
         scenario: Option<PathBuf> => "scenario", parse::path, value("NAME|FILE").generic();
     }
     "Run" {
-        /// Duration of the workload. The default is raised to 12 failover times if that is longer
+        /// Duration of the workload. The default is 60s for app, group and txn, and is raised to 12
+        /// failover times if that is longer
         time_limit: Duration = "30s"
             => "time-limit", parse_duration, value("TIME").common().generic();
         /// Time allowed for recovery after the faults are healed. Defaults to 30s (90s for Kafka),

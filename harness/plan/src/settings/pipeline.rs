@@ -65,8 +65,12 @@ impl Options {
             self.rate = DEFAULT_RATE;
         }
         if kind == PipelineKind::App {
-            self.keys
-                .get_or_insert(DEFAULT_KEYS.max(self.partitions.into()));
+            let partitions = u32::from(self.partitions);
+            // Only records that are processed at about the same time can overtake each other.
+            self.keys.get_or_insert(match self.ordered {
+                true => 2 * partitions,
+                false => DEFAULT_KEYS.max(partitions),
+            });
         }
     }
 
