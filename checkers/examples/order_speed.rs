@@ -58,7 +58,7 @@ impl Recorder {
             is_final,
             ..ReadInfo::default()
         };
-        let records = Some([(key.to_owned(), records.to_vec())].into());
+        let records = Some([(key.to_owned(), records.to_vec())].into_iter().collect());
         for (kind, records) in [(OpType::Invoke, None), (OpType::Ok, records)] {
             let op = self.push(CLIENTS, kind, "poll", Value::Poll(records));
             op.reads.insert(key.to_owned(), info.clone());

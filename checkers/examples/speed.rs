@@ -43,7 +43,7 @@ impl Recorder {
             ..ReadInfo::default()
         };
         self.push(2, OpType::Invoke, "poll", Value::Poll(None));
-        let records = Value::Poll(Some([(key.to_owned(), records)].into()));
+        let records = Value::Poll(Some([(key.to_owned(), records)].into_iter().collect()));
         let op = self.push(2, OpType::Ok, "poll", records);
         op.reads.insert(key.to_owned(), info);
     }

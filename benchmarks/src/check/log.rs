@@ -53,7 +53,8 @@ fn poll(
             ..read
         },
     )]
-    .into();
+    .into_iter()
+    .collect();
     out.push(Op {
         reads,
         ..op(OpType::Ok, polled("input", partition, offsets))

@@ -97,16 +97,14 @@ impl OutputTopic {
     }
 
     fn final_read(self, out: &mut HistoryWriter) -> Result<()> {
-        for ((key, committed), aborted) in
-            self.committed.into_iter().zip(self.aborted.into_values())
-        {
+        for ((key, committed), (_, aborted)) in self.committed.into_iter().zip(self.aborted) {
             let mut from = 0;
             for records in committed.chunks(FINAL_BATCH) {
                 poll(
                     out,
                     FINAL_READER,
                     from,
-                    [(key.clone(), records.to_vec())].into(),
+                    Records::from_iter([(key.clone(), records.to_vec())]),
                 )?;
                 from = records[records.len() - 1].0 + 1;
             }

@@ -123,7 +123,11 @@ pub fn all_at(topic: &str, offset: i64) -> Offsets {
 
 pub fn polled(topic: &str, partition: i64, offsets: Range<i64>) -> Value {
     let records = offsets.map(|offset| (offset, id(partition, offset)));
-    Value::Poll(Some([(key(topic, partition), records.collect())].into()))
+    Value::Poll(Some(
+        [(key(topic, partition), records.collect())]
+            .into_iter()
+            .collect(),
+    ))
 }
 
 pub fn final_batches(end: i64) -> impl Iterator<Item = Range<i64>> {

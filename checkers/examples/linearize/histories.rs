@@ -49,7 +49,7 @@ pub fn log(text: &str) -> History {
             op
         } else {
             let records = (numbers[0]..).zip(numbers[1..].iter().copied()).collect();
-            let records = ends.then(|| [(key.to_owned(), records)].into());
+            let records = ends.then(|| [(key.to_owned(), records)].into_iter().collect());
             Op::new(process, kind(words[1]), "poll", Value::Poll(records))
         };
         if ends && words[2] == "read" {

@@ -1,7 +1,6 @@
 //! A recorded event and its JSON representation.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::de::{self, MapAccess, Visitor};
@@ -10,6 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value as Json};
 
+use super::partition_map::{PartitionMap, compact};
 use super::process::ProcessId;
 use super::{Process, ReadInfo, Value, number};
 
@@ -94,7 +94,7 @@ pub struct Op {
     /// retries.
     pub attempts: Option<Vec<Attempt>>,
     /// Fetch metadata by partition key.
-    pub reads: BTreeMap<String, ReadInfo>,
+    pub reads: PartitionMap<ReadInfo>,
     /// All other fields, which are preserved when the event is written.
     pub extra: Map<String, Json>,
 }
@@ -114,7 +114,7 @@ impl Op {
             client: None,
             acks: None,
             attempts: None,
-            reads: BTreeMap::new(),
+            reads: PartitionMap::new(),
             extra: Map::new(),
         }
     }
@@ -147,12 +147,20 @@ impl Serialize for Op {
         optional(&mut map, "acks", &self.acks)?;
         optional(&mut map, "attempts", &self.attempts)?;
         if !self.reads.is_empty() {
-            map.serialize_entry("reads", &self.reads)?;
+            map.serialize_entry("reads", &ReadsJson(&self.reads))?;
         }
         for (name, value) in &self.extra {
             map.serialize_entry(name, value)?;
         }
         map.end()
+    }
+}
+
+struct ReadsJson<'a>(&'a PartitionMap<ReadInfo>);
+
+impl Serialize for ReadsJson<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self.0)
     }
 }
 
@@ -219,7 +227,7 @@ impl ParsedOp {
             "client" => op.client = serde_json::from_value(value).map_err(malformed)?,
             "acks" => op.acks = serde_json::from_value(value).map_err(malformed)?,
             "attempts" => op.attempts = serde_json::from_value(value).map_err(malformed)?,
-            "reads" => op.reads = serde_json::from_value(value).map_err(malformed)?,
+            "reads" => op.reads = compact(serde_json::from_value(value).map_err(malformed)?),
             _ => _ = op.extra.insert(name.to_owned(), value),
         }
         Ok(())
@@ -295,7 +303,7 @@ impl<'de> Visitor<'de> for OpVisitor {
                 "client" => line.op.client = map.next_value()?,
                 "acks" => line.op.acks = map.next_value()?,
                 "attempts" => line.op.attempts = map.next_value()?,
-                "reads" => line.op.reads = map.next_value()?,
+                "reads" => line.op.reads = compact(map.next_value()?),
                 _ => {
                     line.op.extra.insert(name.into_owned(), map.next_value()?);
                 }

@@ -11,10 +11,11 @@ use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
 use serde::ser::SerializeTuple;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::partition_map::{PartitionMap, compact};
 use super::words::{RecordValue, RecordValueVisitor};
 
 /// The (offset, value) pairs of one poll by partition key, in response order.
-pub type Records = BTreeMap<String, Vec<(i64, i64)>>;
+pub type Records = PartitionMap<Vec<(i64, i64)>>;
 
 /// A micro-operation that sends one record.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -254,6 +255,9 @@ impl<'de> Deserialize<'de> for Mops {
                         }
                     }
                 }
+                if let Value::Send(sends) = &mut value {
+                    sends.shrink_to_fit();
+                }
                 Ok(Mops(value))
             }
         }
@@ -440,13 +444,15 @@ impl<'de> Visitor<'de> for RecordsVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-        let mut records = Records::new();
+        let mut records = BTreeMap::<String, Vec<_>>::new();
         while let Some((key, list)) = map.next_entry::<String, Vec<(i64, RecordValue)>>()? {
             let list = list
                 .into_iter()
                 .map(|(offset, RecordValue(value))| (offset, value));
-            records.entry(key).or_default().extend(list);
+            let stored = records.entry(key).or_default();
+            stored.reserve_exact(list.len());
+            stored.extend(list);
         }
-        Ok(Some(records))
+        Ok(Some(compact(records)))
     }
 }

@@ -111,7 +111,7 @@ impl TestRun {
             FINAL_READER,
             "poll",
             Value::Poll(None),
-            Value::Poll(Some(records.into())),
+            Value::Poll(Some(records.into_iter().collect())),
         );
         self.push(
             PartitionRead {

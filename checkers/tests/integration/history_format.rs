@@ -51,7 +51,11 @@ fn round_trip_preserves_fetch_metadata() {
         Process::Client(1),
         OpType::Invoke,
         "poll",
-        Value::Poll(Some([("log-0".to_owned(), vec![(1, 2), (3, -4)])].into())),
+        Value::Poll(Some(
+            [("log-0".to_owned(), vec![(1, 2), (3, -4)])]
+                .into_iter()
+                .collect(),
+        )),
     );
     op.reads.insert(
         "log-0".to_owned(),

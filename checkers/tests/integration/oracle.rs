@@ -181,7 +181,9 @@ fn event_fields(id: usize, op: &SmallOp) -> (&'static str, Value, OpType, Value,
                 hw: -1,
                 ..ReadInfo::default()
             };
-            let output = Value::Poll(Some([(KEY.to_owned(), records.clone())].into()));
+            let output = Value::Poll(Some(
+                [(KEY.to_owned(), records.clone())].into_iter().collect(),
+            ));
             ("poll", Value::Poll(None), OpType::Ok, output, Some(info))
         }
     }

@@ -129,7 +129,7 @@ fn to_history(ops: &[SmallOp]) -> History {
                     ..ReadInfo::default()
                 };
                 push(op.client, OpType::Invoke, "poll", Value::Poll(None), None);
-                let result = Value::Poll(Some([(key.clone(), Vec::new())].into()));
+                let result = Value::Poll(Some([(key.clone(), Vec::new())].into_iter().collect()));
                 push(op.client, OpType::Ok, "poll", result, Some((key, info)));
             }
         }

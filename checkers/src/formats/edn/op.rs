@@ -8,6 +8,7 @@ use serde_json::Value as Json;
 use super::MAX_DEPTH;
 use super::atom::quote;
 use super::parse::{ParseError, Parser, key_text};
+use crate::history::partition_map::compact;
 use crate::history::{OpType, ParsedOp, Process, ProcessId, Value};
 
 /// Returns the bit that detects a duplicate of a standard field, or 0 for other fields.
@@ -148,7 +149,7 @@ impl<'t> Parser<'t> {
             "value" if self.begins_mops() => {
                 line.op.value = self.typed(|parser| Value::deserialize_mops(parser))?;
             }
-            "reads" => line.op.reads = self.typed(|parser| BTreeMap::deserialize(parser))?,
+            "reads" => line.op.reads = compact(self.typed(|parser| BTreeMap::deserialize(parser))?),
             _ => return None,
         }
         Some(())

@@ -184,7 +184,10 @@ fn parses_log_micro_ops() {
         ("0".to_owned(), vec![(0, 17)]),
         ("x".to_owned(), vec![(4, 18)]),
     ];
-    assert_eq!(history.ops()[2].value, Value::Poll(Some(records.into())));
+    assert_eq!(
+        history.ops()[2].value,
+        Value::Poll(Some(records.into_iter().collect()))
+    );
 }
 
 #[test]

@@ -58,7 +58,9 @@ impl TxnRun {
         } else {
             "poll"
         };
-        let polled = Value::Poll(Some([(KEY.to_owned(), records.to_vec())].into()));
+        let polled = Value::Poll(Some(
+            [(KEY.to_owned(), records.to_vec())].into_iter().collect(),
+        ));
         self.0.ok(client, f, Value::Poll(None), polled);
         let info = ReadInfo {
             is_final: client == FINAL_READER,

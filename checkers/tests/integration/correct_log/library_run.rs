@@ -110,7 +110,7 @@ impl LibraryRun {
             batches: self.batches.clone(),
             ..ReadInfo::default()
         };
-        let records = Some([(KEY.to_owned(), records)].into());
+        let records = Some([(KEY.to_owned(), records)].into_iter().collect());
         for (kind, records) in [(OpType::Invoke, None), (OpType::Ok, records)] {
             self.push(0, kind, "poll", Value::Poll(records))
                 .reads

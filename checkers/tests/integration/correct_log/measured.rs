@@ -197,7 +197,7 @@ impl MeasuredRun {
             is_final,
             ..ReadInfo::default()
         };
-        let result = Value::Poll(Some([(key(partition), records)].into()));
+        let result = Value::Poll(Some([(key(partition), records)].into_iter().collect()));
         let op = self.record_client(client, OpType::Ok, "poll", result);
         op.reads.insert(key(partition), info);
         to

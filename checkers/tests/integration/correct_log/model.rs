@@ -297,7 +297,7 @@ impl Model {
             process,
             OpType::Ok,
             "poll",
-            Value::Poll(Some([(KEY.to_owned(), records)].into())),
+            Value::Poll(Some([(KEY.to_owned(), records)].into_iter().collect())),
         );
         op.reads.insert(KEY.to_owned(), info);
         op.node = Some(format!("n{node}"));

@@ -264,7 +264,9 @@ mod tests {
     #[test]
     fn long_poll_shows_the_records_around_a_missing_offset() {
         let list = (0..500).filter(|offset| *offset != 77).map(|at| (at, at));
-        let value = Value::Poll(Some([("log-0".to_owned(), list.collect())].into()));
+        let value = Value::Poll(Some(
+            [("log-0".to_owned(), list.collect())].into_iter().collect(),
+        ));
         let focus = Focus {
             key: Some("log-0"),
             offset: Some(77),

@@ -59,7 +59,7 @@ impl SinkContents {
             let records = [(SINK.to_owned(), lines.concat())];
             reader
                 .invoke("poll", Value::Poll(None))
-                .ok(Value::Poll(Some(records.into())));
+                .ok(Value::Poll(Some(records.into_iter().collect())));
         }
         tasks.record(self.result.to_op());
     }

@@ -49,7 +49,7 @@ pub fn poll_invoke(actor: &Actor<'_>, key: &str, from: i64, is_final: bool) -> O
         is_final,
         ..ReadInfo::default()
     };
-    op.reads = [(key.to_owned(), read)].into();
+    op.reads = [(key.to_owned(), read)].into_iter().collect();
     op
 }
 
@@ -60,8 +60,8 @@ pub fn poll_fail(actor: &Actor<'_>, error: String) -> Op {
 }
 
 pub fn poll_ok(actor: &Actor<'_>, key: &str, fetched: Fetched, read: ReadInfo) -> Op {
-    let records = [(key.to_owned(), fetched.records)].into();
+    let records = [(key.to_owned(), fetched.records)].into_iter().collect();
     let mut op = op(actor, OpType::Ok, "poll", Value::Poll(Some(records)));
-    op.reads = [(key.to_owned(), read)].into();
+    op.reads = [(key.to_owned(), read)].into_iter().collect();
     op
 }

@@ -148,7 +148,11 @@ fn record(cx: &PipelineContext, PartitionLog { visible, summary }: &PartitionLog
     for records in visible.chunks(RECORDS_PER_POLL) {
         let poll = process.invoke("poll", Value::Poll(None));
         poll.complete(Outcome::Ok, |op| {
-            op.value = Value::Poll(Some([(summary.key.clone(), records.to_vec())].into()));
+            op.value = Value::Poll(Some(
+                [(summary.key.clone(), records.to_vec())]
+                    .into_iter()
+                    .collect(),
+            ));
             op.reads.insert(summary.key.clone(), info.clone());
         });
         info.from = records.last().map_or(info.from, |(offset, _)| offset + 1);
