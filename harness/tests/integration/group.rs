@@ -177,3 +177,20 @@ fn nightly_reproduces_kafka_14196() {
         );
     }
 }
+
+#[test]
+#[ignore = "requires pip"]
+fn nightly_a_crash_skips_records_whose_offsets_are_stored_on_delivery() {
+    for (stores_on_delivery, code) in [(true, 1), (false, 0)] {
+        let (exit, verdict) = Sandbox::new().verdict(&format!(
+            "--workload group --commit auto --churn none --app-instances 1 --static-membership \
+             --client-config enable.auto.offset.store={stores_on_delivery},auto.commit.interval.ms=10 \
+             --faults kill --fault-target app --fault-interval 2 --rate 50 --time-limit 40 --seed 2"
+        ));
+        assert_eq!(exit, code, "{verdict:#}");
+        assert_eq!(
+            verdict["violations"] == json!(["skipped-record"]),
+            stores_on_delivery
+        );
+    }
+}

@@ -135,3 +135,18 @@ fn nightly_reproduces_kafka_17582() {
     assert_verdict("scenario abort-without-seek", &[], &["lost-input"]);
     assert_verdict("scenario abort-without-seek --after-abort rewind", &[], &[]);
 }
+
+#[test]
+#[ignore = "requires Java, Maven and pip"]
+fn nightly_reproduces_librdkafka_5511() {
+    let scenario = "scenario send-offsets-after-rebootstrap";
+    assert_verdict(
+        &format!("{scenario} --client confluent-kafka:2.8.2"),
+        &[],
+        &[],
+    );
+    let output = Sandbox::new().run(&format!("{scenario} --client confluent-kafka:2.16.2"));
+    assert_exit_code(&output, 2);
+    let text = stderr(&output).replace('\n', " ");
+    assert!(text.contains("waiting for its client library"), "{text}");
+}

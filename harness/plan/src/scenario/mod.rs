@@ -51,6 +51,7 @@ pub const BUILT_IN: &[(&str, &str)] = &[
     bundled!("delayed-end-txn"),
     bundled!("produce-after-abort"),
     bundled!("abort-without-seek"),
+    bundled!("send-offsets-after-rebootstrap"),
     bundled!("kill-after-commit"),
     bundled!("canceled-after-timeout"),
     bundled!("epoch-bump-after-timeout"),
