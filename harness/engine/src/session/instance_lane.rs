@@ -69,7 +69,8 @@ impl InstanceLane {
             return None;
         }
         let mut planned = self.fault.planned.clone();
-        if self.fault.follows_commit && !group.working().is_empty() && now_ns < due_ns + STABLE_NS {
+        let has_committed = group.committed_since(0).is_some();
+        if self.fault.follows_commit && has_committed && now_ns < due_ns + STABLE_NS {
             let partition = group.committed_since(due_ns)?;
             if let (Fault::Kill(kill), Some(owner)) = (&mut planned.fault, group.owner(partition)) {
                 kill.selector.role = TargetRole::Node(owner.to_owned());
@@ -200,13 +201,17 @@ mod tests {
             })
         };
         lane.fault.planned.fault = kill(TargetRole::App);
-        lane.fault.follows_commit = true;
-        for second in 1..6 {
-            group.observe(report("app-2", 5, false), second * SECOND);
+        (lane.fault.follows_commit, lane.fault.gap_ms) = (true, 1_500);
+        // The first two commits suggest a short interval, so the third is overdue.
+        for second in 1..16 {
+            group.observe(
+                report("app-2", if second == 1 { 4 } else { 5 }, false),
+                second * SECOND,
+            );
             assert_eq!(lane.poll(&group, second * SECOND), None, "at {second} s");
         }
-        group.observe(report("app-2", 9, false), 6 * SECOND);
-        let fault = lane.poll(&group, 6 * SECOND).map(|planned| planned.fault);
+        group.observe(report("app-2", 9, false), 16 * SECOND);
+        let fault = lane.poll(&group, 16 * SECOND).map(|planned| planned.fault);
         assert_eq!(fault, Some(kill(TargetRole::Node("app-2".into()))));
     }
 
