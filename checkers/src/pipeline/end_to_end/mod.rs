@@ -78,7 +78,8 @@ pub fn check_output(
     check_unexpected(facts, output, verdict);
     let reordered = expectation
         .ordered
-        .then(|| order::check(facts, output, expectation.subject, verdict));
+        .then(|| order::check(facts, output, expectation.subject, verdict))
+        .flatten();
     measure(&tally, output, expectation.delivery, is_conclusive, verdict);
     if let Some(lost) = verdict.totals().lost_acked {
         verdict.summary(summary(&tally, expectation.delivery, lost, reordered));

@@ -13,13 +13,14 @@ use crate::pipeline::{Facts, FinalRead, SINK, StoredRecord, VerdictBuilder};
 
 const NAME: &str = "reordered-output";
 
-/// Returns the number of outputs that come after the output of a later input.
+/// Returns the number of outputs that come after the output of a later input, or `None` if
+/// nothing could be compared.
 pub(super) fn check(
     facts: &Facts<'_>,
     output: &FinalRead<'_>,
     subject: Component,
     verdict: &mut VerdictBuilder,
-) -> u64 {
+) -> Option<u64> {
     verdict.checked(NAME, "the outputs of one key are not in input order");
     let offsets = input_offsets(facts);
     // The offset of an input that the broker lost may have been reused.
@@ -56,7 +57,7 @@ pub(super) fn check(
     if compared == 0 && output.complete {
         verdict.unknown("no output partition has separate outputs with the same key, so order was not tested; lower --keys, or print one output per line");
     }
-    reordered
+    (compared > 0).then_some(reordered)
 }
 
 fn finding(

@@ -325,4 +325,5 @@ fn order_is_unknown_if_all_ids_are_in_one_output() {
     let records = [("output-0".to_owned(), vec![(0, 4), (0, 3), (0, 2), (0, 1)])];
     read.unwrap().value = Value::Poll(Some(records.into_iter().collect()));
     assert!(run.check().reason.unwrap().contains("order was not tested"));
+    assert!(!run.check().summary.clone().unwrap().contains("reordered"));
 }
