@@ -126,8 +126,8 @@ impl Instances {
             .max_by_key(|instance| instance.status().is_running)
     }
 
-    /// Begins a graceful shutdown of all instances, which are then not restarted. It has no grace
-    /// period, because SIGKILL would discard output that they are still flushing.
+    /// Begins a graceful shutdown of all instances, which are then not restarted. No SIGKILL
+    /// follows, because it would discard output that they are still flushing.
     pub fn stop(&self) {
         self.iter().for_each(Instance::stop);
     }

@@ -97,7 +97,9 @@ fn a_final_shutdown_waits_for_a_slow_child_in_another_process_group() {
         while :; do sleep 1; done'; exit"#;
     let run = start(shell(script));
     wait_until(|| run.first.log_tail().ends_with("ready"));
+    let stopped_at = Instant::now();
     run.instances.stop();
     wait_until(|| !run.instances.is_any_running());
+    assert!(stopped_at.elapsed() >= Duration::from_secs(3));
     wait_until(|| run.first.log_tail().ends_with("flushed"));
 }
