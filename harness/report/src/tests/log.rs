@@ -46,6 +46,32 @@ fn headlines() {
 }
 
 #[test]
+fn a_failed_restart_claims_no_loss_only_after_a_final_read() {
+    let headline = |script: Script| {
+        let exit = json!({"node": "n1", "next": "gave-up", "cause": "corrupt log"});
+        unwrapped(&log_report(
+            &script.nemesis(2000, "node-exit", exit).history(),
+        ))
+    };
+    let records = json!([["poll", {"log-0": [[0, 1], [1, 2]]}]]);
+    let polled = Script::two_acks()
+        .op(
+            950,
+            json!({"process": 9, "type": "invoke", "f": "poll", "value": [["poll"]]}),
+        )
+        .op(
+            960,
+            json!({"process": 9, "type": "ok", "f": "poll", "value": records}),
+        );
+    assert_contains(
+        &headline(polled),
+        &["did not restart", "Loss was not measured"],
+    );
+    let read = Script::two_acks().final_log(&[1, 2]);
+    assert_contains(&headline(read), &["did not restart", "No loss was found"]);
+}
+
+#[test]
 fn permitted_loss() {
     let history = Script::leader_killed().fail_over().history();
     let report = run_report(&history, "Kafka");

@@ -65,6 +65,9 @@ fn failed_restart(context: &Context<'_>, measures: &Measures) -> Headline {
     let nodes = Vec::from_iter(nodes.iter().map(|found| &found.finding.key));
     let acked = count(measures.acked);
     let records = match (measures.lost_acked, measures.unverified) {
+        (0, 0) if measures.final_read_incomplete => {
+            "Loss was not measured, because the final read did not finish.".to_owned()
+        }
         (0, 0) => format!("No loss was found among {acked} acknowledged records."),
         (0, unread) => format!(
             "{} of {acked} acknowledged records could not be read.",
