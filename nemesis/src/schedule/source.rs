@@ -11,6 +11,7 @@ use crate::faults::RequestFault;
 pub struct Schedule {
     source: Source,
     min_acks: u64,
+    waits_for_full_isr: bool,
     instances: Option<Box<InstanceSchedule>>,
 }
 
@@ -27,6 +28,7 @@ impl Schedule {
             source,
             instances: None,
             min_acks: 0,
+            waits_for_full_isr: false,
         }
     }
 
@@ -73,6 +75,18 @@ impl Schedule {
     /// Returns the count from [`Schedule::with_min_acks`], which is 0 by default.
     pub fn min_acks(&self) -> u64 {
         self.min_acks
+    }
+
+    /// Sets whether a random fault that destroys a replica waits until all replicas are in sync.
+    #[must_use]
+    pub fn with_wait_for_full_isr(mut self, waits: bool) -> Schedule {
+        self.waits_for_full_isr = waits;
+        self
+    }
+
+    /// Returns the value from [`Schedule::with_wait_for_full_isr`], which is `false` by default.
+    pub fn waits_for_full_isr(&self) -> bool {
+        self.waits_for_full_isr
     }
 
     /// Adds faults on client instances to a random schedule. They may overlap the faults on nodes.

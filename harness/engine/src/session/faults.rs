@@ -165,8 +165,7 @@ impl Faults {
     /// system survives that, so the wait has no limit.
     fn would_destroy_a_needed_copy(&self, context: &FaultContext<'_>) -> bool {
         let destroys = |planned: &PlannedFault| planned.fault.kind().loses_records(true);
-        // Only real runs with storage faults have a minimum.
-        self.schedule.min_acks() > 0
+        self.schedule.waits_for_full_isr()
             && self.upcoming.as_ref().is_some_and(destroys)
             && context.cluster.is_under_replicated()
     }
@@ -402,8 +401,12 @@ mod tests {
 
     impl Kills {
         fn new(triggered: bool) -> Self {
+            Self::of_kind(FaultKind::Kill, triggered)
+        }
+
+        fn of_kind(kind: FaultKind, triggered: bool) -> Self {
             let settings = ScheduleSettings {
-                kinds: vec![FaultKind::Kill],
+                kinds: vec![kind],
                 impairments: Vec::new(),
                 lost_nodes: 0,
                 target: TargetRole::Random,
@@ -512,6 +515,37 @@ mod tests {
         assert_eq!(kills.next_within(100), Some(1));
         kills.respond();
         assert_eq!(kills.next_within(5_000), None);
+    }
+
+    #[test]
+    fn only_a_fault_that_destroys_a_replica_waits_for_a_full_isr() {
+        let wipe = FaultKind::MACHINE
+            .into_iter()
+            .find(|kind| kind.name() == "wipe");
+        for (kind, waits) in [(wipe.unwrap(), true), (FaultKind::Pause, false)] {
+            let mut run = Kills::of_kind(kind, false);
+            let schedule = std::mem::replace(&mut run.faults.schedule, Schedule::fixed(Vec::new()));
+            run.faults.schedule = schedule.with_wait_for_full_isr(true);
+            let observe = |run: &mut Kills, replicas: &[i32]| {
+                let replica = ReplicaReport {
+                    topic: "t".to_owned(),
+                    role: "leader".to_owned(),
+                    leader: 1,
+                    isr: vec![1],
+                    replicas: replicas.to_vec(),
+                    ..ReplicaReport::default()
+                };
+                let report = NodeReport {
+                    partitions: vec![replica],
+                    ..NodeReport::default()
+                };
+                run.cluster.observe(0, Some(report), run.now_ns);
+            };
+            observe(&mut run, &[1, 2]);
+            assert_eq!(run.next_within(100_000).is_none(), waits, "{kind:?}");
+            observe(&mut run, &[1]);
+            assert!(run.next_within(5_000).is_some(), "{kind:?}");
+        }
     }
 
     #[test]

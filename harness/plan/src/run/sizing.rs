@@ -64,7 +64,8 @@ impl Plan<'_> {
             .divide_faults(self.seed ^ STREAM_FAULTS, settings)
             .with_request_apis(&options.faults.requests)
             .with_min_duration(self.min_fault_ms())
-            .with_min_acks(self.min_acks());
+            .with_min_acks(self.min_acks())
+            .with_wait_for_full_isr(self.destroys_real_data());
         // A run on a third-party cluster fits only a few faults, so the first of each kind is long.
         if options.system != SystemChoice::Builtin && options.replication_factor > 1 {
             schedule.with_long_first_round()
@@ -89,15 +90,16 @@ impl Plan<'_> {
     /// restart than the fault interval. This is about one second of writes.
     fn min_acks(&self) -> u64 {
         let options = self.options();
-        let destroys_data = self
-            .config
-            .has_fault(|kind| kind.affects_storage() || kind == FaultKind::Recreate);
-        let is_measurable = !options.simulate && options.acks != Acks::None;
-        if destroys_data && is_measurable {
+        if self.destroys_real_data() && options.acks != Acks::None {
             (options.rate / 2.0).clamp(1.0, MIN_ACKS_MAX) as u64
         } else {
             0
         }
+    }
+
+    fn destroys_real_data(&self) -> bool {
+        let destroys = |kind: FaultKind| kind.affects_storage() || kind == FaultKind::Recreate;
+        !self.options().simulate && self.config.has_fault(destroys)
     }
 
     fn has_leaders(&self) -> bool {
