@@ -10,6 +10,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use serde_json::{Map, Value, json};
 
+use super::own_mounts::OwnMounts;
+
 /// Monitoring sidecars mount these. A copy would be useless, so they become read-only.
 const SYSTEM_PATHS: [&str; 7] = [
     "/",
@@ -261,6 +263,27 @@ fn redirect_binds(model: &mut Value, copied: &[PathBuf], directory: &Path) -> an
     Ok(())
 }
 
+/// Replaces the paths that exist only in plimsoll's own container by those of the Docker host.
+pub fn use_host_paths(model: &mut Value, own: &OwnMounts) -> anyhow::Result<()> {
+    for json in mounts(model) {
+        if let Some(mount) = Mount::parse(json).filter(|it| it.is_bind)
+            && let Some(path) = own.to_host(&mount.host_path()?)
+        {
+            *json = mount.to_bind(&path);
+        }
+    }
+    // Compose turns these files into read-only bind mounts.
+    for name in ["configs", "secrets"] {
+        for file in section(model, name).filter_map(|(_, it)| it.get_mut("file")) {
+            let local = file.as_str().unwrap_or_default().replace("$$", "$");
+            if let Some(path) = own.to_host(local.as_ref()) {
+                *file = json!(path.to_string_lossy().replace('$', "$$"));
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Binds `source` to `target` in `service`, in place of any mount that is there.
 pub fn replace_mount(service: &mut Value, source: &Path, target: &str) {
     let is_elsewhere = |json: &&Value| {
@@ -347,6 +370,19 @@ impl Mount {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn paths_in_our_own_container_are_translated() {
+        let model = |dir: &str| {
+            json!({
+                "services": { "a": { "volumes": [format!("{dir}/conf:/conf:ro"), "/absent:/b:ro", "data:/data"] } },
+                "secrets": { "key": { "file": format!("{dir}/key") } },
+            })
+        };
+        let mut actual = model("/project");
+        use_host_paths(&mut actual, &OwnMounts::of(&[("/home/shop", "/project")])).expect("valid");
+        assert_eq!(actual, model("/home/shop"));
+    }
 
     fn isolated(mut model: Value) -> anyhow::Result<Value> {
         isolate(&mut model, &["taken"], |_| Ok("/scratch".into())).map(|_| model)

@@ -2,6 +2,7 @@
 
 mod app_service;
 mod isolate;
+mod own_mounts;
 mod scratch;
 
 use std::collections::BTreeSet;
@@ -14,6 +15,7 @@ use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 
 pub use self::app_service::AppService;
+use self::own_mounts::OwnMounts;
 use super::ClusterOptions;
 use super::docker::{self, CALL_TIMEOUT, Call, PROJECT_LABEL, SERVICE_LABEL, docker};
 use super::guard::{Guard, Notice};
@@ -40,20 +42,24 @@ pub fn existing_containers() -> anyhow::Result<Vec<ExistingContainer>> {
         labels.join("\t")
     );
     let listing = docker(&["ps", "--all", &format]).map_err(docker::no_engine)?;
-    Ok(listing.lines().filter_map(parse_existing).collect())
+    let mounts = OwnMounts::find();
+    Ok(listing
+        .lines()
+        .filter_map(|line| parse_existing(line, &mounts))
+        .collect())
 }
 
-fn parse_existing(line: &str) -> Option<ExistingContainer> {
+fn parse_existing(line: &str, mounts: &OwnMounts) -> Option<ExistingContainer> {
     let [name, state, project, directory, files] = line.split('\t').collect::<Vec<_>>()[..] else {
         return None;
     };
-    let resolve = |file: &Path| match file.is_absolute() {
-        true => file.canonicalize().ok(),
-        // Compose v1 records the path as it was typed.
-        false => Path::new(directory)
-            .join(file.file_name()?)
-            .canonicalize()
-            .ok(),
+    let resolve = |file: &Path| {
+        let file = match file.is_absolute() {
+            true => file.to_owned(),
+            // Compose v1 records the path as it was typed.
+            false => Path::new(directory).join(file.file_name()?),
+        };
+        mounts.to_local(&file)?.canonicalize().ok()
     };
     Some(ExistingContainer {
         name: name.to_owned(),
@@ -150,6 +156,7 @@ impl DisposableProject {
         let copies = isolate::isolate(&mut project.model, &taken, |paths| {
             scratch::copy(name, paths)
         })?;
+        isolate::use_host_paths(&mut project.model, &OwnMounts::find())?;
         for path in copies {
             say!("using a temporary substitute for {}", path.display());
         }
@@ -267,7 +274,11 @@ mod tests {
                 "kafka\t{state}\tshop\t{}\t{files}",
                 directory.path().display()
             );
-            running(&file, &[parse_existing(&line).expect("valid")]).expect("one project")
+            running(
+                &file,
+                &[parse_existing(&line, &OwnMounts::default()).expect("valid")],
+            )
+            .expect("one project")
         };
         assert_eq!(
             found("running", "./deploy/test.yml").as_deref(),
