@@ -30,7 +30,7 @@ use std::process::ExitCode;
 
 use plimsoll_engine::{exit, usage};
 use plimsoll_nemesis::lab;
-use plimsoll_plan::{descriptors, run, settings, test_config};
+use plimsoll_plan::{descriptors, settings, test_config};
 use plimsoll_report::say;
 
 pub use nix::sys::signal::Signal;

@@ -9,6 +9,7 @@
 //! | [`shrink`] | delta debugging | no | no |
 //!
 //! The [`engine`] module provides the job pool, resumable directories and shard merging.
+//! [`index`] lists the runs and campaigns of a results directory.
 
 #[macro_use]
 extern crate plimsoll_report;
@@ -19,6 +20,7 @@ pub mod engine;
 pub mod explore;
 #[doc(hidden)]
 pub mod fuzzing;
+pub mod index;
 pub mod merge;
 mod shard;
 pub mod shrink;

@@ -22,6 +22,7 @@ pub mod environment;
 pub mod escape;
 mod events;
 pub mod evidence;
+pub mod index;
 mod losses;
 mod meta;
 pub mod numbers;

@@ -19,6 +19,8 @@ use plimsoll_plan::run::{self, Extensions};
 use plimsoll_plan::test_config::TestConfig;
 use serde::{Deserialize, Serialize};
 
+use crate::cli::index::indexed;
+
 pub const SEED_VARIABLE: &str = "PLIMSOLL_SEED";
 const JOB_VARIABLE: &str = "PLIMSOLL_TEST_JOB";
 
@@ -82,7 +84,8 @@ pub fn run(config: TestConfig, extensions: Extensions) -> anyhow::Result<TestRes
                 None => execute(job, config, extensions),
             }
         }
-        Err(_) => spawn(&config, extensions.name).map_err(|error| format!("{error:#}")),
+        Err(_) => indexed(&config.options.out, || spawn(&config, extensions.name))
+            .map_err(|error| format!("{error:#}")),
     };
     RESULTS.with_borrow_mut(|results| results.push(result.clone()));
     result.map_err(|message| anyhow!(message))

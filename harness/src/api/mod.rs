@@ -21,6 +21,7 @@ use plimsoll_plan::settings::Overrides;
 use plimsoll_plan::test_config::TestConfig;
 
 use crate::cli::args::{GenericArgs, TestArgs, show_defaults};
+use crate::cli::index::indexed;
 
 /// The subcommands with which a run starts its own executable as a node or a helper.
 const HELPER_COMMANDS: [&str; 4] = ["broker", "producer", "compose-helper", "compose-guard"];
@@ -108,7 +109,10 @@ impl Test {
             self.register_faults()?;
             let overrides = self.parse_command_line()?;
             self.extensions.program = std::env::args().next();
-            run::test_with(&self.resolve(overrides)?, self.extensions)
+            let config = self.resolve(overrides)?;
+            indexed(&config.options.out, || {
+                run::test_with(&config, self.extensions)
+            })
         })
         .into()
     }

@@ -45,7 +45,7 @@ pub struct CapArgs {
 
 impl CapArgs {
     pub fn run(self) -> anyhow::Result<Exit> {
-        cap::run(&CapOptions {
+        let options = CapOptions {
             schemes: self.schemes,
             systems: self.systems,
             rtt_ms: self.rtt,
@@ -54,7 +54,8 @@ impl CapArgs {
             seed: self.seed,
             out: self.out,
             format: self.format,
-        })
+        };
+        super::index::indexed(&options.out, || cap::run(&options))
     }
 }
 

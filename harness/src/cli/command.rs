@@ -50,6 +50,9 @@ pub enum Command {
     /// Merge the shards of an `explore`, `soak` or `compare`
     #[command(after_help = examples::MERGE)]
     Merge(super::merge::MergeArgs),
+    /// Rebuild the page that lists the runs and campaigns in a results directory
+    #[command(after_help = examples::INDEX)]
+    Index(super::index::IndexArgs),
     /// List the known bugs that `--bug` enables in the built-in broker
     #[command(after_help = examples::ZOO)]
     Zoo(crate::zoo::ZooArgs),

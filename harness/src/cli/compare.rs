@@ -49,7 +49,9 @@ pub struct CompareArgs {
 
 impl CompareArgs {
     pub fn run(self) -> anyhow::Result<Exit> {
-        compare::run(&self.resolve()?)
+        let options = self.resolve()?;
+        let dir = options.resume.as_deref().or(options.out.as_deref());
+        super::index::indexed_at(dir, "results".as_ref(), || compare::run(&options))
     }
 
     fn resolve(self) -> Result<CompareOptions, UsageError> {

@@ -1,10 +1,8 @@
 //! Calls the implementation of each subcommand.
 
 use super::command::{Cli, Command};
-use super::{logging, manual, scenario};
+use super::{index, logging, manual, scenario};
 use crate::exit::Exit;
-use crate::run;
-use crate::test_config::TestConfig;
 use crate::{check, convert, doctor, zoo};
 use plimsoll_systems::{serve_guard, serve_helper};
 
@@ -16,13 +14,14 @@ impl Cli {
             logging::init(self.verbose);
         }
         match self.command {
-            Command::Test(args) => run::test(&TestConfig::resolve(&args.overrides)?),
+            Command::Test(args) => index::test(&args.overrides),
             Command::Compare(args) => args.run(),
             Command::Cap(args) => args.run(),
             Command::Explore(args) => args.run(),
             Command::Shrink(args) => args.run(),
             Command::Soak(args) => args.run(),
             Command::Merge(args) => args.run(),
+            Command::Index(args) => args.run(),
             Command::Status(args) => args.run(),
             Command::Zoo(args) => zoo::zoo(&args),
             Command::Doctor(args) => doctor::doctor(&args),

@@ -51,6 +51,11 @@ Examples:
   plimsoll explore --seed 1 --time-budget 8h --shard 2/2 --out two     on the second
   plimsoll merge one two";
 
+pub const INDEX: &str = "\
+Examples:
+  plimsoll index
+  plimsoll index nightly";
+
 pub const ZOO: &str = "\
 Examples:
   plimsoll zoo

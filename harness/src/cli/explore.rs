@@ -68,7 +68,10 @@ impl ExploreArgs {
             show_progress: true,
             digest: self.digest,
         };
-        explore::run(&Search::new(&self.test.overrides, self.search)?, &options)
+        let search = Search::new(&self.test.overrides, self.search)?;
+        super::index::indexed(&search.config.options.out, || {
+            explore::run(&search, &options)
+        })
     }
 }
 

@@ -24,6 +24,8 @@ pub struct MergeArgs {
 
 impl MergeArgs {
     pub fn run(self) -> anyhow::Result<Exit> {
-        plimsoll_campaign::merge::run(&self.dirs, &self.out, self.format)
+        super::index::indexed(&self.out, || {
+            plimsoll_campaign::merge::run(&self.dirs, &self.out, self.format)
+        })
     }
 }

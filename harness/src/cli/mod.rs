@@ -7,6 +7,7 @@ mod compare;
 mod dispatch;
 mod examples;
 mod explore;
+pub mod index;
 pub mod logging;
 mod manual;
 mod merge;

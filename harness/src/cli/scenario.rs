@@ -5,7 +5,6 @@ use clap::Args;
 use super::args::TestArgs;
 use super::manual::print;
 use crate::exit::Exit;
-use crate::run;
 use crate::settings::Overrides;
 use crate::test_config::TestConfig;
 use crate::usage::UsageError;
@@ -42,7 +41,7 @@ pub fn run(args: &ScenarioArgs) -> anyhow::Result<Exit> {
         return walkthrough::run(name);
     }
     let overrides = [("scenario", name)].into_iter().chain(overrides.iter());
-    run::test(&TestConfig::resolve(&overrides.collect())?)
+    super::index::test(&overrides.collect())
 }
 
 fn allow_only(

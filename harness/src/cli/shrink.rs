@@ -44,8 +44,7 @@ impl ShrinkArgs {
             out: self.out,
             format: self.format,
         };
-        shrink::run(&options, &|| {
-            Ok(crate::check::load(&options.run, None)?.history)
-        })
+        let history = || Ok(crate::check::load(&options.run, None)?.history);
+        super::index::indexed(&options.out, || shrink::run(&options, &history))
     }
 }

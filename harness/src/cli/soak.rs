@@ -55,7 +55,7 @@ pub struct SoakArgs {
 
 impl SoakArgs {
     pub fn run(self) -> anyhow::Result<Exit> {
-        soak::run(&SoakOptions {
+        let options = SoakOptions {
             suite: self.suite,
             time_limit: self.time_limit,
             runs: self.runs,
@@ -68,6 +68,9 @@ impl SoakArgs {
             out: self.out,
             resume: self.resume,
             format: self.format,
+        };
+        super::index::indexed_at(options.resume.as_deref(), &options.out, || {
+            soak::run(&options)
         })
     }
 }

@@ -13,7 +13,7 @@ const LEADER_FAULTS: &str =
     "--simulate --fault-target leader --fault-interval 2 --rate 30 --partitions 2 --seed 1";
 
 /// Returns whether all pages passed, and the script's output.
-fn check_pages(pages: &[PathBuf]) -> (bool, String) {
+pub fn check_pages(pages: &[PathBuf]) -> (bool, String) {
     let output = Command::new(require_python("playwright"))
         .arg(fixture_path("browser/check_pages.py"))
         .args(pages)

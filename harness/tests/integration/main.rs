@@ -21,6 +21,7 @@ mod cli;
 mod clients;
 mod containers;
 mod group;
+mod index;
 mod instances;
 mod kafka;
 mod lab;

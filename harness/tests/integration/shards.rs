@@ -173,7 +173,11 @@ fn merged_compare_shards_match_an_unsharded_comparison_after_resume() {
         }
     }
     let results = std::fs::read_dir(dir.path().join("results")).unwrap();
-    let report = results.flatten().next().unwrap().path();
+    let report = results
+        .flatten()
+        .map(|entry| entry.path())
+        .find(|path| path.is_dir())
+        .unwrap();
     let run = merged["cells"][0]["folders"][1].as_str().unwrap();
     assert!(report.join(run).join("report.html").exists(), "{run}");
 }

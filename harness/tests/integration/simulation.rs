@@ -359,8 +359,13 @@ fn explore_reports_no_false_positives() {
         "{message}"
     );
     let kept = std::fs::read_dir(dir.path().join("results")).unwrap();
-    let kept: Vec<_> = kept.flatten().map(|entry| entry.file_name()).collect();
-    assert_eq!(kept, ["explore-1000.json"], "no run is kept");
+    let mut kept: Vec<_> = kept.flatten().map(|entry| entry.file_name()).collect();
+    kept.sort();
+    assert_eq!(
+        kept,
+        [".index.lock", "explore-1000.json", "index.html"],
+        "no run is kept"
+    );
 }
 
 /// Regression test: brokers received uncommitted metadata and missed the committed records.

@@ -3,6 +3,7 @@
 
 mod classification;
 mod figures;
+mod index;
 mod latency;
 mod options;
 mod output;
@@ -17,6 +18,7 @@ use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::RunDir;
 
+pub(crate) use self::index::index_entry;
 pub use self::options::CapOptions;
 pub use self::rows::Scheme;
 use self::run::RowResult;
@@ -40,7 +42,9 @@ pub fn run(options: &CapOptions) -> anyhow::Result<Exit> {
         output::publish_latency(options, dir.path(), &rows, &curves)?;
         statuses.into_iter().map(Some).collect()
     };
-    Ok(exit(&statuses).unless_interrupted(interrupted.load(Ordering::Relaxed)))
+    let (exit, interrupted) = (exit(&statuses), interrupted.load(Ordering::Relaxed));
+    index::save(dir.path(), options, &rows, exit, !interrupted);
+    Ok(exit.unless_interrupted(interrupted))
 }
 
 /// Returns the exit code for the most serious status. `None` is a run without a verdict.

@@ -59,12 +59,17 @@ impl CompareManifest {
 
     /// Returns the shell command that repeats the comparison.
     pub fn replay_command(&self) -> String {
+        format!("plimsoll compare {}", self.arguments())
+    }
+
+    /// Returns the quoted arguments of [`Self::replay_command`].
+    pub fn arguments(&self) -> String {
         let mut args = Vec::from_iter(self.matrix.to_args().iter().map(|arg| shell_quote(arg)));
         args.push(format!("--runs {}", self.runs));
         if !self.header.shard.is_whole() {
             args.push(format!("--shard {}", self.header.shard));
         }
-        format!("plimsoll compare {}", args.join(" "))
+        args.join(" ")
     }
 }
 

@@ -4,6 +4,7 @@ mod advice;
 mod breakdown;
 mod cells;
 mod format;
+mod index;
 mod intervals;
 mod manifest;
 mod merge;
@@ -27,6 +28,7 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_plan::settings::{Format, Matrix, shell_quote};
 
 use self::cells::Comparison;
+pub(crate) use self::index::index_entry;
 use self::manifest::CompareDir;
 pub(crate) use self::manifest::CompareManifest;
 pub(crate) use self::merge::merge;

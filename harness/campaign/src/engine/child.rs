@@ -53,6 +53,8 @@ pub fn run_child<T: Serialize + DeserializeOwned>(
     let run = || {
         let mut command = Command::new(own_exe()?);
         command.arg("test").args(overrides.to_args());
+        // The index lists the campaign instead of its runs.
+        command.env(crate::index::DISABLE_VARIABLE, "1");
         anyhow::Ok(capture(&mut command, timeout, interrupted)?)
     };
     match run() {

@@ -22,6 +22,8 @@ pub fn check_writable(out: &Path) -> anyhow::Result<()> {
         .unwrap_or(Path::new("."))
         .join(format!(".plimsoll-{}", std::process::id()));
     std::fs::write(&probe, "")
-        .and_then(|()| std::fs::remove_file(&probe))
-        .with_context(|| format!("--out {} is not writable", out.display()))
+        .with_context(|| format!("--out {} is not writable", out.display()))?;
+    // Shards in containers share a volume and have the same process ID, so one may be first.
+    let _ = std::fs::remove_file(&probe);
+    Ok(())
 }

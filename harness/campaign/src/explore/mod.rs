@@ -5,6 +5,7 @@
 
 mod grid;
 mod guide;
+mod index;
 mod manifest;
 mod merge;
 mod result;
@@ -24,6 +25,7 @@ use plimsoll_plan::test_config::TestConfig;
 use plimsoll_report::numbers::{count, counted};
 use serde_json::json;
 
+pub(crate) use self::index::index_entry;
 use self::manifest::FailingRun;
 pub(crate) use self::manifest::SearchManifest;
 pub(crate) use self::merge::merge;

@@ -39,7 +39,8 @@ pub struct SearchOptions {
 
 /// A validated test and strategy, which can be searched from any first seed.
 pub struct Search {
-    pub(super) config: TestConfig,
+    /// The options of every run.
+    pub config: TestConfig,
     pub(super) strategy: Strategy,
     system: ResolvedSystem,
 }

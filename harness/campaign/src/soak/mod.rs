@@ -4,6 +4,7 @@
 //! disk limit. At intervals the soak runs a *canary*: a broker with a known bug. If the bug is not
 //! detected, the soak fails, because its lack of findings cannot be trusted.
 
+mod index;
 mod job;
 mod junit;
 mod ledger;
@@ -25,6 +26,7 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_plan::run::random_seed;
 use plimsoll_report::numbers::counted;
 
+pub(crate) use self::index::index_entry;
 pub(crate) use self::manifest::SoakManifest;
 pub use self::manifest::SoakOptions;
 use self::manifest::{SoakDir, read_suite};

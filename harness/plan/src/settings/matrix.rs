@@ -28,6 +28,12 @@ impl Matrix {
         self.0.remove(index).1.pop()
     }
 
+    /// Returns the values of the option `name`.
+    pub fn values(&self, name: &str) -> &[String] {
+        let option = self.0.iter().find(|(key, _)| key == name);
+        option.map_or(&[], |(_, values)| values)
+    }
+
     /// Returns the names of the options that have several values.
     pub fn axes(&self) -> Vec<String> {
         let varying = self.0.iter().filter(|(_, values)| values.len() > 1);

@@ -50,7 +50,7 @@ pub fn html(document: &Document) -> String {
 }
 
 /// Wraps `body` in a page that has the standard styles followed by `stylesheet`.
-fn page(title: &str, stylesheet: &'static str, body: &Markup) -> String {
+pub(crate) fn page(title: &str, stylesheet: &'static str, body: &Markup) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {

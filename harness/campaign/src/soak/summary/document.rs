@@ -22,6 +22,15 @@ const MAX_RUNS_IN_TERMINAL: usize = 5;
 impl Summary<'_> {
     /// Returns the content of `summary.md`.
     pub fn markdown(&self) -> String {
+        render::markdown(&self.document())
+    }
+
+    /// Returns the content of `summary.html`.
+    pub fn html(&self) -> String {
+        render::html(&self.document())
+    }
+
+    fn document(&self) -> Document {
         let Self {
             manifest, ledger, ..
         } = self;
@@ -51,7 +60,7 @@ impl Summary<'_> {
             Section::new("Inconclusive runs", list(&ledger.inconclusive)),
             Section::new("Memory and disk", self.resources()),
         ];
-        render::markdown(&document)
+        document
     }
 
     /// Returns the text to print when the soak ends.

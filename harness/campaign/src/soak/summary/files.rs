@@ -11,6 +11,7 @@ impl Summary<'_> {
     pub fn write(&self, dir: &SoakDir) -> anyhow::Result<()> {
         let files = [
             ("summary.md", self.markdown()),
+            ("summary.html", self.html()),
             ("summary.json", format!("{:#}\n", self.json())),
             ("junit.xml", junit::render(self.ledger)?),
         ];

@@ -1,0 +1,118 @@
+//! Describes a single run for the index, from `test.json` and `verdict.json`.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader, Read};
+use std::path::Path;
+
+use plimsoll_checkers::Validity;
+use plimsoll_plan::settings::Overrides;
+use plimsoll_report::index::{Entry, Outcome};
+use plimsoll_report::numbers::labeled;
+use plimsoll_report::text::join;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use super::{BUILT_IN, first_existing, read_json, settings, system_names};
+
+const HEADER_BYTES_MAX: u64 = 1 << 20;
+
+#[derive(Deserialize)]
+struct StoredTest {
+    started_utc: String,
+    seed: u64,
+    /// Not parsed as options, because an earlier version may have had others.
+    #[serde(default)]
+    words: Vec<String>,
+    scenario: Option<IgnoredAny>,
+}
+
+#[derive(Deserialize)]
+struct StoredResult {
+    valid: Validity,
+    reason: Option<String>,
+    #[serde(default)]
+    violations: Vec<String>,
+    acked: Option<u64>,
+    lost_acked: Option<u64>,
+}
+
+pub fn entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
+    let Some(test) = read_json::<StoredTest>(&dir.join("test.json"))? else {
+        return Ok(None);
+    };
+    let result = read_json::<StoredResult>(&dir.join("verdict.json"))?;
+    let overrides = Overrides::from_args(&test.words).map(|it| it.with("seed", test.seed));
+    let system = match overrides.as_ref().map(|it| it.get("system")) {
+        Ok(Some(system)) => system_names([Some(system)]),
+        // A scenario or a program can choose the system.
+        _ => recorded_system(dir).unwrap_or_default(),
+    };
+    Ok(Some(Entry {
+        link: first_existing(dir, &["report.html", "test.json"]),
+        kind: test.scenario.map_or("test", |_| "scenario").to_owned(),
+        outcome: result
+            .as_ref()
+            .map_or(Outcome::Incomplete, StoredResult::outcome),
+        system,
+        settings: overrides.map_or_else(|_| test.words.join(" "), |it| settings(&it)),
+        summary: result.map_or_else(
+            || "Still running, or ended without a verdict".to_owned(),
+            |it| it.summary(),
+        ),
+        started: test.started_utc,
+        ..Entry::default()
+    }))
+}
+
+impl StoredResult {
+    fn outcome(&self) -> Outcome {
+        let reason = self.reason.as_deref().unwrap_or_default();
+        match self.valid {
+            Validity::Invalid => Outcome::Invalid,
+            Validity::Unknown if reason.starts_with("the harness failed") => {
+                Outcome::HarnessFailure
+            }
+            Validity::Unknown => Outcome::Unknown,
+            Validity::Valid if self.lost_acked > Some(0) => Outcome::LossPermitted,
+            Validity::Valid => Outcome::Valid,
+        }
+    }
+
+    fn summary(&self) -> String {
+        if self.valid == Validity::Unknown {
+            return self.reason.clone().unwrap_or_default();
+        }
+        let counts = [
+            labeled(self.acked, "acknowledged"),
+            labeled(self.lost_acked, "lost"),
+        ];
+        join([self.violations.join(", "), counts.join(", ")], "; ")
+    }
+}
+
+/// Reads the system's name from the first line of the history.
+fn recorded_system(dir: &Path) -> Option<String> {
+    #[derive(Deserialize)]
+    struct Header {
+        system: String,
+    }
+    let open = |name| {
+        Some(dir.join(name))
+            .filter(|it| it.is_file())
+            .and_then(|it| File::open(it).ok())
+    };
+    let history: Box<dyn Read> = match open("history.jsonl.zst") {
+        Some(file) => Box::new(zstd::Decoder::new(file).ok()?),
+        None => Box::new(open("history.jsonl")?),
+    };
+    let line = BufReader::new(history.take(HEADER_BYTES_MAX))
+        .lines()
+        .next()?
+        .ok()?;
+    let Header { system } = serde_json::from_str(&line).ok()?;
+    Some(if system.starts_with(BUILT_IN) {
+        BUILT_IN.to_owned()
+    } else {
+        system
+    })
+}

@@ -1,0 +1,191 @@
+//! The results index: one self-contained page that lists runs and campaigns.
+//!
+//! The page embeds its entries as JSON and shows a part of them at a time, so that it stays
+//! responsive with thousands. [`entries`] reads them back, so the index needs no other file.
+
+use maud::{Markup, PreEscaped, html};
+use serde::{Deserialize, Serialize};
+
+use crate::document::Status;
+use crate::escape::printable_json;
+use crate::render::html::{page, status_class};
+
+const CSS: &str = include_str!("../assets/index.css");
+const SCRIPT: &str = include_str!("../assets/index.js");
+/// Precedes the entries, and identifies a page as an index.
+const DATA_START: &str = r#"<script type="application/json" id="plimsoll-index">"#;
+const DATA_END: &str = "</script>";
+/// The key and heading of each column.
+const COLUMNS: [(&str, &str); 6] = [
+    ("started", "started (UTC)"),
+    ("outcome", "verdict"),
+    ("kind", "command"),
+    ("system", "system"),
+    ("settings", "settings"),
+    ("summary", "result"),
+];
+
+/// How a run or campaign ended. The variants are ordered by severity.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Outcome {
+    /// A guarantee was violated.
+    Invalid,
+    /// A soak missed a known bug.
+    MissedCanary,
+    /// The harness failed.
+    HarnessFailure,
+    /// The result is inconclusive, or cannot be read.
+    Unknown,
+    /// It is still running, was interrupted, or lacks shards.
+    #[default]
+    Incomplete,
+    /// Records were lost, and the settings permit that.
+    LossPermitted,
+    /// No guarantee was violated.
+    Valid,
+}
+
+/// Each outcome with its label and icon, in order of severity.
+const OUTCOMES: [(Outcome, &str, Status); 7] = [
+    (Outcome::Invalid, "INVALID", Status::Invalid),
+    (Outcome::MissedCanary, "CANARY MISSED", Status::Invalid),
+    (Outcome::HarnessFailure, "HARNESS FAILED", Status::Unknown),
+    (Outcome::Unknown, "UNKNOWN", Status::Unknown),
+    (Outcome::Incomplete, "INCOMPLETE", Status::Unknown),
+    (Outcome::LossPermitted, "LOSS PERMITTED", Status::Permitted),
+    (Outcome::Valid, "VALID", Status::Valid),
+];
+
+/// One row of the index.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Entry {
+    /// The name of the directory or file, which is next to the index.
+    pub name: String,
+    /// The report's path, relative to the index. `None` if it was deleted.
+    pub link: Option<String>,
+    /// The subcommand, such as `test`.
+    pub kind: String,
+    /// The verdict.
+    pub outcome: Outcome,
+    /// The system under test. Empty if it was not recorded.
+    pub system: String,
+    /// The options that differ from the defaults.
+    pub settings: String,
+    /// The main figures or findings.
+    pub summary: String,
+    /// The start time in RFC 3339 format. Empty if it was not recorded.
+    pub started: String,
+    /// The figures of a soak that is part of a trend.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trend: Option<TrendPoint>,
+    /// The modification time of `name` when it was read. With `None`, it is read again.
+    pub modified_ns: Option<u64>,
+}
+
+/// The figures of one soak.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TrendPoint {
+    /// Soaks of the same suite and system form a trend.
+    pub suite: String,
+    /// Valid runs.
+    pub valid: u64,
+    /// Runs with a violation.
+    pub invalid: u64,
+    /// Runs that were UNKNOWN, or in which the harness failed.
+    pub inconclusive: u64,
+    /// The longest write outage of any run, if one was measured.
+    pub outage_ms_max: Option<u64>,
+}
+
+/// Renders the page.
+pub fn render(entries: &[Entry]) -> String {
+    // Entries hold only strings and integers, which always serialize.
+    let json = serde_json::to_string(entries).unwrap_or_default();
+    // A literal `<` could end the script element.
+    let json = printable_json(&json).replace('<', "\\u003c");
+    let body = html! {
+        header.verdict {
+            h1 { "Results" }
+            noscript { p.text { "This page needs JavaScript. Each directory next to it has its own report." } }
+        }
+        section #trends hidden {
+            h2 { "Soak trend" }
+            div.legend {
+                span { i.sw.valid {} "valid" }
+                span { i.sw.invalid {} "violation" }
+                span { i.sw.inconclusive {} "unknown or harness failure" }
+                span { "One bar per soak, oldest first. × marks a missed canary, and ? an incomplete soak." }
+            }
+        }
+        section.js-only { h2 { "Runs and campaigns" } (filters()) (table()) }
+        footer { "plimsoll " (env!("CARGO_PKG_VERSION")) }
+        (PreEscaped(DATA_START)) (PreEscaped(json)) (PreEscaped(DATA_END))
+        script { (PreEscaped(SCRIPT)) }
+    };
+    page("results", CSS, &body)
+}
+
+/// Returns the entries of a page from [`render`], or `None` if `page` is not an index. Entries that
+/// cannot be parsed are omitted.
+pub fn entries(page: &str) -> Option<Vec<Entry>> {
+    let (_, rest) = page.split_once(DATA_START)?;
+    let (json, _) = rest.split_once(DATA_END).unwrap_or_default();
+    Some(serde_json::from_str(json).unwrap_or_default())
+}
+
+fn filters() -> Markup {
+    html! {
+        div.filters {
+            label.search { "Search" input #search type="search" placeholder="acks 1"; }
+            @for (key, name) in [("outcome", "Verdict"), ("kind", "Command"), ("system", "System")] {
+                label { (name) select data-filter=(key) { option value="" { "all" } } }
+            }
+        }
+        p #count .cap aria-live="polite" {}
+        @for (outcome, label, status) in OUTCOMES {
+            template data-outcome=[serde_json::json!(outcome).as_str()] {
+                span.status.(status_class(status)) { (status) (label) }
+            }
+        }
+    }
+}
+
+fn table() -> Markup {
+    html! {
+        div.scroll tabindex="0" role="region" aria-label="Runs and campaigns" {
+            table #results {
+                thead { tr { @for (key, name) in COLUMNS {
+                    th scope="col" { button data-sort=(key) { (name) } }
+                } } }
+                tbody {}
+            }
+        }
+        button #more hidden { "Show more" }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hostile_text_is_inert_and_is_read_back_unchanged() {
+        let hostile = format!("{DATA_END}<img src=x><!--\u{1b}\u{202e}\"\\{DATA_START}");
+        let written = [Entry {
+            settings: hostile.clone(),
+            link: Some(hostile),
+            ..Entry::default()
+        }];
+        let page = render(&written);
+        assert!(!page.contains("<img") && !page.contains(['\u{1b}', '\u{202e}']));
+        assert_eq!(entries(&page).as_deref(), Some(&written[..]));
+    }
+
+    #[test]
+    fn a_damaged_index_is_empty_and_another_page_is_not_an_index() {
+        let page = render(&[Entry::default()]);
+        assert_eq!(entries(&page.replace("[{\"", "[")), Some(Vec::new()));
+        assert_eq!(entries("<h1>My site</h1>"), None);
+    }
+}

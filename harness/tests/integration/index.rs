@@ -1,0 +1,206 @@
+//! Every command adds its result to `results/index.html`, with the verdict of its exit code.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use plimsoll_report::index::{self, Entry, Outcome, TrendPoint};
+
+use crate::binary::{assert_exit_code, stderr};
+use crate::fixtures::fixture_path;
+use crate::prerequisites::require_python;
+use crate::sandbox::Sandbox;
+
+const SHORT: &str = "--time-limit 10 --rate 30 --partitions 2 --fault-target leader --fault-interval 2 --faults partition --seed 1";
+const BUG: &str = "ack-all-on-local-append";
+
+fn entries(results: &Path) -> Vec<Entry> {
+    let page = fs::read_to_string(results.join("index.html")).unwrap();
+    let entries = index::entries(&page).unwrap().into_iter();
+    entries
+        .map(|entry| Entry {
+            modified_ns: None,
+            ..entry
+        })
+        .collect()
+}
+
+fn write_suite(sandbox: &Sandbox, name: &str, option: &str) {
+    let suite = format!(
+        "[[run]]\nname = 'a'\n[run.test]\nsimulate = true\ntime-limit = 10\nrate = 30\npartitions = 2\n\
+         fault-target = 'leader'\nfault-interval = 2\nfaults = 'partition'\n{option}"
+    );
+    fs::write(sandbox.path().join(name), suite).unwrap();
+}
+
+#[test]
+fn each_command_adds_one_entry_with_its_verdict() {
+    let sandbox = Sandbox::new();
+    write_suite(&sandbox, "good.toml", "");
+    write_suite(&sandbox, "bad.toml", &format!("bug = '{BUG}'"));
+    let mut known = Vec::new();
+    for (line, code, outcome) in [
+        (format!("test --simulate {SHORT}"), 0, Outcome::Valid),
+        (
+            format!("test --simulate {SHORT} --bug {BUG}"),
+            1,
+            Outcome::Invalid,
+        ),
+        (
+            "scenario power-outage --simulate --rate 30 --flush batch".into(),
+            0,
+            Outcome::Valid,
+        ),
+        (format!("explore {SHORT} --runs 2"), 0, Outcome::Valid),
+        (
+            format!("compare --simulate {SHORT} --acks 1 --acks all --runs 1"),
+            0,
+            Outcome::Valid,
+        ),
+        (
+            format!(
+                "compare --simulate {SHORT} --bug {BUG} --retries 0 --retries 1 --runs 1 --out results/mine"
+            ),
+            1,
+            Outcome::Invalid,
+        ),
+        (
+            "cap --simulate --seed 2 --mode raft".into(),
+            0,
+            Outcome::Valid,
+        ),
+        ("soak good.toml --runs 2 --seed 1".into(), 0, Outcome::Valid),
+        (
+            "soak bad.toml --runs 4 --seed 2".into(),
+            1,
+            Outcome::Invalid,
+        ),
+    ] {
+        assert_exit_code(&sandbox.run(&line), code);
+        let mut added = entries(&sandbox.results());
+        added.retain(|entry| !known.contains(entry));
+        let [entry] = &added[..] else {
+            panic!("{line}: {added:#?}")
+        };
+        assert!(line.starts_with(&entry.kind), "{line}: {entry:?}");
+        assert_eq!(
+            (entry.outcome, &*entry.system),
+            (outcome, "built-in broker"),
+            "{line}"
+        );
+        assert!(
+            entry.started.ends_with('Z') && !entry.settings.is_empty(),
+            "{entry:?}"
+        );
+        assert!(
+            sandbox
+                .results()
+                .join(entry.link.as_ref().unwrap())
+                .is_file(),
+            "{entry:?}"
+        );
+        assert_eq!(entry.trend.is_some(), entry.kind == "soak");
+        known.push(entry.clone());
+    }
+    assert!(!sandbox.results().join("mine/runs/index.html").exists());
+    let before = entries(&sandbox.results());
+    fs::remove_file(sandbox.results().join("index.html")).unwrap();
+    assert_exit_code(&sandbox.run("index"), 0);
+    assert_eq!(entries(&sandbox.results()), before);
+}
+
+#[test]
+fn a_failed_update_is_only_a_warning() {
+    let sandbox = Sandbox::new();
+    assert_exit_code(&sandbox.run("index"), 64);
+    fs::create_dir_all(sandbox.results().join("index.html")).unwrap();
+    for (option, code) in [(String::new(), 0), (format!("--bug {BUG}"), 1)] {
+        let output = sandbox.run(&format!("test --simulate {SHORT} {option}"));
+        assert_exit_code(&output, code);
+        assert!(stderr(&output).contains("index was not updated"));
+    }
+    assert_exit_code(&sandbox.run("index"), 3);
+}
+
+/// Returns the entries that `check_index.py` expects: 10,000 runs and four soaks.
+fn many_entries() -> Vec<Entry> {
+    let runs = (0..10_000).map(|number| Entry {
+        name: format!("run-{number:05}"),
+        link: Some(format!("run-{number:05}/report.html")),
+        kind: "test".into(),
+        outcome: if number % 1000 == 7 {
+            Outcome::Invalid
+        } else {
+            Outcome::Valid
+        },
+        system: ["kafka", "built-in broker"][number % 2].into(),
+        settings: format!(
+            "--acks {} --seed {number}",
+            ["1", "all", "all", "all"][number % 4]
+        ),
+        started: format!(
+            "2026-01-01T{:02}:{:02}:{:02}Z",
+            number / 3600,
+            number / 60 % 60,
+            number % 60
+        ),
+        ..Entry::default()
+    });
+    let nights = [
+        (Outcome::Valid, 0, Some(1000)),
+        (Outcome::Invalid, 1, Some(4000)),
+        (Outcome::MissedCanary, 0, None),
+        (Outcome::Valid, 0, Some(2000)),
+    ];
+    let soaks = nights
+        .into_iter()
+        .zip(1..)
+        .map(|((outcome, invalid, outage_ms_max), day)| Entry {
+            name: format!("soak-{day}"),
+            link: (day > 1).then(|| "javascript:alert(1)#?/summary.html".into()),
+            kind: "soak".into(),
+            outcome,
+            system: "kafka".into(),
+            summary: "</script><img src=x onerror=alert(1)>".into(),
+            started: format!("2026-02-0{day}T01:00:00Z"),
+            trend: Some(TrendPoint {
+                suite: "<b>Nightly".into(),
+                valid: 500 * day,
+                invalid,
+                inconclusive: 0,
+                outage_ms_max,
+            }),
+            ..Entry::default()
+        });
+    runs.chain(soaks).collect()
+}
+
+#[test]
+#[ignore = "requires Chromium and the Python package playwright"]
+fn the_page_filters_sorts_and_shows_the_trend() {
+    let sandbox = Sandbox::new();
+    let page = sandbox.path().join("index.html");
+    fs::write(&page, index::render(&many_entries())).unwrap();
+    let mut command = Command::new(require_python("playwright"));
+    command
+        .arg("-B")
+        .arg(fixture_path("browser/check_index.py"))
+        .arg(page);
+    assert_exit_code(&command.output().unwrap(), 0);
+}
+
+#[test]
+#[ignore = "requires Chromium and the Python package playwright"]
+fn the_index_and_the_soak_summary_pass_the_page_checks() {
+    let sandbox = Sandbox::new();
+    write_suite(&sandbox, "good.toml", "");
+    for seed in 1..=2 {
+        assert_exit_code(
+            &sandbox.run(&format!("soak good.toml --runs 1 --seed {seed}")),
+            0,
+        );
+    }
+    let pages = ["index.html", "latest/summary.html"].map(|name| sandbox.results().join(name));
+    let (passed, problems) = crate::browser::check_pages(&pages);
+    assert!(passed, "{problems}");
+}
