@@ -56,7 +56,7 @@ pub use finding::Finding;
 pub use measures::{
     Availability, Downtime, FAULT_MARGIN_NS, FaultWindowMeasures, Lag, Latency,
     LocationAvailability, LostRecord, Measures, RemovedRecords, UnseenCounts, realtime_lag,
-    unseen_series,
+    stalled_ns, unseen_series,
 };
 pub use models::Anomaly;
 pub use run_status::{HARNESS_FAILED, NODE_EXIT, SCENARIO_INCOMPLETE};

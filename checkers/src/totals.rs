@@ -34,7 +34,7 @@ pub struct Totals {
     /// Milliseconds in which writes were attempted and none succeeded: on the worst partition of a log, or on
     /// a key-value store as a whole. `None` with acks=0.
     pub unavailable_ms: Option<u64>,
-    /// The same for reads.
+    /// The same for reads. For a consumer group, the time without a commit on the worst partition.
     pub reads_unavailable_ms: Option<u64>,
     /// Latency of acknowledged writes.
     #[serde(default)]

@@ -212,7 +212,8 @@ fn measure_operations(verdict: &mut ModelVerdict, history: &History, faults: &[F
         acked: count(Outcome::Ok),
         failed: count(Outcome::Fail),
         indeterminate: count(Outcome::Info),
-        unavailable_ms: (attempted > 0).then_some(outage_ns / 1_000_000),
+        unavailable_ms: (verdict.totals.unavailable_ms)
+            .or((attempted > 0).then_some(outage_ns / 1_000_000)),
         latency_ms: latencies.measure(),
         ..verdict.totals
     };

@@ -8,6 +8,7 @@ mod latency;
 mod lost;
 mod outages;
 mod realtime_lag;
+mod stalls;
 mod unseen;
 mod windows;
 
@@ -21,6 +22,7 @@ pub(crate) use latency::LatencyHistogram;
 pub use lost::{FAULT_MARGIN_NS, LostRecord};
 pub(crate) use outages::OutageTracker;
 pub use realtime_lag::{Lag, realtime_lag};
+pub use stalls::stalled_ns;
 pub use unseen::{UnseenCounts, unseen_series};
 pub use windows::FaultWindowMeasures;
 pub(crate) use windows::{CumulativeCount, by_window};

@@ -5,6 +5,7 @@
 //! a [`VerdictBuilder`].
 
 mod app;
+mod downtime;
 pub mod end_to_end;
 mod facts;
 mod group;
@@ -48,6 +49,8 @@ impl Checker for PipelineChecker {
                 return Err(HistoryError::new(1, reason).into());
             }
         }
+        verdict.totals().unavailable_ms = downtime::producer_ms(&facts);
+        verdict.totals().reads_unavailable_ms = downtime::consumer_ms(&facts);
         verdict.metric("max lag", lag::max(history), Unit::Count);
         Ok(verdict.finish().into())
     }
