@@ -87,6 +87,8 @@ pub struct Wait {
     pub partition: Option<String>,
     /// Derived from the cluster's timers if absent.
     pub timeout: Option<Span>,
+    /// Whether a timeout is recorded as the step's result, instead of ending the scenario.
+    pub is_optional: bool,
 }
 
 /// A state of the cluster.
@@ -110,6 +112,10 @@ pub enum Condition {
     NotLeader(TargetRole),
     /// This many writes were acknowledged since the step began.
     Acknowledged(u64),
+    /// Every partition has acknowledged a write since the step began.
+    Writes,
+    /// The consumer group, if there is one, has committed on every partition since the step began.
+    Commits,
     /// No maintenance operation is in progress.
     OperationsDone,
 }
@@ -127,6 +133,8 @@ impl Condition {
             | Self::IsrShrinks(_)
             | Self::LeaderChanges
             | Self::Acknowledged(_)
+            | Self::Writes
+            | Self::Commits
             | Self::OperationsDone => None,
         }
     }
@@ -146,6 +154,8 @@ impl fmt::Display for Condition {
             Self::Leader(role) => write!(f, "{role} to lead"),
             Self::NotLeader(role) => write!(f, "{role} to lose leadership"),
             Self::OperationsDone => write!(f, "the operations to finish"),
+            Self::Writes => write!(f, "writes on every partition"),
+            Self::Commits => write!(f, "commits on every partition"),
             Self::Acknowledged(1) => write!(f, "an acknowledged write"),
             Self::Acknowledged(count) => write!(f, "{count} acknowledged writes"),
         }

@@ -99,13 +99,17 @@ impl Recorder {
     }
 }
 
-/// Reads an uncompressed journal.
+/// Reads a journal, which is compressed if its name ends with `.zst`.
 ///
 /// # Errors
 /// If the file cannot be read or is not a valid history.
 pub fn read_history(path: &Path) -> anyhow::Result<History> {
     let context = || format!("reading the journal {}", path.display());
-    let mut file = File::open(path).with_context(context)?;
+    let file = File::open(path).with_context(context)?;
+    let mut file: Box<dyn Read> = match path.extension().is_some_and(|it| it == "zst") {
+        true => Box::new(zstd::Decoder::new(file).with_context(context)?),
+        false => Box::new(file),
+    };
     let mut reader = FormatReader::new(Format::JsonLines);
     let mut chunk = vec![0; 1 << 20];
     loop {

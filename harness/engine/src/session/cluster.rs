@@ -93,6 +93,8 @@ pub struct Cluster {
     /// Nodes that are down permanently, and spares that have not been added.
     lost: BTreeSet<NodeIndex>,
     pub(super) group: GroupTracker,
+    /// The time of the last acknowledged write, by partition number.
+    pub(super) last_ack_ns: BTreeMap<i32, u64>,
 }
 
 impl Cluster {
@@ -114,7 +116,13 @@ impl Cluster {
             observed,
             lost,
             group: GroupTracker::default(),
+            last_ack_ns: BTreeMap::new(),
         }
+    }
+
+    /// Records that `partition` has acknowledged a write.
+    pub fn acknowledged(&mut self, partition: i32, now_ns: u64) {
+        self.last_ack_ns.insert(partition, now_ns);
     }
 
     /// Marks nodes as permanently lost, so that settling does not wait for them.

@@ -14,6 +14,8 @@ pub(super) struct Observation<'a> {
     pub nodes: &'a [String],
     /// The cluster when the last fault was injected.
     pub before_fault: &'a ClusterView,
+    /// The time at which the step began.
+    pub since_ns: u64,
     /// Writes acknowledged since the step began.
     pub acked: u64,
     /// The name of an operation that has not finished.
@@ -38,6 +40,17 @@ impl Observation<'_> {
             Condition::Acknowledged(count) => {
                 (self.acked < *count).then(|| format!("{} were acknowledged", self.acked))
             }
+            // A key-value store has no partitions, so any write counts.
+            Condition::Writes if self.cluster.last_ack_ns.is_empty() => {
+                (self.acked == 0).then(|| "no write was acknowledged".to_owned())
+            }
+            Condition::Writes => self.first_idle("acknowledged no write", &|partition, _| {
+                self.cluster.last_ack_ns.get(&partition).copied()
+            }),
+            Condition::Commits if !self.cluster.group.is_observed() => None,
+            Condition::Commits => self.first_idle("has no new commit", &|_, key| {
+                self.cluster.group.last_commit_ns(key)
+            }),
             Condition::OperationsDone => self
                 .operation
                 .map(|name| format!("{name} is still running")),
@@ -58,6 +71,18 @@ impl Observation<'_> {
             }
             Condition::NotLeader(_) => every(&|state| !state.leader.iter().any(is_target)),
         }
+    }
+
+    /// Describes the first partition whose last event precedes the step.
+    fn first_idle(
+        &self,
+        problem: &str,
+        last_event_ns: &dyn Fn(i32, &str) -> Option<u64>,
+    ) -> Option<String> {
+        let mut partitions = self.cluster.partitions();
+        let (_, key) =
+            partitions.find(|(number, key)| last_event_ns(*number, key) <= Some(self.since_ns))?;
+        Some(format!("{key} {problem}"))
     }
 
     /// Checks the partition that the step names, or else the first `count` partitions.

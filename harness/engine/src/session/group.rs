@@ -121,6 +121,16 @@ impl GroupTracker {
         (self.report, self.now_ns) = (report, now_ns);
     }
 
+    /// Returns whether the workload has found a group.
+    pub fn is_observed(&self) -> bool {
+        self.report.coordinator.is_some()
+    }
+
+    /// Returns when the committed offset of `partition` was last seen to advance.
+    pub fn last_commit_ns(&self, partition: &str) -> Option<u64> {
+        self.commits.get(partition)?.advanced_ns
+    }
+
     pub fn instances(&self) -> Vec<String> {
         self.instances.keys().cloned().collect()
     }

@@ -25,6 +25,8 @@ const CHECK_INTERVAL_MS: u64 = 20;
 const FIRST_OBSERVATION_MS_MAX: u64 = 5_000;
 /// Added to the default timeout for controller elections and replica catch-up.
 const TIMEOUT_MARGIN_MS: u64 = 60_000;
+/// The same for an optional step.
+const OPTIONAL_MARGIN_MS: u64 = 15_000;
 
 enum Progress {
     /// The step is complete. The value holds the fields of its history line.
@@ -363,6 +365,7 @@ impl ScriptRunner {
             cluster: context.cluster,
             nodes: &running.nodes,
             before_fault: self.before_fault.get_or_insert_default(),
+            since_ns: running.since_ns,
             acked: context.stats.acked - running.acked_before,
             operation: faults.running_operation(),
         };
@@ -378,6 +381,11 @@ impl ScriptRunner {
             None if !is_stale => Ok(Progress::Done(
                 json!({ "waited_for": awaited, "waited_ms": waited_ms }),
             )),
+            Some(state) if wait.is_optional && waited_ms >= self.timeout_ms(wait) => {
+                Ok(Progress::Done(
+                    json!({ "waited_for": awaited, "waited_ms": waited_ms, "timed_out": state }),
+                ))
+            }
             Some(state) if waited_ms >= self.timeout_ms(wait) => {
                 let seconds = std::time::Duration::from_millis(waited_ms).as_secs_f64();
                 Err(format!(
@@ -411,6 +419,12 @@ impl ScriptRunner {
         let default_ms = both_ms.saturating_mul(2).saturating_add(TIMEOUT_MARGIN_MS);
         match (wait.timeout, &wait.condition) {
             (Some(span), _) => span.ms(timers),
+            // A cluster that cannot recover costs the whole timeout, so it is shorter.
+            (None, _) if wait.is_optional => {
+                Span::PercentOfSession(200).ms(timers)
+                    + Span::PercentOfLag(150).ms(timers)
+                    + OPTIONAL_MARGIN_MS
+            }
             (None, Condition::Serving(_) | Condition::OperationsDone) => {
                 default_ms.max(self.start_limit_ms)
             }

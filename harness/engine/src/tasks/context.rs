@@ -110,6 +110,11 @@ impl TaskContext {
         self.apply(move |cx| cx.stats.count_send(outcome));
     }
 
+    /// Records that `partition` of the run's topic has acknowledged a write, for scenario steps.
+    pub fn acknowledged(&self, partition: i32) {
+        self.apply(move |cx| cx.cluster.acknowledged(partition, cx.now_ns));
+    }
+
     /// Counts a completed read.
     pub fn count_read(&self) {
         self.apply(|cx| cx.stats.reads += 1);

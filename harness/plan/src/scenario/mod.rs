@@ -67,6 +67,34 @@ pub const BUILT_IN: &[(&str, &str)] = &[
     bundled!("new-stream-then-crash"),
 ];
 
+macro_rules! incident {
+    ($name:literal) => {
+        (
+            concat!("audit-", $name),
+            include_str!(concat!("../../../scenarios/audit/", $name, ".toml")),
+        )
+    };
+}
+
+/// The prefix that turns the name of an audit's incident into the name of its scenario.
+pub const INCIDENT_PREFIX: &str = "audit-";
+
+/// The scenarios of `plimsoll audit`. They take every setting from the user or the cluster.
+pub const INCIDENTS: &[(&str, &str)] = &[
+    incident!("broker-crash"),
+    incident!("long-pause"),
+    incident!("isolated-leader"),
+    incident!("lagging-followers"),
+    incident!("controller-loss"),
+    incident!("coordinator-loss"),
+    incident!("rolling-restart"),
+    incident!("rack-outage"),
+    incident!("disk-replacement"),
+    incident!("full-disk"),
+    incident!("power-loss"),
+    incident!("power-outage"),
+];
+
 /// Loads the scenario file at `name`, or else the bundled scenario with the same file stem.
 ///
 /// # Errors
@@ -81,7 +109,8 @@ pub fn find(name: &Path) -> Result<Scenario, UsageError> {
         .file_stem()
         .and_then(|stem| stem.to_str())
         .unwrap_or_default();
-    match BUILT_IN.iter().find(|(known, _)| *known == stem) {
+    let mut bundled = BUILT_IN.iter().chain(INCIDENTS);
+    match bundled.find(|(known, _)| *known == stem) {
         Some((known, text)) => Scenario::parse(known, text),
         None => Err(UsageError(format!(
             "no bundled scenario or file is named {shown} ({read_error}){}; bundled scenarios: {} (see `plimsoll scenario --list`)",

@@ -20,7 +20,7 @@ const ACTIONS: [&str; 8] = [
     "for-each-node",
 ];
 const CONDITIONS: &str = "serving, isr-full, isr-shrinks, in-isr, out-of-isr, leader-changes, leader, \
-                          not-leader, acknowledged, operations";
+                          not-leader, acknowledged, writes, commits, operations";
 /// The value of `heal` that means every active fault.
 const ALL_FAULTS: &str = "all";
 
@@ -59,6 +59,7 @@ impl Parser {
                 condition: condition(&name, &mut fields)?,
                 partition: fields.partition()?,
                 timeout: fields.span("timeout")?,
+                is_optional: fields.take("optional")?.unwrap_or(false),
             })
         } else if let Some(span) = fields.span("sleep")? {
             Action::Sleep(span)
@@ -181,6 +182,8 @@ fn condition(name: &str, fields: &mut Fields) -> Result<Condition, String> {
         "leader-changes" => Condition::LeaderChanges,
         "leader" => Condition::Leader(fields.target()?),
         "not-leader" => Condition::NotLeader(fields.target()?),
+        "writes" => Condition::Writes,
+        "commits" => Condition::Commits,
         "operations" => Condition::OperationsDone,
         "acknowledged" => Condition::Acknowledged(fields.take("count")?.unwrap_or(1)),
         _ => {

@@ -96,7 +96,11 @@ fn describe(context: &Context<'_>, end_ns: u64, step: &Json) -> Option<StepRow> 
         row.action = step["waited_for"]
             .as_str()
             .map_or("sleep".to_owned(), |goal| format!("wait for {goal}"));
-        row.result = format!("took {}", duration_ms(ms as f64));
+        let took = duration_ms(ms as f64);
+        row.result = match step["timed_out"].as_str() {
+            Some(state) => format!("timed out after {took}: {state}"),
+            None => format!("took {took}"),
+        };
     }
     Some(row)
 }

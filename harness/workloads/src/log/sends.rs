@@ -149,6 +149,9 @@ impl LogWorkload {
         };
         cx.record(line);
         cx.stats.count_send(outcome);
+        if outcome == Outcome::Ok {
+            cx.cluster.acknowledged(op.partition, cx.now_ns);
+        }
         self.after_send(worker, op.partition, outcome, cx);
     }
 

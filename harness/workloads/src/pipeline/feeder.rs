@@ -199,6 +199,7 @@ impl PartitionWriter {
             self.ledger.borrow_mut().pending -= ids.len();
             match outcome {
                 Outcome::Ok => {
+                    self.cx.tasks.acknowledged(self.partition);
                     let mut ledger = self.ledger.borrow_mut();
                     ledger
                         .newest
