@@ -43,6 +43,30 @@ impl BrokerConfig {
         self.0.is_empty()
     }
 
+    /// Returns the settings whose name satisfies `keep`.
+    #[must_use]
+    pub fn filter(mut self, keep: impl Fn(&str) -> bool) -> Self {
+        self.0.retain(|(name, _)| keep(name));
+        self
+    }
+
+    /// Returns the settings with one added or replaced.
+    #[must_use]
+    pub fn with(self, name: &str, value: &str) -> Self {
+        let mut config = self.filter(|other| other != name);
+        config.0.push((name.to_owned(), value.to_owned()));
+        config
+    }
+
+    /// Formats the settings in the syntax that [`Self::parse`] accepts.
+    pub fn to_pairs(&self) -> String {
+        let pair = |(name, value): (&str, &str)| match value.contains(',') {
+            true => format!("{name}=[{value}]"),
+            false => format!("{name}={value}"),
+        };
+        Vec::from_iter(self.iter().map(pair)).join(",")
+    }
+
     /// Formats the settings as lines of a `.properties` file.
     pub fn lines(&self) -> String {
         let lines = self.0.iter().map(|(name, value)| format!("{name}={value}"));

@@ -1,7 +1,7 @@
 //! A run against a compose cluster. The cluster is removed or restored however the run ends.
 
 use std::borrow::Cow;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use plimsoll_engine::exit::Exit;
@@ -16,6 +16,7 @@ use plimsoll_workloads::PipelineKind;
 use super::effective::EffectiveConfig;
 use super::extensions::Extensions;
 use super::plan::Plan;
+use super::series::{self, SharedCluster};
 use super::system::ResolvedSystem;
 use super::{RunResources, conclude, failure, run_workload};
 use crate::settings::Options;
@@ -33,10 +34,13 @@ pub fn run(
         name,
         instances: options.app_instances.into(),
     });
+    let overrides = options.compose_override.iter();
+    let overrides = Vec::from_iter(overrides.flat_map(|files| files.split(',').map(PathBuf::from)));
     let cluster = Cluster::up(
         file,
         &ClusterOptions {
             variables: &variables(options),
+            overrides: &overrides,
             service,
             storage_fault: config.find_fault(FaultKind::needs_node),
             disks: super::machines::disk_config(config, options.seed.unwrap_or(0)),
@@ -71,7 +75,29 @@ fn run_on(
     let topic = cluster
         .was_running
         .then(|| format!("plimsoll-{}", cluster.run_id));
-    let mut config = adapt_to_cluster(config, &cluster.layout(), topic)?;
+    let config = adapt_to_cluster(config, &cluster.layout(), topic)?;
+    let config = super::library::prepare(&restrict_faults(cluster, config)?, &mut system)?;
+    if cluster.was_running {
+        say!(
+            "writing to the new topic {}, which is kept",
+            config.options.topic
+        );
+    }
+    if !extensions.later_tests.is_empty() {
+        let mut plan = plan(cluster, config, system, extensions)?;
+        let exit = series::run(&mut plan, &Containers::new(cluster, Instances::default())?)?;
+        return cluster.down().map(|()| exit);
+    }
+    let mut plan = plan(cluster, config, system, extensions)?;
+    let result = execute(cluster, &mut plan);
+    let down = cluster.down();
+    let exit = result.and_then(|result| conclude::conclude(&mut plan, result));
+    let exit = exit.map_err(|error| failure::report_failure(&plan, error))?;
+    down.map(|()| exit)
+}
+
+/// Excludes the faults that would not work on these containers.
+fn restrict_faults(cluster: &Cluster, mut config: TestConfig) -> anyhow::Result<TestConfig> {
     let spares_nodes =
         config.scenario.is_none() && config.options.fault_target.role() == TargetRole::App;
     if spares_nodes && !config.options.can_isolate_instances() {
@@ -99,20 +125,7 @@ fn run_on(
             &reason,
         )?;
     }
-    let config = super::library::prepare(&config, &mut system)?;
-    let nemesis = nemesis(cluster, &config)?;
-    if cluster.was_running {
-        say!(
-            "writing to the new topic {}, which is kept",
-            config.options.topic
-        );
-    }
-    let mut plan = plan(cluster, config, system, extensions)?;
-    let result = execute(cluster, &mut plan, nemesis);
-    let down = cluster.down();
-    let exit = result.and_then(|result| conclude::conclude(&mut plan, result));
-    let exit = exit.map_err(|error| failure::report_failure(&plan, error))?;
-    down.map(|()| exit)
+    Ok(config)
 }
 
 /// Fills in the options that depend on the discovered nodes, and checks the others against them.
@@ -213,14 +226,8 @@ fn plan(
     })
 }
 
-fn execute(
-    cluster: &Cluster,
-    plan: &mut Plan<'_>,
-    nemesis: Box<dyn Nemesis>,
-) -> anyhow::Result<RunOutcome> {
+fn execute(cluster: &Cluster, plan: &mut Plan<'_>) -> anyhow::Result<RunOutcome> {
     plan.dir.write_json("test.json", &plan.test_json())?;
-    plan.dir.write_json("containers.json", &cluster.to_json())?;
-    cluster.interrupt.check()?;
     if plan.options().app_service.is_some() {
         let logs = plan.dir.path().join(super::instances::LOG_DIR);
         plan.instances = Instances::attach(
@@ -231,25 +238,54 @@ fn execute(
     } else {
         plan.prepare_instances(None)?;
     }
-    let nodes = NodeSet::from_containers(
-        cluster
-            .containers
-            .iter()
-            .map(|container| std::sync::Arc::new(container.clone()) as _)
-            .collect(),
-    )?
-    .with_instances(plan.instances.clone());
-    let resources = RunResources {
-        nodes: &nodes,
-        nemesis,
-        lab: None,
-        title: cluster.title()?,
-    };
-    let result = run_workload(plan, resources);
-    drop(nodes);
-    let saved = cluster
-        .save_logs(&plan.dir.nodes())
-        .context("saving the containers' logs");
+    let containers = Containers::new(cluster, plan.instances.clone())?;
+    let result = run_workload(plan, containers.resources(plan)?);
+    let saved = containers.save_evidence(plan);
     // The cause of a failed run matters more than its missing logs.
     result.and_then(|result| saved.map(|()| result))
+}
+
+/// A compose cluster whose containers are monitored.
+struct Containers<'a> {
+    cluster: &'a Cluster,
+    nodes: NodeSet,
+}
+
+impl<'a> Containers<'a> {
+    fn new(cluster: &'a Cluster, instances: Instances) -> anyhow::Result<Self> {
+        let containers = cluster.containers.iter();
+        let attached = containers.map(|container| std::sync::Arc::new(container.clone()) as _);
+        let nodes = NodeSet::from_containers(attached.collect())?.with_instances(instances);
+        Ok(Self { cluster, nodes })
+    }
+}
+
+impl SharedCluster for Containers<'_> {
+    fn adapt(&self, config: TestConfig) -> anyhow::Result<TestConfig> {
+        let adapted = adapt_to_cluster(&config, &self.cluster.layout(), None)?;
+        restrict_faults(self.cluster, adapted)
+    }
+
+    fn nodes(&self) -> &NodeSet {
+        &self.nodes
+    }
+
+    fn resources(&self, plan: &Plan<'_>) -> anyhow::Result<RunResources<'_>> {
+        let cluster = self.cluster;
+        plan.dir.write_json("containers.json", &cluster.to_json())?;
+        let nemesis = nemesis(cluster, &plan.config)?;
+        cluster.interrupt.check()?;
+        Ok(RunResources {
+            nodes: &self.nodes,
+            nemesis,
+            lab: None,
+            title: cluster.title()?,
+        })
+    }
+
+    fn save_evidence(&self, plan: &Plan<'_>) -> anyhow::Result<()> {
+        self.cluster
+            .save_logs(&plan.dir.nodes())
+            .context("saving the containers' logs")
+    }
 }

@@ -39,6 +39,8 @@ pub struct Extensions {
     /// A run directory that exists already, with its creation time.
     pub dir: Option<(RunDir, String)>,
     pub(super) workload: Option<WorkloadFactory>,
+    /// Tests that run afterward on the same cluster.
+    pub(super) later_tests: Vec<TestConfig>,
 }
 
 impl Extensions {

@@ -15,10 +15,12 @@ mod library;
 mod machines;
 mod pipeline;
 mod plan;
+mod processes;
 mod progress;
 mod proxy;
 mod report_settings;
 mod resolved;
+mod series;
 pub mod simulated;
 mod sizing;
 mod system;
@@ -27,12 +29,12 @@ mod txn;
 mod workloads;
 
 pub use extensions::Extensions;
-pub use resolved::ResolvedPlan;
+pub use resolved::{ClusterFacts, ResolvedPlan};
+pub use series::{can_share_cluster, test_series};
 pub use system::{ResolvedSystem, find};
 
 use std::borrow::Cow;
 use std::hash::{BuildHasher, Hasher};
-use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::Context;
@@ -42,7 +44,7 @@ use plimsoll_engine::journal::Recorder;
 use plimsoll_engine::runner::real;
 use plimsoll_engine::runner::real::Run;
 use plimsoll_engine::runner::{HarnessError, LiveChecker, RunOutcome};
-use plimsoll_engine::system::{NodeSet, System};
+use plimsoll_engine::system::{NodeSet, RunningNodes};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_nemesis::inject::{CompositeNemesis, Nemesis};
 use plimsoll_nemesis::lab::{Lab, LabError};
@@ -52,7 +54,6 @@ use self::effective::EffectiveConfig;
 use self::plan::Plan;
 use self::progress::Progress;
 use crate::descriptors;
-use crate::evidence;
 use crate::settings::NodeEnvironment;
 use crate::test_config::TestConfig;
 
@@ -128,6 +129,12 @@ fn run(
             layout.on_loopback(ports).map_err(anyhow::Error::msg)?
         }
     };
+    // A shared cluster outlives the first test, whose directory is sealed when it ends.
+    let is_shared = !extensions.later_tests.is_empty();
+    let nodes_dir = match is_shared {
+        true => dir.path().with_extension("cluster"),
+        false => dir.nodes(),
+    };
     let mut plan = Plan {
         extensions: std::mem::take(extensions),
         config: Cow::Borrowed(config),
@@ -136,58 +143,18 @@ fn run(
         proxy: None,
         system,
         seed,
-        layout: layout.in_dir(&std::path::absolute(dir.nodes())?),
+        layout: layout.in_dir(&std::path::absolute(&nodes_dir)?),
         started_utc,
         dir,
         network: lab.map_or("host loopback", |lab| lab.fabric().name()),
     };
     plan.dir.write_json("test.json", &plan.test_json())?;
-    run_processes(&mut plan, lab)
+    if is_shared {
+        return processes::run_series(&mut plan, lab, &nodes_dir);
+    }
+    processes::run(&mut plan, lab)
         .and_then(|result| conclude::conclude(&mut plan, result))
         .map_err(|error| failure::report_failure(&plan, error))
-}
-
-fn run_processes(plan: &mut Plan<'_>, lab: Option<&Lab>) -> anyhow::Result<RunOutcome> {
-    let nodes_dir = plan.dir.nodes();
-    let system: Arc<dyn System> = match plan.extensions.system.clone() {
-        Some(custom) => custom,
-        None => Arc::new(plan.system.instantiate(
-            &plan.layout,
-            &plan.broker_settings(),
-            std::path::absolute(&nodes_dir)?,
-        )),
-    };
-    plan.prepare_instances(lab)?;
-    let namespaces = Vec::from_iter(
-        plan.instances
-            .iter()
-            .filter_map(|instance| instance.netns()),
-    );
-    let _forwarding = plan.options().app_forward.listen_in(&namespaces)?;
-    let nodes = NodeSet::new(&system, &plan.layout, lab, &nodes_dir)?
-        .with_instances(plan.instances.clone())
-        .with_machines(plan.machine_setup());
-    let resources = RunResources {
-        nodes: &nodes,
-        nemesis: lab::nemesis(plan, lab)?,
-        lab,
-        title: system.describe(),
-    };
-    let result = run_workload(plan, resources);
-    let saved = match &result {
-        Ok(result) if result.aborted => Ok(()),
-        _ => save_evidence(plan, system.as_ref()),
-    };
-    let result = result?;
-    // The cause of a failed run matters more than its missing evidence.
-    match (&result.failure, saved) {
-        (None, Err(reason)) => Err(reason),
-        (Some(_), Err(reason)) => {
-            say!("plimsoll: {reason:#}");
-            Ok(result)
-        }
-        (_, Ok(())) => Ok(result),
-    }
 }
 
 /// The nodes, nemesis and network of a running test.
@@ -202,13 +169,25 @@ struct RunResources<'a> {
 /// Starts the nodes, runs the workload and stops the nodes.
 fn run_workload(plan: &mut Plan<'_>, resources: RunResources<'_>) -> anyhow::Result<RunOutcome> {
     let start = Instant::now();
-    let running = resources
-        .nodes
+    let _running = start_nodes(resources.nodes)?;
+    run_session(plan, resources, start)
+}
+
+fn start_nodes(nodes: &NodeSet) -> anyhow::Result<RunningNodes<'_>> {
+    nodes
         .start_all()
         .map_err(|error| match error.is::<UsageError>() {
             true => error,
             false => error.context("starting the nodes"),
-        })?;
+        })
+}
+
+/// Runs the workload on nodes that have been started. The history's times count from `start`.
+fn run_session(
+    plan: &mut Plan<'_>,
+    resources: RunResources<'_>,
+    start: Instant,
+) -> anyhow::Result<RunOutcome> {
     if plan.options().workload.uses_topics() && !plan.system.is_nats() {
         let reading = effective::preflight(plan, resources.nodes)?;
         let mut test = plan.test_json();
@@ -250,20 +229,7 @@ fn run_workload(plan: &mut Plan<'_>, resources: RunResources<'_>) -> anyhow::Res
     if let Some(lab) = resources.lab {
         lab::check_switch(lab, &mut result);
     }
-    drop(running);
     Ok(result)
-}
-
-/// Saves the records on the stopped nodes' disks for the report.
-fn save_evidence(plan: &Plan<'_>, system: &dyn System) -> anyhow::Result<()> {
-    let partitions = i32::from(plan.options().partitions);
-    let nodes = &plan.layout.nodes;
-    if let Some(disks) = evidence::read(system, nodes, &plan.options().topic, partitions) {
-        disks
-            .store(plan.dir.path())
-            .context("saving the disk evidence")?;
-    }
-    Ok(())
 }
 
 /// Returns a random seed of at most ten digits, so that it is easy to type.

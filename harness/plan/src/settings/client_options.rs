@@ -38,7 +38,8 @@ impl Options {
                 continue;
             };
             let rank = precedence(option).cmp(&precedence("client-config"));
-            if rank == Ordering::Greater {
+            // As in Kafka's tools, an option overrides a file.
+            if rank == Ordering::Greater || rank.is_eq() && self.client_config.is_from_file {
                 self.client_config.settings.remove(name);
                 continue;
             }
@@ -85,8 +86,11 @@ impl Options {
         if self.allow_unknown_config && self.client.is_library() {
             return Ok(());
         }
+        let is_unused =
+            |name| self.workload == WorkloadChoice::Log && names::is_consumer_only(name);
         let is_unknown = |name: &&String| names::known(&self.client).all(|known| known != *name);
-        let unknown = config.settings.keys().find(is_unknown);
+        let mut used = config.settings.keys().filter(|name| !is_unused(name));
+        let unknown = used.find(is_unknown);
         unknown.map_or(Ok(()), |name| Err(unknown_setting(name, &self.client)))
     }
 
@@ -94,7 +98,8 @@ impl Options {
         let is_log = self.workload == WorkloadChoice::Log;
         let reason = match name {
             "transactional.id" if is_log => "the log workload does not use transactions",
-            _ if is_log && names::is_consumer_only(name) => {
+            // One file often configures both kinds of client.
+            _ if is_log && names::is_consumer_only(name) && !self.client_config.is_from_file => {
                 "the log workload uses only the library's producer"
             }
             "transactional.id" | "group.id" | "group.instance.id" => {

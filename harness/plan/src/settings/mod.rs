@@ -24,6 +24,7 @@ mod txn;
 pub use choices::{Acks, FabricChoice, Firewall, FlushPolicy, Format, NodeEnvironment};
 pub use client_config::REQUEST_TIMEOUT_MS;
 pub(crate) use client_config::names::MAX_IN_FLIGHT;
+pub use client_config::names::is_consumer_only;
 pub use conflicts::STRICT_REQUIRES_ACKS;
 pub use matrix::Matrix;
 pub use mode::ModeChoice;

@@ -51,6 +51,8 @@ declare_options! {
         kafka_home: Option<PathBuf> => "kafka-home", parse::path, value("DIR");
         /// Kafka version that a scenario's upgrade steps install. Defaults to that of --system kafka
         upgrade_to: Option<String> => "upgrade-to", parse::kafka_version, value("VERSION");
+        /// Compose files to apply on top of the one in --system, as with `docker compose -f`
+        compose_override: Option<String> => "compose-override", parse::command, value("FILE,...");
         /// Enable known bugs in the built-in broker. `plimsoll zoo` lists them
         bug: Option<String> => "bug", parse::bugs, value("NAME,...");
     }
@@ -70,6 +72,8 @@ declare_options! {
         mode: ModeChoice = "isr" => "mode", ModeChoice::parse, value("MODE");
         /// Number of topic partitions
         partitions: u16 = "4" => "partitions", number::<u16>(1..=1000), value("N");
+        /// Default to the brokers' default.replication.factor and num.partitions
+        cluster_defaults: bool => "cluster-defaults", boolean, flag();
         /// Name of the topic, which must not exist yet
         topic: String = "log" => "topic", parse::topic, value("NAME");
         /// Allow out-of-sync replicas to become leader. Sets unclean.leader.election.enable

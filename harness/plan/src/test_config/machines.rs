@@ -111,6 +111,9 @@ impl TestConfig {
     }
 
     fn process_conflict(&self) -> Option<String> {
+        if self.options.compose_override.is_some() {
+            return Some("--compose-override requires --system compose:FILE".to_owned());
+        }
         let nodes = self.options.nodes;
         if let Some(racks) = self.options.racks.filter(|racks| *racks > nodes) {
             return Some(format!(

@@ -20,7 +20,7 @@ mod storage;
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddrV4;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -74,6 +74,8 @@ command = ["docker"]
 pub struct ClusterOptions<'a> {
     /// Extra variables for interpolation in the file.
     pub variables: &'a [(String, String)],
+    /// Files that are applied on top of the main one.
+    pub overrides: &'a [PathBuf],
     /// The application's service, whose containers are created but not started.
     pub service: Option<AppService<'a>>,
     /// The name of a planned fault that replaces containers or acts on their storage.
@@ -113,6 +115,10 @@ impl Cluster {
             "--system compose:{}: there is no such file",
             file.display()
         );
+        if let Some(missing) = options.overrides.iter().find(|file| !file.is_file()) {
+            let message = format!("--compose-override {}: no such file", missing.display());
+            bail!(usage_error(&message));
+        }
         let file = &std::path::absolute(file)?;
         let locked_file = lock_file(file)?;
         let existing = project::existing_containers()?;
@@ -224,6 +230,7 @@ impl Cluster {
             json!({
                 "name": spec.name, "container": member.container.name, "image": member.container.image,
                 "addresses": member.container.addresses, "gateway": spec.addr, "ports": member.planes(),
+                "service": member.container.service(), "setting_prefix": setting_prefix(member),
             })
         };
         json!({ "was_running": self.was_running, "nodes": Vec::from_iter(self.topology.nodes.iter().map(node)) })
@@ -293,6 +300,8 @@ impl Cluster {
             // An instance listens on no known port, but probes toward it need one.
             ports.extend(ports.first().cloned());
         }
+        // An earlier test on this cluster may have built one.
+        self.helper.call::<()>(Request::RemoveOverlay)?;
         self.helper
             .call::<()>(Request::BuildOverlay(nodes, ports))
             .context("preparing the containers for network faults")?;
@@ -338,6 +347,7 @@ impl ClusterOptions<'_> {
         let conflict = match (self.service, self.storage_fault) {
             (Some(_), _) => "--app-service would feed test records to".to_owned(),
             (_, Some(fault)) => format!("the {fault} fault could damage the data of"),
+            _ if !self.overrides.is_empty() => "--compose-override cannot change".to_owned(),
             _ => return Ok(()),
         };
         bail!(usage_error(&format!(
@@ -357,6 +367,16 @@ impl ClusterOptions<'_> {
             None => Ok(()),
         }
     }
+}
+
+/// Returns the prefix of the variables from which a Kafka container takes its settings.
+fn setting_prefix(member: &Member) -> Option<&'static str> {
+    let has_settings = |prefix: &&str| {
+        let names = ["LISTENERS", "ADVERTISED_LISTENERS", "PROCESS_ROLES"];
+        let mut variables = names.iter().map(|name| format!("{prefix}{name}"));
+        variables.any(|name| member.container.environment.contains_key(&name))
+    };
+    ["KAFKA_CFG_", "KAFKA_"].into_iter().find(has_settings)
 }
 
 /// Serializes runs of one compose file, which would otherwise compete for its ports or cluster.

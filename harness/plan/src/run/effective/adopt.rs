@@ -18,7 +18,7 @@ const DEFAULT_SESSION_MS: u64 = 9_000;
 const DEFAULT_REPLICA_LAG_MS: u64 = 30_000;
 
 impl EffectiveConfig {
-    pub(super) fn uses_zookeeper(&self) -> bool {
+    pub fn uses_zookeeper(&self) -> bool {
         let is_set = |name| values::<String>(&self.brokers, name).next().is_some();
         is_set("zookeeper.connect") && !is_set("process.roles")
     }
@@ -111,6 +111,9 @@ impl EffectiveConfig {
     /// Takes the topic settings that no option sets from the cluster's defaults, the weakest if nodes
     /// differ. They are then set on the topic, so that they hold whichever node leads.
     pub(super) fn inherit_topic_defaults(&self, config: &mut TestConfig) -> Result<(), String> {
+        if config.options.cluster_defaults {
+            self.inherit_topic_size(config);
+        }
         if !config.is_set("unclean-elections") {
             config.options.unclean_elections =
                 values(self.controller_settings(), UNCLEAN_ELECTIONS).any(|on: bool| on);
@@ -126,6 +129,27 @@ impl EffectiveConfig {
             ));
         }
         Ok(())
+    }
+
+    fn inherit_topic_size(&self, config: &mut TestConfig) {
+        let options = &mut config.options;
+        for (option, name, value) in [
+            ("partitions", "num.partitions", &mut options.partitions),
+            (
+                "replication-factor",
+                "default.replication.factor",
+                &mut options.replication_factor,
+            ),
+        ] {
+            if !config.overrides.contains(option) {
+                *value = values(&self.brokers, name).min().unwrap_or(*value);
+            }
+        }
+    }
+
+    /// Returns the replication factor with which the brokers create `__consumer_offsets`.
+    pub fn offsets_replication_factor(&self) -> Option<u16> {
+        values(&self.brokers, "offsets.topic.replication.factor").min()
     }
 
     /// Returns the largest default for `flush.messages` among the brokers.

@@ -151,7 +151,7 @@ impl DisposableProject {
             model: Value::Null,
             guard: Arc::clone(guard),
         };
-        project.model = project.resolve(interrupt)?;
+        project.model = project.resolve(options.overrides, interrupt)?;
         let taken: Vec<&str> = existing.iter().map(|it| it.name.as_str()).collect();
         let copies = isolate::isolate(&mut project.model, &taken, |paths| {
             scratch::copy(name, paths)
@@ -227,9 +227,12 @@ impl DisposableProject {
     }
 
     /// Lets Compose resolve `.env`, anchors, `extends`, `include` and relative paths.
-    fn resolve(&self, interrupt: &Interrupt) -> anyhow::Result<Value> {
+    fn resolve(&self, overrides: &[PathBuf], interrupt: &Interrupt) -> anyhow::Result<Value> {
         let mut command = self.compose();
-        command.arg("--file").arg(&self.file).arg("config");
+        for file in [&self.file].into_iter().chain(overrides) {
+            command.arg("--file").arg(std::path::absolute(file)?);
+        }
+        command.arg("config");
         let call = Call::start(command, "compose config").context(
             "neither `docker compose` nor `docker-compose` is available; install Docker Compose",
         )?;
