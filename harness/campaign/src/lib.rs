@@ -2,6 +2,7 @@
 //!
 //! | Campaign | Chooses runs by | Resumable | Shardable |
 //! |---|---|---|---|
+//! | [`audit`] | incident catalog and its results | yes | no |
 //! | [`compare`] | configuration and seed | yes | yes |
 //! | [`soak`] | weighted suite | yes | yes |
 //! | [`explore`] | search strategy | no | yes |
@@ -14,6 +15,7 @@
 #[macro_use]
 extern crate plimsoll_report;
 
+pub mod audit;
 pub mod cap;
 pub mod compare;
 pub mod engine;

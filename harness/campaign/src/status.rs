@@ -1,4 +1,4 @@
-//! Shows the progress of a soak or comparison without modifying its directory.
+//! Shows the progress of an audit, soak or comparison without modifying its directory.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use plimsoll_engine::usage::UsageError;
 use plimsoll_report::escape::printable;
 
 use crate::engine::{Manifest, Progress};
-use crate::{compare, soak};
+use crate::{audit, compare, soak};
 
 const RESULTS: &str = "results";
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -67,8 +67,11 @@ fn read_progress(dir: &Path) -> anyhow::Result<Progress> {
         soak::progress(dir)
     } else if compare::CompareManifest::exists(dir) {
         compare::progress(dir)
+    } else if audit::AuditManifest::exists(dir) {
+        audit::progress(dir)
     } else {
-        let advice = "pass a directory created by `plimsoll soak` or `plimsoll compare`";
+        let advice =
+            "pass a directory created by `plimsoll audit`, `plimsoll soak` or `plimsoll compare`";
         Err(UsageError(format!("no campaign in {}; {advice}", dir.display())).into())
     }
 }

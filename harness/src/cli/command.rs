@@ -29,6 +29,9 @@ impl Cli {
 /// A subcommand with its arguments.
 #[derive(Debug, Subcommand)]
 pub enum Command {
+    /// Find out which incidents a setup survives, and verify the settings that fix the rest
+    #[command(after_help = examples::AUDIT)]
+    Audit(super::audit::AuditArgs),
     /// Run a cluster under faults and check its guarantees
     #[command(after_help = examples::TEST)]
     Test(TestArgs),
@@ -65,7 +68,7 @@ pub enum Command {
     /// Convert a history between JSON lines and Jepsen's EDN
     #[command(after_help = examples::CONVERT)]
     Convert(crate::convert::ConvertArgs),
-    /// Show the progress of a soak or comparison
+    /// Show the progress of an audit, soak or comparison
     #[command(after_help = examples::STATUS)]
     Status(super::status::StatusArgs),
     /// Check this machine's prerequisites, or whether a running broker can be tested
@@ -74,6 +77,9 @@ pub enum Command {
     /// Run one node of the built-in broker
     #[command(after_help = examples::BROKER)]
     Broker(Box<plimsoll_broker::server::BrokerArgs>),
+    /// Run several tests on one cluster
+    #[command(hide = true)]
+    Series { tests: String },
     /// Serve a compose run from inside its helper container
     #[command(hide = true)]
     ComposeHelper,

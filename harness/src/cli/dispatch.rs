@@ -15,6 +15,8 @@ impl Cli {
         }
         match self.command {
             Command::Test(args) => index::test(&args.overrides),
+            Command::Audit(args) => args.run(),
+            Command::Series { tests } => super::series::run(&tests),
             Command::Compare(args) => args.run(),
             Command::Cap(args) => args.run(),
             Command::Explore(args) => args.run(),

@@ -2,12 +2,20 @@
 
 pub const ALL: &str = "\
 Examples:
+  plimsoll audit            find out which incidents a setup survives, and what to change
   plimsoll test             test three brokers under kills, pauses and network partitions
   plimsoll test --acks 1    measure what acks=1 loses when leaders change
   plimsoll doctor           check this machine's prerequisites
 
 Exit codes: 0 valid, 1 violation, 2 unknown, 3 harness failure, 4 a soak missed a known bug,
 64 usage error. Run `plimsoll COMMAND --help` for options and more examples.";
+
+pub const AUDIT: &str = "\
+Examples:
+  plimsoll audit
+  plimsoll audit --system compose:docker-compose.yml --replication-factor 3
+  plimsoll audit --system kafka --client java --client-config producer.properties
+  plimsoll audit --max-downtime 20s --baseline audit.json --no-reruns";
 
 pub const TEST: &str = "\
 Examples:

@@ -1,6 +1,7 @@
 //! The command line: parses arguments, runs a subcommand and reports errors.
 
 pub mod args;
+mod audit;
 mod cap;
 mod command;
 mod compare;
@@ -14,6 +15,7 @@ mod merge;
 #[cfg(test)]
 mod reference;
 mod scenario;
+mod series;
 mod shrink;
 mod soak;
 mod status;

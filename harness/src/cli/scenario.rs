@@ -10,7 +10,7 @@ use crate::test_config::TestConfig;
 use crate::usage::UsageError;
 use crate::walkthrough::{self, isr_recovery};
 use plimsoll_nemesis::faults::FaultKind;
-use plimsoll_plan::scenario::{BUILT_IN, Scenario};
+use plimsoll_plan::scenario::{BUILT_IN, INCIDENTS, Scenario};
 
 /// Arguments of `plimsoll scenario`.
 #[derive(Debug, Args)]
@@ -79,6 +79,10 @@ fn list() -> anyhow::Result<String> {
             None => String::new(),
         };
         text += &row(name, &(scenario.title + &note));
+    }
+    text += "\nIncidents of `plimsoll audit`:\n";
+    for (name, file) in INCIDENTS {
+        text += &row(name, &Scenario::parse(name, file)?.title);
     }
     text += "\nWalkthroughs (built-in broker only; they print each replica after every step):\n";
     text += &row(

@@ -1,6 +1,5 @@
 //! The stored form of a comparison: `plan.json`, `runs.jsonl` and the `runs` directory.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use plimsoll_plan::settings::{Matrix, shell_quote};
@@ -44,17 +43,6 @@ impl CompareManifest {
             matrix,
             runs,
         }
-    }
-
-    /// Returns an unused path in `parent`, named after the start time.
-    pub fn unused_dir(&self, parent: &Path) -> PathBuf {
-        let stamp = self.header.started_utc.replace(['-', ':'], "");
-        let (mut path, mut suffix) = (parent.join(format!("{stamp}-compare")), 1);
-        while path.exists() {
-            suffix += 1;
-            path = parent.join(format!("{stamp}-compare-{suffix}"));
-        }
-        path
     }
 
     /// Returns the shell command that repeats the comparison.
@@ -103,30 +91,10 @@ impl Resumable for CompareManifest {
     }
 }
 
-impl CompareDir {
-    /// Returns the parent of the run directories.
-    pub fn runs_dir(&self) -> PathBuf {
-        self.path().join("runs")
-    }
-
-    /// Removes the run directories that have no verdict.
-    pub fn remove_unfinished_runs(&self) {
-        for run in fs::read_dir(self.runs_dir())
-            .into_iter()
-            .flatten()
-            .flatten()
-        {
-            let is_run = run.file_type().is_ok_and(|kind| kind.is_dir());
-            if is_run && !run.path().join("verdict.json").exists() {
-                // A leftover directory only wastes space.
-                let _ = fs::remove_dir_all(run.path());
-            }
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     #[test]

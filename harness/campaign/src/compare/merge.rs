@@ -33,7 +33,10 @@ struct ShardCell {
 pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Exit> {
     let shards = Shards::<CompareManifest>::load(paths)?;
     let comparison = Comparison::new(&shards.merged)?;
-    let dir = CompareDir::create(&shards.merged.unused_dir(out), shards.merged.clone())?;
+    let dir = CompareDir::create(
+        &shards.merged.header.unused_dir(out, "compare"),
+        shards.merged.clone(),
+    )?;
     let mut records = Vec::new();
     for mut record in shards.records(dir.path())? {
         // A seed is absent if `--runs` was lowered on resume.

@@ -116,7 +116,7 @@ fn open(options: &CompareOptions) -> anyhow::Result<(Comparison, CompareDir)> {
     let path = options
         .out
         .clone()
-        .unwrap_or_else(|| manifest.unused_dir(Path::new("results")));
+        .unwrap_or_else(|| manifest.header.unused_dir(Path::new("results"), "compare"));
     Ok((
         Comparison::new(&manifest)?,
         CompareDir::create(&path, manifest)?,

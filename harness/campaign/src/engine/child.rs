@@ -3,16 +3,17 @@
 //! The child never outlives the calling thread. Its output is read while it runs, so it cannot
 //! block on a full pipe.
 
-use std::io::{self, Read};
+use std::io::{self, BufReader, Read};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{ChildStdout, Command, Stdio};
 use std::sync::atomic::AtomicBool;
 use std::thread::Builder;
 use std::time::Duration;
 
 use plimsoll_checkers::StoredVerdict;
 use plimsoll_engine::enter::own_exe;
+use plimsoll_engine::exit::Exit;
 use plimsoll_engine::system::die_with_parent;
 use plimsoll_plan::settings::Overrides;
 use serde::Serialize;
@@ -55,7 +56,7 @@ pub fn run_child<T: Serialize + DeserializeOwned>(
         command.arg("test").args(overrides.to_args());
         // The index lists the campaign instead of its runs.
         command.env(crate::index::DISABLE_VARIABLE, "1");
-        anyhow::Ok(capture(&mut command, timeout, interrupted)?)
+        anyhow::Ok(capture(&mut command, timeout, interrupted, read_all)?)
     };
     match run() {
         Ok(output) => ChildRun {
@@ -69,10 +70,77 @@ pub fn run_child<T: Serialize + DeserializeOwned>(
     }
 }
 
+/// The reason that a run of a series has no verdict.
+#[derive(Debug)]
+pub struct SeriesError {
+    /// The child's error message.
+    pub reason: String,
+    /// Whether the child rejected the run's options.
+    pub is_usage: bool,
+}
+
+/// Runs tests on one cluster, and calls `on_verdict` as each one ends. The series may end early
+/// without an error, if the cluster did not recover.
+///
+/// # Errors
+/// If the test after the last verdict failed.
+pub fn run_series<T: Serialize + DeserializeOwned>(
+    tests: &[Overrides],
+    out: &Path,
+    interrupted: &AtomicBool,
+    on_verdict: &mut (dyn FnMut(StoredVerdict<T>) + Send),
+) -> Result<(), SeriesError> {
+    let with_output = |test: &Overrides| {
+        test.clone()
+            .with("out", out.display())
+            .with("format", "json")
+    };
+    let mut count = 0;
+    let read = |pipe| {
+        let mut pipe = BufReader::new(pipe);
+        let verdicts = serde_json::Deserializer::from_reader(&mut pipe).into_iter();
+        for verdict in verdicts.map_while(Result::ok) {
+            count += 1;
+            on_verdict(verdict);
+        }
+        read_tail(Some(pipe), 0)
+    };
+    let run = || {
+        let tests = serde_json::to_string(&Vec::from_iter(tests.iter().map(with_output)))?;
+        let mut command = Command::new(own_exe()?);
+        anyhow::Ok(capture(
+            command.args(["series", &tests]),
+            None,
+            interrupted,
+            read,
+        )?)
+    };
+    let output = run().map_err(|error| SeriesError {
+        reason: format!("cannot run plimsoll: {error:#}"),
+        is_usage: false,
+    })?;
+    let exit = match output.termination {
+        Termination::Exited(status) => status.code().and_then(Exit::from_code),
+        _ => None,
+    };
+    match exit {
+        Some(Exit::Valid | Exit::Violation | Exit::Unknown) if count > 0 => Ok(()),
+        _ => Err(SeriesError {
+            reason: output.cause().to_owned(),
+            is_usage: exit == Some(Exit::Usage),
+        }),
+    }
+}
+
+fn read_all(pipe: ChildStdout) -> Vec<u8> {
+    read_tail(Some(pipe), usize::MAX)
+}
+
 fn capture(
     command: &mut Command,
     timeout: Option<Duration>,
     interrupted: &AtomicBool,
+    read_stdout: impl FnOnce(ChildStdout) -> Vec<u8> + Send,
 ) -> io::Result<ChildOutput> {
     // A separate process group keeps the terminal's Ctrl-C from reaching the child.
     command
@@ -84,7 +152,8 @@ fn capture(
     let mut child = command.spawn()?;
     let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
     std::thread::scope(|scope| {
-        let stdout = Builder::new().spawn_scoped(scope, || read_tail(stdout, usize::MAX));
+        let stdout =
+            Builder::new().spawn_scoped(scope, || stdout.map(read_stdout).unwrap_or_default());
         let stderr = Builder::new().spawn_scoped(scope, || read_tail(stderr, STDERR_TAIL_BYTES));
         if stdout.is_err() || stderr.is_err() {
             // Leaving the scope joins the other reader, which ends only when the child does.
@@ -118,6 +187,15 @@ fn read_tail(pipe: Option<impl Read>, max_bytes: usize) -> Vec<u8> {
 }
 
 impl ChildOutput {
+    /// Returns the error message, without the progress output before it or the usage after it.
+    fn cause(&self) -> &str {
+        let stderr = self.stderr.as_str();
+        match stderr.rsplit_once("\n\nUsage: ") {
+            Some((error, _)) => error.split_once("error: ").map_or(error, |(_, it)| it),
+            None => stderr.split_once("plimsoll: ").map_or(stderr, |(_, it)| it),
+        }
+    }
+
     fn verdict<T: Serialize + DeserializeOwned>(&self) -> Result<StoredVerdict<T>, String> {
         let stderr = self.stderr.as_str();
         match self.termination {
@@ -130,11 +208,7 @@ impl ChildOutput {
                 if error.is_data() {
                     return format!("cannot parse the verdict: {error}");
                 }
-                // Skip any progress output before the error message.
-                let cause = stderr
-                    .split_once("plimsoll: ")
-                    .map_or(stderr, |(_, cause)| cause);
-                format!("{cause} ({status})")
+                format!("{} ({status})", self.cause())
             }),
         }
     }
@@ -152,6 +226,7 @@ mod tests {
             Command::new("sh").args(["-c", script]),
             timeout,
             &interrupted.into(),
+            read_all,
         )
         .expect(script)
     }

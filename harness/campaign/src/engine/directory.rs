@@ -98,6 +98,26 @@ impl<M: Resumable> CampaignDir<M> {
         &self.path
     }
 
+    /// Returns the parent of the run directories.
+    pub fn runs_dir(&self) -> PathBuf {
+        self.path().join("runs")
+    }
+
+    /// Removes the run directories that have no verdict.
+    pub fn remove_unfinished_runs(&self) {
+        for run in fs::read_dir(self.runs_dir())
+            .into_iter()
+            .flatten()
+            .flatten()
+        {
+            let is_run = run.file_type().is_ok_and(|kind| kind.is_dir());
+            if is_run && !run.path().join("verdict.json").exists() {
+                // A leftover directory only wastes space.
+                let _ = fs::remove_dir_all(run.path());
+            }
+        }
+    }
+
     /// Returns the completed runs.
     pub fn records(&self) -> anyhow::Result<Vec<M::Record>> {
         read_log::<M>(&self.path)

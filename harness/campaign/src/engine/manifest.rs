@@ -41,6 +41,17 @@ impl Header {
             incomplete_shards: Vec::new(),
         }
     }
+
+    /// Returns an unused path in `parent`, named after the start time and `command`.
+    pub fn unused_dir(&self, parent: &Path, command: &str) -> PathBuf {
+        let name = format!("{}-{command}", self.started_utc.replace(['-', ':'], ""));
+        let (mut path, mut suffix) = (parent.join(&name), 1);
+        while path.exists() {
+            suffix += 1;
+            path = parent.join(format!("{name}-{suffix}"));
+        }
+        path
+    }
 }
 
 /// The names and values of the parameters on which all shards of a campaign must agree.

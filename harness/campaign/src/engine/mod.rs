@@ -12,7 +12,7 @@ mod pool;
 mod shards;
 mod wait;
 
-pub use self::child::{ChildRun, run_child};
+pub use self::child::{ChildRun, SeriesError, run_child, run_series};
 pub(crate) use self::directory::{CampaignDir, Progress, Resumable, parse_log, read_log};
 pub use self::interrupt::interrupt_flag;
 pub(crate) use self::manifest::{

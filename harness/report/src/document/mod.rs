@@ -126,6 +126,8 @@ pub enum Block {
     Table(Table),
     /// A label and a command or path to copy. The terminal does not wrap it.
     Command(String, String),
+    /// A caption and the lines of a file to copy. The terminal does not wrap them.
+    Listing(String, String),
     /// Subsections, side by side in HTML if there is room.
     Columns(Vec<Section>),
     /// A collapsed subsection. Shown only in HTML.
@@ -139,6 +141,7 @@ impl Block {
         match self {
             Self::Heading(item) => item.text.is_empty(),
             Self::Paragraph(text) | Self::Note(text) | Self::Command(_, text) => text.is_empty(),
+            Self::Listing(_, text) => text.is_empty(),
             Self::List(items) => items.is_empty(),
             Self::Metrics(facts) | Self::Settings(facts) | Self::Facts(facts) => facts.is_empty(),
             Self::Table(table) => table.rows.is_empty(),

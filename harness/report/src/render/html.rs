@@ -131,6 +131,7 @@ impl Render for Block {
             Self::Facts(facts) => definition_list("facts", facts),
             Self::Table(table) => table.render(),
             Self::Command(label, text) => command(label, text),
+            Self::Listing(caption, text) => listing(caption, text),
             Self::Columns(parts) => html! { div.columns { (sections(parts)) } },
             Self::Details(section) => html! {
                 details { summary { (section.title) } (blocks(&section.blocks)) }
@@ -151,6 +152,17 @@ impl Render for Item {
 
 fn definition_list(class: &str, facts: &[Fact]) -> Markup {
     html! { dl.(class) { @for fact in facts { div { dt { (fact.name) } dd { (fact.value) } } } } }
+}
+
+fn listing(caption: &str, text: &str) -> Markup {
+    let id = BuildHasherDefault::<DefaultHasher>::new().hash_one(text);
+    html! {
+        p { (caption) }
+        div.cmd role="group" aria-label=(caption) {
+            pre id={ "listing-" (id) } { (text) }
+            button.js-only data-copy={ "#listing-" (id) } aria-live="polite" { "Copy" }
+        }
+    }
 }
 
 fn command(label: &str, text: &str) -> Markup {

@@ -42,7 +42,9 @@ fn block(block: &Block) -> String {
         Block::Settings(settings) => join(settings.iter().map(setting), ", "),
         Block::Facts(facts) => join(facts.iter().map(fact), "\n"),
         Block::Table(content) => table(content),
-        Block::Command(label, text) => format!("{}:\n\n{}", escape(label), code_block(text)),
+        Block::Command(label, text) | Block::Listing(label, text) => {
+            format!("{}:\n\n{}", escape(label), code_block(text))
+        }
         Block::Columns(sections) => join(sections.iter().map(section), "\n\n"),
         Block::Details(_) | Block::Figure(_) => String::new(),
     }

@@ -72,6 +72,16 @@ fn block(block: &Block, columns: usize) -> String {
         Block::Facts(facts) => facts.iter().map(|fact| bullet(&pair(fact))).collect(),
         Block::Table(content) => split_table(content, columns),
         Block::Command(label, text) => format!("{:<8} {text}\n", format!("{label}:")),
+        Block::Listing(caption, text) => {
+            let lines = text
+                .lines()
+                .map(|line| format!("    {}\n", printable(line)));
+            format!(
+                "\n{}\n{}",
+                paragraph(caption, columns),
+                String::from_iter(lines)
+            )
+        }
         Block::Columns(parts) => format!("\n{}", sections(parts, columns)),
         Block::Details(_) | Block::Figure(_) => String::new(),
     }

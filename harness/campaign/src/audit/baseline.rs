@@ -1,0 +1,83 @@
+//! Compares an audit with an earlier one, so that only regressions fail it.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use plimsoll_engine::usage::UsageError;
+use plimsoll_report::numbers::outage_ms;
+use serde::Deserialize;
+
+use super::gate::{Status, Summary};
+use super::output::JSON_FILE;
+use crate::engine::read_text;
+
+/// The results of an earlier audit, by incident.
+pub type Baseline = BTreeMap<String, Summary>;
+
+/// A failover's duration depends on where in its session a broker fails, and on the machine's load.
+const DOWNTIME_FACTOR: u64 = 2;
+const DOWNTIME_MARGIN_MS: u64 = 3000;
+
+#[derive(Deserialize)]
+struct AuditFile {
+    incidents: Vec<Entry>,
+}
+
+#[derive(Deserialize)]
+struct Entry {
+    name: String,
+    #[serde(flatten)]
+    summary: Summary,
+}
+
+/// Reads an audit's directory, or its `audit.json`.
+pub fn read(path: &Path) -> Result<Baseline, UsageError> {
+    let file = match path.is_dir() {
+        true => path.join(JSON_FILE),
+        false => path.to_owned(),
+    };
+    let parsed = read_text(&file).and_then(|text| Ok(serde_json::from_str::<AuditFile>(&text)?));
+    let audit = parsed.map_err(|error| {
+        UsageError(format!(
+            "--baseline {}: {error:#}; pass the directory of an audit, or its {JSON_FILE}",
+            path.display()
+        ))
+    })?;
+    let entries = audit.incidents.into_iter();
+    Ok(entries.map(|entry| (entry.name, entry.summary)).collect())
+}
+
+/// Describes how `now` is worse than `before`. The size of a known loss varies between runs, so it
+/// is not compared.
+pub fn regression(before: Option<&Summary>, now: &Summary) -> Option<String> {
+    let mut failures = now.failures.iter();
+    if let Some(new) = failures.find(|it| before.is_none_or(|before| !before.has(it.kind))) {
+        return Some(new.message.clone());
+    }
+    let before = before?;
+    if now.status == Status::NotApplicable && before.status == Status::Survived {
+        return Some("it survived in the baseline, and can no longer be tested".to_owned());
+    }
+    let downtimes = [
+        (
+            "producer",
+            before.producer_downtime_ms,
+            now.producer_downtime_ms,
+        ),
+        (
+            "consumer",
+            before.consumer_downtime_ms,
+            now.consumer_downtime_ms,
+        ),
+    ];
+    downtimes.into_iter().find_map(|(who, before_ms, now_ms)| {
+        let limit_ms = before_ms?
+            .saturating_mul(DOWNTIME_FACTOR)
+            .saturating_add(DOWNTIME_MARGIN_MS);
+        let is_comparable = now.status != Status::Inconclusive;
+        (is_comparable && now_ms? > limit_ms).then(|| {
+            let [before, now] = [before_ms, now_ms].map(outage_ms);
+            format!("{who} downtime rose from {before} to {now}")
+        })
+    })
+}

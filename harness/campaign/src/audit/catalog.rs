@@ -1,0 +1,67 @@
+//! The incidents of an audit. Each is a bundled scenario in `harness/scenarios/audit`.
+
+use std::path::Path;
+
+use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_plan::scenario::{self, INCIDENT_PREFIX};
+
+/// The incident whose latency and downtime show what a change costs. It does not use FUSE, where
+/// syncing is free, and it always runs on a new cluster.
+pub const REFERENCE: &str = "broker-crash";
+/// The incident that needs a consumer group.
+pub const COORDINATOR_LOSS: &str = "coordinator-loss";
+/// The incident in which the ISR shrinks to the leader.
+pub const LAGGING_FOLLOWERS: &str = "lagging-followers";
+/// The incident that erases every page cache at once.
+pub const POWER_OUTAGE: &str = "power-outage";
+/// The incident that needs `broker.rack`.
+pub const RACK_OUTAGE: &str = "rack-outage";
+
+/// Each name with its typical duration relative to the others, in execution order. Incidents that
+/// can share a cluster are adjacent, and those most likely to end a series come last in it.
+const CATALOG: [(&str, u32); 12] = [
+    (REFERENCE, 5),
+    ("long-pause", 2),
+    ("isolated-leader", 2),
+    ("controller-loss", 3),
+    ("rolling-restart", 5),
+    (RACK_OUTAGE, 2),
+    (COORDINATOR_LOSS, 5),
+    ("disk-replacement", 5),
+    ("full-disk", 3),
+    ("power-loss", 3),
+    (LAGGING_FOLLOWERS, 6),
+    (POWER_OUTAGE, 3),
+];
+
+/// Returns the names of all incidents, in execution order.
+pub fn incident_names() -> impl Iterator<Item = &'static str> {
+    CATALOG.into_iter().map(|(name, _)| name)
+}
+
+/// Returns the incidents in `only`, or else all, without those in `skip`.
+pub fn select(only: &[String], skip: &[String]) -> Result<Vec<String>, UsageError> {
+    let mut names = Vec::from_iter(incident_names().map(str::to_owned));
+    names.retain(|name| (only.is_empty() || only.contains(name)) && !skip.contains(name));
+    match names.is_empty() {
+        true => Err(usage_error("--skip leaves no incident to run")),
+        false => Ok(names),
+    }
+}
+
+/// Returns the value of `--scenario` that runs `incident`.
+pub fn scenario_name(incident: &str) -> String {
+    format!("{INCIDENT_PREFIX}{incident}")
+}
+
+/// Returns a one-line description.
+pub fn title(incident: &str) -> String {
+    let scenario = scenario::find(Path::new(&scenario_name(incident)));
+    scenario.map(|it| it.title).unwrap_or_default()
+}
+
+/// Returns the typical duration of `incident` relative to the others.
+pub fn weight(incident: &str) -> u32 {
+    let entry = CATALOG.iter().find(|(name, _)| *name == incident);
+    entry.map_or(1, |(_, weight)| *weight)
+}

@@ -1,0 +1,281 @@
+//! A change to one setting: how to apply it to a trial, and how to print it for the user.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use plimsoll_plan::run::ClusterFacts;
+use plimsoll_plan::settings::config_names::{
+    BROKER_FLUSH, BROKER_SESSION, MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS, ZOOKEEPER_SESSION,
+};
+use plimsoll_plan::settings::{Options, Overrides};
+use plimsoll_systems::SystemChoice;
+use serde::{Deserialize, Serialize};
+
+use super::subject::edit_pairs;
+
+const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
+
+/// A setting and its new value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Change {
+    AcksAll,
+    Idempotence,
+    ReplicationFactor(u16),
+    MinInsync(u16),
+    CleanElections,
+    EligibleLeaderReplicas,
+    OffsetsReplicationFactor(u16),
+    BrokerSessionMs(u64),
+    ZookeeperSessionMs(u64),
+    SyncBatches,
+}
+
+/// Where the user makes a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Scope {
+    Producer,
+    Topic,
+    Broker,
+    /// A feature level, which `kafka-features` sets.
+    Feature,
+}
+
+impl Change {
+    /// Returns Kafka's name for the setting, and the value.
+    pub fn property(self) -> (&'static str, String) {
+        let property = |name, value: &dyn ToString| (name, value.to_string());
+        match self {
+            Self::AcksAll => property("acks", &"all"),
+            Self::Idempotence => property("enable.idempotence", &true),
+            Self::ReplicationFactor(count) => property("replication.factor", &count),
+            Self::MinInsync(count) => property(MIN_INSYNC, &count),
+            Self::CleanElections => property(UNCLEAN_ELECTIONS, &false),
+            Self::EligibleLeaderReplicas => property("eligible.leader.replicas.version", &1),
+            Self::OffsetsReplicationFactor(count) => property(OFFSETS_REPLICAS, &count),
+            Self::BrokerSessionMs(ms) => property(BROKER_SESSION, &ms),
+            Self::ZookeeperSessionMs(ms) => property(ZOOKEEPER_SESSION, &ms),
+            Self::SyncBatches => property(TOPIC_FLUSH, &1),
+        }
+    }
+
+    /// Returns the name of the setting, or of its default, in `server.properties`.
+    fn broker_name(self) -> Option<&'static str> {
+        match self {
+            Self::AcksAll | Self::Idempotence | Self::EligibleLeaderReplicas => None,
+            Self::ReplicationFactor(_) => Some("default.replication.factor"),
+            Self::SyncBatches => Some(BROKER_FLUSH),
+            _ => Some(self.property().0),
+        }
+    }
+
+    /// Returns the test option that makes the change, and its value.
+    pub fn option(self) -> Option<(&'static str, String)> {
+        let (_, value) = self.property();
+        Some(match self {
+            Self::AcksAll => ("acks", value),
+            Self::Idempotence => ("idempotent", value),
+            Self::ReplicationFactor(_) => ("replication-factor", value),
+            Self::MinInsync(_) => ("min-insync", value),
+            Self::CleanElections => ("unclean-elections", value),
+            Self::EligibleLeaderReplicas => ("elr", "true".to_owned()),
+            Self::OffsetsReplicationFactor(_) => return None,
+            Self::BrokerSessionMs(_) | Self::ZookeeperSessionMs(_) => {
+                ("session-timeout", value + "ms")
+            }
+            Self::SyncBatches => ("flush", "batch".to_owned()),
+        })
+    }
+
+    /// Returns where the setting of `setup` comes from. A compose file provides the topic settings
+    /// that no option sets.
+    pub fn scope(self, setup: &Overrides, options: &Options) -> Scope {
+        let (name, _) = self.property();
+        let is_given = self
+            .option()
+            .is_some_and(|(option, _)| setup.contains(option))
+            || options.topic_config.iter().any(|(other, _)| other == name);
+        match self {
+            Self::AcksAll | Self::Idempotence => Scope::Producer,
+            Self::EligibleLeaderReplicas => Scope::Feature,
+            Self::OffsetsReplicationFactor(_)
+            | Self::BrokerSessionMs(_)
+            | Self::ZookeeperSessionMs(_) => Scope::Broker,
+            _ if matches!(options.system, SystemChoice::Compose(_)) && !is_given => Scope::Broker,
+            _ => Scope::Topic,
+        }
+    }
+
+    /// Returns whether a cluster with these facts has the change.
+    pub fn is_in_effect(self, facts: &ClusterFacts) -> bool {
+        match self {
+            Self::AcksAll => facts.acks_all,
+            Self::Idempotence => facts.idempotent,
+            Self::ReplicationFactor(count) => facts.replication_factor == count,
+            Self::MinInsync(count) => facts.min_insync == count,
+            Self::CleanElections => !facts.unclean_elections,
+            Self::EligibleLeaderReplicas => facts.elr,
+            Self::OffsetsReplicationFactor(count) => {
+                facts.offsets_replication_factor == Some(count)
+            }
+            Self::BrokerSessionMs(ms) | Self::ZookeeperSessionMs(ms) => {
+                facts.session_timeout_ms == ms
+            }
+            Self::SyncBatches => facts.syncs_batches,
+        }
+    }
+
+    /// Returns what an operator should know before making the change on a running cluster.
+    pub fn caveat(self) -> Option<&'static str> {
+        Some(match self {
+            Self::AcksAll | Self::Idempotence => return None,
+            Self::ReplicationFactor(_) => {
+                "An existing topic needs a reassignment to get more replicas."
+            }
+            Self::MinInsync(_) => {
+                "A partition refuses acks=all writes while it has fewer in-sync replicas than min.insync.replicas. On a running cluster, set it with kafka-configs, and check for topics that override it."
+            }
+            Self::CleanElections => {
+                "Without unclean elections, a partition stays offline until an in-sync replica returns."
+            }
+            Self::EligibleLeaderReplicas => {
+                "Eligible leader replicas (KIP-966) require Kafka 4.0 or later in KRaft mode."
+            }
+            Self::OffsetsReplicationFactor(_) => {
+                "offsets.topic.replication.factor applies only when __consumer_offsets is created. A running cluster needs a reassignment of that topic."
+            }
+            Self::BrokerSessionMs(_) | Self::ZookeeperSessionMs(_) => {
+                "With a shorter session timeout, a long garbage collection causes a failover."
+            }
+            Self::SyncBatches => {
+                "The cost of syncing each batch depends on the disk. Many operators accept this loss instead, and spread the replicas over independent power supplies."
+            }
+        })
+    }
+}
+
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (name, value) = self.property();
+        write!(f, "{name}={value}")
+    }
+}
+
+/// Returns the changes in a fixed order, with the highest value of a setting that has several.
+pub fn combine(changes: &[Change]) -> Vec<Change> {
+    let mut sorted = changes.to_vec();
+    sorted.sort_unstable_by(|a, b| b.cmp(a));
+    sorted.dedup_by_key(|change| change.property().0);
+    sorted.reverse();
+    sorted
+}
+
+/// Formats changes as `a=1 and b=2`.
+pub fn describe(changes: &[Change]) -> String {
+    let mut texts = Vec::from_iter(changes.iter().map(Change::to_string));
+    match texts.pop() {
+        Some(last) if texts.is_empty() => last,
+        Some(last) => format!("{} and {last}", texts.join(", ")),
+        None => String::new(),
+    }
+}
+
+/// Returns the options of `setup` with the changes, except those that need a [`compose_override`].
+/// `facts` describe the unchanged setup.
+pub fn apply(
+    changes: &[Change],
+    setup: &Overrides,
+    options: &Options,
+    facts: &ClusterFacts,
+) -> Overrides {
+    let is_compose = matches!(options.system, SystemChoice::Compose(_));
+    let mut changed = setup.clone();
+    // In a cluster that plimsoll configures, these would follow the replication factor unnoticed.
+    let adds_replicas = changes
+        .iter()
+        .any(|it| matches!(it, Change::ReplicationFactor(_)));
+    let offsets = facts
+        .offsets_replication_factor
+        .filter(|_| options.system.may_be_kafka());
+    let unchanged = [
+        Some(Change::MinInsync(facts.min_insync)),
+        offsets.map(Change::OffsetsReplicationFactor),
+    ];
+    let has_isr = !matches!(
+        options.system,
+        SystemChoice::Nats(_) | SystemChoice::Store(..)
+    );
+    let unchanged = unchanged
+        .into_iter()
+        .flatten()
+        .filter(|_| adds_replicas && has_isr && !is_compose);
+    for change in unchanged.chain(changes.iter().copied()) {
+        if is_compose && change.scope(setup, options) == Scope::Broker {
+            continue;
+        }
+        let (name, value) = change.property();
+        let is_other = |other: &str| other != name && Some(other) != change.broker_name();
+        for option in ["broker-config", "topic-config", "client-config"] {
+            edit_pairs(&mut changed, option, |pairs| pairs.filter(is_other));
+        }
+        match change.option() {
+            Some((option, value)) => changed.set(option, value),
+            None => edit_pairs(&mut changed, "broker-config", |it| it.with(name, &value)),
+        }
+    }
+    changed
+}
+
+/// Returns a compose file that makes the changes of broker scope, or `None` if there are none or no
+/// service takes its settings from variables. `services` has the variable prefix of each service.
+pub fn compose_override(
+    changes: &[Change],
+    setup: &Overrides,
+    options: &Options,
+    services: &BTreeMap<String, String>,
+) -> Option<String> {
+    let changes = changes
+        .iter()
+        .filter(|it| it.scope(setup, options) == Scope::Broker);
+    let settings =
+        Vec::from_iter(changes.filter_map(|it| Some((it.broker_name()?, it.property().1))));
+    let service = |(service, prefix): (&String, &String)| {
+        let variable = |(name, value): &(&str, String)| {
+            format!(
+                "      {prefix}{}: \"{value}\"\n",
+                name.to_uppercase().replace('.', "_")
+            )
+        };
+        let variables = String::from_iter(settings.iter().map(variable));
+        format!("  {service}:\n    environment:\n{variables}")
+    };
+    (!settings.is_empty() && !services.is_empty()).then(|| {
+        format!(
+            "services:\n{}",
+            String::from_iter(services.iter().map(service))
+        )
+    })
+}
+
+/// Returns the changes as properties, under a comment for each scope.
+pub fn properties(changes: &[Change], setup: &Overrides, options: &Options) -> String {
+    let mut scopes: BTreeMap<Scope, String> = BTreeMap::new();
+    for change in changes {
+        let (scope, (name, value)) = (change.scope(setup, options), change.property());
+        let name = change
+            .broker_name()
+            .filter(|_| scope == Scope::Broker)
+            .unwrap_or(name);
+        *scopes.entry(scope).or_default() += &format!("{name}={value}\n");
+    }
+    let section = |(scope, lines): (Scope, String)| {
+        let place = match scope {
+            Scope::Producer => "Producer",
+            Scope::Topic => "Topic",
+            Scope::Broker => "server.properties",
+            Scope::Feature => "kafka-features upgrade --feature",
+        };
+        format!("# {place}\n{lines}")
+    };
+    scopes.into_iter().map(section).collect()
+}

@@ -1,0 +1,232 @@
+//! Decides whether a setup survived an incident.
+
+use plimsoll_checkers::Validity;
+use plimsoll_report::numbers::{count, counted, duration_ms, sum_measured};
+use serde::{Deserialize, Serialize};
+
+use super::trial::{Measurements, Outcome, TrialRecord};
+
+/// The limits beyond which an incident fails. Each applies to every trial.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct Thresholds {
+    /// The number of acknowledged records that may be lost.
+    pub max_lost: u64,
+    /// The number of records that may be duplicated, or `None` for all that the settings permit.
+    pub max_duplicates: Option<u64>,
+    /// The downtime that producers and consumers may have, in milliseconds.
+    pub max_downtime_ms: Option<u64>,
+}
+
+/// The result of an incident.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Status {
+    /// Every trial ran to a valid verdict within the thresholds.
+    Survived,
+    /// A trial has a [`Failure`].
+    Failed,
+    /// A trial has no conclusive verdict, the harness failed, or the audit was interrupted.
+    Inconclusive,
+    /// The incident does not apply to the setup.
+    NotApplicable,
+}
+
+/// The ways in which an incident can fail.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum FailureKind {
+    Loss,
+    Duplicates,
+    WritesStopped,
+    ConsumersStopped,
+    Downtime,
+    Violation,
+}
+
+/// One reason that an incident failed.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Failure {
+    pub kind: FailureKind,
+    /// A sentence without its final period.
+    pub message: String,
+}
+
+/// The trials of one incident with one configuration. Counts are sums, and times are those of the
+/// worst trial. `None` means not measured.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Summary {
+    pub status: Status,
+    /// Why the incident was not tested.
+    pub reason: Option<String>,
+    pub failures: Vec<Failure>,
+    /// The number of trials that have a verdict.
+    pub trials: usize,
+    pub failed_trials: usize,
+    pub acked: Option<u64>,
+    pub lost: Option<u64>,
+    pub duplicated: Option<u64>,
+    pub reordered: Option<u64>,
+    pub producer_downtime_ms: Option<u64>,
+    pub consumer_downtime_ms: Option<u64>,
+    pub latency_p50_ms: Option<f64>,
+    pub latency_p99_ms: Option<f64>,
+    /// The report of the trial that decided the status, relative to the audit's directory.
+    pub evidence: Option<String>,
+    pub wall_ms: u64,
+}
+
+impl Summary {
+    /// Combines the records of an incident that should have `planned` trials.
+    pub fn new(records: &[&TrialRecord], planned: usize, limits: &Thresholds) -> Self {
+        let runs = Vec::from_iter(records.iter().filter_map(|record| record.measurements()));
+        let failed = |record: &TrialRecord| record.measurements().map(|it| limits.failures(it));
+        let has_failed = |record: &&&TrialRecord| failed(record).is_some_and(|it| !it.is_empty());
+        let mut failures: Vec<Failure> = Vec::new();
+        for failure in records.iter().filter_map(|it| failed(it)).flatten() {
+            if failures.iter().all(|known| known.kind != failure.kind) {
+                failures.push(failure);
+            }
+        }
+        let doubtful = records.iter().find(|it| limits.doubt(it).is_some());
+        let (status, reason) = match doubtful.and_then(|it| limits.doubt(it)) {
+            _ if !failures.is_empty() => (Status::Failed, None),
+            Some((status, reason)) => (status, Some(reason)),
+            None if records.len() < planned => {
+                let reason = "the audit was interrupted".to_owned();
+                (Status::Inconclusive, Some(reason))
+            }
+            None => (Status::Survived, None),
+        };
+        let decisive = records
+            .iter()
+            .find(has_failed)
+            .or(doubtful)
+            .or(records.first());
+        let sum = |get: fn(&Measurements) -> _| sum_measured(runs.iter().map(|it| get(it)));
+        let max =
+            |get: fn(&Measurements) -> Option<u64>| runs.iter().filter_map(|it| get(it)).max();
+        let slowest = |get: fn(&Measurements) -> Option<f64>| {
+            runs.iter().filter_map(|it| get(it)).reduce(f64::max)
+        };
+        Self {
+            status,
+            reason,
+            failures,
+            trials: runs.len(),
+            failed_trials: records.iter().filter(has_failed).count(),
+            acked: sum(|it| it.totals.acked),
+            lost: sum(|it| it.totals.lost_acked),
+            duplicated: sum(|it| it.totals.duplicates),
+            reordered: sum(|it| it.reordered),
+            producer_downtime_ms: max(|it| it.totals.unavailable_ms),
+            consumer_downtime_ms: max(|it| it.totals.reads_unavailable_ms),
+            latency_p50_ms: slowest(|it| it.totals.latency_ms.p50),
+            latency_p99_ms: slowest(|it| it.totals.latency_ms.p99),
+            evidence: decisive.and_then(|it| Some(format!("{}/report.html", it.run_dir.as_ref()?))),
+            wall_ms: records.iter().map(|it| it.wall_ms).sum(),
+        }
+    }
+
+    /// Returns whether the incident failed in this way.
+    pub fn has(&self, kind: FailureKind) -> bool {
+        self.failures.iter().any(|failure| failure.kind == kind)
+    }
+
+    /// Returns the failures, or the reason that the incident was not tested.
+    pub fn explanation(&self) -> String {
+        let failures = self.failures.iter().map(|failure| failure.message.as_str());
+        Vec::from_iter(failures.chain(self.reason.as_deref())).join("; ")
+    }
+}
+
+impl Status {
+    /// Returns the word for a table.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Survived => "survived",
+            Self::Failed => "FAILED",
+            Self::Inconclusive | Self::NotApplicable => "not tested",
+        }
+    }
+}
+
+impl TrialRecord {
+    pub fn measurements(&self) -> Option<&Measurements> {
+        match &self.outcome {
+            Outcome::Measured(measurements) => Some(measurements),
+            Outcome::NotApplicable(_) | Outcome::Error(_) => None,
+        }
+    }
+}
+
+impl Thresholds {
+    fn failures(&self, run: &Measurements) -> Vec<Failure> {
+        let totals = &run.totals;
+        let time = |ms: u64| duration_ms(ms as f64);
+        let lost = totals.lost_acked.filter(|lost| *lost > self.max_lost);
+        let lost = lost.map(|lost| {
+            let acked = counted(totals.acked.unwrap_or(lost), "acknowledged record");
+            format!("{} of {acked} lost", count(lost))
+        });
+        let duplicates = totals.duplicates.zip(self.max_duplicates);
+        let duplicates = duplicates
+            .filter(|(found, limit)| found > limit)
+            .map(|(found, _)| format!("{} duplicated", counted(found, "record")));
+        let stopped = |who: &str, ms: Option<u64>| {
+            Some(format!(
+                "{who} stopped until the fault was healed, over {} later",
+                time(ms?)
+            ))
+        };
+        let writes = stopped("writes", run.writes_stalled_ms);
+        // Without writes there is nothing to commit.
+        let commits = stopped(
+            "consumers' commits",
+            run.commits_stalled_ms.filter(|_| writes.is_none()),
+        );
+        let downtime = totals.unavailable_ms.max(totals.reads_unavailable_ms);
+        let downtime = downtime
+            .zip(self.max_downtime_ms)
+            .filter(|(ms, limit)| ms > limit && writes.is_none() && commits.is_none())
+            .map(|(ms, limit)| format!("{} of downtime exceeds {}", time(ms), time(limit)));
+        let violation = (run.valid == Validity::Invalid)
+            .then(|| format!("a guarantee was violated ({})", run.violations.join(", ")));
+        let found = [
+            (FailureKind::Loss, lost),
+            (FailureKind::Duplicates, duplicates),
+            (FailureKind::WritesStopped, writes),
+            (FailureKind::ConsumersStopped, commits),
+            (FailureKind::Downtime, downtime),
+            (FailureKind::Violation, violation),
+        ];
+        let failure = |(kind, message): (_, Option<_>)| {
+            Some(Failure {
+                kind,
+                message: message?,
+            })
+        };
+        found.into_iter().filter_map(failure).collect()
+    }
+
+    /// Explains why a trial without failures does not show that the setup survived.
+    fn doubt(&self, record: &TrialRecord) -> Option<(Status, String)> {
+        let run = match &record.outcome {
+            Outcome::NotApplicable(reason) => return Some((Status::NotApplicable, reason.clone())),
+            Outcome::Error(reason) => return Some((Status::Inconclusive, reason.clone())),
+            Outcome::Measured(run) => run,
+        };
+        let totals = &run.totals;
+        let reason = if run.valid == Validity::Unknown {
+            run.reason.as_deref().unwrap_or("the verdict is unknown")
+        } else if totals.faults.unwrap_or(0) == 0 {
+            "no fault was injected"
+        } else if self.max_downtime_ms.is_some() && totals.unavailable_ms.is_none() {
+            "--max-downtime is set, but downtime was not measured"
+        } else if self.max_duplicates.is_some() && totals.duplicates.is_none() {
+            "--max-duplicates is set, but duplicates were not measured"
+        } else {
+            return None;
+        };
+        Some((Status::Inconclusive, reason.to_owned()))
+    }
+}

@@ -1,0 +1,58 @@
+//! The stored form of an audit: `audit-plan.json`, `trials.jsonl` and the `runs` directory.
+
+use std::path::{Path, PathBuf};
+
+use plimsoll_plan::settings::Overrides;
+use serde::{Deserialize, Serialize};
+
+use super::baseline::Baseline;
+use super::gate::Thresholds;
+use super::trial::TrialRecord;
+use crate::engine::{CampaignDir, Header, Identity, Manifest, Resumable};
+
+pub type AuditDir = CampaignDir<AuditManifest>;
+
+/// The contents of `audit-plan.json`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct AuditManifest {
+    #[serde(flatten)]
+    pub header: Header,
+    /// The options that describe the setup.
+    pub overrides: Overrides,
+    pub incidents: Vec<String>,
+    /// Whether the user named the incidents, so that one that does not apply is an error.
+    pub are_required: bool,
+    /// The seed of each incident's first trial.
+    pub seed: u64,
+    pub trials: usize,
+    pub thresholds: Thresholds,
+    /// A copy, so that the audit can be resumed after the original is gone.
+    pub baseline: Option<Baseline>,
+    pub reruns: bool,
+    pub notes: Vec<String>,
+}
+
+impl Manifest for AuditManifest {
+    const COMMAND: &str = "audit";
+
+    fn file(path: &Path) -> PathBuf {
+        path.join("audit-plan.json")
+    }
+
+    fn header_mut(&mut self) -> &mut Header {
+        &mut self.header
+    }
+
+    fn identity(&self, _: &Path) -> anyhow::Result<Identity> {
+        Ok(vec![("set of options", self.overrides.to_args().join(" "))])
+    }
+}
+
+impl Resumable for AuditManifest {
+    const LOG: &str = "trials.jsonl";
+    type Record = TrialRecord;
+
+    fn run_dir(record: &mut TrialRecord) -> &mut Option<String> {
+        &mut record.run_dir
+    }
+}

@@ -1,0 +1,121 @@
+//! Runs a catalog of incidents against one setup, and verifies a configuration change for each
+//! incident that it does not survive.
+//!
+//! [`evaluate`](result::evaluate) derives the result, and the trials that it still lacks, from the
+//! run log alone. An audit runs those trials until none is missing, so resuming needs no other state.
+
+mod baseline;
+mod catalog;
+mod change;
+mod execute;
+mod gate;
+mod junit;
+mod manifest;
+mod measure;
+mod output;
+mod progress;
+mod remedy;
+mod report;
+mod result;
+mod subject;
+#[cfg(test)]
+mod tests;
+mod trial;
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+
+use plimsoll_engine::exit::Exit;
+use plimsoll_plan::run::random_seed;
+use plimsoll_plan::settings::{Format, Overrides, shell_quote};
+
+pub use self::catalog::incident_names;
+use self::execute::Executor;
+pub use self::gate::Thresholds;
+use self::manifest::AuditDir;
+pub(crate) use self::manifest::AuditManifest;
+pub(crate) use self::progress::progress;
+pub use self::subject::FAULT_OPTIONS;
+use crate::engine::{Header, interrupt_flag};
+use crate::shard::Shard;
+
+/// The parameters of a new audit.
+#[derive(Debug, Default)]
+pub struct AuditOptions {
+    /// The test options that describe the setup.
+    pub overrides: Overrides,
+    /// The incidents to run. Empty means all.
+    pub incidents: Vec<String>,
+    /// The incidents to leave out.
+    pub skip: Vec<String>,
+    /// The number of runs per incident and configuration.
+    pub trials: usize,
+    /// The limits beyond which an incident fails.
+    pub thresholds: Thresholds,
+    /// An earlier audit. Only regressions from it fail this one.
+    pub baseline: Option<PathBuf>,
+    /// Whether to rerun failed incidents with the recommended changes.
+    pub reruns: bool,
+    /// Sentences about the setup, for the report.
+    pub notes: Vec<String>,
+}
+
+/// Runs an audit, prints its table and writes its reports.
+///
+/// # Errors
+/// If the options or the baseline are invalid, the directory is in use or not writable, or the
+/// system cannot be tested at all.
+pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
+    let out = options.overrides.get("out").map(PathBuf::from);
+    let overrides = subject::with_audit_defaults(&options.overrides)?;
+    let manifest = AuditManifest {
+        header: Header::new(Shard::default()),
+        incidents: catalog::select(&options.incidents, &options.skip)?,
+        are_required: !options.incidents.is_empty(),
+        seed: subject::options(&options.overrides)?
+            .seed
+            .unwrap_or_else(random_seed),
+        overrides,
+        trials: options.trials,
+        thresholds: options.thresholds,
+        baseline: options
+            .baseline
+            .as_deref()
+            .map(baseline::read)
+            .transpose()?,
+        reruns: options.reruns,
+        notes: options.notes,
+    };
+    let path = out.unwrap_or_else(|| manifest.header.unused_dir(Path::new("results"), "audit"));
+    complete(AuditDir::create(&path, manifest)?, format)
+}
+
+/// Continues the audit in `path`, and repeats the trials in which the harness failed.
+///
+/// # Errors
+/// The same as [`run`].
+pub fn resume(path: &Path, format: Format) -> anyhow::Result<Exit> {
+    let dir = AuditDir::resume(path, |_| {})?;
+    dir.remove_unfinished_runs();
+    complete(dir, format)
+}
+
+fn complete(mut dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
+    say!("audit: {}", dir.path().display());
+    let interrupted = interrupt_flag("audit")?;
+    let mut executor = Executor::new(&dir, &interrupted)?;
+    let result = loop {
+        let (result, missing) = result::evaluate(&dir.manifest, executor.records());
+        if missing.is_empty() || interrupted.load(Ordering::Relaxed) {
+            break result;
+        }
+        executor.run_some(&missing)?;
+    };
+    dir.finish(!result.is_complete)?;
+    output::publish(&dir, &result, format)?;
+    if !result.is_complete {
+        let path = shell_quote(&dir.path().to_string_lossy());
+        say!("Resume:  plimsoll audit --resume {path}");
+    }
+    Ok(result.exit())
+}

@@ -1,0 +1,94 @@
+//! Describes the progress of an audit, while it runs and for `plimsoll status`.
+
+use std::path::Path;
+
+use plimsoll_report::numbers::duration_ms;
+
+use super::catalog::weight;
+use super::change::describe;
+use super::gate::Summary;
+use super::manifest::AuditManifest;
+use super::result::evaluate;
+use super::trial::{Trial, TrialRecord};
+use crate::engine::{Manifest, Progress, read_log};
+
+/// Describes the last record, and estimates the time for the rest of `planned`.
+pub fn line(manifest: &AuditManifest, records: &[TrialRecord], planned: &[Trial]) -> String {
+    let Some(last) = records.last() else {
+        return String::new();
+    };
+    let is_left = |trial: &&Trial| records.iter().all(|it| it.trial != **trial);
+    let left = Vec::from_iter(planned.iter().filter(is_left));
+    let mut line = format!(
+        "[{}/{}] {}",
+        records.len(),
+        records.len() + left.len(),
+        outcome(manifest, last)
+    );
+    if let Some(ms) = estimate_ms(records, &left) {
+        let qualifier = match left.iter().any(|it| it.changes.is_empty()) && manifest.reruns {
+            true => " before reruns",
+            false => "",
+        };
+        line += &match ms.div_ceil(1000) {
+            seconds @ ..90 => format!("; about {seconds} s left{qualifier}"),
+            seconds => format!("; about {} min left{qualifier}", seconds.div_ceil(60)),
+        };
+    }
+    line
+}
+
+fn outcome(manifest: &AuditManifest, record: &TrialRecord) -> String {
+    let Trial {
+        incident, changes, ..
+    } = &record.trial;
+    let with = match changes.is_empty() {
+        true => String::new(),
+        false => format!(" with {}", describe(changes)),
+    };
+    let status = Summary::new(&[record], 1, &manifest.thresholds).status;
+    format!(
+        "{incident}{with}: {} ({})",
+        status.label(),
+        duration_ms(record.wall_ms as f64)
+    )
+}
+
+/// Scales the time that the trials so far took by the relative durations in the catalog.
+fn estimate_ms(records: &[TrialRecord], left: &[&Trial]) -> Option<u64> {
+    let timed = || records.iter().filter(|it| it.measurements().is_some());
+    let done: u64 = timed()
+        .map(|it| u64::from(weight(&it.trial.incident)))
+        .sum();
+    let left: u64 = left.iter().map(|it| u64::from(weight(&it.incident))).sum();
+    let wall_ms: u64 = timed().map(|it| it.wall_ms).sum();
+    (wall_ms * left).checked_div(done).filter(|ms| *ms > 0)
+}
+
+/// Returns the progress of the audit in `dir`.
+pub fn progress(dir: &Path) -> anyhow::Result<Progress> {
+    let manifest = AuditManifest::read(dir)?;
+    let records = read_log::<AuditManifest>(dir)?;
+    let is_running = AuditManifest::is_running(dir);
+    let state = match (is_running, manifest.header.finished) {
+        (true, _) => "running",
+        (false, true) => "finished",
+        (false, false) => "not running",
+    };
+    let left = match manifest.header.finished {
+        true => 0,
+        false => evaluate(&manifest, &records).1.len(),
+    };
+    let runs = records.iter().zip(1..);
+    Ok(Progress {
+        headline: format!(
+            "audit, {state}: {} of {} trials done",
+            records.len(),
+            records.len() + left
+        ),
+        runs: runs
+            .map(|(record, nth)| format!("{nth:5}  {}", outcome(&manifest, record)))
+            .collect(),
+        is_running,
+    })
+}

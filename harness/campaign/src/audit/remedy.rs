@@ -1,0 +1,155 @@
+//! Proposes the changes that may fix a failed incident, cheapest first.
+
+use plimsoll_plan::run::ClusterFacts;
+use plimsoll_plan::settings::Options;
+use plimsoll_systems::{SystemChoice, check_version};
+
+use super::catalog::{LAGGING_FOLLOWERS, POWER_OUTAGE, RACK_OUTAGE};
+use super::change::Change;
+use super::gate::{FailureKind, Summary, Thresholds};
+
+/// Three replicas allow one to be down while two acknowledge.
+const REPLICAS: u16 = 3;
+/// Kafka's default heartbeat interval is two seconds.
+const SESSION_MS_MIN: u64 = 3000;
+
+/// The failure to fix.
+pub struct Problem<'a> {
+    pub incident: &'a str,
+    pub summary: &'a Summary,
+    pub facts: &'a ClusterFacts,
+    pub options: &'a Options,
+    pub thresholds: &'a Thresholds,
+}
+
+impl Problem<'_> {
+    /// Returns the changes to try. Each attempt adds the next one to those before it.
+    pub fn changes(&self) -> Vec<Change> {
+        let has = |kind| self.summary.has(kind);
+        let mut changes = Vec::new();
+        if has(FailureKind::Duplicates)
+            || self.summary.reordered > Some(0) && has(FailureKind::Violation)
+        {
+            changes.extend([Change::AcksAll, Change::Idempotence]);
+        }
+        if has(FailureKind::WritesStopped) {
+            changes.extend(self.for_stopped_writes());
+        }
+        if has(FailureKind::ConsumersStopped) {
+            changes.extend(self.more_offsets_replicas());
+        }
+        if has(FailureKind::Loss) {
+            changes.extend(self.for_loss());
+        }
+        if has(FailureKind::Downtime) {
+            changes.extend(self.shorter_session());
+        }
+        let mut needed = Vec::new();
+        for change in changes {
+            if !change.is_in_effect(self.facts)
+                && self.is_available(change)
+                && !needed.contains(&change)
+            {
+                needed.push(change);
+            }
+        }
+        needed
+    }
+
+    /// Returns advice that no rerun can verify, for a failure that no change fixed.
+    pub fn advice(&self) -> &'static str {
+        let facts = self.facts;
+        let voters = match facts.controllers {
+            0 => facts.brokers,
+            dedicated => dedicated,
+        };
+        let has = |kind| self.summary.has(kind);
+        let has_stopped = has(FailureKind::WritesStopped) || has(FailureKind::ConsumersStopped);
+        if has_stopped && (voters < REPLICAS || facts.brokers < REPLICAS) {
+            "Run at least three brokers and three controllers, so that a majority outlives one failure."
+        } else if has_stopped && self.incident == RACK_OUTAGE {
+            "Use at least three racks, with no majority of controllers or replicas in one."
+        } else if self.options.workload.is_pipeline() && has(FailureKind::Violation) {
+            "Check the report for how the application commits offsets and handles failed writes."
+        } else if has(FailureKind::Loss) && self.incident == LAGGING_FOLLOWERS && !facts.elr {
+            "Enable eligible leader replicas (KIP-966), which require Kafka 4.0 or later."
+        } else {
+            "No setting is known to prevent this. The report shows what happened."
+        }
+    }
+
+    fn for_loss(&self) -> Vec<Change> {
+        let facts = self.facts;
+        if self.incident == POWER_OUTAGE {
+            return vec![Change::SyncBatches, Change::AcksAll];
+        }
+        let mut changes = vec![Change::AcksAll];
+        changes.extend(
+            self.more_replicas()
+                .filter(|_| facts.replication_factor == 1),
+        );
+        let is_lagging = self.incident == LAGGING_FOLLOWERS;
+        if is_lagging && facts.min_insync == 1 {
+            changes.extend(self.more_replicas());
+            changes.push(Change::MinInsync(2));
+        }
+        changes.push(Change::CleanElections);
+        if is_lagging {
+            changes.push(Change::EligibleLeaderReplicas);
+        }
+        if is_lagging || self.incident == "power-loss" {
+            changes.push(Change::SyncBatches);
+        }
+        changes
+    }
+
+    fn for_stopped_writes(&self) -> Vec<Change> {
+        let facts = self.facts;
+        if facts.min_insync < facts.replication_factor {
+            return Vec::new();
+        }
+        // Another replica keeps the durability that a lower minimum would give up.
+        let fewer_acks =
+            (facts.min_insync > 1).then(|| Change::MinInsync(facts.replication_factor - 1));
+        Vec::from_iter(self.more_replicas().or(fewer_acks))
+    }
+
+    fn more_replicas(&self) -> Option<Change> {
+        let count = REPLICAS.min(self.facts.brokers);
+        (self.facts.replication_factor < count).then_some(Change::ReplicationFactor(count))
+    }
+
+    fn more_offsets_replicas(&self) -> Option<Change> {
+        let count = REPLICAS.min(self.facts.brokers);
+        (self.facts.offsets_replication_factor? < count)
+            .then_some(Change::OffsetsReplicationFactor(count))
+    }
+
+    /// A failover takes one session timeout, and clients need time to find the new leader.
+    fn shorter_session(&self) -> Option<Change> {
+        let ms = (self.thresholds.max_downtime_ms? / 2).max(SESSION_MS_MIN);
+        (ms < self.facts.session_timeout_ms).then_some(match self.facts.uses_zookeeper {
+            true => Change::ZookeeperSessionMs(ms),
+            false => Change::BrokerSessionMs(ms),
+        })
+    }
+
+    /// Returns whether plimsoll can make `change` in this setup.
+    fn is_available(&self, change: Change) -> bool {
+        let system = &self.options.system;
+        match (change, system) {
+            (Change::AcksAll | Change::Idempotence, _) if self.options.workload.is_pipeline() => {
+                false
+            }
+            (Change::SyncBatches, _) => true,
+            (_, SystemChoice::Store(..)) => false,
+            (Change::ReplicationFactor(_) | Change::Idempotence, _) => true,
+            (_, SystemChoice::Nats(_)) => false,
+            (Change::EligibleLeaderReplicas, SystemChoice::Kafka(_)) => {
+                check_version(system.kafka_version()).is_ok_and(|(major, _)| major >= 4)
+            }
+            (Change::EligibleLeaderReplicas, _) => *system == SystemChoice::Builtin,
+            _ => true,
+        }
+    }
+}

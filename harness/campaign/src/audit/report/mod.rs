@@ -1,0 +1,272 @@
+//! Builds an audit's report: one table of incidents, and what to do about each failure.
+
+mod recommendations;
+
+use std::path::Path;
+
+use plimsoll_checkers::Validity;
+use plimsoll_plan::settings::Options;
+use plimsoll_report::document::{
+    self, Block, Cell, Document, Fact, Headline, Item, Section, Table,
+};
+use plimsoll_report::numbers::{count, counted, duration_ms, outage_ms};
+
+use super::catalog::incident_names;
+use super::gate::{Status, Summary};
+use super::manifest::AuditManifest;
+use super::result::AuditResult;
+
+/// The verified changes as a compose file.
+pub const OVERRIDE_FILE: &str = "recommended.override.yml";
+/// The verified changes as properties.
+pub const PROPERTIES_FILE: &str = "recommended.properties";
+const NOT_MEASURED: &str = "-";
+/// The settings of a run's report that decide what an incident costs.
+const SETTINGS: [&str; 16] = [
+    "nodes",
+    "controllers",
+    "racks",
+    "partitions",
+    "replication factor",
+    "min.insync.replicas",
+    "unclean elections",
+    "eligible leader replicas",
+    "flush",
+    "session timeout",
+    "replica.lag.time.max",
+    "client",
+    "acks",
+    "idempotent",
+    "app",
+    "expect",
+];
+
+/// The format that a document is built for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Medium {
+    Terminal,
+    Markdown,
+    Html,
+}
+
+/// The inputs of a report.
+pub struct Report<'a> {
+    pub manifest: &'a AuditManifest,
+    pub result: &'a AuditResult,
+    pub options: &'a Options,
+    pub dir: &'a Path,
+}
+
+impl Report<'_> {
+    pub fn document(&self, medium: Medium) -> Document {
+        let mut document = Document::new(self.headline());
+        document.summary = vec![
+            Block::Settings(self.settings()),
+            self.table(medium).into(),
+            Block::Note(self.legend(medium)),
+            Block::List(self.explanations()),
+        ];
+        let notes = self.manifest.notes.iter().cloned().map(Item::from);
+        document.sections = vec![
+            Section::new("Recommendations", self.recommendations(medium)),
+            Section::new("Notes", vec![Block::List(notes.collect())]),
+        ];
+        if medium != Medium::Terminal {
+            let describe = |it: &super::result::IncidentResult| Fact::new(&it.name, &it.title);
+            let titles = Block::Facts(self.result.incidents.iter().map(describe).collect());
+            let repeat = Block::Command("Repeat".to_owned(), self.replay());
+            document
+                .sections
+                .push(Section::new("Incidents", vec![titles, repeat]));
+        }
+        document
+    }
+
+    /// Returns the command that runs the same trials.
+    pub fn replay(&self) -> String {
+        let manifest = self.manifest;
+        let overrides = manifest.overrides.clone().with("seed", manifest.seed);
+        let mut command = overrides.command_line("plimsoll audit");
+        let limits = &manifest.thresholds;
+        let is_subset = manifest.incidents.len() < incident_names().count();
+        for (option, value) in [
+            ("incident", is_subset.then(|| manifest.incidents.join(","))),
+            (
+                "trials",
+                (manifest.trials > 1).then(|| manifest.trials.to_string()),
+            ),
+            (
+                "max-lost",
+                (limits.max_lost > 0).then(|| limits.max_lost.to_string()),
+            ),
+            (
+                "max-duplicates",
+                limits.max_duplicates.map(|it| it.to_string()),
+            ),
+            (
+                "max-downtime",
+                limits.max_downtime_ms.map(|ms| format!("{ms}ms")),
+            ),
+        ] {
+            command.extend(value.map(|value| format!(" --{option} {value}")));
+        }
+        command
+    }
+
+    fn headline(&self) -> Headline {
+        let result = self.result;
+        let total = result.incidents.len() as u64;
+        let (survived, failed) = (result.count(Status::Survived), result.count(Status::Failed));
+        let mut text = format!("Survived {survived} of {}", counted(total, "incident"));
+        for (number, what) in [
+            (failed, "failed"),
+            (total - survived - failed, "not tested"),
+        ] {
+            text.extend((number > 0).then(|| format!(", {number} {what}")));
+        }
+        text.push('.');
+        if self.manifest.baseline.is_some() {
+            let regressions = result.incidents.iter().filter(|it| it.regression.is_some());
+            text += &format!(
+                " {} from the baseline.",
+                counted(regressions.count() as u64, "regression")
+            );
+        }
+        if !result.is_complete {
+            text += " The audit was interrupted.";
+        }
+        let (status, label) = match result.valid {
+            Validity::Valid if failed > 0 => {
+                (document::Status::Permitted, "Passed, with known failures")
+            }
+            Validity::Valid => (document::Status::Valid, "Passed"),
+            Validity::Invalid => (document::Status::Invalid, "Failed"),
+            Validity::Unknown => (document::Status::Unknown, "Inconclusive"),
+        };
+        let system = result.setup.as_ref().map_or("", |it| &it.system);
+        Headline {
+            label,
+            context: format!("Audit of {system}, {}", self.manifest.header.started_utc),
+            ..Headline::new(status, text)
+        }
+    }
+
+    fn settings(&self) -> Vec<Fact> {
+        let Some(setup) = &self.result.setup else {
+            return Vec::new();
+        };
+        let row = |name: &&str| Some(Fact::new(name, setup.settings.get(*name)?));
+        let mut facts = vec![Fact::new("system", &setup.system)];
+        facts.extend(SETTINGS.iter().filter_map(row));
+        let offsets = setup.facts.offsets_replication_factor;
+        facts.extend(
+            offsets.map(|it| Fact::new("offsets.topic.replication.factor", it.to_string())),
+        );
+        facts
+    }
+
+    fn table(&self, medium: Medium) -> Table {
+        let rows = self.result.incidents.iter();
+        let rows = rows.map(|it| (it.name.clone(), &it.summary));
+        summary_table("incident", rows, medium)
+    }
+
+    fn legend(&self, medium: Medium) -> String {
+        let legend =
+            format!("Downtime is that of the worst partition. {NOT_MEASURED} means not measured.");
+        match medium {
+            Medium::Terminal => format!(
+                "{legend} Evidence: {}/INCIDENT/report.html",
+                self.dir.display()
+            ),
+            _ => legend,
+        }
+    }
+
+    /// Lists the reason for each failure, regression and gap.
+    fn explanations(&self) -> Vec<Item> {
+        let explain = |incident: &super::result::IncidentResult| {
+            let summary = &incident.summary;
+            let (status, mut text) = match summary.status {
+                Status::Survived => (document::Status::Invalid, incident.regression.clone()?),
+                Status::Failed => (document::Status::Invalid, summary.explanation()),
+                _ => (
+                    document::Status::Unknown,
+                    format!("not tested: {}", summary.explanation()),
+                ),
+            };
+            if summary.trials > 1 && summary.failed_trials > 0 {
+                text += &format!(
+                    " ({} of {} trials failed)",
+                    summary.failed_trials, summary.trials
+                );
+            }
+            match &incident.regression {
+                Some(regression) if text.contains(regression) => text += ". This is a regression",
+                Some(regression) => text += &format!(". Regression: {regression}"),
+                None => {}
+            }
+            Some(Item::new(status, format!("{}: {text}.", incident.name)))
+        };
+        self.result.incidents.iter().filter_map(explain).collect()
+    }
+}
+
+/// Returns a table with one row of measurements per summary.
+fn summary_table<'a>(
+    key: &str,
+    rows: impl Iterator<Item = (String, &'a Summary)>,
+    medium: Medium,
+) -> Table {
+    let mut table = match medium {
+        Medium::Terminal => Table::new(&[
+            key,
+            "result",
+            "lost",
+            "dup",
+            "reord",
+            "writes down",
+            "reads down",
+            "trials",
+        ]),
+        _ => Table::new(&[
+            key,
+            "result",
+            "lost",
+            "duplicated",
+            "reordered",
+            "producer downtime",
+            "consumer downtime",
+            "trials",
+            "evidence",
+        ]),
+    }
+    .align_right(2..8);
+    for (name, summary) in rows {
+        let number = |value: Option<u64>| value.map_or(NOT_MEASURED.to_owned(), count);
+        let evidence = summary.evidence.as_ref().map(|path| match medium {
+            Medium::Html => Cell::from("report").link(path),
+            _ => Cell::from(path),
+        });
+        table.push(row![
+            name,
+            Cell::from(summary.status.label()).alert_if(summary.status == Status::Failed),
+            Cell::from(number(summary.lost)).alert_if(summary.lost > Some(0)),
+            number(summary.duplicated),
+            number(summary.reordered),
+            downtime(summary.producer_downtime_ms),
+            downtime(summary.consumer_downtime_ms),
+            summary.trials.to_string(),
+            evidence.unwrap_or_default(),
+        ]);
+    }
+    table
+}
+
+fn downtime(ms: Option<u64>) -> String {
+    ms.map_or(NOT_MEASURED.to_owned(), outage_ms)
+}
+
+fn latency(ms: Option<f64>) -> String {
+    ms.map_or(NOT_MEASURED.to_owned(), duration_ms)
+}

@@ -1,0 +1,170 @@
+//! The part of the report that says what to change, what that fixed and what it costs.
+
+use plimsoll_plan::settings::shell_quote;
+use plimsoll_report::document::{self, Block, Item};
+use plimsoll_report::numbers::counted;
+use plimsoll_systems::SystemChoice;
+
+use super::{Medium, OVERRIDE_FILE, Report, downtime, latency, summary_table};
+use crate::audit::change::{self, Change, Scope};
+use crate::audit::gate::{Status, Summary};
+use crate::audit::result::{IncidentResult, Recommendation};
+
+impl Report<'_> {
+    pub(super) fn recommendations(&self, medium: Medium) -> Vec<Block> {
+        let mut blocks = Vec::new();
+        for incident in &self.result.incidents {
+            if let Some(recommendation) = &incident.recommendation {
+                blocks.extend(self.recommendation(incident, recommendation, medium));
+            }
+        }
+        blocks.extend(self.listings());
+        blocks
+    }
+
+    /// Returns the verified changes that a compose file can make.
+    pub fn compose_override(&self) -> Option<String> {
+        let services = &self.result.setup.as_ref()?.services;
+        change::compose_override(
+            &self.result.changes,
+            &self.manifest.overrides,
+            self.options,
+            services,
+        )
+    }
+
+    /// Returns the verified changes as Kafka properties.
+    pub fn properties(&self) -> Option<String> {
+        let changes = &self.result.changes;
+        (self.is_kafka() && !changes.is_empty())
+            .then(|| change::properties(changes, &self.manifest.overrides, self.options))
+    }
+
+    fn is_kafka(&self) -> bool {
+        !matches!(
+            self.options.system,
+            SystemChoice::Nats(_) | SystemChoice::Store(..)
+        )
+    }
+
+    /// Names changes as Kafka settings, or for other systems as options.
+    fn describe(&self, changes: &[Change]) -> String {
+        if self.is_kafka() {
+            return change::describe(changes);
+        }
+        let options = changes.iter().filter_map(|change| change.option());
+        Vec::from_iter(options.map(|(name, value)| format!("--{name}={value}"))).join(" ")
+    }
+
+    fn recommendation(
+        &self,
+        incident: &IncidentResult,
+        advice: &Recommendation,
+        medium: Medium,
+    ) -> Vec<Block> {
+        let (name, changes) = (&incident.name, self.describe(&advice.changes));
+        let (status, heading) = match (advice.verified, advice.advice) {
+            (true, _) => (
+                document::Status::Valid,
+                format!("{name}: set {changes} (verified)"),
+            ),
+            (_, Some(_)) => (
+                document::Status::Unknown,
+                format!("{name}: no verified change"),
+            ),
+            (_, None) => (
+                document::Status::Unknown,
+                format!("{name}: try {changes} (not verified)"),
+            ),
+        };
+        let mut rows = vec![("before".to_owned(), &incident.summary)];
+        let mut notes = Vec::new();
+        for (attempt, number) in advice.attempts.iter().zip(1..) {
+            let label = match advice.verified && number == advice.attempts.len() {
+                true => "after".to_owned(),
+                false => format!("attempt {number}"),
+            };
+            if attempt.summary.status != Status::Survived {
+                let changes = self.describe(&attempt.changes);
+                notes.push(format!(
+                    "Attempt {number}, with {changes}: {}.",
+                    attempt.summary.explanation()
+                ));
+            }
+            rows.push((label, &attempt.summary));
+        }
+        if let Some(summary) = &advice.with_all_changes {
+            rows.push(("all changes".to_owned(), summary));
+            if summary.status != Status::Survived {
+                notes.push(format!(
+                    "With all recommended changes together, it did not pass: {}.",
+                    summary.explanation()
+                ));
+            }
+        }
+        notes.extend(advice.cost.as_ref().map(cost));
+        notes.extend(
+            advice
+                .advice
+                .map(|text| format!("Advice, not rerun: {text}")),
+        );
+        let caveats = advice.changes.iter().filter_map(|change| change.caveat());
+        notes.extend(caveats.filter(|_| self.is_kafka()).map(str::to_owned));
+        let table = (rows.len() > 1).then(|| summary_table("", rows.into_iter(), medium).into());
+        let list = Block::List(notes.into_iter().map(Item::from).collect());
+        let heading = Block::Heading(Item::new(status, heading));
+        [Some(heading), table, Some(list)]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
+    /// Prints the verified changes in the form in which the user applies them.
+    fn listings(&self) -> Vec<Block> {
+        let Some(file) = self.compose_override() else {
+            let caption = "All verified changes".to_owned();
+            return vec![Block::Listing(
+                caption,
+                self.properties().unwrap_or_default(),
+            )];
+        };
+        let (setup, options) = (&self.manifest.overrides, self.options);
+        let mut others = self.result.changes.clone();
+        others.retain(|change| change.scope(setup, options) != Scope::Broker);
+        let path = shell_quote(&self.dir.join(OVERRIDE_FILE).to_string_lossy());
+        vec![
+            Block::Listing(
+                format!("All verified changes, as a compose override ({path})"),
+                file,
+            ),
+            Block::Listing(
+                "And outside the compose file".to_owned(),
+                change::properties(&others, setup, options),
+            ),
+        ]
+    }
+}
+
+fn cost([before, after]: &[Summary; 2]) -> String {
+    if before.trials == 0 || after.trials == 0 {
+        let reason = before.reason.as_ref().or(after.reason.as_ref());
+        return format!(
+            "The cost was not measured: {}.",
+            reason.map_or("", String::as_str)
+        );
+    }
+    let change =
+        |format: &dyn Fn(&Summary) -> String| format!("{} -> {}", format(before), format(after));
+    let problem = match after.status == before.status {
+        true => String::new(),
+        false if after.status == Status::Survived => String::new(),
+        false => format!(" That incident no longer passes: {}.", after.explanation()),
+    };
+    format!(
+        "Cost, in {}: median latency {}, p99 {}, producer downtime in a broker crash {}.{problem}",
+        counted(after.trials as u64, "trial"),
+        change(&|it| latency(it.latency_p50_ms)),
+        change(&|it| latency(it.latency_p99_ms)),
+        change(&|it| downtime(it.producer_downtime_ms)),
+    )
+}

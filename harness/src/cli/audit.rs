@@ -1,0 +1,94 @@
+//! `plimsoll audit`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use clap::builder::PossibleValuesParser;
+use plimsoll_campaign::audit::{self, AuditOptions, FAULT_OPTIONS, Thresholds, incident_names};
+use plimsoll_engine::duration::{Duration, parse_duration};
+use plimsoll_engine::exit::Exit;
+use plimsoll_engine::usage::UsageError;
+
+use super::args::TestArgs;
+use super::values::count_up_to;
+use crate::settings::Format;
+
+const OUT_HELP: &str = "Directory for the audit [default: results/TIMESTAMP-audit]";
+
+/// Arguments of `plimsoll audit`.
+#[derive(Debug, Args)]
+#[command(mut_args(|arg| match arg.get_id().as_str() {
+    "out" => arg.help(OUT_HELP).long_help(OUT_HELP),
+    name if FAULT_OPTIONS.contains(&name) => arg.hide(true),
+    _ => arg,
+}))]
+pub struct AuditArgs {
+    /// Run only these incidents
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = incident_parser())]
+    incident: Vec<String>,
+    /// Leave out these incidents
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = incident_parser(), hide_possible_values = true)]
+    skip: Vec<String>,
+    /// Runs per incident and per verified change
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = count_up_to(100))]
+    trials: usize,
+    /// Fail an incident if a trial loses more acknowledged records
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    max_lost: u64,
+    /// Fail an incident if a trial duplicates more records [default: whatever the settings permit]
+    #[arg(long, value_name = "N")]
+    max_duplicates: Option<u64>,
+    /// Fail an incident if producers or consumers are down for longer, such as 15s
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    max_downtime: Option<Duration>,
+    /// Fail only on regressions from an earlier audit: its directory, or its audit.json
+    #[arg(long, value_name = "PATH")]
+    baseline: Option<PathBuf>,
+    /// Do not rerun failed incidents, so that recommendations are not verified
+    #[arg(long)]
+    no_reruns: bool,
+    /// Continue an interrupted audit with its original options
+    #[arg(long, value_name = "DIR", conflicts_with_all = [
+        "incident", "skip", "trials", "max_lost", "max_duplicates", "max_downtime", "baseline", "no_reruns",
+    ])]
+    resume: Option<PathBuf>,
+    #[command(flatten)]
+    test: TestArgs,
+}
+
+fn incident_parser() -> PossibleValuesParser {
+    PossibleValuesParser::new(incident_names())
+}
+
+impl AuditArgs {
+    pub fn run(self) -> anyhow::Result<Exit> {
+        let overrides = self.test.overrides;
+        let format = match overrides.get("format") {
+            Some("json") => Format::Json,
+            _ => Format::Human,
+        };
+        if let Some(dir) = self.resume {
+            if let Some((name, _)) = overrides.iter().find(|(name, _)| *name != "format") {
+                let message =
+                    format!("--{name} cannot be used with --resume; only --format can be changed");
+                return Err(UsageError(message).into());
+            }
+            return audit::resume(&dir, format);
+        }
+        let options = AuditOptions {
+            overrides,
+            incidents: self.incident,
+            skip: self.skip,
+            trials: self.trials,
+            thresholds: Thresholds {
+                max_lost: self.max_lost,
+                max_duplicates: self.max_duplicates,
+                max_downtime_ms: self.max_downtime.map(|limit| limit.ms),
+            },
+            baseline: self.baseline,
+            reruns: !self.no_reruns,
+            notes: Vec::new(),
+        };
+        audit::run(options, format)
+    }
+}
