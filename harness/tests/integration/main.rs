@@ -15,6 +15,7 @@ mod wait;
 
 // Tests.
 mod app;
+mod audit;
 mod broker;
 mod browser;
 mod cli;

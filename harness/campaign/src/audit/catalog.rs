@@ -8,6 +8,8 @@ use plimsoll_plan::scenario::{self, INCIDENT_PREFIX};
 /// The incident whose latency and downtime show what a change costs. It does not use FUSE, where
 /// syncing is free, and it always runs on a new cluster.
 pub const REFERENCE: &str = "broker-crash";
+/// The incident that needs a controller.
+pub const CONTROLLER_LOSS: &str = "controller-loss";
 /// The incident that needs a consumer group.
 pub const COORDINATOR_LOSS: &str = "coordinator-loss";
 /// The incident in which the ISR shrinks to the leader.
@@ -23,7 +25,7 @@ const CATALOG: [(&str, u32); 12] = [
     (REFERENCE, 5),
     ("long-pause", 2),
     ("isolated-leader", 2),
-    ("controller-loss", 3),
+    (CONTROLLER_LOSS, 3),
     ("rolling-restart", 5),
     (RACK_OUTAGE, 2),
     (COORDINATOR_LOSS, 5),

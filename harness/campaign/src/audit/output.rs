@@ -17,6 +17,8 @@ use crate::engine::print_json;
 
 /// The result in the form that `--baseline` reads.
 pub const JSON_FILE: &str = "audit.json";
+/// The width that the table needs for its full column names.
+const WIDE_COLUMNS: usize = 100;
 
 /// Writes the report files and prints the summary.
 pub fn publish(dir: &AuditDir, result: &AuditResult, format: Format) -> anyhow::Result<()> {
@@ -52,7 +54,12 @@ pub fn publish(dir: &AuditDir, result: &AuditResult, format: Format) -> anyhow::
         "junit.xml",
         &render::junit("plimsoll", &[junit::suite(manifest, result)])?,
     )?;
-    let summary = render::terminal(&report.document(Medium::Terminal), Screen::stderr());
+    let screen = Screen::stderr();
+    let medium = match screen.columns < WIDE_COLUMNS {
+        true => Medium::NarrowTerminal,
+        false => Medium::Terminal,
+    };
+    let summary = render::terminal(&report.document(medium), screen);
     plimsoll_report::say::raw(&format!("\n{summary}"));
     say!("Report:  {}/audit.html", dir.path().display());
     print_json(format, &json)

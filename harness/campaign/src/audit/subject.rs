@@ -1,5 +1,6 @@
 //! Turns the user's options into those of each incident's test.
 
+use plimsoll_broker::core::metadata::Mode;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_plan::run::ClusterFacts;
 use plimsoll_plan::settings::config_names::{BROKER_SESSION, REPLICA_LAG, ZOOKEEPER_SESSION};
@@ -8,7 +9,7 @@ use plimsoll_plan::test_config::TestConfig;
 use plimsoll_systems::{BrokerConfig, Description, Protocol, SystemChoice};
 use plimsoll_workloads::WorkloadChoice;
 
-use super::catalog::{self, COORDINATOR_LOSS, LAGGING_FOLLOWERS, REFERENCE};
+use super::catalog::{self, CONTROLLER_LOSS, COORDINATOR_LOSS, LAGGING_FOLLOWERS, REFERENCE};
 
 /// The options of `plimsoll test` that choose faults, which an audit takes from its catalog.
 pub const FAULT_OPTIONS: [&str; 10] = [
@@ -102,12 +103,16 @@ pub fn for_incident(
         .map_err(|error| UsageError(error.0))?
         .speaks;
     let is_log = options.workload == WorkloadChoice::Log;
-    let has_isr = protocol == Protocol::Kafka && options.workload.uses_topics();
+    let has_groups = protocol == Protocol::Kafka && options.workload.uses_topics();
+    let has_isr = has_groups && options.mode.mode == Mode::Isr;
     let has_followers = facts.is_none_or(|facts| facts.replication_factor > 1);
     let mut test = setup.clone();
     match incident {
-        COORDINATOR_LOSS if !has_isr => {
-            return Err(usage_error("this system has no consumer groups"));
+        COORDINATOR_LOSS if !has_groups => {
+            return Err(usage_error("it requires Kafka's consumer groups"));
+        }
+        CONTROLLER_LOSS if protocol.store().is_some() => {
+            return Err(usage_error("this system has no controller"));
         }
         COORDINATOR_LOSS if is_log => {
             test = test.without(&LOG_OPTIONS).with("workload", "group");
@@ -115,7 +120,7 @@ pub fn for_incident(
                 test = test.without(&["client"]);
             }
         }
-        LAGGING_FOLLOWERS if !has_isr => return Err(usage_error("this system has no ISR")),
+        LAGGING_FOLLOWERS if !has_isr => return Err(usage_error("it requires a log with an ISR")),
         LAGGING_FOLLOWERS if !has_followers => {
             return Err(usage_error(
                 "the topic has one replica, so it has no followers",

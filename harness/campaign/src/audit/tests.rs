@@ -1,1 +1,296 @@
+//! Audits of imaginary setups, whose trials are computed instead of run.
 
+use std::collections::BTreeMap;
+
+use plimsoll_checkers::{Totals, Validity};
+use plimsoll_plan::run::ClusterFacts;
+use plimsoll_plan::scenario::INCIDENTS;
+use plimsoll_plan::settings::Overrides;
+
+use super::change::{self, Change};
+use super::gate::{Status, Thresholds};
+use super::manifest::AuditManifest;
+use super::result::{AuditResult, Recommendation, evaluate};
+use super::trial::{Measurements, Outcome, Trial, TrialRecord};
+use super::{catalog, subject};
+use crate::engine::Header;
+
+fn overrides(line: &str) -> Overrides {
+    Overrides::from_args(&Vec::from_iter(line.split_whitespace().map(str::to_owned))).unwrap()
+}
+
+fn manifest(incidents: &[&str]) -> AuditManifest {
+    AuditManifest {
+        header: Header::new(Default::default()),
+        overrides: overrides("--system kafka"),
+        incidents: incidents.iter().map(|it| (*it).to_owned()).collect(),
+        are_required: false,
+        seed: 1,
+        trials: 1,
+        thresholds: Thresholds::default(),
+        baseline: None,
+        reruns: true,
+        notes: Vec::new(),
+    }
+}
+
+/// Returns a valid run on three brokers with Kafka's default `min.insync.replicas`.
+fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
+    let mut run = Measurements {
+        valid: Validity::Valid,
+        reason: None,
+        violations: Vec::new(),
+        totals: Totals {
+            acked: Some(100),
+            lost_acked: Some(0),
+            faults: Some(1),
+            unavailable_ms: Some(9000),
+            ..Totals::default()
+        },
+        reordered: None,
+        writes_stalled_ms: None,
+        commits_stalled_ms: None,
+        incident_ms: 0,
+        system: String::new(),
+        facts: ClusterFacts {
+            brokers: 3,
+            replication_factor: 3,
+            min_insync: 1,
+            acks_all: true,
+            session_timeout_ms: 9000,
+            offsets_replication_factor: Some(1),
+            ..ClusterFacts::default()
+        },
+        settings: BTreeMap::new(),
+        services: BTreeMap::new(),
+    };
+    edit(&mut run);
+    Outcome::Measured(Box::new(run))
+}
+
+fn losing(count: u64) -> Outcome {
+    run(|it| it.totals.lost_acked = Some(count))
+}
+
+fn audit(manifest: &AuditManifest, outcome: impl Fn(&Trial) -> Outcome) -> AuditResult {
+    let mut records = Vec::new();
+    loop {
+        let (result, missing) = evaluate(manifest, &records);
+        let Some(trial) = missing.into_iter().next() else {
+            return result;
+        };
+        assert!(records.len() < 100, "the audit does not end");
+        records.push(TrialRecord {
+            outcome: outcome(&trial),
+            trial,
+            run_dir: None,
+            wall_ms: 0,
+        });
+    }
+}
+
+fn recommendation(result: &AuditResult, index: usize) -> &Recommendation {
+    result.incidents[index].recommendation.as_ref().unwrap()
+}
+
+#[test]
+fn the_catalog_lists_every_incident_scenario() {
+    let mut names = Vec::from_iter(catalog::incident_names().map(catalog::scenario_name));
+    let mut scenarios = Vec::from_iter(INCIDENTS.iter().map(|(name, _)| *name));
+    names.sort();
+    scenarios.sort_unstable();
+    assert_eq!(names, scenarios);
+    assert!(catalog::incident_names().all(|name| !catalog::title(name).is_empty()));
+}
+
+#[test]
+fn an_incident_without_a_conclusive_trial_never_counts_as_survived() {
+    let manifest = manifest(&["broker-crash", "long-pause"]);
+    for (outcome, valid) in [
+        (Outcome::Error("no Java".to_owned()), Validity::Unknown),
+        (run(|it| it.valid = Validity::Unknown), Validity::Unknown),
+        (run(|it| it.totals.faults = Some(0)), Validity::Unknown),
+        (
+            Outcome::NotApplicable("no racks".to_owned()),
+            Validity::Valid,
+        ),
+    ] {
+        let result = audit(&manifest, |trial| match trial.incident.as_str() {
+            "long-pause" => outcome.clone(),
+            _ => losing(0),
+        });
+        assert_eq!(
+            (result.count(Status::Survived), result.valid),
+            (1, valid),
+            "{outcome:?}"
+        );
+        assert!(result.incidents[1].summary.reason.is_some());
+    }
+    let nothing = audit(&manifest, |_| Outcome::NotApplicable(String::new()));
+    assert_eq!(nothing.valid, Validity::Unknown);
+    assert_eq!(evaluate(&manifest, &[]).0.valid, Validity::Unknown);
+}
+
+#[test]
+fn one_failed_trial_fails_the_incident_unless_the_threshold_allows_it() {
+    let mut manifest = AuditManifest {
+        trials: 3,
+        reruns: false,
+        ..manifest(&["power-outage"])
+    };
+    let outcome = |trial: &Trial| losing(if trial.number == 1 { 5 } else { 0 });
+    let result = audit(&manifest, outcome);
+    let summary = &result.incidents[0].summary;
+    assert_eq!(
+        (result.valid, summary.failed_trials, summary.lost),
+        (Validity::Invalid, 1, Some(5))
+    );
+    assert!(!recommendation(&result, 0).verified);
+    manifest.thresholds.max_lost = 5;
+    assert_eq!(audit(&manifest, outcome).valid, Validity::Valid);
+    manifest.thresholds.max_downtime_ms = Some(8999);
+    assert_eq!(audit(&manifest, outcome).valid, Validity::Invalid);
+}
+
+#[test]
+fn changes_are_added_only_until_the_incident_survives() {
+    let manifest = manifest(&["lagging-followers"]);
+    let needed = [Change::MinInsync(2), Change::EligibleLeaderReplicas];
+    for count in [1, 2] {
+        let is_fixed = |trial: &Trial| needed[..count].iter().all(|it| trial.changes.contains(it));
+        let result = audit(&manifest, |trial| losing(u64::from(!is_fixed(trial))));
+        let advice = recommendation(&result, 0);
+        assert!(advice.verified && advice.cost.is_some());
+        assert_eq!(
+            (&advice.changes[..], advice.attempts.len()),
+            (&needed[..count], count)
+        );
+    }
+}
+
+#[test]
+fn a_change_whose_rerun_failed_or_was_inconclusive_is_not_verified() {
+    let manifest = manifest(&["power-outage"]);
+    for rerun in [losing(3), run(|it| it.valid = Validity::Unknown)] {
+        let result = audit(&manifest, |trial| match trial.changes.is_empty() {
+            true => losing(9),
+            false => rerun.clone(),
+        });
+        assert!(!recommendation(&result, 0).verified && result.changes.is_empty());
+    }
+}
+
+#[test]
+fn changes_that_work_alone_are_also_rerun_together() {
+    let result = audit(
+        &manifest(&["coordinator-loss", "lagging-followers"]),
+        |trial| match (trial.incident.as_str(), trial.changes.len()) {
+            ("coordinator-loss", 0 | 2) => run(|it| it.commits_stalled_ms = Some(78_000)),
+            ("lagging-followers", 0) => losing(7),
+            _ => losing(0),
+        },
+    );
+    assert_eq!(
+        result.changes,
+        [Change::MinInsync(2), Change::OffsetsReplicationFactor(3)]
+    );
+    let together = |index| {
+        recommendation(&result, index)
+            .with_all_changes
+            .as_ref()
+            .map(|it| it.status)
+    };
+    assert_eq!(
+        [together(0), together(1)],
+        [Some(Status::Failed), Some(Status::Survived)]
+    );
+}
+
+#[test]
+fn only_a_regression_from_the_baseline_fails_an_audit() {
+    let mut manifest = AuditManifest {
+        reruns: false,
+        ..manifest(&["long-pause", "power-outage"])
+    };
+    let with = |pause: Outcome, outage: Outcome| {
+        move |trial: &Trial| {
+            if trial.incident == "long-pause" {
+                pause.clone()
+            } else {
+                outage.clone()
+            }
+        }
+    };
+    let before = audit(&manifest, with(losing(0), losing(50)))
+        .incidents
+        .into_iter();
+    manifest.baseline = Some(before.map(|it| (it.name, it.summary)).collect());
+    for (pause, outage, valid) in [
+        (losing(0), losing(80), Validity::Valid),
+        (losing(1), losing(50), Validity::Invalid),
+        (
+            losing(0),
+            run(|it| it.valid = Validity::Invalid),
+            Validity::Invalid,
+        ),
+        (
+            run(|it| it.totals.unavailable_ms = Some(12_000)),
+            losing(0),
+            Validity::Valid,
+        ),
+        (
+            run(|it| it.totals.unavailable_ms = Some(30_000)),
+            losing(0),
+            Validity::Invalid,
+        ),
+        (
+            Outcome::NotApplicable(String::new()),
+            losing(0),
+            Validity::Invalid,
+        ),
+        (Outcome::Error(String::new()), losing(0), Validity::Unknown),
+    ] {
+        let description = format!("{pause:?} {outage:?}");
+        assert_eq!(
+            audit(&manifest, with(pause, outage)).valid,
+            valid,
+            "{description}"
+        );
+    }
+}
+
+#[test]
+fn a_change_replaces_the_users_value_and_nothing_else() {
+    let setup = overrides(
+        "--system kafka --replication-factor 1 --client-config acks=1,linger.ms=5 --broker-config log.flush.interval.messages=9",
+    );
+    let facts = ClusterFacts {
+        min_insync: 1,
+        offsets_replication_factor: Some(1),
+        ..ClusterFacts::default()
+    };
+    let changes = [
+        Change::AcksAll,
+        Change::ReplicationFactor(3),
+        Change::SyncBatches,
+    ];
+    let changed = change::apply(&changes, &setup, &subject::options(&setup).unwrap(), &facts);
+    assert_eq!(
+        changed.to_args().join(" "),
+        "--system kafka --replication-factor 3 --client-config linger.ms=5 \
+         --broker-config offsets.topic.replication.factor=1 --min-insync 1 --acks all --flush batch"
+    );
+}
+
+#[test]
+fn a_compose_override_has_only_the_settings_that_come_from_the_file() {
+    let setup = overrides("--system compose:x.yml --topic-config min.insync.replicas=1");
+    let options = subject::options(&setup).unwrap();
+    let services = BTreeMap::from([("a".to_owned(), "KAFKA_CFG_".to_owned())]);
+    let file = |changes: &[Change]| change::compose_override(changes, &setup, &options, &services);
+    assert_eq!(file(&[Change::MinInsync(2), Change::AcksAll]), None);
+    assert_eq!(
+        file(&[Change::MinInsync(2), Change::SyncBatches]).unwrap(),
+        "services:\n  a:\n    environment:\n      KAFKA_CFG_LOG_FLUSH_INTERVAL_MESSAGES: \"1\"\n"
+    );
+}

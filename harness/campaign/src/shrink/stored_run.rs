@@ -113,6 +113,7 @@ mod tests {
             .remove(0);
         (fault.at_ms, fault.lasts_ms) = (100_000, 14_000);
         run.resolved = Some(ResolvedPlan {
+            cluster: None,
             time_limit_ms: 132_000,
             nodes: 3,
             replication_factor: 3,

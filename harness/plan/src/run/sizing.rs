@@ -1,12 +1,10 @@
 //! Sizes random faults and the run's limits from the cluster's timers.
 
-use plimsoll_broker::core::metadata::Mode;
 use plimsoll_checkers::exercised::{FaultGoal, Requirement};
 use plimsoll_checkers::stores::DEADLINE_MS;
 use plimsoll_nemesis::faults::{FaultKind, Plane, TargetRole};
 use plimsoll_nemesis::schedule::{Schedule, ScheduleSettings, Timers};
 use plimsoll_systems::SystemChoice;
-use plimsoll_workloads::clients::registers::StoreProtocol;
 
 use super::plan::Plan;
 use crate::settings::Acks;
@@ -102,13 +100,6 @@ impl Plan<'_> {
         !self.options().simulate && self.config.has_fault(destroys)
     }
 
-    fn has_leaders(&self) -> bool {
-        match self.system.description.speaks.store() {
-            Some(protocol) => protocol != StoreProtocol::Cassandra,
-            None => self.options().mode.mode != Mode::Quorum,
-        }
-    }
-
     /// Returns the effect that random faults must have for the run to be conclusive.
     pub(super) fn fault_goal(&self) -> Option<FaultGoal> {
         let options = self.options();
@@ -128,7 +119,9 @@ impl Plan<'_> {
             _ if !at_leaders && !self.instance_fault_kinds().is_empty() => {
                 Requirement::InstanceFault
             }
-            _ if !at_leaders || !self.has_leaders() => Requirement::Fault,
+            _ if !at_leaders || !options.has_leaders(&self.system.description) => {
+                Requirement::Fault
+            }
             // A leader that still reaches the controllers keeps its partitions.
             Some(Plane::Replication) => Requirement::FailoverOrIsrShrink,
             _ if options.faults.kinds.iter().any(forces_failover) => Requirement::Failover,

@@ -7,6 +7,7 @@ mod bounds;
 mod expectation;
 mod fault;
 mod file;
+pub(crate) mod leaderless;
 mod replay;
 mod request;
 mod steps;

@@ -1,8 +1,11 @@
 //! Values derived from the options, both during resolution and after the cluster reports its
 //! configuration.
 
+use plimsoll_broker::core::metadata::Mode;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_nemesis::schedule::Timers;
+use plimsoll_systems::Description;
+use plimsoll_workloads::clients::registers::StoreProtocol;
 
 use crate::settings::Options;
 
@@ -32,6 +35,14 @@ impl Options {
             .map(|kind| timers.detection_ms(*kind, plane))
             .max()
             .unwrap_or(0)
+    }
+
+    /// Returns whether the system elects leaders.
+    pub(crate) fn has_leaders(&self, description: &Description) -> bool {
+        match description.speaks.store() {
+            Some(protocol) => protocol != StoreProtocol::Cassandra,
+            None => self.mode.mode != Mode::Quorum,
+        }
     }
 
     /// Gives the log workload's records keys, as a compacted topic requires.

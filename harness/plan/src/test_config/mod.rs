@@ -16,7 +16,7 @@ use plimsoll_nemesis::faults::{FaultKind, instance_name};
 
 pub use self::derived::{PIPELINE_SETTLE_LIMIT_MS, TIME_LIMIT_FACTOR};
 use self::layers::Layers;
-use crate::scenario::{RunBounds, Scenario};
+use crate::scenario::{INCIDENTS, RunBounds, Scenario, leaderless};
 use crate::settings::{NodeEnvironment, Options, Overrides};
 use plimsoll_engine::session::Placement;
 use plimsoll_engine::session::key;
@@ -66,6 +66,10 @@ impl TestConfig {
         layers.options.apply_pipeline_defaults(&layers.explicit);
         if let Some(scenario) = &mut scenario {
             scenario.name_partitions(&layers.options.topic);
+            let is_incident = INCIDENTS.iter().any(|(name, _)| *name == scenario.name);
+            if is_incident && !layers.options.has_leaders(&description) {
+                leaderless::adapt(&mut scenario.steps);
+            }
         }
         let mut config = Self {
             options: layers.options,

@@ -1,6 +1,7 @@
 //! Compose clusters, through the real binary and a real Docker engine.
 
 mod app;
+mod audit;
 mod fixture;
 mod storage;
 

@@ -21,6 +21,25 @@ pub const OVERRIDE_FILE: &str = "recommended.override.yml";
 /// The verified changes as properties.
 pub const PROPERTIES_FILE: &str = "recommended.properties";
 const NOT_MEASURED: &str = "-";
+const COLUMNS: [&str; 8] = [
+    "result",
+    "lost",
+    "duplicated",
+    "reordered",
+    "producer downtime",
+    "consumer downtime",
+    "trials",
+    "evidence",
+];
+const NARROW_COLUMNS: [&str; 7] = [
+    "result",
+    "lost",
+    "dup",
+    "reord",
+    "writes down",
+    "reads down",
+    "trials",
+];
 /// The settings of a run's report that decide what an incident costs.
 const SETTINGS: [&str; 16] = [
     "nodes",
@@ -44,6 +63,8 @@ const SETTINGS: [&str; 16] = [
 /// The format that a document is built for.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Medium {
+    /// A terminal that needs abbreviated column names.
+    NarrowTerminal,
     Terminal,
     Markdown,
     Html,
@@ -71,7 +92,7 @@ impl Report<'_> {
             Section::new("Recommendations", self.recommendations(medium)),
             Section::new("Notes", vec![Block::List(notes.collect())]),
         ];
-        if medium != Medium::Terminal {
+        if matches!(medium, Medium::Markdown | Medium::Html) {
             let describe = |it: &super::result::IncidentResult| Fact::new(&it.name, &it.title);
             let titles = Block::Facts(self.result.incidents.iter().map(describe).collect());
             let repeat = Block::Command("Repeat".to_owned(), self.replay());
@@ -175,7 +196,7 @@ impl Report<'_> {
         let legend =
             format!("Downtime is that of the worst partition. {NOT_MEASURED} means not measured.");
         match medium {
-            Medium::Terminal => format!(
+            Medium::NarrowTerminal | Medium::Terminal => format!(
                 "{legend} Evidence: {}/INCIDENT/report.html",
                 self.dir.display()
             ),
@@ -218,30 +239,12 @@ fn summary_table<'a>(
     rows: impl Iterator<Item = (String, &'a Summary)>,
     medium: Medium,
 ) -> Table {
-    let mut table = match medium {
-        Medium::Terminal => Table::new(&[
-            key,
-            "result",
-            "lost",
-            "dup",
-            "reord",
-            "writes down",
-            "reads down",
-            "trials",
-        ]),
-        _ => Table::new(&[
-            key,
-            "result",
-            "lost",
-            "duplicated",
-            "reordered",
-            "producer downtime",
-            "consumer downtime",
-            "trials",
-            "evidence",
-        ]),
-    }
-    .align_right(2..8);
+    let columns: &[&str] = match medium {
+        Medium::NarrowTerminal => &NARROW_COLUMNS,
+        Medium::Terminal => &COLUMNS[..COLUMNS.len() - 1],
+        Medium::Markdown | Medium::Html => &COLUMNS,
+    };
+    let mut table = Table::new(&[&[key], columns].concat()).align_right(2..8);
     for (name, summary) in rows {
         let number = |value: Option<u64>| value.map_or(NOT_MEASURED.to_owned(), count);
         let evidence = summary.evidence.as_ref().map(|path| match medium {

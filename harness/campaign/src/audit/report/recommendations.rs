@@ -94,10 +94,10 @@ impl Report<'_> {
             rows.push((label, &attempt.summary));
         }
         if let Some(summary) = &advice.with_all_changes {
-            rows.push(("all changes".to_owned(), summary));
+            rows.push(("combined".to_owned(), summary));
             if summary.status != Status::Survived {
                 notes.push(format!(
-                    "With all recommended changes together, it did not pass: {}.",
+                    "It did not pass with all verified changes combined: {}.",
                     summary.explanation()
                 ));
             }

@@ -1,0 +1,210 @@
+//! `plimsoll audit` finds what a setup does not survive, verifies a fix, and gates a CI job.
+
+use std::fs;
+use std::process::Stdio;
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+use serde_json::{Value, json};
+
+use crate::binary::{assert_exit_code, send_signal, stderr, stdout_json};
+use crate::sandbox::Sandbox;
+use crate::wait::poll;
+
+const SIMULATED: &str = "--simulate --seed 1 --rate 100 --partitions 2";
+
+fn audit(sandbox: &Sandbox, options: &str, code: i32) -> Value {
+    let output = sandbox.run(&format!("audit --format json {options}"));
+    assert_exit_code(&output, code);
+    stdout_json(&output)
+}
+
+pub fn incident<'a>(audit: &'a Value, name: &str) -> &'a Value {
+    let incidents = audit["incidents"].as_array().unwrap();
+    incidents.iter().find(|it| it["name"] == name).unwrap()
+}
+
+fn with_status<'a>(audit: &'a Value, status: &str) -> Vec<&'a str> {
+    let incidents = audit["incidents"].as_array().unwrap().iter();
+    let matching = incidents.filter(|it| it["status"] == status);
+    matching.map(|it| it["name"].as_str().unwrap()).collect()
+}
+
+#[test]
+fn the_recommended_changes_make_the_whole_audit_pass() {
+    let sandbox = Sandbox::new();
+    let first = audit(&sandbox, &format!("{SIMULATED} --out first"), 1);
+    assert_eq!(
+        with_status(&first, "failed"),
+        ["lagging-followers", "power-outage"]
+    );
+    assert_eq!(with_status(&first, "not-applicable"), ["coordinator-loss"]);
+    assert_eq!(
+        first["changes"],
+        json!({"eligible.leader.replicas.version": "1", "flush.messages": "1"})
+    );
+    let read = |name: &str| fs::read_to_string(sandbox.path().join("first").join(name)).unwrap();
+    assert!(read("audit.md").contains("set flush.messages=1 (verified)"));
+    assert!(read("recommended.properties").contains("flush.messages=1"));
+    let junit = read("junit.xml");
+    assert_eq!(
+        (
+            junit.matches("<failure").count(),
+            junit.matches("<skipped").count()
+        ),
+        (2, 1)
+    );
+    let evidence = incident(&first, "power-outage")["evidence"]
+        .as_str()
+        .unwrap();
+    assert!(read("audit.html").contains(&format!("href=\"{evidence}\"")));
+    assert_eq!(read(evidence), read("power-outage/report.html"));
+
+    let fixed = audit(&sandbox, &format!("{SIMULATED} --elr --flush batch"), 0);
+    assert_eq!(with_status(&fixed, "survived").len(), 11);
+}
+
+#[test]
+fn each_weak_setting_fails_its_incident_and_gets_its_own_fix() {
+    let sandbox = Sandbox::new();
+    for (options, name, kind, changes) in [
+        (
+            "--acks 1",
+            "isolated-leader",
+            "loss",
+            json!({"acks": "all"}),
+        ),
+        (
+            "--min-insync 1 --elr",
+            "lagging-followers",
+            "loss",
+            json!({"min.insync.replicas": "2"}),
+        ),
+        (
+            "--min-insync 3",
+            "broker-crash",
+            "writes-stopped",
+            json!({"min.insync.replicas": "2"}),
+        ),
+        (
+            "--replication-factor 1",
+            "long-pause",
+            "writes-stopped",
+            json!({"replication.factor": "3"}),
+        ),
+        (
+            "--session-timeout 9s --max-downtime 7s",
+            "long-pause",
+            "downtime",
+            json!({"broker.session.timeout.ms": "3500"}),
+        ),
+    ] {
+        let result = audit(
+            &sandbox,
+            &format!("{SIMULATED} --incident {name} {options}"),
+            1,
+        );
+        assert_eq!(
+            incident(&result, name)["failures"][0]["kind"],
+            kind,
+            "{options}"
+        );
+        assert_eq!(result["changes"], changes, "{options}");
+    }
+}
+
+#[test]
+fn a_broker_bug_fails_its_incident_and_no_change_is_claimed_to_fix_it() {
+    let options = format!("{SIMULATED} --incident isolated-leader --bug ack-all-on-local-append");
+    let result = audit(&Sandbox::new(), &options, 1);
+    let advice = &incident(&result, "isolated-leader")["recommendation"];
+    assert_eq!(
+        (&advice["verified"], &result["changes"]),
+        (&json!(false), &json!({}))
+    );
+}
+
+#[test]
+fn a_baseline_accepts_known_failures_but_not_new_ones() {
+    let sandbox = Sandbox::new();
+    let options = format!("{SIMULATED} --no-reruns --incident isolated-leader,power-outage");
+    audit(&sandbox, &format!("{options} --out before"), 1);
+    audit(&sandbox, &format!("{options} --baseline before"), 0);
+    let worse = audit(
+        &sandbox,
+        &format!("{options} --baseline before/audit.json --acks 1"),
+        1,
+    );
+    assert!(incident(&worse, "isolated-leader")["regression"].is_string());
+    assert!(incident(&worse, "power-outage")["regression"].is_null());
+}
+
+#[test]
+fn a_system_without_leaders_is_audited_too() {
+    let options = format!("{SIMULATED} --workload set --mode quorum --incident long-pause");
+    assert_eq!(
+        with_status(&audit(&Sandbox::new(), &options, 0), "survived"),
+        ["long-pause"]
+    );
+}
+
+#[test]
+fn options_that_an_audit_cannot_use_are_refused() {
+    let sandbox = Sandbox::new();
+    for (options, hint) in [
+        ("--faults kill", "plimsoll test"),
+        ("--acks 0", "acknowledges none"),
+        ("--incident broker-crush", "broker-crash"),
+        ("--baseline nowhere", "audit.json"),
+        ("--resume nowhere", "does not exist"),
+        ("--resume nowhere --acks 1", "only --format"),
+        ("--compose-override a.yml", "compose:FILE"),
+    ] {
+        let output = sandbox.run(&format!("audit {options}"));
+        assert_exit_code(&output, 64);
+        assert!(
+            stderr(&output).contains(hint),
+            "{options}: {}",
+            stderr(&output)
+        );
+    }
+    audit(
+        &sandbox,
+        &format!("{SIMULATED} --incident coordinator-loss"),
+        2,
+    );
+}
+
+#[test]
+fn an_interrupted_audit_is_inconclusive_and_resumes_on_a_shared_cluster() {
+    let sandbox = Sandbox::new();
+    let line = "audit --out audit --rate 100 --incident long-pause,isolated-leader,rack-outage";
+    let child = sandbox
+        .command(line)
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let log = || fs::read_to_string(sandbox.path().join("audit/trials.jsonl")).unwrap_or_default();
+    let (timeout, interval) = (Duration::from_secs(120), Duration::from_millis(20));
+    assert!(poll(timeout, interval, || log().ends_with('\n')));
+    send_signal(&child, Signal::SIGTERM);
+    let output = child.wait_with_output().unwrap();
+    assert_exit_code(&output, 2);
+    assert!(stderr(&output).contains("plimsoll audit --resume audit"));
+
+    let first_line = log();
+    let result = audit(&sandbox, "--resume audit", 0);
+    assert_eq!(with_status(&result, "survived").len(), 3);
+    assert!(log().starts_with(&first_line) && log().lines().count() == 3);
+    let report = incident(&result, "rack-outage")["evidence"]
+        .as_str()
+        .unwrap();
+    let report = sandbox.path().join("audit").join(report);
+    let verdict = fs::read_to_string(report.with_file_name("verdict.json")).unwrap();
+    assert!(
+        verdict.contains("log2-0"),
+        "the second test of a series has its own topic"
+    );
+    let broker_log = fs::read_to_string(report.with_file_name("nodes/n1/broker.log")).unwrap();
+    assert!(!broker_log.is_empty());
+}
