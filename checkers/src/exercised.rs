@@ -27,6 +27,8 @@ pub enum Requirement {
     Failover,
     /// Another node becomes leader, or a follower leaves the ISR.
     FailoverOrIsrShrink,
+    /// In a run without faults, something else changes a leader, shrinks an ISR or stops a broker.
+    Change,
 }
 
 /// The goal of a run's random faults.
@@ -48,6 +50,7 @@ pub(crate) struct FaultCoverage {
     pub longest_fault_ms: u64,
     pub leader_changes: u64,
     pub isr_shrinks: u64,
+    pub departures: u64,
 }
 
 impl FaultCoverage {
@@ -60,6 +63,7 @@ impl FaultCoverage {
             longest_fault_ms: durations.max().unwrap_or(0) / 1_000_000,
             leader_changes: measures.leader_changes,
             isr_shrinks: measures.isr_shrinks,
+            departures: measures.departures,
         }
     }
 
@@ -78,6 +82,11 @@ impl FaultCoverage {
     /// Explains how the run missed the goal in `header` and what to change, if it did.
     pub(crate) fn missed_goal(self, header: Option<&Header>) -> Option<String> {
         let goal = FaultGoal::deserialize(header?.extra.get(HEADER_FIELD)?).ok()?;
+        if goal.requires == Requirement::Change {
+            return (self.leader_changes + self.isr_shrinks + self.departures == 0).then(|| {
+                "no broker left and no leader or ISR changed, so fault tolerance was not tested. Restart or upgrade brokers while plimsoll watches, or run with --faults none for a baseline".to_owned()
+            });
+        }
         let longer = format!(
             "--time-limit {}",
             goal.suggested_time_limit_ms.div_ceil(1000)

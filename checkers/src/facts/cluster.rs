@@ -16,6 +16,8 @@ pub(crate) struct Cluster {
     /// The number of leader changes over all partitions.
     pub leader_changes: u64,
     pub isr_shrinks: u64,
+    /// Times that a broker left the cluster's metadata.
+    pub departures: u64,
 }
 
 impl Cluster {
@@ -68,6 +70,10 @@ pub(crate) struct ClusterTracker {
 impl ClusterTracker {
     /// Processes one nemesis operation.
     pub(crate) fn observe(&mut self, op: &Op) {
+        if op.f == "member" {
+            let change = nemesis_value(op).and_then(|fields| fields.get("change"));
+            self.cluster.departures += u64::from(change.is_some_and(|change| change == "left"));
+        }
         if op.f != "observe" {
             return;
         }

@@ -50,8 +50,8 @@ fn needed(args: &Options) -> u64 {
     let harness =
         clients * nodes + partitions * nodes + BASE_DESCRIPTORS + DESCRIPTORS_PER_NODE * nodes;
     let broker = match args.system {
-        // Containers have separate limits.
-        SystemChoice::Compose(_) => 0,
+        // Containers and other machines have separate limits.
+        SystemChoice::Compose(_) | SystemChoice::External => 0,
         _ => BROKER_DESCRIPTOR_FACTOR * (clients + partitions + DESCRIPTORS_PER_NODE * nodes),
     };
     harness.max(broker)

@@ -36,7 +36,7 @@ pub mod text;
 mod timeline;
 mod witness;
 
-pub use losses::{LOSS_REPORT, TO_FIRST_ACK, event_sequence};
+pub use losses::{LOSS_REPORT, TO_FIRST_ACK, event_sequence, unmeasured_by_stream};
 pub use meta::RunMeta;
 pub use render::Screen;
 pub use run::{FUSE_LATENCY_NOTE, ORDER_ANOMALIES, RunReport, WriteError};

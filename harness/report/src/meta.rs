@@ -56,7 +56,9 @@ impl RunMeta {
         };
         let scenario: Option<ScenarioSummary> = field(header, "scenario");
         // A scenario with steps ends after the last one, usually long before the time limit.
-        let time_limit_ms = if scenario.as_ref().is_some_and(|scenario| scenario.steps > 0) {
+        let has_steps = scenario.as_ref().is_some_and(|scenario| scenario.steps > 0);
+        let ran_until_stopped = is_external(history) && !header.extra.contains_key("time_limit_ms");
+        let time_limit_ms = if has_steps || ran_until_stopped {
             history.ops().last().map(|op| op.time / 1_000_000)
         } else {
             field(header, "time_limit_ms")
@@ -84,6 +86,12 @@ impl RunMeta {
     pub(crate) fn is_built_in_broker(&self) -> bool {
         self.system.starts_with("built-in broker")
     }
+}
+
+/// Returns whether the history comes from a cluster that the harness did not start.
+pub(crate) fn is_external(history: &History) -> bool {
+    let header = history.header();
+    header.is_some_and(|header| header.extra.contains_key("external"))
 }
 
 fn field<T: DeserializeOwned>(header: &Header, name: &str) -> Option<T> {

@@ -93,11 +93,8 @@ pub fn run(config: TestConfig, extensions: Extensions) -> anyhow::Result<TestRes
 
 fn spawn(config: &TestConfig, name: &str) -> anyhow::Result<TestResult> {
     ensure!(
-        !matches!(
-            config.options.system,
-            plimsoll_systems::SystemChoice::Compose(_)
-        ),
-        "a compose cluster cannot be tested with `Test::run`; use `Test::main`"
+        !config.options.system.is_attached(),
+        "a compose cluster or an existing one cannot be tested with `Test::run`; use `Test::main`"
     );
     let args = lab::current_test_args()
         .context("call `Test::run` on the thread of a #[test]; in a program, use `Test::main`")?;

@@ -9,10 +9,10 @@ use plimsoll_checkers::formats::{Format as FileFormat, text_start};
 use plimsoll_checkers::history::{History, HistoryReader};
 use plimsoll_checkers::models::{Model, ModelSelection, SettingSource as Source};
 use plimsoll_checkers::stream::{LogStream, StreamReader, StreamResult};
-use plimsoll_checkers::{Verdict, check, evaluate};
+use plimsoll_checkers::{check, evaluate};
 use plimsoll_plan::settings::Format;
 use plimsoll_report::escape::printable;
-use plimsoll_report::{LOSS_REPORT, Screen, TO_FIRST_ACK};
+use plimsoll_report::{Screen, unmeasured_by_stream};
 
 use super::args::CheckArgs;
 use super::error::CheckError;
@@ -86,7 +86,7 @@ pub(super) fn run(
     };
     let meta = run_meta(args, file, &history);
     let mut verdict = evaluate(findings, &guarantees);
-    verdict.unmeasured = unmeasured(&verdict, has_nemesis_ops);
+    verdict.unmeasured = unmeasured_by_stream(&verdict, has_nemesis_ops);
     let mut result = report(args, &history, verdict.into(), meta, screen);
     if args.format == Format::Human && !has_nemesis_ops {
         result
@@ -99,20 +99,6 @@ pub(super) fn run(
         screen,
     );
     Ok(Some(result))
-}
-
-/// Returns the verdict fields that only the full checker could have measured.
-fn unmeasured(verdict: &Verdict, has_nemesis_ops: bool) -> Vec<&'static str> {
-    let mut fields = Vec::new();
-    if !has_nemesis_ops {
-        fields.push(LOSS_REPORT);
-    } else if verdict.measures.faults > 0 {
-        fields.push(TO_FIRST_ACK);
-    }
-    if verdict.consistency.session_guarantees.is_empty() {
-        fields.push("session_guarantees");
-    }
-    fields
 }
 
 /// Streams the file. Returns the result, the decompressed size and whether the file is truncated,

@@ -71,6 +71,13 @@ pub enum Command {
     /// Show the progress of an audit, soak or comparison
     #[command(after_help = examples::STATUS)]
     Status(super::status::StatusArgs),
+    /// Heal the faults that a killed `test --fault-commands` left on an existing cluster
+    #[command(after_help = examples::HEAL)]
+    Heal {
+        /// Print the pending heal commands without running them
+        #[arg(long)]
+        dry_run: bool,
+    },
     /// Check this machine's prerequisites, or whether a running broker can be tested
     #[command(after_help = examples::DOCTOR)]
     Doctor(crate::doctor::DoctorArgs),
@@ -89,6 +96,9 @@ pub enum Command {
     /// Clean up after a compose run once standard input closes
     #[command(hide = true)]
     ComposeGuard { project: String },
+    /// Complete a run's pending heals once standard input closes
+    #[command(hide = true, name = plimsoll_systems::external::GUARD_COMMAND)]
+    HealGuard { dir: std::path::PathBuf },
     /// Print completions for a shell
     #[command(after_help = examples::COMPLETIONS)]
     Completions(manual::CompletionsArgs),

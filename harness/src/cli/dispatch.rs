@@ -33,6 +33,8 @@ impl Cli {
             Command::ComposeHelper => serve_helper().map(|()| Exit::Valid),
             Command::DiskServer => Ok(plimsoll_nemesis::disk::serve().map(|()| Exit::Valid)?),
             Command::ComposeGuard { project } => serve_guard(&project).map(|()| Exit::Valid),
+            Command::Heal { dry_run } => plimsoll_plan::run::heal(dry_run),
+            Command::HealGuard { dir } => plimsoll_plan::run::guard_heals(dir),
             Command::Completions(args) => manual::completions(Cli::documented(), &args),
             Command::Man(args) => manual::man(Cli::documented(), &args),
             Command::Broker(args) => {

@@ -22,7 +22,16 @@ Examples:
   plimsoll test --seed 7 --time-limit 60
   plimsoll test --acks 1 --faults kill,partition --fault-target leader
   plimsoll test --faults delay=100ms/20ms,loss=5% --fault-interval 3
-  plimsoll test --system kafka --acks all --min-insync 2";
+  plimsoll test --system kafka --acks all --min-insync 2
+  plimsoll test --bootstrap-server kafka-1:9092";
+
+pub const HEAL: &str = "\
+A run heals its own faults, even if it is killed. This command is for when its machine went down, or
+a heal command failed.
+
+Examples:
+  plimsoll heal --dry-run
+  plimsoll heal";
 
 pub const COMPARE: &str = "\
 Repeat any test option to compare its values. Each combination of values is one configuration.

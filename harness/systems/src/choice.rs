@@ -26,6 +26,8 @@ pub enum SystemChoice {
     File(PathBuf),
     /// The containers of a compose file.
     Compose(PathBuf),
+    /// The existing cluster that `--bootstrap-server` names.
+    External,
     /// An implementation of `System` from the public API.
     Custom,
 }
@@ -34,6 +36,11 @@ impl SystemChoice {
     /// Returns whether this is the bundled key-value store named `store`.
     pub fn is_store(&self, store: &str) -> bool {
         matches!(self, SystemChoice::Store(name, _) if *name == store)
+    }
+
+    /// Returns whether the nodes and their configuration are discovered rather than chosen.
+    pub fn is_attached(&self) -> bool {
+        matches!(self, SystemChoice::Compose(_) | SystemChoice::External)
     }
 
     /// Parses a value such as `builtin`, `kafka:4.1.0`, `redis:fsync=always` or `FILE.toml`.

@@ -1,4 +1,5 @@
-//! Starts or attaches to the bundled systems: TOML descriptions, Apache Kafka and compose clusters.
+//! Starts or attaches to the bundled systems: TOML descriptions, Apache Kafka, compose clusters
+//! and existing clusters.
 
 #[macro_use]
 extern crate plimsoll_report;
@@ -11,6 +12,7 @@ pub mod client_library;
 mod compose;
 mod dependencies;
 mod description;
+pub mod external;
 mod failover_manager;
 mod go_module;
 mod java;

@@ -21,6 +21,7 @@ mod browser;
 mod cli;
 mod clients;
 mod containers;
+mod existing;
 mod group;
 mod index;
 mod instances;

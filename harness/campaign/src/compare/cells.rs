@@ -179,8 +179,10 @@ impl Comparison {
         let mut cells = Vec::new();
         for overrides in combinations {
             let values = axes.iter().filter_map(|axis| overrides.get(axis));
+            let config = TestConfig::resolve(&overrides)?;
+            config.options.refuse_existing_cluster()?;
             cells.push(Cell {
-                config: TestConfig::resolve(&overrides)?,
+                config,
                 values: values.map(str::to_owned).collect(),
             });
         }

@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::config::{NodeInfo, key};
 use super::group::{GroupReport, GroupTracker};
+use super::membership::MemberEvent;
 use super::messages::{NodeIndex, NodeReport, ReplicaReport};
 use super::record;
 use crate::client::{ClientError, NodeRole};
@@ -17,6 +18,9 @@ use crate::client::{ClientError, NodeRole};
 const OFFSET_INTERVAL_NS: u64 = 250_000_000;
 /// The interval grows by [`OFFSET_INTERVAL_NS`] for each group of this many partitions.
 const PARTITIONS_PER_INTERVAL: u64 = 20;
+/// From this time on, offsets are recorded less often, so that the report of a long run fits in memory.
+const LONG_RUN_NS: u64 = 1_800_000_000_000;
+const LONG_RUN_INTERVAL_FACTOR: u64 = 40;
 
 #[derive(Debug, Default)]
 struct NodeState {
@@ -28,6 +32,8 @@ struct NodeState {
     has_responded: bool,
     /// Whether the node was restarted and has not responded since.
     is_restarting: bool,
+    /// Whether the broker is missing from the cluster's metadata. Its reports may then be stale.
+    is_unlisted: bool,
     /// Whether it ever reported a replica of the topic.
     had_replicas: bool,
     /// Reports requested before this time describe a process that has since been killed or paused.
@@ -132,6 +138,30 @@ impl Cluster {
                 self.lost.insert(index);
             }
         }
+    }
+
+    /// Adds a new broker. While a broker is unlisted, settling does not wait for it.
+    pub(super) fn observe_member(&mut self, event: &MemberEvent) {
+        if event.node == self.nodes.len() {
+            self.nodes.push(event.info.clone());
+            self.observed.push(NodeState {
+                incarnation: 1,
+                ..NodeState::default()
+            });
+        }
+        let Some(observed) = self.observed.get_mut(event.node) else {
+            return;
+        };
+        observed.is_unlisted = !event.is_listed();
+        match event.is_listed() {
+            true => self.lost.remove(&event.node),
+            false => self.lost.insert(event.node),
+        };
+    }
+
+    /// Returns whether a broker is missing from the metadata of an existing cluster.
+    pub fn is_unlisted(&self, node: NodeIndex) -> bool {
+        self.observed.get(node).is_some_and(|it| it.is_unlisted)
     }
 
     /// Returns the number of surviving replicas of each settled partition. Empty if no node is
@@ -278,7 +308,7 @@ impl Cluster {
         now_ns: u64,
     ) -> Option<Op> {
         let name = &self.nodes.get(index)?.name;
-        let interval_ns = self.offset_interval_ns();
+        let interval_ns = self.offset_interval_ns(now_ns);
         let observed = self.observed.get_mut(index)?;
         let changed = !observed.is_recorded
             || has_changed(observed.report.as_ref(), report.as_ref(), &self.topic);
@@ -324,15 +354,20 @@ impl Cluster {
         self.group.observe(report, now_ns);
     }
 
-    fn offset_interval_ns(&self) -> u64 {
+    fn offset_interval_ns(&self, now_ns: u64) -> u64 {
         let partitions = u64::try_from(self.partitions).unwrap_or(0);
-        OFFSET_INTERVAL_NS * partitions.div_ceil(PARTITIONS_PER_INTERVAL).max(1)
+        let factor = match now_ns < LONG_RUN_NS {
+            true => 1,
+            false => LONG_RUN_INTERVAL_FACTOR,
+        };
+        factor * OFFSET_INTERVAL_NS * partitions.div_ceil(PARTITIONS_PER_INTERVAL).max(1)
     }
 
     fn replicas_of(&self, partition: i32) -> impl Iterator<Item = (NodeIndex, &ReplicaReport)> {
         self.observed
             .iter()
             .enumerate()
+            .filter(|(_, observed)| !observed.is_unlisted)
             .filter_map(move |(index, observed)| {
                 let mut replicas = observed.report.as_ref()?.partitions.iter();
                 let replica =
@@ -439,6 +474,29 @@ impl Cluster {
         (0..self.partitions)
             .filter_map(|p| Some((p, self.agreed(p)?)))
             .collect()
+    }
+
+    /// Returns the partitions that have a leader, settled or not. Their replicas are the in-sync ones.
+    pub fn leadership(&self) -> Agreement {
+        let state = |partition| {
+            let all = self.replicas_of(partition).map(|(_, replica)| replica);
+            let newest = all.max_by_key(|r| (r.leader_epoch, r.role == "leader"))?;
+            (newest.role == "leader").then(|| AgreedState {
+                leader: newest.leader,
+                leader_epoch: newest.leader_epoch,
+                replicas: newest.isr.clone(),
+            })
+        };
+        (0..self.partitions)
+            .filter_map(|partition| Some((partition, state(partition)?)))
+            .collect()
+    }
+
+    /// Returns the ids of a partition's assigned replicas, including those that are down.
+    pub fn assignment(&self, partition: i32) -> Vec<i32> {
+        let all = self.replicas_of(partition).map(|(_, replica)| replica);
+        let newest = all.max_by_key(|replica| replica.leader_epoch);
+        newest.map_or_else(Vec::new, |replica| replica.replicas.clone())
     }
 
     /// Returns the partition's state if all surviving replicas report the same leader, the same

@@ -2,6 +2,10 @@
 
 use super::placement::ClientPlan;
 
+/// The time limit of a run that only a signal ends. It is exact in JSON and does not overflow in
+/// nanoseconds.
+pub const UNTIL_STOPPED_MS: u64 = 1 << 39;
+
 /// The identity of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeInfo {

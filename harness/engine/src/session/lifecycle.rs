@@ -6,7 +6,7 @@ use plimsoll_nemesis::schedule::Schedule;
 use serde_json::json;
 
 use super::active_faults::FaultContext;
-use super::config::SessionSettings;
+use super::config::{SessionSettings, UNTIL_STOPPED_MS};
 use super::context::Context;
 use super::driver::Driver;
 use super::faults::Faults;
@@ -78,6 +78,13 @@ impl<W: Workload> Session<W> {
                 self.with_faults(Faults::record_recovered);
                 self.workload.on_observation(&mut self.cx);
             }
+            Event::Member(event) => {
+                if event.node == cx.settings.nodes.len() {
+                    cx.settings.nodes.push(event.info.clone());
+                }
+                cx.cluster.observe_member(&event);
+                cx.record(event.to_op());
+            }
             Event::NodeExit(exit) => {
                 self.with_faults(|faults, context, out| faults.node_exited(&exit, context, out))
             }
@@ -91,7 +98,10 @@ impl<W: Workload> Session<W> {
             Event::Stop if self.stopping => {}
             Event::Stop => {
                 self.stopping = true;
-                cx.record(record::nemesis("stopped", json!({})));
+                // Without a time limit, this is the planned end.
+                if cx.settings.time_limit_ms != UNTIL_STOPPED_MS {
+                    cx.record(record::nemesis("stopped", json!({})));
+                }
             }
         }
     }

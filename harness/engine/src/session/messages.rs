@@ -8,6 +8,7 @@ use plimsoll_nemesis::schedule::PlannedFault;
 use serde::{Deserialize, Serialize};
 
 use super::group::{GroupReport, InstanceEvent};
+use super::membership::MemberEvent;
 use crate::client::{ClientError, NodeRole};
 
 /// A logical client, with at most one request in flight. Workers have the lowest ids, followed by
@@ -142,6 +143,8 @@ pub enum Event {
         /// The role, or the reason that the node is not serving.
         result: Result<NodeRole, ClientError>,
     },
+    /// The brokers of an existing cluster have changed.
+    Member(MemberEvent),
     /// A node with damaged storage has exited by itself.
     NodeExit(NodeExit),
     /// A client instance has started or exited.

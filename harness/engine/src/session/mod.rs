@@ -13,6 +13,7 @@ mod faults;
 mod group;
 mod instance_lane;
 mod lifecycle;
+mod membership;
 mod messages;
 mod phase;
 mod placement;
@@ -23,11 +24,12 @@ mod timers;
 mod workload;
 
 pub use cluster::{AgreedState, Agreement, Cluster, PartitionState};
-pub use config::{NodeInfo, SessionSettings, key};
+pub use config::{NodeInfo, SessionSettings, UNTIL_STOPPED_MS, key};
 pub use context::Context;
 pub use driver::Driver;
 pub use group::{GroupMember, GroupReport, InstanceEvent, InstanceExit};
 pub use lifecycle::Session;
+pub use membership::{MemberChange, MemberEvent};
 pub use messages::{
     AfterExit, ClientId, Command, Event, FaultStep, NodeExit, NodeIndex, NodeReport, Payload,
     ReplicaReport,

@@ -78,6 +78,17 @@ impl NodeSet {
         }
     }
 
+    /// Returns an empty set for a cluster that outlives the run, so that every fault must be healed.
+    pub fn external() -> NodeSet {
+        NodeSet {
+            members: Members::Containers {
+                containers: Vec::new(),
+                unexpected_exit: Arc::default(),
+            },
+            ..NodeSet::empty()
+        }
+    }
+
     /// Adds client instances, which become fault targets and are stopped before the nodes.
     #[must_use]
     pub fn with_instances(self, instances: Instances) -> NodeSet {
@@ -132,6 +143,11 @@ impl NodeSet {
     /// Returns whether the nodes may keep running after the test, as attached containers do.
     pub fn is_attached(&self) -> bool {
         matches!(self.members, Members::Containers { .. })
+    }
+
+    /// Returns whether this is the set of [`NodeSet::external`].
+    pub(crate) fn is_external(&self) -> bool {
+        matches!(&self.members, Members::Containers { containers, .. } if containers.is_empty())
     }
 
     /// Returns the nodes and instances as fault targets.

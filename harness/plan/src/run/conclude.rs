@@ -15,6 +15,7 @@ use plimsoll_report::say;
 use plimsoll_report::{RunMeta, RunReport, Screen};
 
 use super::plan::Plan;
+use super::streamed::check_if_large;
 use crate::settings::Format;
 
 /// Closes the journal, checks the history, writes the reports and returns the exit code.
@@ -30,6 +31,10 @@ pub fn conclude(plan: &mut Plan<'_>, mut result: RunOutcome) -> anyhow::Result<E
     }
     // If the handlers cannot be installed, the check still runs to completion.
     let _handlers = stop::handle_signals_during_check(result.stopped, dir);
+    let can_stream = plan.remote.is_some() && plan.extensions.checkers.is_empty();
+    if can_stream && let Some((history, verdict)) = check_if_large(&plan.dir.journal()) {
+        return publish(plan, &history, verdict.into());
+    }
     let history = read_history(&plan.dir.journal())?;
     let checkers = plan.extensions.take_checkers(result.session.as_mut());
     let mut verdict = plimsoll_checkers::check_all(&checkers, &history)?;

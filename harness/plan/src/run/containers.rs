@@ -1,6 +1,5 @@
 //! A run against a compose cluster. The cluster is removed or restored however the run ends.
 
-use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
@@ -13,7 +12,6 @@ use plimsoll_nemesis::inject::{CompositeNemesis, Nemesis};
 use plimsoll_systems::{AppService, Cluster, ClusterOptions};
 use plimsoll_workloads::PipelineKind;
 
-use super::effective::EffectiveConfig;
 use super::extensions::Extensions;
 use super::plan::Plan;
 use super::series::{self, SharedCluster};
@@ -209,21 +207,8 @@ fn plan(
     system.description = cluster
         .open_gateway(system.library.is_some() || config.options.workload.has_instances())?;
     system.version = String::new();
-    let options = &config.options;
-    let (seed, dir, started_utc) = extensions.begin_run(options)?;
-    Ok(Plan {
-        extensions: std::mem::take(extensions),
-        config: Cow::Owned(config),
-        effective: EffectiveConfig::default(),
-        instances: Default::default(),
-        proxy: None,
-        system,
-        seed,
-        layout: cluster.layout(),
-        started_utc,
-        dir,
-        network: "container network",
-    })
+    let layout = cluster.layout();
+    Plan::attached(config, system, layout, "container network", extensions)
 }
 
 fn execute(cluster: &Cluster, plan: &mut Plan<'_>) -> anyhow::Result<RunOutcome> {

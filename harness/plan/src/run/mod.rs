@@ -6,6 +6,7 @@ mod conclude;
 mod containers;
 mod effective;
 mod extensions;
+mod external;
 mod failure;
 mod group;
 mod instances;
@@ -23,12 +24,14 @@ mod resolved;
 mod series;
 pub mod simulated;
 mod sizing;
+mod streamed;
 mod system;
 mod traffic;
 mod txn;
 mod workloads;
 
 pub use extensions::Extensions;
+pub use external::{guard_heals, heal};
 pub use resolved::{ClusterFacts, ResolvedPlan};
 pub use series::{can_share_cluster, test_series};
 pub use system::{ResolvedSystem, find};
@@ -90,6 +93,9 @@ pub fn test_with(config: &TestConfig, mut extensions: Extensions) -> anyhow::Res
     if let SystemChoice::Compose(file) = &config.options.system {
         return containers::run(config, system, file, extensions);
     }
+    if let Some(bootstrap) = &config.options.bootstrap_server {
+        return external::run(config, system, bootstrap, extensions);
+    }
     machines::prepare(config, &mut system, extensions.system.as_deref())?;
     if config.options.environment == NodeEnvironment::Local {
         return run(config, system, None, extensions);
@@ -141,6 +147,7 @@ fn run(
         effective: EffectiveConfig::default(),
         instances: Default::default(),
         proxy: None,
+        remote: None,
         system,
         seed,
         layout: layout.in_dir(&std::path::absolute(&nodes_dir)?),

@@ -9,9 +9,9 @@ use plimsoll_checkers::guarantees::{Acks, FaultClasses, Flush, Guarantees, Repli
 use plimsoll_checkers::history::{Header, TopicInfo};
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::real::ClientNetwork;
-use plimsoll_engine::session::SessionSettings;
 use plimsoll_engine::session::{ClientPlan, Role, Side, plan_clients};
 use plimsoll_engine::session::{Driver, key};
+use plimsoll_engine::session::{SessionSettings, UNTIL_STOPPED_MS};
 use plimsoll_engine::system::{Instance, Instances, Layout};
 use plimsoll_nemesis::lab::{Lab, UNPINNED_NETNS, pinned_netns};
 use plimsoll_nemesis::schedule::Schedule;
@@ -19,7 +19,7 @@ use plimsoll_systems::{ClusterSettings, Proxy};
 use plimsoll_workloads::WorkloadChoice;
 use plimsoll_workloads::clients::NewTopic;
 use plimsoll_workloads::clients::library::{Hello, PROTOCOL};
-use plimsoll_workloads::transport::LibraryPlan;
+use plimsoll_workloads::transport::{LibraryPlan, RemoteCluster};
 use serde_json::{Map, json};
 
 use super::effective::EffectiveConfig;
@@ -37,6 +37,8 @@ pub struct Plan<'a> {
     pub effective: EffectiveConfig,
     /// The proxy for request faults, once it has started.
     pub proxy: Option<Proxy>,
+    /// The cluster of `--bootstrap-server`.
+    pub remote: Option<RemoteCluster>,
     pub system: ResolvedSystem,
     pub seed: u64,
     pub layout: Layout,
@@ -49,6 +51,31 @@ pub struct Plan<'a> {
 }
 
 impl Plan<'_> {
+    /// Begins a run on nodes that have been discovered rather than started.
+    pub(super) fn attached(
+        config: TestConfig,
+        system: ResolvedSystem,
+        layout: Layout,
+        network: &'static str,
+        extensions: &mut Extensions,
+    ) -> anyhow::Result<Plan<'static>> {
+        let (seed, dir, started_utc) = extensions.begin_run(&config.options)?;
+        Ok(Plan {
+            extensions: std::mem::take(extensions),
+            config: Cow::Owned(config),
+            effective: EffectiveConfig::default(),
+            instances: Instances::default(),
+            proxy: None,
+            remote: None,
+            system,
+            seed,
+            layout,
+            started_utc,
+            dir,
+            network,
+        })
+    }
+
     pub(super) fn options(&self) -> &Options {
         &self.config.options
     }
@@ -131,22 +158,31 @@ impl Plan<'_> {
             .as_deref()
             .filter(matches_option)
             .unwrap_or(flush_messages(options.flush));
+        let unclean = options.unclean_elections.to_string();
         let configs = [
-            ("min.insync.replicas", options.min_insync().to_string()),
             (
-                "unclean.leader.election.enable",
-                options.unclean_elections.to_string(),
+                "min-insync",
+                "min.insync.replicas",
+                options.min_insync().to_string(),
             ),
-            ("flush.messages", flush.to_owned()),
+            (
+                "unclean-elections",
+                "unclean.leader.election.enable",
+                unclean,
+            ),
+            ("flush", "flush.messages", flush.to_owned()),
         ];
+        // On an existing cluster, the topic follows the defaults like any other.
+        let is_pinned = |option| self.remote.is_none() || self.config.is_set(option);
         let given = options.topic_config.clone().pairs();
         NewTopic {
             name: options.topic.clone(),
             partitions: i32::from(options.partitions),
             replication_factor: i16::try_from(options.replication_factor).unwrap_or(i16::MAX),
             configs: configs
-                .map(|(name, value)| (name.to_owned(), value))
                 .into_iter()
+                .filter(|(option, ..)| is_pinned(option))
+                .map(|(_, name, value)| (name.to_owned(), value))
                 .chain(options.mode.topic_settings())
                 .filter(|(name, _)| given.iter().all(|(other, _)| other != name))
                 .chain(given.iter().cloned())
@@ -209,7 +245,9 @@ impl Plan<'_> {
             false => settings,
         };
         let classes = FaultClasses {
-            process: self.config.has_fault(|_| true) || options.lost_nodes > 0,
+            process: self.config.has_fault(|_| true)
+                || options.lost_nodes > 0
+                || self.remote.is_some(),
             disk,
             only_unsynced: disk && !destroys_data(true),
         };
@@ -221,7 +259,11 @@ impl Plan<'_> {
         let clients = self.clients();
         let options = self.options();
         let info = || TopicInfo {
-            replication_factor: options.replication_factor,
+            // The final read of an existing cluster covers the replicas that can be read.
+            replication_factor: match self.remote {
+                Some(_) => 0,
+                None => options.replication_factor,
+            },
             cleanup: self.cleanup(),
             ..TopicInfo::default()
         };
@@ -282,7 +324,12 @@ impl Plan<'_> {
         if !options.simulate {
             extra.insert("started_utc".to_owned(), json!(self.started_utc));
         }
-        extra.insert("time_limit_ms".to_owned(), json!(options.time_limit.ms));
+        if options.time_limit.ms != UNTIL_STOPPED_MS {
+            extra.insert("time_limit_ms".to_owned(), json!(options.time_limit.ms));
+        }
+        if let Some(remote) = &self.remote {
+            extra.insert("external".to_owned(), super::external::describe(remote));
+        }
         let mut header = Header {
             plimsoll: 1,
             guarantees: self.guarantees(),
@@ -325,7 +372,14 @@ impl Plan<'_> {
     pub(super) fn library_plan(&self, clients: &[ClientPlan]) -> Option<LibraryPlan> {
         let library = self.system.library.as_ref()?;
         let options = self.options();
-        let brokers = self.client_brokers();
+        let brokers = match &self.remote {
+            Some(remote) => super::external::bootstrap_servers(remote),
+            None => self
+                .client_brokers()
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
+        };
         let workers = clients.iter().enumerate();
         let producers = workers.filter(|(_, client)| client.role == Role::Producer);
         Some(LibraryPlan {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 use plimsoll_engine::runner::real::Watcher;
-use plimsoll_engine::session::{Driver, Stats};
+use plimsoll_engine::session::{Driver, Phase, Stats, UNTIL_STOPPED_MS};
 use plimsoll_report::numbers::counted;
 
 use crate::settings::{Format, Options};
@@ -17,23 +17,34 @@ pub struct Progress {
     bar: Option<ProgressBar>,
     /// Elapsed time at the last status line. `None` disables status lines.
     last: Option<Duration>,
+    /// Whether the run only watches an existing cluster.
+    is_watching: bool,
 }
 
 impl Progress {
     /// Chooses the display according to the output format and whether stderr is a terminal.
     pub fn new(options: &Options) -> Progress {
+        let is_watching = options.bootstrap_server.is_some() && options.fault_commands.is_none();
         if !std::io::stderr().is_terminal() {
             let last = (options.format == Format::Human).then_some(Duration::ZERO);
-            return Progress { bar: None, last };
+            return Progress {
+                bar: None,
+                last,
+                is_watching,
+            };
         }
         let bar = ProgressBar::new(options.time_limit.ms);
-        let template = "{bar:16} {prefix:>10} {wide_msg}";
+        let template = match options.time_limit.ms {
+            UNTIL_STOPPED_MS => "{prefix:>10} {wide_msg}",
+            _ => "{bar:16} {prefix:>10} {wide_msg}",
+        };
         if let Ok(style) = ProgressStyle::with_template(template) {
             bar.set_style(style);
         }
         Progress {
             bar: Some(bar),
             last: None,
+            is_watching,
         }
     }
 
@@ -47,19 +58,19 @@ impl Progress {
 
 impl Watcher for Progress {
     fn watch(&mut self, session: &dyn Driver, elapsed: Duration) {
+        let phase = match session.phase() {
+            Phase::Faults if self.is_watching => "watching",
+            phase => phase.name(),
+        };
         if let Some(bar) = &self.bar {
             bar.set_position(u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX));
-            bar.set_prefix(session.phase().name());
+            bar.set_prefix(phase);
             bar.set_message(state(session.stats(), elapsed));
         } else if let Some(last) = &mut self.last
             && elapsed >= *last + STATUS_INTERVAL
         {
             *last = elapsed;
-            say!(
-                "{}: {}",
-                session.phase().name(),
-                state(session.stats(), elapsed)
-            );
+            say!("{phase}: {}", state(session.stats(), elapsed));
         }
     }
 }

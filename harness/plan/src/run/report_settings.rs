@@ -32,6 +32,18 @@ const NATS: &[&str] = &[
     "lost nodes",
 ];
 
+/// The settings that an existing cluster does not report, or does not have.
+const UNKNOWN_IF_EXTERNAL: &[&str] = &[
+    "controllers",
+    "mode",
+    "replica.lag.max.messages",
+    "broker config",
+    "reads",
+    "clients",
+    "lost nodes",
+    "bug",
+];
+
 /// Returns the label and value of each setting, in display order.
 pub fn rows(
     options: &Options,
@@ -154,7 +166,7 @@ pub fn rows(
             },
         ),
         ("lost nodes", options.lost_nodes.to_string()),
-        ("time limit", options.time_limit.to_string()),
+        ("time limit", options.describe_time_limit()),
         (
             "bug",
             options.bug.clone().unwrap_or_else(|| "none".to_owned()),
@@ -162,6 +174,7 @@ pub fn rows(
     ];
     let applies = |name: &str| match options.system {
         SystemChoice::Custom => GENERIC.contains(&name),
+        SystemChoice::External => !UNKNOWN_IF_EXTERNAL.contains(&name),
         _ if system.is_nats() => GENERIC.contains(&name) || NATS.contains(&name),
         _ => true,
     };

@@ -72,6 +72,7 @@ fn plan(
         effective: EffectiveConfig::default(),
         instances: Default::default(),
         proxy: None,
+        remote: None,
         system,
         seed,
         layout: config.layout().in_virtual_time(),

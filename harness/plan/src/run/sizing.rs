@@ -2,6 +2,7 @@
 
 use plimsoll_checkers::exercised::{FaultGoal, Requirement};
 use plimsoll_checkers::stores::DEADLINE_MS;
+use plimsoll_engine::session::UNTIL_STOPPED_MS;
 use plimsoll_nemesis::faults::{FaultKind, Plane, TargetRole};
 use plimsoll_nemesis::schedule::{Schedule, ScheduleSettings, Timers};
 use plimsoll_systems::SystemChoice;
@@ -88,6 +89,10 @@ impl Plan<'_> {
     /// restart than the fault interval. This is about one second of writes.
     fn min_acks(&self) -> u64 {
         let options = self.options();
+        // Verifying a command puts the schedule behind. This keeps its faults apart all the same.
+        if self.remote.is_some() && options.acks != Acks::None {
+            return (options.rate * options.fault_interval.ms as f64 / 4000.0) as u64;
+        }
         if self.destroys_real_data() && options.acks != Acks::None {
             (options.rate / 2.0).clamp(1.0, MIN_ACKS_MAX) as u64
         } else {
@@ -103,6 +108,14 @@ impl Plan<'_> {
     /// Returns the effect that random faults must have for the run to be conclusive.
     pub(super) fn fault_goal(&self) -> Option<FaultGoal> {
         let options = self.options();
+        let is_watching = self.remote.is_some() && options.fault_commands.is_none();
+        if is_watching && !self.config.is_set("faults") {
+            return Some(FaultGoal {
+                requires: Requirement::Change,
+                detection_ms: 0,
+                suggested_time_limit_ms: 0,
+            });
+        }
         if self.config.scenario.is_some() || options.faults.kinds.is_empty() {
             return None;
         }
@@ -129,11 +142,14 @@ impl Plan<'_> {
             Some(_) => Requirement::Failover,
         };
         let detection_ms = options.detection_ms(self.timers());
+        let limit_ms = match options.time_limit.ms {
+            UNTIL_STOPPED_MS => 2 * options.fault_interval.ms,
+            ms => ms,
+        };
         Some(FaultGoal {
             requires,
             detection_ms,
-            suggested_time_limit_ms: (TIME_LIMIT_FACTOR * detection_ms)
-                .max(2 * options.time_limit.ms),
+            suggested_time_limit_ms: (TIME_LIMIT_FACTOR * detection_ms).max(2 * limit_ms),
         })
     }
 }

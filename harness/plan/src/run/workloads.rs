@@ -41,7 +41,10 @@ impl Plan<'_> {
     }
 
     fn log_workload(&self, codec: KafkaCodec) -> BoundWorkload {
-        let workload = LogWorkload::new(self.log_config(), &self.session_settings());
+        let mut workload = LogWorkload::new(self.log_config(), &self.session_settings());
+        if self.remote.is_some() {
+            workload = workload.on_external_cluster();
+        }
         let client = self.kafka_client();
         let mut transport = LogTransport::new(client.clone(), self.library_plan(&self.clients()));
         if let Some(proxy) = &self.proxy {
@@ -112,6 +115,9 @@ impl Plan<'_> {
     }
 
     pub(super) fn kafka_client(&self) -> KafkaClient {
+        if let Some(remote) = &self.remote {
+            return KafkaClient::remote(remote, &self.options().topic);
+        }
         KafkaClient::new(
             &self.layout,
             self.system.description.ports.client,
@@ -120,6 +126,9 @@ impl Plan<'_> {
     }
 
     fn broker_monitor(&self, client: KafkaClient) -> Monitor {
+        if let Some(remote) = &self.remote {
+            return remote.monitor(&self.options().topic);
+        }
         let description = &self.system.description;
         match (description.state, description.ports.admin) {
             (State::Admin, Some(port)) => {

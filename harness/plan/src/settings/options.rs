@@ -16,6 +16,7 @@ use plimsoll_workloads::app::{OutputId, RecordTemplate};
 use plimsoll_workloads::clients::Compression;
 use plimsoll_workloads::clients::registers::Reads;
 use plimsoll_workloads::group::Churn;
+use plimsoll_workloads::transport::Bootstrap;
 use plimsoll_workloads::txn::{AfterAbort, TxnFaults};
 
 use super::choices::{Acks, FabricChoice, Firewall, FlushPolicy, Format, NodeEnvironment};
@@ -55,6 +56,21 @@ declare_options! {
         compose_override: Option<String> => "compose-override", parse::command, value("FILE,...");
         /// Enable known bugs in the built-in broker. `plimsoll zoo` lists them
         bug: Option<String> => "bug", parse::bugs, value("NAME,...");
+    }
+    "Existing cluster" {
+        /// Watch this running cluster instead of starting one. The run writes to a new topic at 50
+        /// operations per second, injects nothing, and lasts until Ctrl-C. The topic has a partition
+        /// per broker, and the cluster's default settings
+        bootstrap_server: Option<Bootstrap>
+            => "bootstrap-server", Bootstrap::parse, value("HOST:PORT,...").common();
+        /// Client properties with the TLS and SASL settings for --bootstrap-server, as in Kafka's tools
+        command_config: Option<PathBuf> => "command-config", parse::path, value("FILE");
+        /// Keep the run's topic instead of deleting it
+        keep_topic: bool => "keep-topic", boolean, flag();
+        /// Inject faults into the existing cluster by running the commands in this TOML file
+        fault_commands: Option<PathBuf> => "fault-commands", parse::path, value("FILE");
+        /// Check --fault-commands against the cluster and print the commands, but change nothing
+        dry_run: bool => "dry-run", boolean, flag();
     }
     "Replication" {
         /// The producer's acks setting

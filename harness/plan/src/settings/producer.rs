@@ -2,7 +2,6 @@
 //! kafka-clients share.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use plimsoll_systems::client_library::Library;
@@ -24,8 +23,8 @@ pub fn report_limit(options: &Options) -> Duration {
 }
 
 /// Returns the producer settings, with `brokers` as the bootstrap servers.
-pub fn producer_config(options: &Options, brokers: &[SocketAddr]) -> BTreeMap<String, String> {
-    let brokers: Vec<String> = brokers.iter().map(SocketAddr::to_string).collect();
+pub fn producer_config(options: &Options, brokers: &[impl ToString]) -> BTreeMap<String, String> {
+    let brokers: Vec<String> = brokers.iter().map(ToString::to_string).collect();
     let given = &options.client_config;
     let mut config = given.producer_settings();
     // Like the raw client, do not linger. The library still batches queued records.
@@ -66,7 +65,7 @@ mod tests {
         let mut options = Options::default();
         options.set("client", "java").expect("a client");
         options.set(name, value).expect(value);
-        let brokers = ["127.0.0.1:9092", "127.0.0.2:9092"].map(|addr| addr.parse().expect(addr));
+        let brokers = ["127.0.0.1:9092", "127.0.0.2:9092"];
         producer_config(&options, &brokers)
     }
 

@@ -2,6 +2,7 @@
 //! configuration.
 
 use plimsoll_broker::core::metadata::Mode;
+use plimsoll_engine::session::UNTIL_STOPPED_MS;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_nemesis::schedule::Timers;
 use plimsoll_systems::Description;
@@ -42,6 +43,14 @@ impl Options {
         match description.speaks.store() {
             Some(protocol) => protocol != StoreProtocol::Cassandra,
             None => self.mode.mode != Mode::Quorum,
+        }
+    }
+
+    /// Formats the time limit, which a run on an existing cluster need not have.
+    pub fn describe_time_limit(&self) -> String {
+        match self.time_limit.ms {
+            UNTIL_STOPPED_MS => "none".to_owned(),
+            _ => self.time_limit.to_string(),
         }
     }
 

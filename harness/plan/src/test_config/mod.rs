@@ -4,6 +4,7 @@
 //! calling program's defaults, or the option's declaration.
 
 mod derived;
+mod external;
 mod instances;
 mod layers;
 mod machines;
@@ -21,7 +22,7 @@ use crate::settings::{NodeEnvironment, Options, Overrides};
 use plimsoll_engine::session::Placement;
 use plimsoll_engine::session::key;
 use plimsoll_engine::usage::{UsageError, usage_error};
-use plimsoll_systems::{Protocol, SystemChoice};
+use plimsoll_systems::Protocol;
 
 /// The validated configuration of one run.
 #[derive(Clone, Debug)]
@@ -56,6 +57,7 @@ impl TestConfig {
         defaults: &Overrides,
     ) -> Result<Self, UsageError> {
         let mut layers = Layers::new(overrides, defaults)?;
+        external::apply(&mut layers.options, overrides)?;
         let mut scenario = layers.add_scenario()?;
         let description = layers.add_system()?;
         if let Some(reason) = layers.options.inapplicable_option(overrides) {
@@ -172,10 +174,10 @@ impl TestConfig {
             .map_or(Ok(()), Err)
     }
 
-    /// Returns the node names. A compose cluster has none until it starts, so it gets a provisional
-    /// node count, and its options are resolved again later.
+    /// Returns the node names. An attached cluster has none until it is discovered, so it gets a
+    /// provisional node count.
     fn resolve_nodes(&mut self) -> Result<Option<Vec<String>>, UsageError> {
-        if !matches!(self.options.system, SystemChoice::Compose(_)) {
+        if !self.options.system.is_attached() {
             return Ok(Some(self.layout().names()));
         }
         let options = &mut self.options;

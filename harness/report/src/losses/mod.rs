@@ -4,6 +4,7 @@
 //! these do not prove as unknown.
 
 mod causes;
+mod changes;
 mod disks;
 mod narrative;
 mod partitions;
@@ -22,6 +23,7 @@ use serde::Serialize;
 
 use crate::events::RunEvents;
 use crate::evidence::DiskEvidence;
+use crate::meta::is_external;
 use disks::DiskAnalysis;
 pub(crate) use disks::indeterminate_sends;
 use partitions::Partitions;
@@ -36,6 +38,20 @@ pub const TO_FIRST_ACK: &str = "to_first_ack_ms";
 
 /// The entry in a verdict's `unmeasured` list if the nemesis operations were not kept.
 pub const LOSS_REPORT: &str = "loss_report";
+
+/// Returns the verdict fields that only the full checker could have measured.
+pub fn unmeasured_by_stream(verdict: &Verdict, has_nemesis_ops: bool) -> Vec<&'static str> {
+    let mut fields = Vec::new();
+    if !has_nemesis_ops {
+        fields.push(LOSS_REPORT);
+    } else if verdict.measures.faults > 0 {
+        fields.push(TO_FIRST_ACK);
+    }
+    if verdict.consistency.session_guarantees.is_empty() {
+        fields.push("session_guarantees");
+    }
+    fields
+}
 
 #[derive(Default, Serialize)]
 pub(crate) struct LossReport {
@@ -63,6 +79,9 @@ pub(crate) struct LossReport {
     pub uninjected: Vec<uninjected::UninjectedFault>,
     #[serde(rename = "resolved", skip_serializing_if = "Option::is_none")]
     pub disks: Option<DiskAnalysis>,
+    /// What changed in the cluster. `None` unless the harness did not start it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub observed_changes: Option<Vec<changes::Change>>,
     pub questions: Vec<questions::Answer>,
     #[serde(skip)]
     pub ranges: Vec<LostRange>,
@@ -99,10 +118,19 @@ impl LossReport {
         report.by_kind = recovery::by_kind(&report.recoveries);
         report.uninjected = uninjected_faults(history, events);
         report.disks = disks.map(|disks| DiskAnalysis::new(history, verdict, disks));
-        report.narrative = if lost.is_empty() {
-            narrative::without_loss(events, verdict, &report.recoveries)
-        } else {
-            narrative::with_loss(events, &partitions, lost, &report.losses)
+        report.observed_changes = is_external(history).then(|| changes::observed(events));
+        let watched = report.observed_changes.as_deref();
+        let measures = &verdict.measures;
+        report.narrative = match (
+            watched.filter(|_| events.faults.is_empty()),
+            lost.is_empty(),
+        ) {
+            (Some(all), true) => {
+                changes::summary(all, measures.leader_changes, measures.isr_shrinks)
+            }
+            (Some(all), false) => changes::summary_of_loss(all, lost),
+            (None, true) => narrative::without_loss(events, verdict, &report.recoveries),
+            (None, false) => narrative::with_loss(events, &partitions, lost, &report.losses),
         };
         report.questions = questions::answers(verdict, report.smallest_isr, &report.stages);
         report

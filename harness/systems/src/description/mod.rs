@@ -215,6 +215,7 @@ impl Description {
             SystemChoice::Builtin | SystemChoice::Custom | SystemChoice::Compose(_) => {
                 Description::built_in("builtin")
             }
+            SystemChoice::External => Description::parse("external", crate::external::DESCRIPTION),
             SystemChoice::Kafka(_) => Description::built_in("kafka"),
             SystemChoice::KafkaZookeeper(_) => Description::built_in("kafka-zookeeper"),
             SystemChoice::Nats(version) => {

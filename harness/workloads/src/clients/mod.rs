@@ -11,6 +11,8 @@ mod record_format;
 pub mod records;
 pub mod registers;
 
+use std::collections::BTreeMap;
+
 use plimsoll_checkers::history::StoredBatch;
 pub(crate) use record_format::parse_number;
 pub use record_format::{Compression, RecordFormat};
@@ -125,6 +127,11 @@ pub struct ConfigEntry {
 pub enum Request {
     /// Fetches the brokers and the topic's partition leaders.
     Metadata,
+    /// Fetches the cluster's id and brokers.
+    Cluster {
+        /// Whether to include the partitions of every topic that the client may describe.
+        topics: bool,
+    },
     /// Fetches the log end offsets of a leader or follower.
     LogEnds(LogEnds),
     /// Fetches the log start offset of one partition.
@@ -141,6 +148,8 @@ pub enum Request {
     Features,
     /// Creates a topic.
     CreateTopic(NewTopic),
+    /// Deletes the connection's topic.
+    DeleteTopic,
     /// Allocates an ID for an idempotent producer.
     InitProducerId,
     /// Appends a record.
@@ -207,6 +216,19 @@ pub struct Metadata {
     pub partitions: Vec<PartitionMetadata>,
 }
 
+/// A Metadata response for the whole cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ClusterMetadata {
+    /// The cluster's id, if it reports one.
+    pub id: Option<String>,
+    /// The live brokers.
+    pub brokers: Vec<BrokerMetadata>,
+    /// The rack of each broker that has one.
+    pub racks: BTreeMap<i32, String>,
+    /// The partitions of each topic.
+    pub topics: BTreeMap<String, Vec<PartitionMetadata>>,
+}
+
 /// The data in a Fetch response for one partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fetched {
@@ -229,6 +251,13 @@ pub struct Fetched {
 pub enum Response {
     /// The response to [`Request::Metadata`].
     Metadata(Metadata),
+    /// The response to [`Request::Cluster`].
+    Cluster(ClusterMetadata),
+    /// The response to [`Request::DeleteTopic`].
+    TopicDeleted {
+        /// The Kafka error code, or 0.
+        code: i16,
+    },
     /// The response to [`Request::DescribeConfigs`].
     Configs {
         /// The Kafka error code, or 0.
@@ -237,7 +266,7 @@ pub enum Response {
         entries: Vec<ConfigEntry>,
     },
     /// Finalized feature levels by name. Empty if the cluster has none.
-    Features(std::collections::BTreeMap<String, i16>),
+    Features(BTreeMap<String, i16>),
     /// The response to [`Request::CreateTopic`].
     TopicCreated {
         /// The Kafka error code, or 0.

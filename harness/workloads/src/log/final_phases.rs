@@ -29,6 +29,8 @@ pub(super) struct FinalRead {
     pub(super) poll: Option<SeekingFetch>,
     pub(super) done: bool,
     pub(super) process: Option<u64>,
+    /// The time in nanoseconds since which every poll has failed.
+    pub(super) failing_since: Option<u64>,
 }
 
 /// The state of the settle and final read phases.
@@ -121,7 +123,7 @@ impl LogWorkload {
         let reads = &self.final_phases.reads;
         let complete = cx.phase() == Phase::FinalRead && reads.values().all(|read| read.done);
         if !complete {
-            if cx.now_ns < self.final_phases.deadline_ns {
+            if cx.now_ns < self.final_phases.deadline_ns || self.read_unsettled_cluster(cx) {
                 return;
             }
             self.give_up_settling(cx);

@@ -17,11 +17,14 @@ const READ_TIMEOUT_MS: u64 = 3000;
 impl LogWorkload {
     pub(super) fn start_final_reads(&mut self, cx: &mut Cx) {
         cx.begin_final_read();
+        // Brokers may have joined an existing cluster.
+        self.node_count = cx.settings.nodes.len();
         let agreement = match &self.final_phases.stable {
             Some((_, agreement)) => agreement.clone(),
             None => cx.cluster.agreement(),
         };
         for (partition, agreed) in agreement {
+            self.record_offline_replicas(partition, &agreed.replicas, cx);
             for node in agreed
                 .replicas
                 .iter()
@@ -156,7 +159,10 @@ impl LogWorkload {
             Ok(_) => "unexpected response type".to_owned(),
             Err(error) => error.message().to_owned(),
         };
-        cx.record(record::poll_fail(&actor, error));
+        cx.record(record::poll_fail(&actor, error.clone()));
+        if self.skip_unreadable_replica(client, &error, cx) {
+            return;
+        }
         cx.timers
             .set(TimerKind::Client(client), cx.now_ns + RETRY_NS);
     }
@@ -175,8 +181,13 @@ impl LogWorkload {
             .get(&partition)
             .copied()
             .unwrap_or(i64::MAX);
+        let reads = &self.final_phases.reads;
+        if reads.get(&client).is_some_and(|read| next > read.position) {
+            self.extend_deadline(cx);
+        }
         if let Some(read) = self.final_phases.reads.get_mut(&client) {
             read.position = next;
+            read.failing_since = None;
             read.done = next > barrier;
             if !read.done && cx.now_ns < self.final_phases.deadline_ns {
                 self.poll_replica(client, cx);

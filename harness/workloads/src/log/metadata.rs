@@ -21,31 +21,29 @@ pub struct SideMetadata {
     pub in_flight: bool,
     pub requested_ns: u64,
     pub requested_node: NodeIndex,
-    brokers: usize,
     turn: usize,
     partitions: BTreeMap<i32, PartitionMetadata>,
 }
 
 impl SideMetadata {
-    pub fn new(side: Side, brokers: usize) -> SideMetadata {
+    pub fn new(side: Side) -> SideMetadata {
         let partitions = BTreeMap::new();
         SideMetadata {
             side,
             in_flight: false,
             requested_ns: 0,
             requested_node: 0,
-            brokers,
             turn: 0,
             partitions,
         }
     }
 
-    /// Returns the broker to query next.
-    pub fn next_node(&mut self) -> NodeIndex {
+    /// Returns which of the `brokers` to query next.
+    pub fn next_node(&mut self, brokers: usize) -> NodeIndex {
         match self.side {
             Side::With(node) => node,
             Side::Everywhere => {
-                self.turn = (self.turn + 1) % self.brokers.max(1);
+                self.turn = (self.turn + 1) % brokers.max(1);
                 self.turn
             }
         }
@@ -94,7 +92,7 @@ mod tests {
 
     #[test]
     fn ignores_metadata_with_an_older_epoch() {
-        let mut side = SideMetadata::new(Side::Everywhere, 3);
+        let mut side = SideMetadata::new(Side::Everywhere);
         side.update(partitions(2, 5));
         side.update(partitions(1, 4));
         assert_eq!(side.leader(0), Some((2, 5)));
@@ -104,7 +102,7 @@ mod tests {
 
     #[test]
     fn forgets_only_partitions_of_the_given_leader() {
-        let mut side = SideMetadata::new(Side::Everywhere, 3);
+        let mut side = SideMetadata::new(Side::Everywhere);
         side.update(partitions(2, 5));
         side.forget_led_by(1);
         assert_eq!(side.leader(0), Some((2, 5)));
@@ -114,9 +112,9 @@ mod tests {
 
     #[test]
     fn pinned_clients_query_only_their_node() {
-        let mut pinned = SideMetadata::new(Side::With(2), 3);
-        assert_eq!((pinned.next_node(), pinned.next_node()), (2, 2));
-        let mut free = SideMetadata::new(Side::Everywhere, 3);
-        assert_ne!(free.next_node(), free.next_node());
+        let mut pinned = SideMetadata::new(Side::With(2));
+        assert_eq!((pinned.next_node(3), pinned.next_node(3)), (2, 2));
+        let mut free = SideMetadata::new(Side::Everywhere);
+        assert_ne!(free.next_node(3), free.next_node(3));
     }
 }

@@ -4,6 +4,7 @@
 mod abandon;
 mod barrier;
 mod config;
+mod external;
 mod final_phases;
 mod final_read;
 mod generator;
@@ -61,6 +62,8 @@ pub struct LogWorkload {
     final_phases: FinalPhases,
     /// By partition, the last offset whose batch header a consumer has recorded.
     batches_recorded: BTreeMap<i32, i64>,
+    /// Whether the harness did not start the cluster.
+    is_external: bool,
 }
 
 /// Workers without an op, by role.
@@ -187,21 +190,18 @@ impl LogWorkload {
             .iter()
             .zip(0..)
             .map(|(plan, process)| Worker::new(plan.clone(), side_index(plan.side), process));
-        let brokers = settings.brokers().count();
         Self {
             config,
             node_count: settings.nodes.len(),
             workers: workers.collect(),
-            sides: sides
-                .iter()
-                .map(|side| SideMetadata::new(*side, brokers))
-                .collect(),
+            sides: sides.iter().map(|side| SideMetadata::new(*side)).collect(),
             free: Free::default(),
             generator: None,
             jitter: ChaCha8Rng::seed_from_u64(settings.seed ^ STREAM_JITTER),
             setup: setup::Setup::default(),
             final_phases: FinalPhases::default(),
             batches_recorded: BTreeMap::new(),
+            is_external: false,
         }
     }
 

@@ -1,6 +1,6 @@
 //! Refreshes each side's metadata periodically, and sooner after a client error.
 
-use plimsoll_engine::session::TimerKind;
+use plimsoll_engine::session::{NodeIndex, TimerKind};
 
 use super::metadata::{REFRESH_EVERY_NS, REFRESH_GAP_NS};
 use super::{Cx, LogWorkload, Reply};
@@ -13,6 +13,14 @@ impl LogWorkload {
         TimerKind::Client(self.workers.len() + side)
     }
 
+    /// Returns the side's next broker, passing over those that have left the cluster.
+    pub(super) fn next_broker(&mut self, side: usize, cx: &Cx) -> NodeIndex {
+        let brokers = cx.settings.brokers().count();
+        let mut turns = (0..brokers).map(|_| self.sides[side].next_node(brokers));
+        let listed = turns.find(|node| !cx.cluster.is_unlisted(*node));
+        listed.unwrap_or(0)
+    }
+
     /// Requests metadata from the side's next broker.
     pub(super) fn refresh(&mut self, side: usize, cx: &mut Cx) {
         let timer = self.metadata_timer(side);
@@ -23,8 +31,8 @@ impl LogWorkload {
         }
         metadata.in_flight = true;
         metadata.requested_ns = now_ns;
-        let node = metadata.next_node();
-        metadata.requested_node = node;
+        let node = self.next_broker(side, cx);
+        self.sides[side].requested_node = node;
         let client = self.workers.len() + side;
         let request = Request::Metadata;
         cx.send(client, node, request, METADATA_TIMEOUT_MS);

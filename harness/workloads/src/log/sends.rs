@@ -197,7 +197,7 @@ impl LogWorkload {
 
     pub(super) fn request_producer_id(&mut self, worker: usize, cx: &mut Cx) {
         let side = self.workers[worker].side;
-        let node = self.sides[side].next_node();
+        let node = self.next_broker(side, cx);
         self.workers[worker].state = State::AwaitingProducerId;
         let request = Request::InitProducerId;
         cx.send(worker, node, request, PRODUCER_ID_TIMEOUT_MS);

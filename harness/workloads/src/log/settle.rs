@@ -36,8 +36,11 @@ impl LogWorkload {
 
     pub(super) fn settled(&mut self, cx: &mut Cx) {
         self.final_phases.settled = true;
+        // For an existing cluster, the checker expects no particular number of replicas.
+        let mut replicas_left = cx.cluster.replicas_left();
+        replicas_left.retain(|_, _| !self.is_external);
         let value = json!({ "settled": true, "unsettled": [], "two_leaders": [],
-            "replicas_left": cx.cluster.replicas_left() });
+            "replicas_left": replicas_left });
         cx.record(record::nemesis("settled", value));
         for partition in 0..self.config.topic.partitions {
             self.send_barrier(partition, cx);

@@ -24,6 +24,8 @@ struct FakeCluster {
     create: Vec<Reply>,
     produced: u64,
     settles: bool,
+    /// Whether followers reject fetches.
+    reads_only_leaders: bool,
     sequences: Vec<(i64, i32)>,
 }
 
@@ -35,6 +37,7 @@ impl FakeCluster {
             create: vec![],
             produced: 0,
             settles: true,
+            reads_only_leaders: false,
             sequences: vec![],
         }
     }
@@ -81,6 +84,10 @@ impl FakeCluster {
                     code: 0,
                     offset: i64::try_from(log.len()).expect("small") - 1,
                 }
+            }
+            Request::Fetch(read) if read.any_replica && self.reads_only_leaders => {
+                let fetched = Fetched::default();
+                Response::Fetched { code: 6, fetched }
             }
             Request::Fetch(read) => {
                 let log = self.logs.entry(read.partition).or_default();
@@ -149,6 +156,10 @@ fn config(retries: u32, idempotent: bool) -> LogConfig {
 }
 
 fn new_session(config: LogConfig) -> Session<LogWorkload> {
+    session_with(config, |workload| workload)
+}
+
+fn session_with(config: LogConfig, adapt: fn(LogWorkload) -> LogWorkload) -> Session<LogWorkload> {
     let leader = TargetSelector::new(TargetRole::Leader, 0);
     let kill = Fault::Kill(Kill {
         selector: leader,
@@ -181,7 +192,7 @@ fn new_session(config: LogConfig) -> Session<LogWorkload> {
         settle_limit_ms: 4000,
     };
     Session::new(
-        LogWorkload::new(config, &settings),
+        adapt(LogWorkload::new(config, &settings)),
         settings,
         Schedule::fixed(vec![planned]),
     )
@@ -546,5 +557,30 @@ fn workloads_use_no_io_or_nondeterminism() {
                 assert!(!text.contains(word), "{} mentions {word}", path.display());
             }
         }
+    }
+}
+
+#[test]
+fn an_existing_cluster_is_read_from_its_leaders_if_followers_cannot_be() {
+    for (settles, reason) in [
+        (true, "NOT_LEADER_OR_FOLLOWER"),
+        (false, "it is out of sync"),
+    ] {
+        let mut fake = FakeCluster {
+            settles,
+            reads_only_leaders: true,
+            ..FakeCluster::healthy()
+        };
+        let mut session = session_with(config(0, false), LogWorkload::on_external_cluster);
+        let mut ops = Vec::new();
+        drive(&mut session, &mut fake, &mut ops);
+        let unread = ops.iter().filter(|op| op.f == "replica-unread");
+        let reasons = Vec::from_iter(unread.map(|op| op.value.to_json()["reason"].clone()));
+        assert_eq!(reasons, [reason; 4]);
+        let finals = ops
+            .iter()
+            .filter(|op| op.read.as_ref().is_some_and(|read| read.is_final));
+        let nodes = Vec::from_iter(finals.filter_map(|op| op.node.as_deref()));
+        assert_eq!(nodes, ["n1"; 2]);
     }
 }

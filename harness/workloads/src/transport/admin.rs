@@ -166,6 +166,21 @@ impl<'a> Admin<'a> {
         })
     }
 
+    /// Returns the partitions of a topic that has just been created.
+    ///
+    /// # Errors
+    /// If the topic does not appear within the start limit.
+    pub fn await_partitions(&mut self) -> Result<Vec<PartitionMetadata>, AdminError> {
+        loop {
+            match self.partitions()? {
+                partitions if partitions.is_empty() => {
+                    self.back_off(0, "list the new topic", "no partitions")?
+                }
+                partitions => return Ok(partitions),
+            }
+        }
+    }
+
     /// Creates the topic. The brokers are tried in turn, because with ZooKeeper only the controller can.
     ///
     /// # Errors

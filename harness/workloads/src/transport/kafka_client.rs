@@ -13,7 +13,11 @@ use super::connection::{Call, Connection, ConnectionContext};
 use super::error::TransportError;
 use super::known_nodes::KnownNodes;
 use super::producers::{LibraryPlan, Producers};
+use super::remote::{BROKERS_MAX, REMOTE_TIMEOUT, RemoteCluster};
 use crate::clients::{Request, Response};
+
+/// The shortest timeout of a request to an existing cluster, which may be far away.
+const REMOTE_TIMEOUT_MIN: Duration = Duration::from_secs(2);
 
 /// A Kafka client that sends exactly one request per call and never retries.
 #[derive(Clone)]
@@ -33,6 +37,20 @@ impl KafkaClient {
         Self {
             shared: Arc::new(shared),
             nodes: layout.nodes.clone(),
+        }
+    }
+
+    /// Creates a client for `topic` on an existing cluster.
+    pub fn remote(cluster: &RemoteCluster, topic: &str) -> Self {
+        let shared = ConnectionContext {
+            topic: topic.to_owned(),
+            ..cluster.context()
+        };
+        // A pool has a fixed list of nodes, so it gets a slot for every broker that may join.
+        let slots = (0..BROKERS_MAX).map(|slot| NodeSpec::new(format!("slot-{slot}"), -1));
+        Self {
+            shared: Arc::new(shared),
+            nodes: slots.collect(),
         }
     }
 
@@ -68,12 +86,26 @@ impl Client for KafkaClient {
         request: Request,
         timeout: Duration,
     ) -> Result<Response, ClientError> {
-        let result = connection.call(&Call { request, timeout }).await;
+        let result = match self.shared.nodes.directory() {
+            Some(_) => call_remote(connection, request, timeout).await,
+            None => connection.call(&Call { request, timeout }).await,
+        };
         if let Err(TransportError::Connection(_)) = result {
             connection.close();
         }
         result.map_err(TransportError::into_client_error)
     }
+}
+
+/// Connects first, because TLS and SASL can take longer than the request's timeout.
+async fn call_remote(
+    connection: &mut Connection,
+    request: Request,
+    timeout: Duration,
+) -> Result<Response, TransportError> {
+    connection.api_versions(REMOTE_TIMEOUT).await?;
+    let timeout = timeout.max(REMOTE_TIMEOUT_MIN);
+    connection.call(&Call { request, timeout }).await
 }
 
 /// Sends the producers' records through a client library, if any, and other requests directly.

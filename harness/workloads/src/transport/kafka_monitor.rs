@@ -15,13 +15,30 @@ use super::ConnectionContext;
 use super::connection::{Call, Connection};
 use super::error::TransportError;
 use super::kafka_client::KafkaClient;
+use super::remote::REMOTE_TIMEOUT;
 use crate::clients::kafka::Api;
 use crate::clients::{HighWatermarks, LogDirs, LogEnds, PartitionMetadata, Request, Response};
 
-const POLL_EVERY: Duration = Duration::from_millis(200);
-const POLL_TIMEOUT: Duration = Duration::from_millis(600);
-/// The interval of the slower requests, DescribeQuorum and DescribeLogDirs.
-const SLOW_POLL_EVERY: Duration = Duration::from_millis(1000);
+/// How often a broker is polled.
+#[derive(Clone, Copy)]
+struct Pace {
+    interval: Duration,
+    timeout: Duration,
+    /// The interval of the slower requests, DescribeQuorum and DescribeLogDirs.
+    slow_interval: Duration,
+}
+
+const LOCAL: Pace = Pace {
+    interval: Duration::from_millis(200),
+    timeout: Duration::from_millis(600),
+    slow_interval: Duration::from_secs(1),
+};
+/// An existing cluster has other users, and may be far away.
+const REMOTE: Pace = Pace {
+    interval: Duration::from_millis(500),
+    timeout: REMOTE_TIMEOUT,
+    slow_interval: Duration::from_secs(30),
+};
 /// A client ID without a network namespace, which is therefore never partitioned.
 const MONITOR_CLIENT: usize = usize::MAX;
 
@@ -44,6 +61,7 @@ pub fn kafka_monitor(client: KafkaClient) -> Monitor {
 pub(super) struct BrokerMonitor {
     shared: Arc<ConnectionContext>,
     messages: Messages,
+    pace: Pace,
     node: NodeIndex,
     id: i32,
     connection: Connection,
@@ -67,6 +85,7 @@ impl BrokerMonitor {
     ) -> BrokerMonitor {
         let connect = || Connection::new(Arc::clone(&shared), MONITOR_CLIENT, node);
         BrokerMonitor {
+            pace: shared.nodes.directory().map_or(LOCAL, |_| REMOTE),
             node,
             id,
             connection: connect(),
@@ -93,7 +112,7 @@ impl BrokerMonitor {
             {
                 return;
             }
-            tokio::time::sleep(POLL_EVERY).await;
+            tokio::time::sleep(self.pace.interval).await;
         }
     }
 
@@ -101,7 +120,7 @@ impl BrokerMonitor {
     async fn poll(&mut self) -> Option<NodeReport> {
         if self
             .last_slow_poll
-            .is_none_or(|at| at.elapsed() >= SLOW_POLL_EVERY)
+            .is_none_or(|at| at.elapsed() >= self.pace.slow_interval)
         {
             self.last_slow_poll = Some(Instant::now());
             self.poll_controller().await;
@@ -139,11 +158,21 @@ impl BrokerMonitor {
 
     /// Returns the partitions that list this broker as a replica in its metadata.
     async fn hosted_partitions(&mut self) -> Option<Vec<PartitionMetadata>> {
-        let Response::Metadata(metadata) =
-            send(&self.messages, &mut self.connection, Request::Metadata).await?
-        else {
-            return None;
+        let metadata = match send(
+            &self.messages,
+            self.pace,
+            &mut self.connection,
+            Request::Metadata,
+        )
+        .await
+        {
+            Some(Response::Metadata(metadata)) => Some(metadata),
+            _ => None,
         };
+        if let Some(directory) = self.shared.nodes.directory() {
+            directory.report(self.node, metadata.clone());
+        }
+        let metadata = metadata?;
         self.metadata_controller = metadata.controller;
         let all = metadata.partitions.into_iter();
         let hosted = all.filter(|partition| partition.replicas.contains(&self.id));
@@ -160,11 +189,13 @@ impl BrokerMonitor {
         }
         let partitions = hosted.iter().map(|partition| partition.partition).collect();
         let ends = Request::LogEnds(LogEnds { partitions });
-        let Response::Offsets(leo) = send(&self.messages, &mut self.connection, ends).await? else {
+        let Response::Offsets(leo) =
+            send(&self.messages, self.pace, &mut self.connection, ends).await?
+        else {
             return None;
         };
         let marks = Request::HighWatermarks(HighWatermarks { from: leo.clone() });
-        let hw = match send(&self.messages, &mut self.connection, marks).await {
+        let hw = match send(&self.messages, self.pace, &mut self.connection, marks).await {
             Some(Response::Offsets(hw)) => hw,
             _ => Vec::new(),
         };
@@ -188,7 +219,7 @@ impl BrokerMonitor {
         let partitions = self.known.clone();
         let dirs = Request::LogDirs(LogEnds { partitions });
         if let Some(Response::LogDirs(dirs)) =
-            send(&self.messages, &mut self.slow_connection, dirs).await
+            send(&self.messages, self.pace, &mut self.slow_connection, dirs).await
         {
             self.dirs = dirs;
         }
@@ -199,6 +230,7 @@ impl BrokerMonitor {
     async fn poll_controller(&mut self) {
         self.controller = match send(
             &self.messages,
+            self.pace,
             &mut self.slow_connection,
             Request::DescribeQuorum,
         )
@@ -214,12 +246,13 @@ impl BrokerMonitor {
 /// Sends a request. A harness failure or an incompatible broker ends the run.
 async fn send(
     messages: &Messages,
+    pace: Pace,
     connection: &mut Connection,
     request: Request,
 ) -> Option<Response> {
     let call = Call {
         request,
-        timeout: POLL_TIMEOUT,
+        timeout: pace.timeout,
     };
     match connection.call(&call).await {
         Ok(response) => return Some(response),

@@ -1,17 +1,21 @@
 //! Maps the broker IDs in Metadata responses to the harness's node IDs.
 //!
 //! A third-party broker may ignore its configured ID. Brokers are therefore matched by advertised
-//! address first, and by ID only if the address matches no node.
+//! address first, and by ID only if the address matches no node. The brokers of an existing cluster
+//! keep their own IDs.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
+use super::remote::Directory;
 use crate::clients::{BrokerMetadata, Metadata};
 
 /// The ID and client address of each node in the cluster.
 #[derive(Clone, Debug, Default)]
 pub struct KnownNodes {
     nodes: Vec<(i32, SocketAddr)>,
+    /// The brokers of an existing cluster, which replace `nodes`.
+    directory: Option<Directory>,
 }
 
 /// A map from broker-reported IDs to the node IDs used in the history.
@@ -22,16 +26,40 @@ impl KnownNodes {
     pub fn new(nodes: impl IntoIterator<Item = (i32, SocketAddr)>) -> KnownNodes {
         KnownNodes {
             nodes: nodes.into_iter().collect(),
+            directory: None,
         }
+    }
+
+    /// Creates a list that follows the changes to `directory`.
+    pub(super) fn following(directory: Directory) -> KnownNodes {
+        KnownNodes {
+            nodes: Vec::new(),
+            directory: Some(directory),
+        }
+    }
+
+    pub(super) fn directory(&self) -> Option<&Directory> {
+        self.directory.as_ref()
+    }
+
+    /// Returns the host name that the node advertises, if it belongs to an existing cluster.
+    pub fn host(&self, node: usize) -> Option<String> {
+        Some(self.directory.as_ref()?.get(node)?.endpoint?.host)
     }
 
     /// Returns the address of the node at index `node`.
     pub fn addr(&self, node: usize) -> Option<SocketAddr> {
-        self.nodes.get(node).map(|(_, addr)| *addr)
+        match &self.directory {
+            Some(directory) => directory.get(node)?.addr,
+            None => self.nodes.get(node).map(|(_, addr)| *addr),
+        }
     }
 
     /// Matches `brokers` to nodes. Brokers outside the cluster get negative IDs.
     pub fn match_brokers(&self, brokers: &[BrokerMetadata]) -> BrokerIdMap {
+        if self.directory.is_some() {
+            return brokers.iter().map(|it| (it.id, it.id)).collect();
+        }
         let by_address = |broker: &BrokerMetadata| {
             let addr = socket_addr(broker)?;
             let known = self.nodes.iter().find(|(_, known)| *known == addr);

@@ -12,6 +12,7 @@ mod known_nodes;
 mod nats;
 mod producers;
 mod registers;
+mod remote;
 mod socket;
 mod version_fallback;
 
@@ -28,4 +29,5 @@ pub use nats::{NatsClient, NatsConnection};
 pub(crate) use producers::LibraryChild;
 pub use producers::LibraryPlan;
 pub use registers::RegisterConnection;
+pub use remote::{Bootstrap, RemoteCluster, broker_name};
 pub use version_fallback::VersionFallback;

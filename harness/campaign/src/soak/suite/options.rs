@@ -138,6 +138,7 @@ pub(super) fn run_timeout(overrides: &Overrides) -> Result<Duration, String> {
     let options = TestConfig::resolve(overrides)
         .map_err(|error| error.0)?
         .options;
+    options.refuse_existing_cluster().map_err(|error| error.0)?;
     let description = Description::load(&options.system).map_err(|e| e.to_string())?;
     let settle = options.settle_limit.unwrap_or(description.settle_limit).ms;
     let settle = match options.workload.is_pipeline() {

@@ -143,7 +143,8 @@ impl Worker {
         for (planned, view) in faults {
             // Even a failed injection may leave state to clean up.
             self.active.insert(planned.id);
-            if is_group || planned.fault.is_deferred() {
+            // On an existing cluster, a fault is verified long after it takes effect.
+            if is_group || planned.fault.is_deferred() || self.nodes.is_external() {
                 match self.nemesis.start(&planned, &view, &mut self.targets) {
                     Ok(applied) => started.extend(applied.then_some(planned.id)),
                     Err(error) => return self.report(planned.id, Err(error)),

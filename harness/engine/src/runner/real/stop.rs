@@ -57,7 +57,7 @@ impl StopSignals {
 /// Tells the user what happens after the first signal.
 pub(super) fn announce() {
     say!(
-        "plimsoll: stopping: healing faults and running the final read; press Ctrl-C again to abort"
+        "plimsoll: stopping: healing any faults and running the final read; press Ctrl-C again to abort"
     );
 }
 

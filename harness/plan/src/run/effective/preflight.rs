@@ -44,20 +44,27 @@ pub fn preflight(plan: &mut Plan<'_>, nodes: &NodeSet) -> anyhow::Result<Duratio
 
     topics::create_all(plan, &mut admin, ids.len())?;
     let start = Instant::now();
+    plan.effective.topic_created = true;
+    plan.effective.topic = admin.describe(0, ConfigResource::Topic)?;
+    if plan.remote.is_some() {
+        topics::adopt_replication_factor(plan, &mut admin)?;
+    }
     let (effective, config) = (&mut plan.effective, plan.config.to_mut());
-    effective.topic_created = true;
-    effective.topic = admin.describe(0, ConfigResource::Topic)?;
     effective
         .check_topic_config(config)
         .map_err(|reason| usage_error(&reason))?;
     effective.adopt_topic(config);
     require_keys_if_compacted(&mut config.options, effective)?;
     announce(plan);
+    super::super::external::announce(plan);
     Ok(reading_nodes + start.elapsed())
 }
 
 /// Returns each broker's client address and each dedicated controller's listener address.
 fn admin_addresses(plan: &Plan<'_>) -> KnownNodes {
+    if let Some(remote) = &plan.remote {
+        return remote.context().nodes;
+    }
     let ports = plan.system.description.ports;
     KnownNodes::new(plan.layout.nodes.iter().map(|node| {
         let port = ports
@@ -94,12 +101,16 @@ fn read_nodes(
 
 fn adopt_nodes(plan: &mut Plan<'_>) -> Result<(), String> {
     let (effective, config) = (&mut plan.effective, plan.config.to_mut());
-    let is_compose = matches!(config.options.system, SystemChoice::Compose(_));
-    let configured_by_us = !is_compose && plan.system.description.uses("session_timeout_ms");
+    let configured_by_us =
+        !config.options.system.is_attached() && plan.system.description.uses("session_timeout_ms");
     effective.check_broker_config(config)?;
     effective.adopt_timers(config, configured_by_us)?;
     plan.system.elr = effective.elr().unwrap_or(plan.system.elr);
-    effective.inherit_topic_defaults(config)
+    match plan.remote {
+        // The replication factor is known only once the topic exists.
+        Some(_) => Ok(()),
+        None => effective.inherit_topic_defaults(config),
+    }
 }
 
 /// Prints the cluster's settings, since they determine how long the run takes.
@@ -114,6 +125,6 @@ fn announce(plan: &Plan<'_>) {
         effective.display("replica-lag-time-max", options.replica_lag_time_max),
         effective.display("min-insync", options.min_insync()),
         effective.display("unclean-elections", options.unclean_elections),
-        options.time_limit,
+        options.describe_time_limit(),
     );
 }

@@ -6,13 +6,17 @@ use plimsoll_workloads::clients::{ConfigResource, NewTopic};
 use plimsoll_workloads::transport::{Admin, AdminError};
 
 use super::adopt::explain_rejection;
-use super::values;
+use super::{EffectiveConfig, values};
 use crate::run::plan::Plan;
 
 /// Creates the topics, and leaves the run's main topic selected in `admin`.
 pub(super) fn create_all(plan: &mut Plan<'_>, admin: &mut Admin<'_>, brokers: usize) -> Result<()> {
     if !plan.options().workload.is_pipeline() {
-        return create(plan, admin, &plan.topic(), brokers);
+        let mut topic = plan.topic();
+        if plan.remote.is_some() && !plan.config.is_set("replication-factor") {
+            topic.replication_factor = default_replication_factor(&plan.effective);
+        }
+        return create(plan, admin, &topic, brokers);
     }
     if let Some(name) = plan.options().output_topic() {
         let output = NewTopic {
@@ -43,6 +47,29 @@ pub(super) fn create_all(plan: &mut Plan<'_>, admin: &mut Admin<'_>, brokers: us
         }
     }
     Ok(())
+}
+
+/// Returns the brokers' `default.replication.factor`, or -1 to let the controller choose (KIP-464).
+fn default_replication_factor(effective: &EffectiveConfig) -> i16 {
+    let reported = values(&effective.brokers, "default.replication.factor").min();
+    // A dedicated controller may be the only node that has the setting. A cluster without feature
+    // levels may be too old for -1.
+    let is_reliable = |factor: &i16| *factor > 1 || effective.features.is_empty();
+    reported.filter(is_reliable).unwrap_or(-1)
+}
+
+/// Adopts the replication factor that an existing cluster gave the topic, and the defaults that
+/// must fit it.
+pub(super) fn adopt_replication_factor(plan: &mut Plan<'_>, admin: &mut Admin<'_>) -> Result<()> {
+    let replicas = admin
+        .await_partitions()?
+        .into_iter()
+        .map(|it| it.replicas.len());
+    let config = plan.config.to_mut();
+    config.options.replication_factor = u16::try_from(replicas.min().unwrap_or(0))?;
+    let inherited = plan.effective.inherit_topic_defaults(config);
+    inherited
+        .map_err(|reason| usage_error(&format!("{reason}, or raise --replication-factor")).into())
 }
 
 /// Accepts an existing topic, because a compose file often creates those of its application.

@@ -45,7 +45,8 @@ pub(super) fn headline(context: &Context<'_>, verdict: &Verdict) -> Headline {
     let unread = counted(measures.removed.unread, "record");
     let caveat = format!("{unread} could not be verified because of retention or compaction.");
     let caveat = text_if(measures.removed.unread > 0, caveat);
-    headline.explanation = join([headline.explanation, narrative, caveat], " ");
+    let replicas = super::changes::unread_replicas(context);
+    headline.explanation = join([headline.explanation, narrative, caveat, replicas], " ");
     headline
 }
 

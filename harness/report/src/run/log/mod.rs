@@ -1,5 +1,6 @@
 //! The report for a replicated log: what was lost, why, and how the cluster recovered.
 
+mod changes;
 mod csv;
 mod disks;
 mod headline;
@@ -28,6 +29,7 @@ pub(super) fn document(context: &Context<'_>, verdict: &Verdict) -> Document {
         Section::new("", vec![Block::Metrics(metrics::metrics(verdict))]),
         context.timeline(acks_during_faults(measures)),
         lost::section(context, &measures.lost),
+        changes::section(context),
         recovery::faults(context, verdict),
         recovery::outages_by_side(context, measures),
         disks::section(context),

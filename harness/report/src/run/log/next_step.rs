@@ -3,6 +3,7 @@
 use plimsoll_checkers::guarantees::{Acks, Flush, Guarantees, Replication, Scope};
 use plimsoll_checkers::{AnyVerdict, DataLoss, anomaly_names};
 
+use crate::meta::is_external;
 use crate::run::context::Context;
 use crate::text::text_if;
 
@@ -29,7 +30,9 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
     }
     // `shrink` does not run custom checkers.
     let is_violated = |anomaly| verdict.violations.contains(&anomaly);
-    let can_shrink = !meta.minimized && anomaly_names().into_iter().any(is_violated);
+    let can_shrink = !meta.minimized
+        && !is_external(context.history)
+        && anomaly_names().into_iter().any(is_violated);
     let has_raw_client = matches!(meta.setting("client"), None | Some("raw"));
     let real = text_if(!(meta.is_built_in_broker() && has_raw_client), " --real 3");
     let advice = format!("`plimsoll shrink {run}{real}` finds a minimal fault schedule");

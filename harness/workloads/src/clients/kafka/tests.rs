@@ -388,6 +388,8 @@ fn every_request() -> [Request; 16] {
         Request::LogDirs(LogEnds { partitions }),
         Request::DescribeConfigs(ConfigResource::Topic),
         Request::Features,
+        Request::Cluster { topics: true },
+        Request::DeleteTopic,
         Request::Group(GroupRequest::List),
         Request::Group(GroupRequest::FindCoordinator(CoordinatorKey::Transaction(
             "t".to_owned(),

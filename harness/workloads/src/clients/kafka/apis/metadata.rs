@@ -1,10 +1,10 @@
-//! Metadata: the brokers and the partition leaders of one topic.
+//! Metadata: the brokers and the partition leaders of one topic or of all.
 
 use kafka_protocol::messages::metadata_request::{MetadataRequest, MetadataRequestTopic};
 
 use super::{Versions, topic_name};
 use crate::clients::kafka::reader::{Malformed, Reader};
-use crate::clients::{BrokerMetadata, Metadata, PartitionMetadata, Response};
+use crate::clients::{BrokerMetadata, ClusterMetadata, Metadata, PartitionMetadata, Response};
 
 pub const VERSIONS: Versions = (1, 8);
 
@@ -24,44 +24,74 @@ pub fn request(topic: &str, version: i16) -> MetadataRequest {
         .with_allow_auto_topic_creation(false)
 }
 
+/// Requests the brokers, and either all topics or none.
+pub fn cluster_request(topics: bool) -> MetadataRequest {
+    MetadataRequest::default().with_topics((!topics).then(Vec::new))
+}
+
 pub fn response(reader: &mut Reader<'_>, topic: &str, version: i16) -> Result<Response, Malformed> {
-    if version >= 3 {
-        let _throttle_ms = reader.i32()?;
-    }
-    let brokers = (0..reader.count(12)?).map(|_| broker(reader));
-    let brokers = brokers.collect::<Result<_, _>>()?;
-    if version >= 2 {
-        let _cluster_id = reader.string()?;
-    }
-    let controller = Some(reader.i32()?).filter(|id| *id >= 0);
+    let (cluster, controller) = brokers(reader, version)?;
     let mut metadata = Metadata {
-        brokers,
+        brokers: cluster.brokers,
         controller,
         code: UNKNOWN_TOPIC,
         ..Metadata::default()
     };
+    each_topic(reader, version, |name, code, partitions| {
+        if name == topic {
+            (metadata.code, metadata.partitions) = (code, partitions);
+        }
+    })?;
+    Ok(Response::Metadata(metadata))
+}
+
+pub fn cluster_response(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malformed> {
+    let (mut cluster, _) = brokers(reader, version)?;
+    each_topic(reader, version, |name, _, partitions| {
+        cluster.topics.insert(name.to_owned(), partitions);
+    })?;
+    Ok(Response::Cluster(cluster))
+}
+
+/// Reads everything before the topics. Also returns the controller's ID.
+fn brokers(
+    reader: &mut Reader<'_>,
+    version: i16,
+) -> Result<(ClusterMetadata, Option<i32>), Malformed> {
+    if version >= 3 {
+        let _throttle_ms = reader.i32()?;
+    }
+    let non_empty = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+    let mut cluster = ClusterMetadata::default();
+    for _ in 0..reader.count(12)? {
+        let (id, host, port) = (reader.i32()?, reader.string()?.to_owned(), reader.i32()?);
+        cluster.brokers.push(BrokerMetadata { id, host, port });
+        let rack = non_empty(reader.string()?);
+        cluster.racks.extend(rack.map(|rack| (id, rack)));
+    }
+    if version >= 2 {
+        cluster.id = non_empty(reader.string()?);
+    }
+    Ok((cluster, Some(reader.i32()?).filter(|id| *id >= 0)))
+}
+
+/// Passes the name, error code and partitions of each topic to `visit`.
+fn each_topic(
+    reader: &mut Reader<'_>,
+    version: i16,
+    mut visit: impl FnMut(&str, i16, Vec<PartitionMetadata>),
+) -> Result<(), Malformed> {
     for _ in 0..reader.count(9)? {
-        let code = reader.i16()?;
-        let is_requested = reader.string()? == topic;
+        let (code, name) = (reader.i16()?, reader.string()?);
         let _is_internal = reader.i8()?;
         let partitions = (0..reader.count(18)?).map(|_| partition(reader, version));
         let partitions = partitions.collect::<Result<_, _>>()?;
         if version >= 8 {
             let _authorized_operations = reader.i32()?;
         }
-        if is_requested {
-            (metadata.code, metadata.partitions) = (code, partitions);
-        }
+        visit(name, code, partitions);
     }
-    Ok(Response::Metadata(metadata))
-}
-
-fn broker(reader: &mut Reader<'_>) -> Result<BrokerMetadata, Malformed> {
-    let id = reader.i32()?;
-    let host = reader.string()?.to_owned();
-    let port = reader.i32()?;
-    let _rack = reader.string()?;
-    Ok(BrokerMetadata { id, host, port })
+    Ok(())
 }
 
 fn partition(reader: &mut Reader<'_>, version: i16) -> Result<PartitionMetadata, Malformed> {

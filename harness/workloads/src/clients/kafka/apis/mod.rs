@@ -4,6 +4,7 @@
 
 pub mod api_versions;
 mod create_topics;
+mod delete_topics;
 mod describe_configs;
 mod describe_log_dirs;
 mod describe_quorum;
@@ -59,6 +60,8 @@ pub enum Api {
     DescribeGroups,
     /// Describes consumer groups (KIP-848).
     ConsumerGroupDescribe,
+    /// Deletes topics.
+    DeleteTopics,
 }
 
 /// How much a test depends on an API.
@@ -74,7 +77,7 @@ pub enum Requirement {
 
 impl Api {
     /// All supported APIs, in declaration order.
-    pub const ALL: [Api; 15] = [
+    pub const ALL: [Api; 16] = [
         Api::Metadata,
         Api::CreateTopics,
         Api::Produce,
@@ -90,12 +93,14 @@ impl Api {
         Api::OffsetFetch,
         Api::DescribeGroups,
         Api::ConsumerGroupDescribe,
+        Api::DeleteTopics,
     ];
 
     /// Returns the API that carries `request`.
     pub fn for_request(request: &Request) -> Api {
         match request {
-            Request::Metadata => Api::Metadata,
+            Request::Metadata | Request::Cluster { .. } => Api::Metadata,
+            Request::DeleteTopic => Api::DeleteTopics,
             Request::CreateTopic(_) => Api::CreateTopics,
             Request::InitProducerId => Api::InitProducerId,
             Request::Produce(_) | Request::ProduceBatch(_) => Api::Produce,
@@ -116,6 +121,7 @@ impl Api {
         match self {
             Api::Metadata => ApiKey::Metadata,
             Api::CreateTopics => ApiKey::CreateTopics,
+            Api::DeleteTopics => ApiKey::DeleteTopics,
             Api::Produce => ApiKey::Produce,
             Api::Fetch => ApiKey::Fetch,
             Api::ListOffsets => ApiKey::ListOffsets,
@@ -137,6 +143,7 @@ impl Api {
         match self {
             Api::Metadata => metadata::VERSIONS,
             Api::CreateTopics => create_topics::VERSIONS,
+            Api::DeleteTopics => delete_topics::VERSIONS,
             Api::Produce => produce::VERSIONS,
             Api::Fetch => fetch::VERSIONS,
             Api::ListOffsets => list_offsets::VERSIONS,
@@ -173,6 +180,7 @@ impl Api {
             }
             Api::DescribeConfigs => Requirement::ForReport("the effective configuration"),
             Api::ApiVersions => Requirement::ForReport("feature levels"),
+            Api::DeleteTopics => Requirement::ForOption("--bootstrap-server without --keep-topic"),
             Api::ListGroups => Requirement::ForOption("--workload app"),
             Api::FindCoordinator | Api::OffsetFetch => {
                 Requirement::ForOption("--workload app, group or txn")
@@ -195,6 +203,8 @@ pub(super) fn encode(
     let (topic, timestamp_ms) = (context.topic, context.timestamp_ms);
     match request {
         Request::Metadata => metadata::request(topic, version).encode(out, version),
+        Request::Cluster { topics } => metadata::cluster_request(*topics).encode(out, version),
+        Request::DeleteTopic => delete_topics::request(topic).encode(out, version),
         Request::CreateTopic(new) => create_topics::request(new).encode(out, version),
         Request::InitProducerId => init_producer_id::request().encode(out, version),
         Request::Produce(send) => produce::request(send, topic, timestamp_ms)?.encode(out, version),
@@ -238,6 +248,8 @@ pub(super) fn decode(
 ) -> Result<Response, Malformed> {
     match request {
         Request::Metadata => metadata::response(reader, topic, version),
+        Request::Cluster { .. } => metadata::cluster_response(reader, version),
+        Request::DeleteTopic => delete_topics::response(reader),
         Request::CreateTopic(_) => create_topics::response(reader),
         Request::InitProducerId => init_producer_id::response(reader),
         Request::Produce(_) | Request::ProduceBatch(_) => produce::response(reader),

@@ -1,0 +1,267 @@
+//! Lists what changed in a cluster that the harness did not start: its brokers, leaders and ISRs.
+//!
+//! The monitor polls, so a change happened shortly before its time, and a brief one can be missed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers::LostRecord;
+use serde::Serialize;
+use serde_json::Value as Json;
+
+use crate::events::{ReplicaState, RunEvents, fault_label};
+use crate::numbers::{counted, timestamp};
+use crate::text::{and_list, was_or_were};
+
+/// The same change to several partitions is listed once if it happens within this time.
+const MERGE_NS: u64 = 2_000_000_000;
+/// The cluster may still be reacting to a fault this long after it was healed.
+const REACTION_NS: u64 = 2_000_000_000;
+const LISTED_PARTITIONS_MAX: usize = 6;
+
+/// What happened to a broker.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum ChangeKind {
+    Unresponsive,
+    Responsive,
+    Left,
+    Joined,
+    Moved,
+    BecameLeader,
+    /// It became leader, and was not in the last ISR that was observed.
+    BecameLeaderFromOutsideIsr,
+    /// It was the leader, and nobody took over.
+    LeftLeaderless,
+    LeftIsr,
+    JoinedIsr,
+}
+
+/// One observed change.
+#[derive(Debug, Serialize)]
+pub(crate) struct Change {
+    pub time_ns: u64,
+    pub kind: ChangeKind,
+    pub node: String,
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub partitions: BTreeSet<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub address: Option<String>,
+    /// The label of the injected fault that was active at the time, if any.
+    pub during_fault: Option<String>,
+}
+
+impl Change {
+    pub fn describe(&self) -> String {
+        let (node, partitions) = (&self.node, self.describe_partitions());
+        match self.kind {
+            ChangeKind::Unresponsive => format!("{node} stopped responding"),
+            ChangeKind::Responsive => format!("{node} responded again"),
+            ChangeKind::Left => format!("{node} left the cluster"),
+            ChangeKind::Joined => format!("{node} joined the cluster"),
+            ChangeKind::Moved => {
+                format!("{node} moved to {}", self.address.as_deref().unwrap_or("?"))
+            }
+            ChangeKind::BecameLeader => format!("{node} became leader of {partitions}"),
+            ChangeKind::BecameLeaderFromOutsideIsr => {
+                format!("{node}, last seen outside the ISR, became leader of {partitions}")
+            }
+            ChangeKind::LeftLeaderless => format!("{partitions} had no leader after {node}"),
+            ChangeKind::LeftIsr => format!("{node} left the ISR of {partitions}"),
+            ChangeKind::JoinedIsr => format!("{node} joined the ISR of {partitions}"),
+        }
+    }
+
+    fn describe_partitions(&self) -> String {
+        let numbers = Vec::from_iter(self.partitions.iter().map(u32::to_string));
+        match numbers.len() {
+            1 => format!("partition {}", and_list(&numbers)),
+            ..=LISTED_PARTITIONS_MAX => format!("partitions {}", and_list(&numbers)),
+            count => counted(count as u64, "partition"),
+        }
+    }
+
+    fn is_election(&self) -> bool {
+        matches!(
+            self.kind,
+            ChangeKind::BecameLeader | ChangeKind::BecameLeaderFromOutsideIsr
+        )
+    }
+}
+
+#[derive(Default)]
+struct PartitionState {
+    epoch: i64,
+    leader: Option<i64>,
+    isr: BTreeSet<i64>,
+}
+
+#[derive(Default)]
+struct Changes(Vec<Change>);
+
+impl Changes {
+    fn add(&mut self, time_ns: u64, kind: ChangeKind, node: String, partition: Option<u32>) {
+        let recent = self.0.iter_mut().rev();
+        let mut recent = recent.take_while(|it| time_ns <= it.time_ns.saturating_add(MERGE_NS));
+        let is_same = |it: &&mut Change| {
+            (it.kind, &it.node) == (kind, &node)
+                && partition.is_some_and(|number| !it.partitions.contains(&number))
+        };
+        match recent.find(is_same) {
+            Some(same) => same.partitions.extend(partition),
+            None => self.0.push(Change {
+                time_ns,
+                kind,
+                node,
+                partitions: partition.into_iter().collect(),
+                address: None,
+                during_fault: None,
+            }),
+        }
+    }
+
+    fn add_partition(&mut self, state: &mut PartitionState, replica: &ReplicaState<'_>) {
+        let number = partition_number(replica.key);
+        let mut add = |kind, id: i64| self.add(replica.time_ns, kind, format!("n{id}"), number);
+        match (state.leader, replica.leader_id) {
+            (before, Some(now)) if before != Some(now) && state.isr.contains(&now) => {
+                add(ChangeKind::BecameLeader, now)
+            }
+            (before, Some(now)) if before != Some(now) => {
+                add(ChangeKind::BecameLeaderFromOutsideIsr, now)
+            }
+            (Some(before), None) => add(ChangeKind::LeftLeaderless, before),
+            _ => {}
+        }
+        // Followers learn of ISR changes at different times, so only the leader's report counts.
+        if replica.is_leader {
+            let isr = BTreeSet::from_iter(replica.isr.iter().copied());
+            state
+                .isr
+                .difference(&isr)
+                .for_each(|id| add(ChangeKind::LeftIsr, *id));
+            isr.difference(&state.isr)
+                .for_each(|id| add(ChangeKind::JoinedIsr, *id));
+            state.isr = isr;
+        }
+        (state.epoch, state.leader) = (replica.epoch, replica.leader_id);
+    }
+}
+
+fn partition_number(key: &str) -> Option<u32> {
+    key.rsplit_once('-')?.1.parse().ok()
+}
+
+/// Returns the changes after setup, in order of time.
+pub(super) fn observed(events: &RunEvents<'_>) -> Vec<Change> {
+    let mut changes = Changes::default();
+    let (mut is_up, mut partitions) = (BTreeMap::new(), BTreeMap::new());
+    for observation in &events.observations {
+        let kind = match (
+            is_up.insert(observation.node, observation.is_up),
+            observation.is_up,
+        ) {
+            (Some(Some(true)), Some(false)) => Some(ChangeKind::Unresponsive),
+            (Some(Some(false)), Some(true)) => Some(ChangeKind::Responsive),
+            _ => None,
+        };
+        if let Some(kind) = kind {
+            changes.add(observation.time_ns, kind, observation.node.to_owned(), None);
+        }
+        for replica in &observation.replicas {
+            let state = partitions
+                .entry(replica.key)
+                .or_insert_with(|| PartitionState {
+                    epoch: replica.epoch,
+                    leader: replica.leader_id,
+                    isr: replica.isr.iter().copied().collect(),
+                });
+            // Without epochs, a stale report can be told only from the leader's own.
+            if replica.epoch > state.epoch || replica.epoch == state.epoch && replica.is_leader {
+                changes.add_partition(state, replica);
+            }
+        }
+    }
+    let mut changes = changes.0;
+    changes.extend(events.named("member").filter_map(membership_change));
+    let mut phases = events.named("phase");
+    let warm_up = phases.find(|(_, phase)| phase["name"] == "warm-up");
+    changes.retain(|change| warm_up.is_some_and(|(start_ns, _)| change.time_ns >= start_ns));
+    changes.sort_by_key(|change| change.time_ns);
+    for change in &mut changes {
+        change.during_fault = active_fault(events, change.time_ns);
+    }
+    changes
+}
+
+fn membership_change((time_ns, value): (u64, &Json)) -> Option<Change> {
+    Some(Change {
+        time_ns,
+        kind: match value["change"].as_str()? {
+            "joined" => ChangeKind::Joined,
+            "left" => ChangeKind::Left,
+            "moved" => ChangeKind::Moved,
+            _ => return None,
+        },
+        node: value["node"].as_str()?.to_owned(),
+        partitions: BTreeSet::new(),
+        address: value["address"].as_str().map(str::to_owned),
+        during_fault: None,
+    })
+}
+
+fn active_fault(events: &RunEvents<'_>, time_ns: u64) -> Option<String> {
+    let mut faults = events.faults.iter().rev();
+    let active = faults.find(|fault| {
+        let to_ns = fault.to_ns.unwrap_or(u64::MAX).saturating_add(REACTION_NS);
+        (fault.from_ns..=to_ns).contains(&time_ns)
+    });
+    active.map(fault_label)
+}
+
+/// Summarizes a run without injected faults or losses. The counts are those of the verdict.
+pub(super) fn summary(changes: &[Change], leader_changes: u64, isr_shrinks: u64) -> String {
+    let departures = changes
+        .iter()
+        .filter(|it| it.kind == ChangeKind::Left)
+        .count() as u64;
+    match (departures, leader_changes, isr_shrinks) {
+        (0, 0, 0) => "No fault was injected, no broker left and no leader or ISR changed, so fault tolerance was not tested.".to_owned(),
+        _ => format!(
+            "No fault was injected. Observed {}, {} and {}.",
+            counted(departures, "broker outage"),
+            counted(leader_changes, "leader change"),
+            counted(isr_shrinks, "ISR shrink")
+        ),
+    }
+}
+
+/// Summarizes the losses of a run without injected faults by the election that followed the most.
+pub(super) fn summary_of_loss(changes: &[Change], lost: &[LostRecord]) -> String {
+    let mut counts: BTreeMap<usize, u64> = BTreeMap::new();
+    for record in lost {
+        let number = partition_number(&record.key);
+        let follows = |it: &Change| {
+            it.is_election()
+                && it.time_ns.saturating_add(MERGE_NS) >= record.acked_ns
+                && number.is_some_and(|number| it.partitions.contains(&number))
+        };
+        let is_unclean = |it: &Change| it.kind == ChangeKind::BecameLeaderFromOutsideIsr;
+        let unclean = changes.iter().position(|it| follows(it) && is_unclean(it));
+        if let Some(index) = unclean.or_else(|| changes.iter().position(follows)) {
+            *counts.entry(index).or_default() += 1;
+        }
+    }
+    let explanation = match counts.into_iter().max_by_key(|(_, count)| *count) {
+        Some((index, count)) => format!(
+            "{} {} acknowledged before {} at {}.",
+            counted(count, "lost record"),
+            was_or_were(count),
+            changes[index].describe(),
+            timestamp(changes[index].time_ns)
+        ),
+        None => {
+            "No leader change was observed after the lost records were acknowledged.".to_owned()
+        }
+    };
+    format!("No fault was injected. {explanation}")
+}

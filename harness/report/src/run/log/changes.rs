@@ -1,0 +1,58 @@
+//! The sections for a cluster that the harness did not start: what changed, and what was not read.
+
+use std::collections::BTreeMap;
+
+use crate::document::{NarrowLayout, Section, Table};
+use crate::numbers::counted;
+use crate::row;
+use crate::run::context::{Context, Medium, omission_note, time_link};
+use crate::text::text_if;
+
+const TERMINAL_ROWS_MAX: usize = 30;
+
+/// Lists the observed changes. If the run injected faults, each row says whether one was active.
+pub(super) fn section(context: &Context<'_>) -> Section {
+    let changes = context
+        .losses
+        .observed_changes
+        .as_deref()
+        .unwrap_or_default();
+    if changes.is_empty() {
+        return Section::default();
+    }
+    let has_faults = !context.events.faults.is_empty();
+    let columns = ["time", "change", "injected fault"];
+    let mut table = Table::new(&columns[..2 + usize::from(has_faults)]).align_right(..1);
+    table.narrow_layout = NarrowLayout::Inline;
+    let limit = match context.medium {
+        Medium::Page => context.max_rows(0),
+        _ => TERMINAL_ROWS_MAX,
+    };
+    for change in changes.iter().take(limit) {
+        let fault = change.during_fault.as_deref().unwrap_or("none");
+        table.push(row![time_link(change.time_ns), change.describe(), fault]);
+    }
+    let title = format!(
+        "Observed changes{}",
+        text_if(!has_faults, " (not injected)")
+    );
+    let omitted = omission_note(changes.len(), limit, "change", "verdict.json");
+    Section::new(&title, vec![table.into(), omitted])
+}
+
+/// Says which replicas the final read left out. Empty if it read all of them.
+pub(super) fn unread_replicas(context: &Context<'_>) -> String {
+    let mut counts: BTreeMap<(&str, &str), u64> = BTreeMap::new();
+    for (_, replica) in context.events.named("replica-unread") {
+        let text = |name| replica[name].as_str().unwrap_or("?");
+        *counts.entry((text("node"), text("reason"))).or_default() += 1;
+    }
+    let each = counts.iter().map(|((node, reason), count)| {
+        format!("{} on {node} ({reason})", counted(*count, "replica"))
+    });
+    let list = Vec::from_iter(each).join(", ");
+    text_if(
+        !list.is_empty(),
+        format!("The final read used the leaders, but could not compare {list}."),
+    )
+}

@@ -1,0 +1,29 @@
+//! Faults on a cluster that the harness did not start, through the user's own commands.
+//!
+//! No command runs while the cluster is unhealthy. The heal command is on disk before the inject
+//! command starts, and stays there until the broker has been seen to recover.
+
+mod fault_file;
+mod guard;
+mod health;
+mod nemesis;
+mod pending;
+mod shell;
+
+pub use fault_file::{FaultCommands, FaultFile, Timeouts};
+pub use guard::{GUARD_COMMAND, HealGuard, await_end_of_run};
+pub use health::Health;
+pub use nemesis::CommandNemesis;
+pub use pending::{Connect, Connection, HealStore, LockedStore, PendingHeal};
+
+/// Only the limits apply, because no node is ever started.
+pub(crate) const DESCRIPTION: &str = r#"
+name = "existing cluster"
+[ports]
+client = 9092
+[limits]
+start = "60s"
+settle = "90s"
+[node]
+command = ["false"]
+"#;

@@ -1,0 +1,218 @@
+//! Injects and heals faults by running the user's commands.
+
+use std::io;
+use std::path::PathBuf;
+use std::time::SystemTime;
+
+use plimsoll_nemesis::faults::{ClusterView, FaultKind};
+use plimsoll_nemesis::inject::{
+    HealReport, InjectError, Injection, Nemesis, Targets, VerifiedFault,
+};
+use plimsoll_nemesis::schedule::PlannedFault;
+use plimsoll_workloads::transport::{RemoteCluster, broker_name};
+
+use super::fault_file::{FaultCommands, FaultFile, ISOLATE};
+use super::health::{Health, symptom, within};
+use super::pending::{Connection, HealStore, Injecting, PendingHeal};
+use super::shell::Running;
+
+/// A nemesis that has at most one fault active, and starts none on an unhealthy cluster.
+pub struct CommandNemesis {
+    file: FaultFile,
+    cluster: RemoteCluster,
+    connection: Connection,
+    store: HealStore,
+    topic: String,
+    /// The working directory of the commands.
+    dir: PathBuf,
+    /// The choice that [`Nemesis::start`] made for the next [`Nemesis::inject`].
+    chosen: Option<Choice>,
+    active: Option<ActiveFault>,
+}
+
+/// The brokers to hit and their commands, or the reason to skip a fault.
+type Choice = Result<Vec<(i32, FaultCommands)>, String>;
+
+struct ActiveFault {
+    id: u64,
+    name: &'static str,
+    heals: Vec<PendingHeal>,
+}
+
+impl CommandNemesis {
+    /// Creates the nemesis. The caller must hold the lock of `store`. The ISRs of `topic` show
+    /// whether a broker is isolated.
+    ///
+    /// # Errors
+    /// If the working directory is unknown.
+    pub fn new(
+        file: FaultFile,
+        (cluster, connection): (RemoteCluster, Connection),
+        store: HealStore,
+        topic: String,
+    ) -> io::Result<CommandNemesis> {
+        Ok(CommandNemesis {
+            file,
+            cluster,
+            connection,
+            store,
+            topic,
+            dir: std::env::current_dir()?,
+            chosen: None,
+            active: None,
+        })
+    }
+
+    fn choose(&self, planned: &PlannedFault, view: &ClusterView) -> Choice {
+        if self.active.is_some() || self.store.pending().map_or(true, |it| !it.is_empty()) {
+            return Err("the previous fault has not been healed".to_owned());
+        }
+        let commands = |node: &String| {
+            let mut all = self.file.commands.iter();
+            all.find(|((id, kind), _)| *kind == planned.fault.kind() && broker_name(*id) == *node)
+                .map(|((id, _), commands)| (*id, commands.clone()))
+                .ok_or_else(|| format!("the file has no such commands for {node}"))
+        };
+        let mut view = view.clone();
+        view.nodes.retain(|node| commands(node).is_ok());
+        view.brokers.retain(|node| commands(node).is_ok());
+        let nodes = planned.fault.selector().resolve(&view)?;
+        if nodes.len() > self.file.max_impaired {
+            let (count, limit) = (nodes.len(), self.file.max_impaired);
+            return Err(format!(
+                "it would hit {count} brokers, and max_impaired is {limit}"
+            ));
+        }
+        let targets = nodes.iter().map(commands).collect::<Result<_, _>>()?;
+        let problems = Health::check(&self.cluster, &self.file)?.problems;
+        match problems.is_empty() {
+            true => Ok(targets),
+            false => Err(format!("the cluster is unhealthy: {}", problems.join("; "))),
+        }
+    }
+
+    /// Makes the heal durable, and then runs the inject command.
+    fn apply(&mut self, fault: &str, broker: i32, commands: FaultCommands) -> Result<(), String> {
+        let timeouts = self.file.timeouts;
+        let deadline = SystemTime::now() + timeouts.command;
+        let heal = PendingHeal {
+            fault: fault.to_owned(),
+            broker,
+            command: commands.heal,
+            dir: self.dir.clone(),
+            connection: self.connection.clone(),
+            topic: self.topic.clone(),
+            timeouts,
+            injecting: None,
+        };
+        let save = |injecting| {
+            self.store.save(&PendingHeal {
+                injecting,
+                ..heal.clone()
+            })
+        };
+        save(Some(Injecting {
+            deadline,
+            group: None,
+        }))
+        .map_err(|e| {
+            format!(
+                "cannot record its heal in {}: {e}",
+                self.store.dir().display()
+            )
+        })?;
+        if let Some(active) = &mut self.active {
+            active.heals.push(heal.clone());
+        }
+        let output = self.store.output();
+        let result = Running::start(&commands.inject, &self.dir, &output).and_then(|command| {
+            let group = Some(command.group());
+            // Without these updates, a later heal merely waits for the deadline.
+            let _ = save(Some(Injecting { deadline, group }));
+            command.wait(timeouts.command)
+        });
+        let _ = save(None);
+        result
+            .map_err(|problem| format!("the inject command for {} {problem}", broker_name(broker)))
+    }
+
+    /// Waits until broker `id` shows the effect of the fault, and returns the evidence.
+    fn verify(&self, fault: &str, id: i32, impaired: &[i32]) -> Result<String, String> {
+        let (name, limit) = (broker_name(id), self.file.timeouts.effect);
+        let observed = within(limit, || {
+            match symptom(&self.cluster, &self.topic, (id, fault), impaired)? {
+                Some(symptom) => Ok(format!("{name} {symptom}")),
+                None if fault == ISOLATE.name() => Err("it is still listed and in sync".to_owned()),
+                None => Err("it is still listed and responds".to_owned()),
+            }
+        });
+        observed.map_err(|reason| {
+            format!("the inject command had no visible effect on {name} within timeouts.effect ({limit:?}): {reason}")
+        })
+    }
+}
+
+impl Nemesis for CommandNemesis {
+    fn kinds(&self) -> Vec<FaultKind> {
+        self.file.kinds()
+    }
+
+    // A command can take effect long before it exits, so the fault's window opens first.
+    fn start(
+        &mut self,
+        planned: &PlannedFault,
+        view: &ClusterView,
+        _: &mut Targets,
+    ) -> Result<bool, InjectError> {
+        let choice = self.choose(planned, view);
+        Ok(self.chosen.insert(choice).is_ok())
+    }
+
+    fn inject(
+        &mut self,
+        planned: &PlannedFault,
+        view: &ClusterView,
+        _: &mut Targets,
+    ) -> Result<Injection, InjectError> {
+        let (id, name) = (planned.id, planned.fault.name());
+        let targets = match self
+            .chosen
+            .take()
+            .unwrap_or_else(|| self.choose(planned, view))
+        {
+            Ok(targets) => targets,
+            Err(reason) => {
+                say!("skipping a {name} fault: {reason}");
+                return Ok(Injection::Skipped(reason));
+            }
+        };
+        let brokers = Vec::from_iter(targets.iter().map(|(broker, _)| *broker));
+        let names = Vec::from_iter(brokers.iter().copied().map(broker_name));
+        say!("injecting {name} on {}", names.join(", "));
+        let heals = Vec::new();
+        self.active = Some(ActiveFault { id, name, heals });
+        let failed = |reason| InjectError::NotVerified { id, name, reason };
+        for (broker, commands) in targets {
+            self.apply(name, broker, commands).map_err(failed)?;
+        }
+        let verify = |broker: &i32| self.verify(name, *broker, &brokers);
+        let proofs: Result<Vec<_>, _> = brokers.iter().map(verify).collect();
+        Ok(Injection::Installed(VerifiedFault {
+            targets: names,
+            proof: proofs.map_err(failed)?.join("; "),
+            ..VerifiedFault::default()
+        }))
+    }
+
+    // If this attempt fails, the guard makes another.
+    fn heal(&mut self, id: u64, _: &mut Targets) -> Result<HealReport, InjectError> {
+        if let Some(ActiveFault { name, heals, .. }) = self.active.take_if(|it| it.id == id) {
+            for heal in &heals {
+                say!("healing the {}", heal.label());
+            }
+            let healed = self.store.heal(&heals, &|_| Ok(self.cluster.clone()));
+            healed.map_err(|reason| InjectError::NotHealed { id, name, reason })?;
+        }
+        Ok(HealReport::default())
+    }
+}

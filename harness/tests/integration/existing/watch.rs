@@ -1,0 +1,102 @@
+//! Watches a cluster without injecting faults.
+
+use nix::sys::signal::Signal;
+
+use super::cluster::{Cluster, SPARE};
+use super::run::changes;
+use crate::binary::{assert_exit_code, stderr};
+use crate::prerequisites::require_java;
+
+#[test]
+fn follows_brokers_that_join_move_and_leave() {
+    let cluster = Cluster::start();
+    let mut run = cluster.spawn("out", "");
+    run.wait_for_acks(10);
+    cluster.start_at(SPARE, 4);
+    cluster.node(42, "TERM");
+    run.wait_for_lines(1, &[r#""left""#, "n42"]);
+    run.wait_for_isr(3, 2);
+    cluster.start_at(42, 5);
+    run.wait_for_isr(3, 3);
+    cluster.node(0, "TERM");
+    run.wait_for_lines(1, &[r#""left""#, "n0"]);
+    run.wait_for_acks(10);
+    run.signal(Signal::SIGINT);
+
+    let verdict = run.finish(0);
+    let (changes, output) = (changes(&verdict), run.stderr());
+    for change in [
+        "n7 joined",
+        "n42 left",
+        "n42 left-isr",
+        "n42 moved",
+        "n42 joined-isr",
+        "n0 left",
+    ] {
+        assert!(changes.contains(&change.to_owned()), "{change}: {output}");
+    }
+    assert_eq!(verdict["stopped"], serde_json::Value::Null);
+    let output = Vec::from_iter(output.split_whitespace()).join(" ");
+    assert!(
+        output.contains("No fault was injected. Observed 2 broker outages"),
+        "{output}"
+    );
+    assert!(
+        output.contains("3 replicas on n0 (the broker is offline)"),
+        "{output}"
+    );
+    cluster.wait_for_topics(&[]);
+}
+
+#[test]
+fn an_uneventful_watch_is_inconclusive_and_no_other_topic_is_touched() {
+    let cluster = Cluster::start();
+    let output = cluster
+        .test("--time-limit 500ms --topic orders --keep-topic")
+        .output()
+        .unwrap();
+    assert_exit_code(&output, 2);
+    assert!(
+        stderr(&output).contains("no broker left"),
+        "{}",
+        stderr(&output)
+    );
+
+    let output = cluster.test("--topic orders").output().unwrap();
+    assert_exit_code(&output, 64);
+    assert!(stderr(&output).contains("already has a topic orders"));
+    // This is found only after the topic has been created.
+    let output = cluster.test("--replication-factor 1").output().unwrap();
+    assert_exit_code(&output, 64);
+    assert!(
+        stderr(&output).contains("deleted the topic plimsoll-"),
+        "{}",
+        stderr(&output)
+    );
+    cluster.wait_for_topics(&["orders"]);
+}
+
+#[test]
+#[ignore = "requires Java and Maven"]
+fn nightly_the_java_client_survives_a_restart_and_retention_is_not_loss() {
+    require_java();
+    let cluster = Cluster::start();
+    let options = "--client java --topic-config retention.ms=2000,segment.ms=1000";
+    let mut run = cluster.spawn("out", options);
+    run.wait_for_acks(100);
+    cluster.node(42, "KILL");
+    run.wait_for_isr(3, 2);
+    cluster.node(42, "start");
+    run.wait_for_isr(3, 3);
+    run.wait_for("retention", || {
+        let journal = run.journal();
+        let mut starts = journal.split(r#""log_start":"#).skip(1);
+        starts.any(|rest| !rest.starts_with(['0', '-']))
+    });
+    run.signal(Signal::SIGTERM);
+    let verdict = run.finish(0);
+    assert!(
+        verdict["removed"]["by_retention"].as_u64() > Some(0),
+        "{verdict}"
+    );
+}

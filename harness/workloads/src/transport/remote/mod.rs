@@ -1,0 +1,300 @@
+//! A cluster that the harness did not start, and knows only through its metadata.
+//!
+//! The blocking methods open a new connection for each request and fall back to the bootstrap
+//! servers, so they keep working when brokers restart or change their addresses.
+
+mod directory;
+mod endpoint;
+mod membership;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use plimsoll_engine::ClientError;
+use plimsoll_engine::runner::real::Monitor;
+use plimsoll_engine::system::{Layout, NodeSpec};
+
+use self::directory::Broker;
+pub(super) use self::directory::{BROKERS_MAX, Directory};
+pub use self::endpoint::Bootstrap;
+use self::endpoint::Endpoint;
+use super::{AdminError, Call, Connection, ConnectionContext, KnownNodes, TransportError};
+use crate::clients::{BrokerMetadata, ClusterMetadata, Metadata, Request, Response, outcome};
+
+/// The time limit of a request, including name resolution, TLS and SASL.
+pub(super) const REMOTE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The metadata of all topics can be large.
+const ALL_TOPICS_TIMEOUT: Duration = Duration::from_secs(15);
+const DELETE_LIMIT: Duration = Duration::from_secs(30);
+const DELETE_BACKOFF: Duration = Duration::from_millis(500);
+const UNKNOWN_TOPIC: i16 = 3;
+/// The two authorization errors and TOPIC_DELETION_DISABLED.
+const NEVER_DELETED: [i16; 3] = [29, 31, 73];
+
+/// Returns the name that the broker with this ID has in histories and reports.
+pub fn broker_name(id: i32) -> String {
+    format!("n{id}")
+}
+
+/// An existing cluster. Clones share the list of brokers.
+#[derive(Clone, Debug)]
+pub struct RemoteCluster {
+    bootstrap: Bootstrap,
+    context: ConnectionContext,
+    directory: Directory,
+    /// The metadata at the time of connecting, without topics.
+    initial: ClusterMetadata,
+}
+
+impl RemoteCluster {
+    fn new(bootstrap: &Bootstrap, mut context: ConnectionContext) -> RemoteCluster {
+        let directory = Directory::default();
+        context.nodes = KnownNodes::following(directory.clone());
+        RemoteCluster {
+            bootstrap: bootstrap.clone(),
+            context,
+            directory,
+            initial: ClusterMetadata::default(),
+        }
+    }
+
+    /// Finds the brokers, and checks that each of them responds at its advertised address. All
+    /// connections are made with `context`, apart from its nodes.
+    ///
+    /// # Errors
+    /// If no bootstrap server responds, or a broker does not.
+    pub fn connect(
+        bootstrap: &Bootstrap,
+        context: ConnectionContext,
+    ) -> Result<RemoteCluster, AdminError> {
+        let mut cluster = RemoteCluster::new(bootstrap, context);
+        block_on(cluster.discover()).map_err(AdminError::Failed)?;
+        Ok(cluster)
+    }
+
+    async fn discover(&mut self) -> Result<(), String> {
+        let request = Request::Cluster { topics: false };
+        let response = self.call_any(&self.bootstrap.0, &request, "").await;
+        self.initial = cluster_metadata(response.map_err(|error| match error {
+            TransportError::Connection(_) => format!(
+                "no bootstrap server responded ({error}); check --bootstrap-server and --command-config"
+            ),
+            other => other.to_string(),
+        })?)?;
+        self.initial.brokers.sort_by_key(|broker| broker.id);
+        for broker in &self.initial.brokers {
+            let unreachable = |reason: String| {
+                format!(
+                    "broker {} does not respond at the address that it advertises ({reason}); check that it is running, and that this machine can reach its advertised.listeners",
+                    broker.id
+                )
+            };
+            let endpoint = advertised(broker).map_err(unreachable)?;
+            let checked = self.call(&endpoint, &request, "").await;
+            checked.map_err(|error| unreachable(error.to_string()))?;
+            self.directory.set(Broker {
+                id: broker.id,
+                addr: Some(endpoint.resolve().await.map_err(unreachable)?),
+                endpoint: Some(endpoint),
+            });
+        }
+        match self.initial.brokers.is_empty() {
+            true => Err("the cluster lists no brokers; wait until it has started".to_owned()),
+            false => Ok(()),
+        }
+    }
+
+    /// Returns the cluster's id, if it reports one.
+    pub fn id(&self) -> Option<&str> {
+        self.initial.id.as_deref()
+    }
+
+    /// Returns the bootstrap servers.
+    pub fn bootstrap(&self) -> &Bootstrap {
+        &self.bootstrap
+    }
+
+    /// Returns the brokers that were listed at the time of connecting, in node order.
+    pub fn brokers(&self) -> &[BrokerMetadata] {
+        &self.initial.brokers
+    }
+
+    /// Returns the same brokers as nodes.
+    pub fn layout(&self) -> Layout {
+        let node = |broker: &BrokerMetadata| NodeSpec {
+            is_controller: false,
+            addr: std::net::Ipv4Addr::UNSPECIFIED,
+            rack: self.initial.racks.get(&broker.id).cloned(),
+            ..NodeSpec::new(broker_name(broker.id), broker.id)
+        };
+        Layout {
+            nodes: self.brokers().iter().map(node).collect(),
+        }
+    }
+
+    /// Returns the context of connections by node index, which follow the brokers' addresses.
+    pub fn context(&self) -> ConnectionContext {
+        self.context.clone()
+    }
+
+    /// Returns a monitor that polls the replicas of `topic`, and reports brokers that join, leave or
+    /// move.
+    pub fn monitor(&self, topic: &str) -> Monitor {
+        let mut cluster = self.clone();
+        topic.clone_into(&mut cluster.context.topic);
+        Box::new(move |messages| {
+            tokio::spawn(membership::watch(cluster, messages.clone()));
+        })
+    }
+
+    /// Returns the current brokers and all topics that the client may describe.
+    ///
+    /// # Errors
+    /// If no broker responds.
+    pub fn describe(&self) -> Result<ClusterMetadata, String> {
+        cluster_metadata(self.request(&self.endpoints(), &Request::Cluster { topics: true }, "")?)
+    }
+
+    /// Returns the metadata of `topic` according to a broker whose ID is not `excluded`.
+    ///
+    /// # Errors
+    /// If no such broker responds.
+    pub fn metadata(&self, topic: &str, excluded: &[i32]) -> Result<Metadata, String> {
+        let mut brokers = self.directory.brokers();
+        brokers.retain(|broker| !excluded.contains(&broker.id));
+        let endpoints = Vec::from_iter(brokers.into_iter().filter_map(|broker| broker.endpoint));
+        match self.request(&endpoints, &Request::Metadata, topic)? {
+            Response::Metadata(metadata) => Ok(metadata),
+            _ => Err("unexpected response type".to_owned()),
+        }
+    }
+
+    /// Checks that `broker` responds at its advertised address.
+    ///
+    /// # Errors
+    /// The reason that it does not.
+    pub fn ping(&self, broker: &BrokerMetadata) -> Result<(), String> {
+        let request = Request::Cluster { topics: false };
+        self.request(&[advertised(broker)?], &request, "").map(drop)
+    }
+
+    fn request(&self, to: &[Endpoint], request: &Request, topic: &str) -> Result<Response, String> {
+        block_on(async {
+            let result = self.call_any(to, request, topic).await;
+            result.map_err(|error| error.to_string())
+        })
+    }
+
+    /// Deletes a topic, if it exists. The brokers are tried in turn, because with ZooKeeper only the
+    /// controller can. Signals do not interrupt this.
+    ///
+    /// # Errors
+    /// If the cluster refuses, or does not confirm the deletion in time.
+    pub fn delete_topic(&self, name: &str) -> Result<(), String> {
+        let (started, mut endpoints) = (Instant::now(), self.endpoints());
+        block_on(async {
+            loop {
+                let error = match self.call_any(&endpoints, &Request::DeleteTopic, name).await {
+                    Ok(Response::TopicDeleted {
+                        code: 0 | UNKNOWN_TOPIC,
+                    }) => return Ok(()),
+                    Ok(Response::TopicDeleted { code }) if NEVER_DELETED.contains(&code) => {
+                        return Err(outcome::name(code));
+                    }
+                    Ok(Response::TopicDeleted { code }) => outcome::name(code),
+                    Ok(_) => return Err("unexpected response type".to_owned()),
+                    Err(error @ TransportError::Connection(_)) => error.to_string(),
+                    Err(error) => return Err(error.to_string()),
+                };
+                if started.elapsed() > DELETE_LIMIT {
+                    return Err(error);
+                }
+                endpoints.rotate_left(1);
+                tokio::time::sleep(DELETE_BACKOFF).await;
+            }
+        })
+    }
+
+    /// Returns the known brokers, followed by the other bootstrap servers.
+    fn endpoints(&self) -> Vec<Endpoint> {
+        let brokers = self.directory.brokers().into_iter();
+        let mut endpoints = Vec::from_iter(brokers.filter_map(|broker| broker.endpoint));
+        let mut others = self.bootstrap.0.clone();
+        others.retain(|endpoint| !endpoints.contains(endpoint));
+        endpoints.extend(others);
+        endpoints
+    }
+
+    /// Tries `endpoints` in order until one responds, or fails in a way that the others would too.
+    async fn call_any(
+        &self,
+        endpoints: &[Endpoint],
+        request: &Request,
+        topic: &str,
+    ) -> Result<Response, TransportError> {
+        let mut errors = Vec::new();
+        for endpoint in endpoints {
+            match self.call(endpoint, request, topic).await {
+                Err(TransportError::Connection(error)) => errors.push(error.message().to_owned()),
+                result => return result,
+            }
+        }
+        Err(ClientError::Indeterminate(errors.join("; ")).into())
+    }
+
+    async fn call(
+        &self,
+        endpoint: &Endpoint,
+        request: &Request,
+        topic: &str,
+    ) -> Result<Response, TransportError> {
+        let broker = Broker {
+            id: -1,
+            addr: Some(endpoint.resolve().await.map_err(ClientError::Failed)?),
+            endpoint: Some(endpoint.clone()),
+        };
+        let context = ConnectionContext {
+            nodes: KnownNodes::following(Directory::new([broker])),
+            topic: topic.to_owned(),
+            // Fallbacks are recorded by node index, which is 0 for every endpoint.
+            versions: Default::default(),
+            ..self.context.clone()
+        };
+        let call = Call {
+            request: request.clone(),
+            timeout: match request {
+                Request::Cluster { topics: true } => ALL_TOPICS_TIMEOUT,
+                _ => REMOTE_TIMEOUT,
+            },
+        };
+        let result = Connection::new(Arc::new(context), 0, 0).call(&call).await;
+        result.map_err(|error| match error {
+            TransportError::Connection(error) => {
+                ClientError::Indeterminate(format!("{endpoint}: {}", error.message())).into()
+            }
+            other => other,
+        })
+    }
+}
+
+fn advertised(broker: &BrokerMetadata) -> Result<Endpoint, String> {
+    Endpoint::of(broker).ok_or_else(|| format!("{} is not a port", broker.port))
+}
+
+fn cluster_metadata(response: Response) -> Result<ClusterMetadata, String> {
+    match response {
+        Response::Cluster(metadata) => Ok(metadata),
+        _ => Err("unexpected response type".to_owned()),
+    }
+}
+
+fn block_on<T>(future: impl Future<Output = Result<T, String>>) -> Result<T, String> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .map_err(|error| format!("cannot start the async runtime: {error}"))?;
+    let result = runtime.block_on(future);
+    // Dropping the runtime would wait for a name lookup that has timed out.
+    runtime.shutdown_background();
+    result
+}
