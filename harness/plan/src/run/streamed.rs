@@ -39,16 +39,31 @@ mod tests {
     use plimsoll_checkers::Validity;
 
     use super::*;
+    use crate::run::test;
+    use crate::test_config::TestConfig;
 
-    fn golden(name: &str) -> Option<Validity> {
-        let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../../checkers/tests/golden");
-        let file = File::open(format!("{dir}/{name}.jsonl")).expect("a golden history");
-        check(file).map(|(_, verdict)| verdict.valid)
+    fn streamed_verdict(options: &str) -> Option<Validity> {
+        let out = tempfile::tempdir().expect("a directory");
+        let line = format!(
+            "--simulate --seed 1 {options} --out {}",
+            out.path().display()
+        );
+        let args = Vec::from_iter(line.split(' ').map(str::to_owned));
+        test(&TestConfig::from_args(&args).expect("valid options")).expect("a run");
+        let file = File::open(out.path().join("latest/history.jsonl.zst")).expect("a journal");
+        let journal = zstd::Decoder::new(file).expect("a decoder");
+        check(journal).map(|(_, verdict)| verdict.valid)
     }
 
     #[test]
     fn a_loss_is_left_to_the_full_checker() {
-        assert_eq!(golden("lost-write-valid"), Some(Validity::Valid));
-        assert_eq!(golden("lost-write-invalid"), None);
+        assert_eq!(
+            streamed_verdict("--faults none --time-limit 1"),
+            Some(Validity::Valid)
+        );
+        assert_eq!(
+            streamed_verdict("--scenario followers-cut-leader-lost --acks 1 --unclean-elections"),
+            None
+        );
     }
 }

@@ -53,10 +53,13 @@ pub(crate) fn figure(
     }
     let mut loss_view = None;
     let activity = Activity::new(history, verdict, axis);
+    // A streaming check keeps no client operations, and empty lanes would look like an idle run.
+    let was_streamed =
+        verdict.totals().attempted > Some(0) && history.operations().next().is_none();
     match verdict {
         AnyVerdict::Log(log) => {
             let lost = &log.measures.lost;
-            lanes.push(activity.lane("Sends/s", axis));
+            lanes.extend((!was_streamed).then(|| activity.lane("Sends/s", axis)));
             lanes.extend(lost::lane(lost, ranges, axis));
             lanes.extend(logs::lane(events, lost));
             loss_view = lost::densest_interval(lost.iter().map(|record| record.acked_ns).collect());
@@ -66,7 +69,7 @@ pub(crate) fn figure(
         AnyVerdict::Model(_) => lanes.push(activity.lane("Operations/s", axis)),
     }
     // The feeder's latency says nothing about the subject of a pipeline.
-    lanes.extend(pipeline.is_none().then(|| latency::lane(&activity, axis)));
+    lanes.extend((pipeline.is_none() && !was_streamed).then(|| latency::lane(&activity, axis)));
     let mut listed = BTreeSet::new();
     let legend = lanes.iter().flat_map(|lane| &lane.legend);
     html! {

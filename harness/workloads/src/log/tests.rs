@@ -579,7 +579,7 @@ fn an_existing_cluster_is_read_from_its_leaders_if_followers_cannot_be() {
         assert_eq!(reasons, [reason; 4]);
         let finals = ops
             .iter()
-            .filter(|op| op.read.as_ref().is_some_and(|read| read.is_final));
+            .filter(|op| op.kind == OpType::Ok && op.reads.iter().any(|(_, read)| read.is_final));
         let nodes = Vec::from_iter(finals.filter_map(|op| op.node.as_deref()));
         assert_eq!(nodes, ["n1"; 2]);
     }

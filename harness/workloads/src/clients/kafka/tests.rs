@@ -372,7 +372,7 @@ fn offsets_request() -> Request {
     })
 }
 
-fn every_request() -> [Request; 16] {
+fn every_request() -> [Request; 18] {
     let partitions = vec![0];
     [
         produce_request(),
