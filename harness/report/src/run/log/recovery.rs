@@ -5,6 +5,7 @@ use plimsoll_checkers::{Measures, Verdict};
 use crate::document::{Block, Cell, Section, Table};
 use crate::events::fault_label;
 use crate::losses::{DurationSummary, Recovery, TO_FIRST_ACK};
+use crate::meta::is_external;
 use crate::numbers::{NOT_MEASURED, after_ms, count, duration_ms, measured, outage_ms};
 use crate::row;
 use crate::run::context::{Context, Medium, omission_note, time_link};
@@ -20,6 +21,9 @@ const RESULT_COLUMNS: [&str; 5] = [
     "write outage",
     "lost",
 ];
+
+const COMMAND_NOTE: &str = "A fault starts with its inject command, and counts as healed only when \
+    the broker is seen again. The time to a full ISR therefore excludes the broker's startup.";
 
 const TIMING_NOTE: &str = "Times are medians, and are only as precise as the monitor's polling \
     interval. They start when the fault is injected and cover every partition that a target led. \
@@ -75,6 +79,10 @@ pub(super) fn faults(context: &Context<'_>, verdict: &Verdict) -> Section {
     let mut blocks = vec![
         Block::Table(table.select(&|column| !is_brief || header[column] != "write outage")),
         Block::Note(text_if(!is_brief && !table.rows.is_empty(), TIMING_NOTE)),
+        Block::Note(text_if(
+            is_external(context.history) && !table.rows.is_empty(),
+            COMMAND_NOTE,
+        )),
         Block::Note(text_if(lost > verdict.measures.lost_acked, OVERLAP_NOTE)),
         context.uninjected_faults(),
     ];
