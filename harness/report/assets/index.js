@@ -43,7 +43,9 @@
   function row(entry) {
     const summary = entry.link ? entry.summary : `${entry.summary} (files deleted)`;
     const verdict = outcomes.get(entry.outcome).content.cloneNode(true);
-    const cells = [link(entry, "", date(entry)), verdict, entry.kind, entry.system || "not recorded", entry.settings, summary];
+    // Each span keeps an option and its value on one line.
+    const options = element("div", "", ...entry.settings.split(/( )(?=--)/).map((part) => (part === " " ? part : element("span", "", part))));
+    const cells = [link(entry, "", date(entry)), verdict, entry.kind, entry.system || "not recorded", options, summary];
     return element("tr", "", ...cells.map((cell) => element("td", "", cell)));
   }
 
