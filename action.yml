@@ -44,7 +44,8 @@ runs:
         fi
     - name: Build plimsoll
       shell: bash
-      run: cargo build --release --locked --manifest-path "$GITHUB_ACTION_PATH/Cargo.toml"
+      # The calling project may set CARGO_TARGET_DIR, or pin an older toolchain in its directory.
+      run: cd "$GITHUB_ACTION_PATH" && cargo build --release --locked --target-dir target
     - name: Soak
       id: soak
       shell: bash

@@ -41,6 +41,12 @@ jobs:
             ~/.cargo/registry
             target
           key: soak-${{ runner.os }}-${{ hashFiles('Cargo.lock') }}
+      # The index keeps the figures of earlier soaks, so it is all that the trend needs.
+      - uses: actions/cache/restore@v4
+        with:
+          path: soak/index.html
+          key: soak-index-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: soak-index-
       - name: Build
         run: cargo build --release --locked
       - name: Check host requirements
@@ -56,18 +62,18 @@ jobs:
           if [ -e soak/latest/summary.md ]; then
             cat soak/latest/summary.md >> "$GITHUB_STEP_SUMMARY"
           fi
+      - uses: actions/cache/save@v4
+        if: always()
+        with:
+          path: soak/index.html
+          key: soak-index-${{ github.run_id }}-${{ github.run_attempt }}
       - name: Results and failing runs
         if: always()
         uses: actions/upload-artifact@v4
         with:
           name: soak-${{ github.run_id }}-${{ github.run_attempt }}
           path: |
-            soak/*/summary.md
-            soak/*/summary.json
-            soak/*/junit.xml
-            soak/*/soak.jsonl
-            soak/*/soak.json
-            soak/*/suite.toml
-            soak/*/kept
+            soak
+            !soak/latest
           if-no-files-found: warn
           retention-days: 30

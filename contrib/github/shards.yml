@@ -52,7 +52,8 @@ jobs:
         # The run ID is the seed, so it is shared by all jobs and changes every night.
         run: |
           chmod +x plimsoll
-          ./plimsoll $COMMAND --seed "$GITHUB_RUN_ID" --shard "$SHARD" --out shard
+          read -ra command <<<"$COMMAND"
+          ./plimsoll "${command[@]}" --seed "$GITHUB_RUN_ID" --shard "$SHARD" --out shard
       - uses: actions/upload-artifact@v4
         if: always()
         with:

@@ -1,15 +1,31 @@
 #!/usr/bin/env bash
-# Runs a simulated search as a job array with one shard per task. To submit it and merge the results:
+# Runs `explore`, `soak` or `compare` as a job array with one shard per task, and merges the results:
 #
-#   id=$(sbatch --parsable shards.sh)
-#   sbatch --dependency=afterany:"$id" --wrap "plimsoll merge search-$id --out merged-$id"
+#   id=$(sbatch --parsable shards.sh explore --faults all --fault-interval 2 --time-budget 8h)
+#   sbatch --dependency=afterany:"$id" --wrap "plimsoll merge shards-$id/* --out results"
 #
-# The array's job ID is the seed, so it is shared by all tasks and changes with each submission.
+# Every node needs plimsoll on its PATH and access to the working directory. The array's job ID is
+# the seed, so it is shared by all tasks and changes with each submission.
+#
+# A requeued task resumes a soak or comparison, and restarts a search. To repeat a task that was
+# canceled, name the original job and its number of tasks:
+#
+#   CAMPAIGN=$id SHARDS=16 sbatch --array=3 shards.sh explore ...
 #SBATCH --job-name=plimsoll
 #SBATCH --array=1-16
 #SBATCH --cpus-per-task=8
+#SBATCH --mem-per-cpu=512M
 #SBATCH --time=09:00:00
+#SBATCH --requeue
+#SBATCH --open-mode=append
 set -euo pipefail
-exec plimsoll explore --faults all --fault-interval 2 --time-budget 8h \
-  --seed "$SLURM_ARRAY_JOB_ID" --shard "$SLURM_ARRAY_TASK_ID/$SLURM_ARRAY_TASK_COUNT" \
-  --out "search-$SLURM_ARRAY_JOB_ID"
+command=${1:?usage: sbatch shards.sh explore|soak|compare [OPTION...]}
+campaign=${CAMPAIGN:-$SLURM_ARRAY_JOB_ID}
+shard=$SLURM_ARRAY_TASK_ID/${SHARDS:-$SLURM_ARRAY_TASK_COUNT}
+out=shards-$campaign/$SLURM_ARRAY_TASK_ID
+if [ -e "$out/latest/soak.json" ]; then
+  exec plimsoll soak --resume "$out/latest"
+elif [ -e "$out/plan.json" ]; then
+  exec plimsoll compare --resume "$out"
+fi
+exec plimsoll "$command" "${@:2}" --seed "$campaign" --shard "$shard" --out "$out"
