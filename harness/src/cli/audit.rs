@@ -62,6 +62,12 @@ fn incident_parser() -> PossibleValuesParser {
 
 impl AuditArgs {
     pub fn run(self) -> anyhow::Result<Exit> {
+        let out = self.test.overrides.get("out").map(PathBuf::from);
+        let dir = self.resume.clone().or(out);
+        super::index::indexed_at(dir.as_deref(), "results".as_ref(), || self.execute())
+    }
+
+    fn execute(self) -> anyhow::Result<Exit> {
         let overrides = self.test.overrides;
         let format = match overrides.get("format") {
             Some("json") => Format::Json,

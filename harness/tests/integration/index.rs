@@ -65,6 +65,11 @@ fn each_command_adds_one_entry_with_its_verdict() {
             Outcome::Invalid,
         ),
         (
+            "audit --simulate --incident broker-crash --seed 1".into(),
+            0,
+            Outcome::Valid,
+        ),
+        (
             "cap --simulate --seed 2 --mode raft".into(),
             0,
             Outcome::Valid,

@@ -13,7 +13,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirEntry, File, TryLockError};
-use std::io::{BufReader, ErrorKind};
+use std::io::ErrorKind;
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -25,7 +25,7 @@ use plimsoll_report::index::{self, Entry, Outcome};
 use plimsoll_report::text::join;
 use serde::de::DeserializeOwned;
 
-use crate::{cap, compare, explore, soak};
+use crate::{audit, cap, compare, explore, soak};
 
 /// The name of the page.
 pub const FILE: &str = "index.html";
@@ -43,8 +43,9 @@ pub(crate) const BUILT_IN: &str = "built-in broker";
 /// relative to that path.
 type Reader = fn(&Path) -> anyhow::Result<Option<Entry>>;
 
-const READERS: [(&str, Reader); 5] = [
+const READERS: [(&str, Reader); 6] = [
     ("test", run::entry),
+    ("audit", audit::index_entry),
     ("soak", soak::index_entry),
     ("compare", compare::index_entry),
     ("explore", explore::index_entry),
@@ -221,9 +222,7 @@ pub(crate) fn read_json<T: DeserializeOwned>(file: &Path) -> anyhow::Result<Opti
     }
     // Opening a FIFO would block.
     ensure!(file.is_file(), "{} is not a regular file", file.display());
-    Ok(Some(serde_json::from_reader(BufReader::new(File::open(
-        file,
-    )?))?))
+    Ok(Some(serde_json::from_slice(&fs::read(file)?)?))
 }
 
 /// Returns the first of `names` that exists in `dir`.
