@@ -5,6 +5,7 @@ extern crate plimsoll_report;
 
 pub mod descriptors;
 pub mod evidence;
+pub mod mirror;
 pub mod run;
 pub mod scenario;
 pub mod settings;

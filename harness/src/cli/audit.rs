@@ -7,11 +7,12 @@ use clap::builder::PossibleValuesParser;
 use plimsoll_campaign::audit::{self, AuditOptions, FAULT_OPTIONS, Thresholds, incident_names};
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::exit::Exit;
-use plimsoll_engine::usage::UsageError;
+use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_plan::mirror;
 
 use super::args::TestArgs;
 use super::values::count_up_to;
-use crate::settings::Format;
+use crate::settings::{Format, Overrides};
 
 const OUT_HELP: &str = "Directory for the audit [default: results/TIMESTAMP-audit]";
 
@@ -29,6 +30,10 @@ pub struct AuditArgs {
     /// Leave out these incidents
     #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = incident_parser(), hide_possible_values = true)]
     skip: Vec<String>,
+    /// Audit a local copy of the cluster at --bootstrap-server, with a topic like this one. The
+    /// live cluster is only read
+    #[arg(long, value_name = "TOPIC", conflicts_with = "resume")]
+    like_topic: Option<String>,
     /// Runs per incident and per verified change
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = count_up_to(100))]
     trials: usize,
@@ -60,6 +65,22 @@ fn incident_parser() -> PossibleValuesParser {
     PossibleValuesParser::new(incident_names())
 }
 
+/// Returns the options of the cluster to audit, and notes for the report.
+fn subject(given: Overrides, like_topic: Option<&str>) -> anyhow::Result<(Overrides, Vec<String>)> {
+    match like_topic {
+        Some(topic) => {
+            let mirror = mirror::read(&given, topic)?;
+            let notes = mirror.notes();
+            Ok((mirror.options, notes))
+        }
+        None if given.contains("bootstrap-server") => Err(usage_error(
+            "an audit destroys data, so it never runs on an existing cluster; add --like-topic TOPIC to audit a local copy, or watch the cluster with `plimsoll test`",
+        )
+        .into()),
+        None => Ok((given, Vec::new())),
+    }
+}
+
 impl AuditArgs {
     pub fn run(self) -> anyhow::Result<Exit> {
         let out = self.test.overrides.get("out").map(PathBuf::from);
@@ -81,6 +102,7 @@ impl AuditArgs {
             }
             return audit::resume(&dir, format);
         }
+        let (overrides, notes) = subject(overrides, self.like_topic.as_deref())?;
         let options = AuditOptions {
             overrides,
             incidents: self.incident,
@@ -93,7 +115,7 @@ impl AuditArgs {
             },
             baseline: self.baseline,
             reruns: !self.no_reruns,
-            notes: Vec::new(),
+            notes,
         };
         audit::run(options, format)
     }

@@ -31,6 +31,7 @@ mod machine_faults;
 mod maintenance;
 mod nats;
 mod public_api;
+mod security;
 mod shards;
 mod simulation;
 mod summaries;

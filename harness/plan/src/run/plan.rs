@@ -19,7 +19,7 @@ use plimsoll_systems::{ClusterSettings, Proxy};
 use plimsoll_workloads::WorkloadChoice;
 use plimsoll_workloads::clients::NewTopic;
 use plimsoll_workloads::clients::library::{Hello, PROTOCOL};
-use plimsoll_workloads::transport::{LibraryPlan, RemoteCluster};
+use plimsoll_workloads::transport::{LibraryPlan, RemoteCluster, Security};
 use serde_json::{Map, json};
 
 use super::effective::EffectiveConfig;
@@ -369,6 +369,12 @@ impl Plan<'_> {
         })
     }
 
+    /// Returns the TLS and SASL settings. Only an existing cluster has any.
+    pub(super) fn security(&self) -> Security {
+        let remote = self.remote.as_ref();
+        remote.map(|it| it.context().security).unwrap_or_default()
+    }
+
     pub(super) fn library_plan(&self, clients: &[ClientPlan]) -> Option<LibraryPlan> {
         let library = self.system.library.as_ref()?;
         let options = self.options();
@@ -382,18 +388,26 @@ impl Plan<'_> {
         };
         let workers = clients.iter().enumerate();
         let producers = workers.filter(|(_, client)| client.role == Role::Producer);
+        let mut config = producer_config(options, &brokers);
+        let security = self.security();
+        // A library that cannot use these settings was refused before the run began.
+        config.extend(
+            super::external::library_settings(&options.client, &security).unwrap_or_default(),
+        );
+        let mut secrets = security.secrets();
+        secrets.extend(options.client_config.secrets());
         Some(LibraryPlan {
             command: library.command.clone(),
             hello: Hello {
                 plimsoll_producer: PROTOCOL,
                 topic: options.topic.clone(),
-                config: producer_config(options, &brokers),
+                config,
                 ..Hello::default()
             },
             format: self.record_format(),
             report_limit: report_limit(options),
             cancel_after_ms: options.client_config.cancel_after_ms(),
-            secrets: options.client_config.secrets(),
+            secrets,
             one_attempt: self.retries() == 0,
             logs: self.dir.path().join("clients"),
             clients: producers.map(|(client, _)| client).collect(),

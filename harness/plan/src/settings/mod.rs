@@ -7,6 +7,7 @@ mod app;
 mod choices;
 mod client_config;
 mod client_options;
+pub(crate) mod command_config;
 pub mod config_names;
 mod conflicts;
 mod faults;

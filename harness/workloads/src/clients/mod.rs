@@ -120,6 +120,19 @@ pub struct ConfigEntry {
     pub value: Option<String>,
     /// False for a property that the node was given but does not define.
     pub recognized: bool,
+    /// Where the value is set.
+    pub source: ConfigSource,
+}
+
+/// The origin of a setting's value (KIP-226).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ConfigSource {
+    /// An override on the topic.
+    Topic,
+    /// The broker's file, or a dynamic setting of the broker or the cluster.
+    Broker,
+    /// The software's default.
+    Default,
 }
 
 /// A request to one node.
@@ -146,6 +159,8 @@ pub enum Request {
     DescribeConfigs(ConfigResource),
     /// Fetches the cluster's finalized feature levels.
     Features,
+    /// Fetches the highest feature levels that the node's software supports.
+    SupportedFeatures,
     /// Creates a topic.
     CreateTopic(NewTopic),
     /// Deletes the connection's topic.
@@ -265,7 +280,7 @@ pub enum Response {
         /// The resource's settings.
         entries: Vec<ConfigEntry>,
     },
-    /// Finalized feature levels by name. Empty if the cluster has none.
+    /// Feature levels by name. Empty if the cluster has none.
     Features(BTreeMap<String, i16>),
     /// The response to [`Request::CreateTopic`].
     TopicCreated {

@@ -12,7 +12,7 @@ use plimsoll_engine::signals::ShutdownSignals;
 use plimsoll_engine::system::NodeSet;
 use tokio::runtime::Runtime;
 
-use super::{Call, Connection, ConnectionContext, KnownNodes, TransportError};
+use super::{Call, Connection, ConnectionContext, KnownNodes, Security, TransportError};
 use crate::clients::{ConfigEntry, ConfigResource, NewTopic, PartitionMetadata, Request, Response};
 use crate::log::{CreationError, TopicCreation};
 
@@ -87,6 +87,14 @@ impl<'a> Admin<'a> {
         })
     }
 
+    /// Makes all connections use TLS and SASL as configured.
+    #[must_use]
+    pub fn with_security(mut self, security: Security) -> Self {
+        Arc::make_mut(&mut self.shared).security = security;
+        self.reconnect();
+        self
+    }
+
     /// Waits until a broker serves. Returns its own `node.id`, which may differ from the `id` we gave it.
     ///
     /// # Errors
@@ -150,6 +158,10 @@ impl<'a> Admin<'a> {
     /// Makes `topic` the subject of further requests.
     pub fn select_topic(&mut self, topic: &str) {
         topic.clone_into(&mut Arc::make_mut(&mut self.shared).topic);
+        self.reconnect();
+    }
+
+    fn reconnect(&mut self) {
         for (node, connection) in self.connections.iter_mut().enumerate() {
             *connection = Connection::new(Arc::clone(&self.shared), 0, node);
         }
@@ -265,7 +277,10 @@ impl<'a> Admin<'a> {
         if result.is_err() {
             connection.close();
         }
-        Ok(result)
+        match result {
+            Err(TransportError::Rejected(reason)) => Err(AdminError::Failed(reason)),
+            result => Ok(result),
+        }
     }
 
     fn back_off(&self, node: NodeIndex, goal: &str, error: &str) -> Result<(), AdminError> {

@@ -3,19 +3,21 @@
 //! An error is a definite failure only if no byte of the request was written to the socket.
 
 use std::io;
-use std::net::TcpStream as StdStream;
+use std::net::{SocketAddr, TcpStream as StdStream};
 use std::sync::Arc;
 use std::time::Duration;
 
 use plimsoll_engine::ClientError;
 use plimsoll_engine::session::{ClientId, NodeIndex};
 use plimsoll_nemesis::lab::Netns;
-use tokio::net::{TcpSocket, TcpStream};
+use tokio::net::TcpSocket;
 use tokio::time::{Instant, timeout_at};
 
 use super::error::{TransportError, harness_error, is_local_exhaustion};
 use super::known_nodes::{BrokerIdMap, KnownNodes, translate_ids};
-use super::socket::{connect, is_reusable, read_frame, write};
+use super::security::{Endpoint, Security};
+use super::socket::{connect, is_invalid_length, read_frame};
+use super::stream::Stream;
 use super::version_fallback::VersionFallback;
 use crate::clients::groups::GroupResponse;
 use crate::clients::kafka::{
@@ -25,7 +27,7 @@ use crate::clients::{Request, Response};
 
 const NOT_LEADER_OR_FOLLOWER: i16 = 6;
 /// The client id in every request.
-const CLIENT: &str = "plimsoll";
+pub(super) const CLIENT: &str = "plimsoll";
 
 /// The state that all connections to one cluster share.
 #[derive(Clone, Debug, Default)]
@@ -38,13 +40,15 @@ pub struct ConnectionContext {
     pub namespaces: Vec<Option<Netns>>,
     /// The topic of all requests.
     pub topic: String,
+    /// The TLS and SASL settings.
+    pub security: Security,
 }
 
 /// A request and its timeout.
 pub struct Call {
     /// The request to send.
     pub request: Request,
-    /// The time limit, including connection setup.
+    /// The time limit, including connection setup unless the cluster has its own [`Security`].
     pub timeout: Duration,
 }
 
@@ -53,7 +57,9 @@ pub struct Connection {
     shared: Arc<ConnectionContext>,
     client: ClientId,
     node: NodeIndex,
-    stream: Option<TcpStream>,
+    stream: Option<Stream>,
+    /// When to replace the stream, because its SASL session is about to expire.
+    renew_at: Option<Instant>,
     /// The API versions that the node advertised.
     node_versions: NodeApiVersions,
     /// Maps the broker IDs that the node reports to the harness's node IDs.
@@ -72,6 +78,7 @@ impl Connection {
             client,
             node,
             stream: None,
+            renew_at: None,
             node_versions: NodeApiVersions::default(),
             node_ids: BrokerIdMap::new(),
             follower_fetch_rejected: false,
@@ -85,8 +92,7 @@ impl Connection {
     /// # Errors
     /// See [`TransportError`]. After [`TransportError::Connection`], call [`close`](Self::close) before reuse.
     pub async fn call(&mut self, call: &Call) -> Result<Response, TransportError> {
-        let deadline = Instant::now() + call.timeout;
-        self.ensure_connected(deadline).await?;
+        let deadline = self.ensure_connected(call.timeout).await?;
         let version = self.version(&call.request)?;
         let bytes = self.encode(&call.request, version)?;
         if !call.request.expects_response() {
@@ -103,6 +109,9 @@ impl Connection {
             ClientError::Indeterminate(format!("{api:?} v{version}: {error}"))
         })?;
         versions.worked(self.node, api);
+        if let Some(denial) = self.shared.security.denial(&call.request, &response, topic) {
+            return Err(TransportError::Rejected(denial));
+        }
         self.observe(&mut response);
         Ok(response)
     }
@@ -115,7 +124,7 @@ impl Connection {
         &mut self,
         timeout: Duration,
     ) -> Result<NodeApiVersions, TransportError> {
-        self.ensure_connected(Instant::now() + timeout).await?;
+        self.ensure_connected(timeout).await?;
         Ok(self.node_versions.clone())
     }
 
@@ -186,7 +195,7 @@ impl Connection {
         let Some(stream) = &mut self.stream else {
             return Err(ClientError::Failed("no connection".to_owned()).into());
         };
-        write(stream, bytes, deadline).await
+        stream.send(bytes, deadline).await
     }
 
     /// Writes a request; the response is then in `self.frame`, unless its length was malformed.
@@ -203,9 +212,7 @@ impl Connection {
         match timeout_at(deadline, read_frame(stream, &mut self.frame)).await {
             Err(_) => Err(lost("timed out waiting for the response".to_owned())),
             Ok(Err(e)) if is_local_exhaustion(&e) => Err(harness_error("read a response", &e)),
-            Ok(Err(e)) if e.kind() == io::ErrorKind::InvalidData => {
-                Ok(Err(Malformed(e.to_string())))
-            }
+            Ok(Err(e)) if is_invalid_length(&e) => Ok(Err(Malformed(e.to_string()))),
             Ok(Err(e)) => Err(lost(format!("connection lost: {e}"))),
             Ok(Ok(())) => Ok(Ok(())),
         }
@@ -236,20 +243,36 @@ impl Connection {
         kafka::encode(request, version, context).map_err(ClientError::Failed)
     }
 
-    /// Opens a socket unless the current one is reusable.
-    async fn ensure_connected(&mut self, deadline: Instant) -> Result<(), TransportError> {
-        if self.stream.as_ref().is_some_and(is_reusable) {
-            return Ok(());
+    /// Opens a socket unless the current one is reusable. Returns the deadline for the request.
+    async fn ensure_connected(&mut self, timeout: Duration) -> Result<Instant, TransportError> {
+        let now = Instant::now();
+        let deadline = now + timeout;
+        let is_current = self.renew_at.is_none_or(|renew_at| now < renew_at);
+        if is_current && self.stream.as_mut().is_some_and(Stream::is_reusable) {
+            return Ok(deadline);
         }
         self.close();
         let addr = self.shared.nodes.addr(self.node);
         let addr = addr.ok_or_else(|| ClientError::Failed("no such node".to_owned()))?;
-        self.stream = Some(connect(self.socket(), addr, deadline).await?);
+        let host = self.shared.nodes.host(self.node);
+        let endpoint = Endpoint {
+            host: host.unwrap_or_else(|| addr.ip().to_string()),
+            addr,
+            socket: &|| self.socket(addr),
+        };
+        if let Some(established) = self.shared.security.establish(&endpoint).await {
+            let established = established?;
+            self.stream = Some(established.stream);
+            (self.node_versions, self.renew_at) = (established.versions, established.renew_at);
+            return Ok(Instant::now() + timeout);
+        }
+        let socket = connect(self.socket(addr), addr, deadline).await?;
+        self.stream = Some(Stream::Plain(socket));
         let negotiated = self.negotiate_versions(deadline).await;
         if negotiated.is_err() {
             self.close();
         }
-        negotiated
+        negotiated.map(|()| deadline)
     }
 
     /// Sends ApiVersions. Errors are definite, because the caller's request has not been sent.
@@ -273,13 +296,14 @@ impl Connection {
         Ok(())
     }
 
-    fn socket(&self) -> io::Result<TcpSocket> {
+    fn socket(&self, addr: SocketAddr) -> io::Result<TcpSocket> {
         let netns = self
             .shared
             .namespaces
             .get(self.client)
             .and_then(Option::as_ref);
         match netns {
+            None if addr.is_ipv6() => TcpSocket::new_v6(),
             None => TcpSocket::new_v4(),
             Some(netns) => {
                 let fd = netns.tcp_socket().map_err(io::Error::other)?;

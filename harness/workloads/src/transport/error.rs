@@ -24,6 +24,10 @@ pub enum TransportError {
     /// The node lacks an API version that the run requires.
     #[error("{0}")]
     Incompatible(String),
+    /// TLS or SASL is misconfigured, or an ACL is missing. The request was not applied, and a retry
+    /// would not help.
+    #[error("{0}")]
+    Rejected(String),
 }
 
 impl TransportError {
@@ -32,9 +36,9 @@ impl TransportError {
         match self {
             TransportError::Connection(error) => error,
             TransportError::Unsupported(reason) => ClientError::Failed(reason),
-            TransportError::Harness(reason) | TransportError::Incompatible(reason) => {
-                ClientError::Harness(reason)
-            }
+            TransportError::Harness(reason)
+            | TransportError::Incompatible(reason)
+            | TransportError::Rejected(reason) => ClientError::Harness(reason),
         }
     }
 }

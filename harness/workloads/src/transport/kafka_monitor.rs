@@ -258,9 +258,11 @@ async fn send(
         Ok(response) => return Some(response),
         Err(TransportError::Connection(_)) => connection.close(),
         Err(TransportError::Unsupported(_)) => {}
-        Err(TransportError::Harness(reason) | TransportError::Incompatible(reason)) => {
-            drop(messages.send(Message::Failed(reason)))
-        }
+        Err(
+            TransportError::Harness(reason)
+            | TransportError::Incompatible(reason)
+            | TransportError::Rejected(reason),
+        ) => drop(messages.send(Message::Failed(reason))),
     }
     None
 }

@@ -13,7 +13,9 @@ mod nats;
 mod producers;
 mod registers;
 mod remote;
+mod security;
 mod socket;
+mod stream;
 mod version_fallback;
 
 pub use admin::{Admin, AdminError};
@@ -30,4 +32,5 @@ pub(crate) use producers::LibraryChild;
 pub use producers::LibraryPlan;
 pub use registers::RegisterConnection;
 pub use remote::{Bootstrap, RemoteCluster, broker_name};
+pub use security::{AclResource, Security};
 pub use version_fallback::VersionFallback;

@@ -26,7 +26,8 @@ pub fn preflight(plan: &mut Plan<'_>, nodes: &NodeSet) -> anyhow::Result<Duratio
         plan.layout.names(),
         &plan.options().topic,
         start_limit,
-    )?;
+    )?
+    .with_security(plan.security());
     let brokers = plan
         .layout
         .nodes

@@ -3,7 +3,7 @@
 
 mod faults;
 
-use std::path::Path;
+use std::collections::BTreeMap;
 
 use anyhow::{Context, bail};
 use plimsoll_engine::exit::Exit;
@@ -11,8 +11,9 @@ use plimsoll_engine::system::NodeSet;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_nemesis::inject::{CompositeNemesis, Nemesis};
 use plimsoll_report::numbers::counted;
+use plimsoll_systems::client_library::{ClientChoice, Library};
 use plimsoll_workloads::clients::BrokerMetadata;
-use plimsoll_workloads::transport::{Bootstrap, ConnectionContext, RemoteCluster, broker_name};
+use plimsoll_workloads::transport::{Bootstrap, RemoteCluster, Security, broker_name};
 use serde_json::json;
 
 use self::faults::Faults;
@@ -23,6 +24,7 @@ use super::system::ResolvedSystem;
 use super::{RunResources, conclude, failure, random_seed, run_workload};
 use crate::descriptors;
 use crate::settings::Format;
+use crate::settings::command_config::connect;
 use crate::test_config::TestConfig;
 
 /// Runs on the cluster that `bootstrap` belongs to.
@@ -52,6 +54,8 @@ pub(super) fn run(
             return Ok(Exit::Valid);
         }
     }
+    let security = remote.context().security;
+    library_settings(&options.client, &security).map_err(UsageError)?;
     let mut config = super::library::prepare(config, &mut system)?;
     adapt_to_cluster(&mut config, &remote)?;
     let nemesis = match &faults {
@@ -68,16 +72,19 @@ pub(super) fn run(
     healed.map(|()| exit)
 }
 
-fn connect(bootstrap: &Bootstrap, command_config: Option<&Path>) -> anyhow::Result<RemoteCluster> {
-    if command_config.is_some() {
-        bail!(usage_error(
-            "this build connects only to PLAINTEXT listeners; remove --command-config"
-        ));
+/// Returns the settings with which the client library connects as plimsoll itself does.
+pub(super) fn library_settings(
+    client: &ClientChoice,
+    security: &Security,
+) -> Result<BTreeMap<String, String>, String> {
+    match client.bundled() {
+        _ if security.is_plaintext() || !client.is_library() => Ok(BTreeMap::new()),
+        Some(Library::Java) => security.java_settings(),
+        Some(Library::ConfluentKafka) => security.librdkafka_settings(),
+        _ => Err(format!(
+            "--client {client} connects only to PLAINTEXT listeners; use --client java or confluent-kafka, or omit --client"
+        )),
     }
-    Ok(RemoteCluster::connect(
-        bootstrap,
-        ConnectionContext::default(),
-    )?)
 }
 
 /// Fills in the options that depend on the brokers, and checks the others against them.
@@ -197,5 +204,6 @@ pub(super) fn bootstrap_servers(remote: &RemoteCluster) -> Vec<String> {
 pub(super) fn describe(remote: &RemoteCluster) -> serde_json::Value {
     let broker = |it: &BrokerMetadata| json!({ "node": broker_name(it.id), "id": it.id, "address": address(it) });
     let brokers = Vec::from_iter(remote.brokers().iter().map(broker));
-    json!({ "cluster_id": remote.id(), "brokers": brokers })
+    let security = remote.context().security.to_string();
+    json!({ "cluster_id": remote.id(), "security": security, "brokers": brokers })
 }

@@ -3,11 +3,10 @@
 //! Only the values of standard settings are ever displayed, because any other may be a secret.
 
 pub(super) mod names;
-mod properties;
+pub(super) mod properties;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::io::Read;
 
 pub(super) use self::names::is_secret;
 use plimsoll_systems::BrokerConfig;
@@ -16,7 +15,6 @@ use plimsoll_systems::BrokerConfig;
 pub(super) const DELIVERY_TIMEOUT_MS: u64 = 10_000;
 /// Default `request.timeout.ms`. It keeps an unresponsive broker from blocking a client for long.
 pub const REQUEST_TIMEOUT_MS: u64 = 1500;
-const FILE_BYTES_MAX: u64 = 1 << 20;
 
 /// Client settings by their canonical names.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -35,7 +33,10 @@ impl ClientConfig {
     pub fn parse(text: &str) -> Result<ClientConfig, String> {
         let is_from_file = !text.is_empty() && !text.contains('=');
         let pairs = match is_from_file {
-            true => properties::parse(&read(text)?)?,
+            true => {
+                let advice = |e| format!("{e}; give NAME=VALUE pairs or a .properties file");
+                properties::parse(&properties::read(text.as_ref()).map_err(advice)?)?
+            }
             false => BrokerConfig::parse(text)?.pairs(),
         };
         let mut config = ClientConfig {
@@ -134,21 +135,6 @@ impl ClientConfig {
         let whole = self.settings.get(name)?.split('.').next()?;
         Some(whole.parse::<u64>().ok()?.min(u64::from(u32::MAX)))
     }
-}
-
-fn read(path: &str) -> Result<String, String> {
-    let mut bytes = Vec::new();
-    std::fs::File::open(path)
-        .and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes))
-        .map_err(|e| {
-            format!("cannot read the file: {e}; give NAME=VALUE pairs or a .properties file")
-        })?;
-    if bytes.len() as u64 > FILE_BYTES_MAX {
-        return Err("the file is larger than 1 MiB; give a .properties file".to_owned());
-    }
-    // Kafka's tools read ISO 8859-1.
-    let latin1 = |bytes: &[u8]| bytes.iter().copied().map(char::from).collect();
-    Ok(String::from_utf8(bytes).unwrap_or_else(|e| latin1(e.as_bytes())))
 }
 
 impl fmt::Display for ClientConfig {

@@ -1,10 +1,28 @@
 //! Reads the `.properties` format, as specified by `java.util.Properties::load`.
 
+use std::io::Read;
+use std::path::Path;
+
+const FILE_BYTES_MAX: u64 = 1 << 20;
+
+pub fn read(path: &Path) -> Result<String, String> {
+    let mut bytes = Vec::new();
+    std::fs::File::open(path)
+        .and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes))
+        .map_err(|e| format!("cannot read the file: {e}"))?;
+    if bytes.len() as u64 > FILE_BYTES_MAX {
+        return Err("the file is larger than 1 MiB".to_owned());
+    }
+    // Kafka's tools read ISO 8859-1.
+    let latin1 = |bytes: &[u8]| bytes.iter().copied().map(char::from).collect();
+    Ok(String::from_utf8(bytes).unwrap_or_else(|e| latin1(e.as_bytes())))
+}
+
 /// Returns the entries in file order.
 ///
 /// # Errors
 /// On a malformed `\u` escape. The message does not quote the line, which may hold a secret.
-pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, String> {
+pub fn parse(text: &str) -> Result<Vec<(String, String)>, String> {
     let mut entries = Vec::new();
     let mut lines = text
         .trim_start_matches('\u{feff}')

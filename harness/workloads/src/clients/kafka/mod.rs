@@ -11,6 +11,7 @@ mod framing;
 mod reader;
 
 pub use apis::api_versions::{self, NodeApiVersions};
+pub(crate) use apis::sasl;
 pub use apis::{Api, Requirement};
 pub use batch::{encode_batch, number, read_batches};
 pub use encode::encode;

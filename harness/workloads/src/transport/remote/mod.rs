@@ -14,10 +14,10 @@ use plimsoll_engine::ClientError;
 use plimsoll_engine::runner::real::Monitor;
 use plimsoll_engine::system::{Layout, NodeSpec};
 
-use self::directory::Broker;
+pub(super) use self::directory::Broker;
 pub(super) use self::directory::{BROKERS_MAX, Directory};
 pub use self::endpoint::Bootstrap;
-use self::endpoint::Endpoint;
+pub(super) use self::endpoint::Endpoint;
 use super::{AdminError, Call, Connection, ConnectionContext, KnownNodes, TransportError};
 use crate::clients::{BrokerMetadata, ClusterMetadata, Metadata, Request, Response, outcome};
 
@@ -91,7 +91,10 @@ impl RemoteCluster {
             };
             let endpoint = advertised(broker).map_err(unreachable)?;
             let checked = self.call(&endpoint, &request, "").await;
-            checked.map_err(|error| unreachable(error.to_string()))?;
+            checked.map_err(|error| match error {
+                TransportError::Rejected(reason) => reason,
+                other => unreachable(other.to_string()),
+            })?;
             self.directory.set(Broker {
                 id: broker.id,
                 addr: Some(endpoint.resolve().await.map_err(unreachable)?),
@@ -178,6 +181,24 @@ impl RemoteCluster {
         self.request(&[advertised(broker)?], &request, "").map(drop)
     }
 
+    /// Sends a request about `topic` to one broker. Returns `None` if the broker lacks an optional API.
+    ///
+    /// # Errors
+    /// If it does not respond, or an ACL is missing.
+    pub fn ask(
+        &self,
+        broker: &BrokerMetadata,
+        request: &Request,
+        topic: &str,
+    ) -> Result<Option<Response>, String> {
+        block_on(async {
+            match self.call(&advertised(broker)?, request, topic).await {
+                Err(TransportError::Unsupported(_)) => Ok(None),
+                result => result.map(Some).map_err(|error| error.to_string()),
+            }
+        })
+    }
+
     fn request(&self, to: &[Endpoint], request: &Request, topic: &str) -> Result<Response, String> {
         block_on(async {
             let result = self.call_any(to, request, topic).await;
@@ -232,14 +253,16 @@ impl RemoteCluster {
         request: &Request,
         topic: &str,
     ) -> Result<Response, TransportError> {
-        let mut errors = Vec::new();
+        let (mut errors, mut rejection) = (Vec::new(), None);
         for endpoint in endpoints {
             match self.call(endpoint, request, topic).await {
                 Err(TransportError::Connection(error)) => errors.push(error.message().to_owned()),
+                // A load balancer in front of a stopped broker looks like a protocol mismatch.
+                Err(error @ TransportError::Rejected(_)) => rejection = rejection.or(Some(error)),
                 result => return result,
             }
         }
-        Err(ClientError::Indeterminate(errors.join("; ")).into())
+        Err(rejection.unwrap_or_else(|| ClientError::Indeterminate(errors.join("; ")).into()))
     }
 
     async fn call(

@@ -55,7 +55,12 @@ impl NodeApiVersions {
 
     /// Returns the node's inclusive version range for `api`.
     pub fn versions(&self, api: Api) -> Option<Versions> {
-        self.versions.get(&(api.key() as i16)).copied()
+        self.range(api.key() as i16)
+    }
+
+    /// Returns the node's inclusive version range for any API key.
+    pub fn range(&self, key: i16) -> Option<Versions> {
+        self.versions.get(&key).copied()
     }
 
     /// Returns whether no APIs are known, as is the case before negotiation.

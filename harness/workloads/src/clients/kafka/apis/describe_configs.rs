@@ -7,7 +7,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::Versions;
 use crate::clients::kafka::reader::{Malformed, Reader};
-use crate::clients::{ConfigEntry, ConfigResource, Response};
+use crate::clients::{ConfigEntry, ConfigResource, ConfigSource, Response};
 
 pub const VERSIONS: Versions = (1, 3);
 
@@ -15,6 +15,8 @@ const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
 /// The first version whose entries have a data type (KIP-569).
 const WITH_TYPES: i16 = 3;
+const SOURCE_TOPIC: i8 = 1;
+const SOURCE_DEFAULT: i8 = 5;
 const UNKNOWN_TYPE: i8 = 0;
 /// Name endings of Kafka's settings of type PASSWORD.
 const SECRETS: [&str; 3] = ["password", "secret", "jaas.config"];
@@ -45,7 +47,7 @@ pub fn response(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malfo
 
 fn entry(reader: &mut Reader<'_>, version: i16) -> Result<ConfigEntry, Malformed> {
     let (name, value) = (reader.string()?, reader.string()?);
-    let (_read_only, _source) = (reader.i8()?, reader.i8()?);
+    let (_read_only, source) = (reader.i8()?, reader.i8()?);
     let sensitive = reader.i8()? != 0;
     for _ in 0..reader.count(5)? {
         let _synonym = (reader.string()?, reader.string()?, reader.i8()?);
@@ -61,5 +63,10 @@ fn entry(reader: &mut Reader<'_>, version: i16) -> Result<ConfigEntry, Malformed
         value: (!value.is_empty()).then(|| value.to_owned()),
         // Kafka echoes a property that it does not define as untyped, and hides the value to be safe.
         recognized: has_type || !sensitive,
+        source: match source {
+            SOURCE_TOPIC => ConfigSource::Topic,
+            SOURCE_DEFAULT => ConfigSource::Default,
+            _ => ConfigSource::Broker,
+        },
     })
 }

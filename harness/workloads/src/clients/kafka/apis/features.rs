@@ -1,4 +1,4 @@
-//! Finalized feature levels, which ApiVersions carries in a tagged field from version 3 (KIP-584).
+//! Feature levels, which ApiVersions carries in tagged fields from version 3 (KIP-584).
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,8 @@ use crate::clients::kafka::reader::{Malformed, Reader};
 
 pub const VERSIONS: Versions = (3, 3);
 
-const FINALIZED_FEATURES_TAG: u32 = 2;
+pub const SUPPORTED_TAG: u32 = 0;
+pub const FINALIZED_TAG: u32 = 2;
 
 pub fn request() -> ApiVersionsRequest {
     ApiVersionsRequest::default()
@@ -19,7 +20,8 @@ pub fn request() -> ApiVersionsRequest {
         .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")))
 }
 
-pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
+/// Returns the highest level of each feature in the field `tag`.
+pub fn response(reader: &mut Reader<'_>, tag: u32) -> Result<Response, Malformed> {
     let mut levels = BTreeMap::new();
     if reader.i16()? != 0 {
         return Ok(Response::Features(levels));
@@ -29,11 +31,12 @@ pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
         reader.tags()?;
     }
     let _throttle_ms = reader.i32()?;
-    if let Some(mut features) = reader.tagged(FINALIZED_FEATURES_TAG)? {
+    if let Some(mut features) = reader.tagged(tag)? {
         for _ in 0..features.compact_count(6)? {
             let length = features.compact_count(1)?;
             let name = String::from_utf8_lossy(features.take(length)?).into_owned();
-            let (level, _min_level) = (features.i16()?, features.i16()?);
+            // The two fields have their minimum and maximum in opposite order.
+            let level = features.i16()?.max(features.i16()?);
             features.tags()?;
             levels.insert(name, level);
         }

@@ -15,6 +15,7 @@ mod init_producer_id;
 mod list_offsets;
 mod metadata;
 mod produce;
+pub(crate) mod sasl;
 
 use bytes::BytesMut;
 use kafka_protocol::messages::{ApiKey, TopicName};
@@ -111,7 +112,7 @@ impl Api {
             Request::DescribeQuorum => Api::DescribeQuorum,
             Request::LogDirs(_) => Api::DescribeLogDirs,
             Request::DescribeConfigs(_) => Api::DescribeConfigs,
-            Request::Features => Api::ApiVersions,
+            Request::Features | Request::SupportedFeatures => Api::ApiVersions,
             Request::Group(request) => groups::api(request),
         }
     }
@@ -224,7 +225,7 @@ pub(super) fn encode(
         Request::DescribeConfigs(resource) => {
             describe_configs::request(*resource, topic).encode(out, version)
         }
-        Request::Features => features::request().encode(out, version),
+        Request::Features | Request::SupportedFeatures => features::request().encode(out, version),
         Request::ProduceBatch(batch) => {
             produce::batch_request(batch, topic, timestamp_ms)?.encode(out, version)
         }
@@ -261,7 +262,8 @@ pub(super) fn decode(
         Request::DescribeQuorum => describe_quorum::response(reader),
         Request::LogDirs(_) => describe_log_dirs::response(reader),
         Request::DescribeConfigs(_) => describe_configs::response(reader, version),
-        Request::Features => features::response(reader),
+        Request::Features => features::response(reader, features::FINALIZED_TAG),
+        Request::SupportedFeatures => features::response(reader, features::SUPPORTED_TAG),
         Request::FetchLog(query) => fetch::log_response(reader, query, version),
         Request::Group(request) => groups::decode(request, reader, version).map(Response::Group),
     }

@@ -1,0 +1,6 @@
+//! `--command-config` and `audit --like-topic`, on Apache Kafka with TLS, SASL and ACLs.
+
+mod cluster;
+mod connect;
+mod copy;
+mod secrets;

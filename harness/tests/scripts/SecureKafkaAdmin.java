@@ -1,0 +1,65 @@
+// Administers the cluster of secure_kafka.sh. The first argument is the bootstrap servers.
+//
+//   allow USER:OPERATION:RESOURCE_TYPE:NAME...   NAME is a prefix, `*` or `kafka-cluster`
+//   create TOPIC PARTITIONS REPLICATION_FACTOR [SETTING=VALUE...]
+//   snapshot                                     prints all topics, end offsets, settings, groups and ACLs
+
+import java.util.*;
+import org.apache.kafka.clients.admin.*;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.acl.*;
+import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.resource.*;
+
+public class SecureKafkaAdmin {
+    public static void main(String[] args) throws Exception {
+        List<String> rest = Arrays.asList(args).subList(2, args.length);
+        try (Admin admin = Admin.create(Map.of("bootstrap.servers", args[0]))) {
+            switch (args[1]) {
+                case "allow" -> allow(admin, rest);
+                case "create" -> create(admin, rest);
+                case "snapshot" -> snapshot(admin).forEach(System.out::println);
+                default -> throw new IllegalArgumentException("unknown command " + args[1]);
+            }
+        }
+    }
+
+    static void allow(Admin admin, List<String> rules) throws Exception {
+        List<AclBinding> acls = new ArrayList<>();
+        for (String rule : rules) {
+            String[] part = rule.split(":");
+            boolean isLiteral = part[3].equals("*") || part[2].equals("CLUSTER");
+            acls.add(new AclBinding(
+                new ResourcePattern(ResourceType.valueOf(part[2]), part[3], isLiteral ? PatternType.LITERAL : PatternType.PREFIXED),
+                new AccessControlEntry("User:" + part[0], "*", AclOperation.valueOf(part[1]), AclPermissionType.ALLOW)));
+        }
+        admin.createAcls(acls).all().get();
+        while (!admin.describeAcls(AclBindingFilter.ANY).values().get().containsAll(acls)) Thread.sleep(50);
+    }
+
+    static void create(Admin admin, List<String> args) throws Exception {
+        Map<String, String> settings = new HashMap<>();
+        for (String setting : args.subList(3, args.size())) settings.put(setting.split("=")[0], setting.split("=")[1]);
+        NewTopic topic = new NewTopic(args.get(0), Integer.parseInt(args.get(1)), Short.parseShort(args.get(2)));
+        admin.createTopics(List.of(topic.configs(settings))).all().get();
+        while (!admin.listTopics(new ListTopicsOptions().listInternal(true)).names().get().contains(topic.name())) Thread.sleep(50);
+    }
+
+    static SortedSet<String> snapshot(Admin admin) throws Exception {
+        SortedSet<String> lines = new TreeSet<>();
+        List<ConfigResource> resources = new ArrayList<>();
+        Map<TopicPartition, OffsetSpec> ends = new HashMap<>();
+        Set<String> names = admin.listTopics(new ListTopicsOptions().listInternal(true)).names().get();
+        for (TopicDescription topic : admin.describeTopics(names).allTopicNames().get().values()) {
+            resources.add(new ConfigResource(ConfigResource.Type.TOPIC, topic.name()));
+            topic.partitions().forEach(p -> ends.put(new TopicPartition(topic.name(), p.partition()), OffsetSpec.latest()));
+        }
+        admin.describeCluster().nodes().get().forEach(node -> resources.add(new ConfigResource(ConfigResource.Type.BROKER, node.idString())));
+        admin.describeConfigs(resources).all().get().forEach((resource, config) ->
+            config.entries().forEach(entry -> lines.add("setting " + resource.name() + " " + entry.name() + "=" + entry.value())));
+        admin.listOffsets(ends).all().get().forEach((partition, end) -> lines.add("end " + partition + " " + end.offset()));
+        admin.listGroups().all().get().forEach(group -> lines.add("group " + group.groupId()));
+        admin.describeAcls(AclBindingFilter.ANY).values().get().forEach(acl -> lines.add("acl " + acl));
+        return lines;
+    }
+}
