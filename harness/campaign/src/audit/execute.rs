@@ -87,10 +87,10 @@ impl<'a> Executor<'a> {
         }
         match (ended, trials.next()) {
             (Err(error), Some(trial)) => self.record_failure(trial, error, missing),
-            (Err(error), None) => Ok(say!(
-                "audit: after the last trial on a cluster: {}",
-                error.reason
-            )),
+            (Err(error), None) => {
+                say!("audit: after the last trial on a cluster: {}", error.reason);
+                Ok(())
+            }
             (Ok(()), _) => Ok(()),
         }
     }

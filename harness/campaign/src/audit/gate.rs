@@ -174,7 +174,7 @@ impl Thresholds {
             .map(|(found, _)| format!("{} duplicated", counted(found, "record")));
         let stopped = |who: &str, ms: Option<u64>| {
             Some(format!(
-                "{who} stopped until the fault was healed, over {} later",
+                "{who} stopped, and did not resume within {} while the fault lasted",
                 time(ms?)
             ))
         };

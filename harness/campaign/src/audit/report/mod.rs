@@ -10,6 +10,7 @@ use plimsoll_report::document::{
     self, Block, Cell, Document, Fact, Headline, Item, Section, Table,
 };
 use plimsoll_report::numbers::{count, counted, duration_ms, outage_ms};
+use plimsoll_systems::SystemChoice;
 
 use super::catalog::incident_names;
 use super::gate::{Status, Summary};
@@ -59,6 +60,7 @@ const SETTINGS: [&str; 16] = [
     "app",
     "expect",
 ];
+const STORE_SETTINGS: [&str; 3] = ["nodes", "racks", "workload"];
 
 /// The format that a document is built for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -90,6 +92,7 @@ impl Report<'_> {
         let notes = self.manifest.notes.iter().cloned().map(Item::from);
         document.sections = vec![
             Section::new("Recommendations", self.recommendations(medium)),
+            Section::new("All verified changes", self.listings()),
             Section::new("Notes", vec![Block::List(notes.collect())]),
         ];
         if matches!(medium, Medium::Markdown | Medium::Html) {
@@ -178,7 +181,11 @@ impl Report<'_> {
         };
         let row = |name: &&str| Some(Fact::new(name, setup.settings.get(*name)?));
         let mut facts = vec![Fact::new("system", &setup.system)];
-        facts.extend(SETTINGS.iter().filter_map(row));
+        let names = match self.options.system {
+            SystemChoice::Store(..) => &STORE_SETTINGS[..],
+            _ => &SETTINGS[..],
+        };
+        facts.extend(names.iter().filter_map(row));
         let offsets = setup.facts.offsets_replication_factor;
         facts.extend(
             offsets.map(|it| Fact::new("offsets.topic.replication.factor", it.to_string())),

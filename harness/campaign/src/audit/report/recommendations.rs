@@ -10,15 +10,25 @@ use crate::audit::change::{self, Change, Scope};
 use crate::audit::gate::{Status, Summary};
 use crate::audit::result::{IncidentResult, Recommendation};
 
+const COST_NOTE: &str =
+    "Costs compare separate runs on this machine, so other load on it distorts them.";
+
 impl Report<'_> {
     pub(super) fn recommendations(&self, medium: Medium) -> Vec<Block> {
         let mut blocks = Vec::new();
+        let has_cost = |it: &IncidentResult| {
+            it.recommendation
+                .as_ref()
+                .is_some_and(|it| it.cost.is_some())
+        };
+        if self.result.incidents.iter().any(has_cost) {
+            blocks.push(Block::Note(COST_NOTE.to_owned()));
+        }
         for incident in &self.result.incidents {
             if let Some(recommendation) = &incident.recommendation {
                 blocks.extend(self.recommendation(incident, recommendation, medium));
             }
         }
-        blocks.extend(self.listings());
         blocks
     }
 
@@ -120,9 +130,9 @@ impl Report<'_> {
     }
 
     /// Prints the verified changes in the form in which the user applies them.
-    fn listings(&self) -> Vec<Block> {
+    pub(super) fn listings(&self) -> Vec<Block> {
         let Some(file) = self.compose_override() else {
-            let caption = "All verified changes".to_owned();
+            let caption = "As properties".to_owned();
             return vec![Block::Listing(
                 caption,
                 self.properties().unwrap_or_default(),
@@ -133,10 +143,7 @@ impl Report<'_> {
         others.retain(|change| change.scope(setup, options) != Scope::Broker);
         let path = shell_quote(&self.dir.join(OVERRIDE_FILE).to_string_lossy());
         vec![
-            Block::Listing(
-                format!("All verified changes, as a compose override ({path})"),
-                file,
-            ),
+            Block::Listing(format!("As a compose override ({path})"), file),
             Block::Listing(
                 "And outside the compose file".to_owned(),
                 change::properties(&others, setup, options),
