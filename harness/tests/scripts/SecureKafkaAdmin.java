@@ -2,10 +2,12 @@
 //
 //   allow USER:OPERATION:RESOURCE_TYPE:NAME...   NAME is a prefix, `*` or `kafka-cluster`
 //   create TOPIC PARTITIONS REPLICATION_FACTOR [SETTING=VALUE...]
+//   elect-unclean TOPIC                          forces an election until every partition has a leader
 //   snapshot                                     prints all topics, end offsets, settings, groups and ACLs
 
 import java.util.*;
 import org.apache.kafka.clients.admin.*;
+import org.apache.kafka.common.ElectionType;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.*;
 import org.apache.kafka.common.config.ConfigResource;
@@ -18,6 +20,7 @@ public class SecureKafkaAdmin {
             switch (args[1]) {
                 case "allow" -> allow(admin, rest);
                 case "create" -> create(admin, rest);
+                case "elect-unclean" -> electUnclean(admin, rest.get(0));
                 case "snapshot" -> snapshot(admin).forEach(System.out::println);
                 default -> throw new IllegalArgumentException("unknown command " + args[1]);
             }
@@ -43,6 +46,18 @@ public class SecureKafkaAdmin {
         NewTopic topic = new NewTopic(args.get(0), Integer.parseInt(args.get(1)), Short.parseShort(args.get(2)));
         admin.createTopics(List.of(topic.configs(settings))).all().get();
         while (!admin.listTopics(new ListTopicsOptions().listInternal(true)).names().get().contains(topic.name())) Thread.sleep(50);
+    }
+
+    static void electUnclean(Admin admin, String topic) throws Exception {
+        while (true) {
+            Set<TopicPartition> offline = new HashSet<>();
+            for (var p : admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions()) {
+                if (p.leader() == null || p.leader().isEmpty()) offline.add(new TopicPartition(topic, p.partition()));
+            }
+            if (offline.isEmpty()) return;
+            admin.electLeaders(ElectionType.UNCLEAN, offline).partitions().get();
+            Thread.sleep(200);
+        }
     }
 
     static SortedSet<String> snapshot(Admin admin) throws Exception {

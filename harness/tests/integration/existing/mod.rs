@@ -2,6 +2,7 @@
 
 mod cluster;
 mod faults;
+mod kafka;
 mod run;
 mod ssh;
 mod watch;
