@@ -91,11 +91,15 @@ impl FaultFile {
     }
 
     fn parse(text: &str) -> Result<FaultFile, String> {
-        // The parser's own message would quote the line, and a command may contain a password.
+        // The parser's own message would quote the line or value, and a command may contain a password.
         let raw: RawFile = toml::from_str(text).map_err(|error| {
             let before = text.get(..error.span().map_or(0, |span| span.start));
             let line = before.unwrap_or_default().matches('\n').count() + 1;
-            format!("line {line}: {}", error.message())
+            let message = error.message();
+            match message.split_once(" \"").zip(message.rsplit_once('"')) {
+                Some(((start, _), (_, end))) => format!("line {line}: {start}{end}"),
+                None => format!("line {line}: {message}"),
+            }
         })?;
         let mut commands = BTreeMap::new();
         for (name, node) in &raw.nodes {

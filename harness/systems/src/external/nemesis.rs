@@ -104,6 +104,8 @@ impl CommandNemesis {
             topic: self.topic.clone(),
             timeouts,
             injecting: None,
+            effect_deadline: Some(deadline + timeouts.effect),
+            cluster_id: self.file.cluster_id.clone(),
         };
         let save = |injecting| {
             self.store.save(&PendingHeal {
@@ -197,6 +199,11 @@ impl Nemesis for CommandNemesis {
         }
         let verify = |broker: &i32| self.verify(name, *broker, &brokers);
         let proofs: Result<Vec<_>, _> = brokers.iter().map(verify).collect();
+        for heal in self.active.iter_mut().flat_map(|it| &mut it.heals) {
+            heal.effect_deadline = None;
+            // Without this update, a later heal merely looks for the effect first.
+            let _ = self.store.save(heal);
+        }
         Ok(Injection::Installed(VerifiedFault {
             targets: names,
             proof: proofs.map_err(failed)?.join("; "),

@@ -50,6 +50,9 @@ pub struct PendingHeal {
     pub(super) timeouts: Timeouts,
     /// Present while the inject command may be running.
     pub(super) injecting: Option<Injecting>,
+    /// Present until the fault's effect has been seen: the time after which none is expected.
+    pub(super) effect_deadline: Option<SystemTime>,
+    pub(super) cluster_id: String,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -62,6 +65,32 @@ impl PendingHeal {
     /// Returns a phrase such as `kill of n2`.
     pub fn label(&self) -> String {
         format!("{} of {}", self.fault, broker_name(self.broker))
+    }
+
+    /// Waits for the effect of a command that acts in the background, as `kubectl delete` can.
+    fn await_effect(&self, connect: &dyn Fn(&PendingHeal) -> Result<RemoteCluster, String>) {
+        let left = self
+            .effect_deadline
+            .map(|at| at.duration_since(SystemTime::now()));
+        if let Some(Ok(left)) = left {
+            let (id, limit) = (self.broker, left.min(self.timeouts.effect));
+            // The heal runs whether or not the effect appears.
+            let _ = within(limit, || {
+                symptom(&connect(self)?, &self.topic, (id, &self.fault), &[id])?
+                    .ok_or_else(String::new)
+            });
+        }
+    }
+
+    /// Refuses a cluster that has taken over the addresses. One that does not respond may need the heal.
+    fn check_cluster(&self, cluster: Result<RemoteCluster, String>) -> Result<(), String> {
+        match cluster.as_ref().ok().and_then(RemoteCluster::id) {
+            Some(id) if *id != *self.cluster_id => Err(format!(
+                "its heal belongs to cluster {}, but cluster {id} now has that address",
+                self.cluster_id
+            )),
+            _ => Ok(()),
+        }
     }
 
     /// Waits for an inject command that outlived its run, which could otherwise undo the heal.
@@ -166,11 +195,12 @@ impl HealStore {
     /// If a heal fails. The others are still attempted.
     pub fn heal_all(&self, connect: Connect<'_>) -> anyhow::Result<()> {
         let pending = self.pending()?;
+        let connect = |heal: &PendingHeal| connect(&heal.connection).map_err(|e| format!("{e:#}"));
         for heal in &pending {
             say!("plimsoll: healing the {}", heal.label());
             heal.await_injection();
+            heal.await_effect(&connect);
         }
-        let connect = |heal: &PendingHeal| connect(&heal.connection).map_err(|e| format!("{e:#}"));
         self.heal(&pending, &connect)
             .map_err(|reason| anyhow!(reason))?;
         for heal in &pending {
@@ -187,7 +217,14 @@ impl HealStore {
     ) -> Result<(), String> {
         let output = self.output();
         let results = Vec::from_iter(heals.iter().map(|heal| {
-            Running::start(&heal.command, &heal.dir, &output)
+            heal.check_cluster(connect(heal))?;
+            // A CI job's directory can be gone by now. Most commands do not depend on it.
+            let dir = if heal.dir.is_dir() {
+                &heal.dir
+            } else {
+                &self.0
+            };
+            Running::start(&heal.command, dir, &output)
                 .and_then(|command| command.wait(heal.timeouts.command))
                 .map_err(|problem| format!("the heal command {problem}"))
         }));

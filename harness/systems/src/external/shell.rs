@@ -63,12 +63,11 @@ impl<'a> Running<'a> {
         };
         let output = fs::read(self.output).unwrap_or_default();
         let output = String::from_utf8_lossy(&output);
-        Err(match output.trim().lines().last() {
-            Some(line) => {
-                let line = String::from_iter(line.chars().take(QUOTED_CHARS_MAX));
-                format!("{problem}: {line}")
-            }
-            None => problem,
-        })
+        // The error goes into the results, and the output may contain a secret.
+        if let Some(line) = output.trim().lines().last() {
+            let line = String::from_iter(line.chars().take(QUOTED_CHARS_MAX));
+            say!("plimsoll: a command {problem}: {line}");
+        }
+        Err(problem)
     }
 }

@@ -139,16 +139,17 @@ fn execute(
     run_workload(plan, resources)
 }
 
-/// Deletes the topic if this run created it. A failure does not change the verdict.
+/// Deletes the topic if this run named it. A failure does not change the verdict.
 fn remove_topic(plan: &Plan<'_>, remote: &RemoteCluster) {
     let (topic, was_created) = (&plan.options().topic, plan.effective.topic_created);
-    if was_created && plan.options().keep_topic {
-        return say!("kept the topic {topic}");
-    }
-    // A request without a response may have created it. Only a random name is certainly ours.
-    if !was_created && plan.config.is_set("topic") {
+    // Someone else may have created a topic with a chosen name. Only a random name is certainly ours.
+    if plan.config.is_set("topic") || was_created && plan.options().keep_topic {
+        if was_created {
+            say!("kept the topic {topic}");
+        }
         return;
     }
+    // A request without a response may have created it too.
     match remote.delete_topic(topic) {
         Ok(()) if was_created => say!("deleted the topic {topic}"),
         Err(reason) if was_created => {
