@@ -81,6 +81,24 @@ fn each_weak_setting_fails_its_incident_and_gets_its_own_fix() {
             json!({"min.insync.replicas": "2"}),
         ),
         (
+            "--acks 1",
+            "power-outage",
+            "loss",
+            json!({"acks": "all", "flush.messages": "1"}),
+        ),
+        (
+            "--replication-factor 1",
+            "rack-outage",
+            "writes-stopped",
+            json!({"replication.factor": "3"}),
+        ),
+        (
+            "--acks 1 --elr --replication-factor 2 --max-lost 999",
+            "broker-crash",
+            "consumers-stopped",
+            json!({"replication.factor": "3"}),
+        ),
+        (
             "--min-insync 3",
             "broker-crash",
             "writes-stopped",
@@ -155,6 +173,7 @@ fn options_that_an_audit_cannot_use_are_refused() {
         ("--faults kill", "plimsoll test"),
         ("--acks 0", "acknowledges none"),
         ("--incident broker-crush", "broker-crash"),
+        ("--out /", "not empty"),
         ("--baseline nowhere", "audit.json"),
         ("--resume nowhere", "does not exist"),
         ("--resume nowhere --acks 1", "only --format"),

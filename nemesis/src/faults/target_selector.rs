@@ -39,6 +39,9 @@ pub enum TargetRole {
 }
 
 impl TargetRole {
+    /// The rack name that stands for the rack of a partition's leader.
+    pub const LEADER_RACK: &str = "leader";
+
     /// Returns whether the role selects a rack.
     pub fn is_rack(&self) -> bool {
         matches!(self, Self::Rack | Self::NamedRack(_))
@@ -105,6 +108,12 @@ impl TargetSelector {
             TargetRole::Rack => pick(&Vec::from_iter(view.racks.values()), self.salt)
                 .map(|nodes| nodes.to_vec())
                 .map_err(|_| "no node has a rack".to_owned()),
+            TargetRole::NamedRack(name) if name == TargetRole::LEADER_RACK => {
+                let (leader, _) = self.partition(view)?;
+                let rack = view.racks.values().find(|nodes| nodes.contains(&leader));
+                rack.cloned()
+                    .ok_or_else(|| format!("the leader {leader} has no rack"))
+            }
             TargetRole::NamedRack(name) => {
                 let nodes = view.racks.get(name).cloned();
                 nodes.ok_or_else(|| format!("no node is in the rack {name}"))

@@ -114,8 +114,9 @@ pub enum Condition {
     Acknowledged(u64),
     /// Every partition has acknowledged a write since the step began.
     Writes,
-    /// The consumer group, if there is one, has committed on every partition since the step began.
-    Commits,
+    /// Consumers have advanced on every partition since the step began: a group by committing, and
+    /// others by receiving new records. It always holds for a key-value store.
+    Consumed,
     /// No maintenance operation is in progress.
     OperationsDone,
 }
@@ -134,7 +135,7 @@ impl Condition {
             | Self::LeaderChanges
             | Self::Acknowledged(_)
             | Self::Writes
-            | Self::Commits
+            | Self::Consumed
             | Self::OperationsDone => None,
         }
     }
@@ -155,7 +156,7 @@ impl fmt::Display for Condition {
             Self::NotLeader(role) => write!(f, "{role} to lose leadership"),
             Self::OperationsDone => write!(f, "the operations to finish"),
             Self::Writes => write!(f, "writes on every partition"),
-            Self::Commits => write!(f, "commits on every partition"),
+            Self::Consumed => write!(f, "consumers to advance on every partition"),
             Self::Acknowledged(1) => write!(f, "an acknowledged write"),
             Self::Acknowledged(count) => write!(f, "{count} acknowledged writes"),
         }

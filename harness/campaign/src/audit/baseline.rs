@@ -7,7 +7,7 @@ use plimsoll_engine::usage::UsageError;
 use plimsoll_report::numbers::outage_ms;
 use serde::Deserialize;
 
-use super::gate::{Status, Summary};
+use super::gate::{Status, Summary, Thresholds};
 use super::output::JSON_FILE;
 use crate::engine::read_text;
 
@@ -49,14 +49,23 @@ pub fn read(path: &Path) -> Result<Baseline, UsageError> {
 
 /// Describes how `now` is worse than `before`. The size of a known loss varies between runs, so it
 /// is not compared.
-pub fn regression(before: Option<&Summary>, now: &Summary) -> Option<String> {
+pub fn regression(before: Option<&Summary>, now: &Summary, limits: &Thresholds) -> Option<String> {
     let mut failures = now.failures.iter();
-    if let Some(new) = failures.find(|it| before.is_none_or(|before| !before.has(it.kind))) {
-        return Some(new.message.clone());
+    if let Some(new) =
+        failures.find(|it| before.is_none_or(|before| !limits.would_fail(before, it.kind)))
+    {
+        return Some(match before {
+            Some(_) => new.message.clone(),
+            None => "the baseline does not have this incident".to_owned(),
+        });
     }
     let before = before?;
     if now.status == Status::NotApplicable && before.status == Status::Survived {
         return Some("it survived in the baseline, and can no longer be tested".to_owned());
+    }
+    // A cluster that acknowledges writes and then loses them only appears to be available.
+    if before.lost > Some(0) && now.lost == Some(0) {
+        return None;
     }
     let downtimes = [
         (

@@ -160,6 +160,22 @@ impl TrialRecord {
 }
 
 impl Thresholds {
+    /// Returns whether an earlier audit, which may have had other thresholds, failed in this way
+    /// and would also fail with these.
+    pub fn would_fail(&self, earlier: &Summary, kind: FailureKind) -> bool {
+        let per_trial = |sum: Option<u64>| Some(sum?.div_ceil(earlier.failed_trials.max(1) as u64));
+        let downtime_ms = earlier
+            .producer_downtime_ms
+            .max(earlier.consumer_downtime_ms);
+        earlier.has(kind)
+            && match kind {
+                FailureKind::Loss => per_trial(earlier.lost) > Some(self.max_lost),
+                FailureKind::Duplicates => per_trial(earlier.duplicated) > self.max_duplicates,
+                FailureKind::Downtime => downtime_ms > self.max_downtime_ms,
+                _ => true,
+            }
+    }
+
     fn failures(&self, run: &Measurements) -> Vec<Failure> {
         let totals = &run.totals;
         let time = |ms: u64| duration_ms(ms as f64);
@@ -179,15 +195,15 @@ impl Thresholds {
             ))
         };
         let writes = stopped("writes", run.writes_stalled_ms);
-        // Without writes there is nothing to commit.
-        let commits = stopped(
-            "consumers' commits",
-            run.commits_stalled_ms.filter(|_| writes.is_none()),
+        // Without writes there is nothing to consume.
+        let consumers = stopped(
+            "consumers",
+            run.consumers_stalled_ms.filter(|_| writes.is_none()),
         );
         let downtime = totals.unavailable_ms.max(totals.reads_unavailable_ms);
         let downtime = downtime
             .zip(self.max_downtime_ms)
-            .filter(|(ms, limit)| ms > limit && writes.is_none() && commits.is_none())
+            .filter(|(ms, limit)| ms > limit && writes.is_none() && consumers.is_none())
             .map(|(ms, limit)| format!("{} of downtime exceeds {}", time(ms), time(limit)));
         let violation = (run.valid == Validity::Invalid)
             .then(|| format!("a guarantee was violated ({})", run.violations.join(", ")));
@@ -195,7 +211,7 @@ impl Thresholds {
             (FailureKind::Loss, lost),
             (FailureKind::Duplicates, duplicates),
             (FailureKind::WritesStopped, writes),
-            (FailureKind::ConsumersStopped, commits),
+            (FailureKind::ConsumersStopped, consumers),
             (FailureKind::Downtime, downtime),
             (FailureKind::Violation, violation),
         ];
@@ -221,7 +237,9 @@ impl Thresholds {
         } else if totals.faults.unwrap_or(0) == 0 {
             "no fault was injected"
         } else if self.max_downtime_ms.is_some() && totals.unavailable_ms.is_none() {
-            "--max-downtime is set, but downtime was not measured"
+            "--max-downtime is set, but producer downtime was not measured"
+        } else if self.max_downtime_ms.is_some() && totals.reads_unavailable_ms.is_none() {
+            "--max-downtime is set, but consumers committed or received records too rarely to measure their downtime"
         } else if self.max_duplicates.is_some() && totals.duplicates.is_none() {
             "--max-duplicates is set, but duplicates were not measured"
         } else {

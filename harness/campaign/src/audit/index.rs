@@ -24,6 +24,7 @@ struct StoredAudit {
 struct StoredIncident {
     name: String,
     status: Status,
+    regression: Option<String>,
 }
 
 impl StoredAudit {
@@ -42,6 +43,10 @@ impl StoredAudit {
             format!("survived {survived} of {all}"),
             text_if(untested > 0, format!("{untested} not tested")),
             text_if(!failed.is_empty(), format!("failed {}", failed.join(", "))),
+            text_if(
+                self.incidents.iter().any(|it| it.regression.is_some()),
+                "worse than its baseline".to_owned(),
+            ),
         ];
         join(parts, "; ")
     }

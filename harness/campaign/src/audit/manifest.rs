@@ -28,6 +28,8 @@ pub struct AuditManifest {
     pub thresholds: Thresholds,
     /// A copy, so that the audit can be resumed after the original is gone.
     pub baseline: Option<Baseline>,
+    /// The path that it was copied from.
+    pub baseline_path: Option<PathBuf>,
     pub reruns: bool,
     pub notes: Vec<String>,
 }

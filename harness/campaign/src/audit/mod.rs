@@ -27,6 +27,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
 use plimsoll_engine::exit::Exit;
+use plimsoll_engine::usage::UsageError;
 use plimsoll_plan::run::random_seed;
 use plimsoll_plan::settings::{Format, Overrides, shell_quote};
 
@@ -38,7 +39,7 @@ use self::manifest::AuditDir;
 pub(crate) use self::manifest::AuditManifest;
 pub(crate) use self::progress::progress;
 pub use self::subject::FAULT_OPTIONS;
-use crate::engine::{Header, interrupt_flag};
+use crate::engine::{Header, Manifest, interrupt_flag};
 use crate::shard::Shard;
 
 /// The parameters of a new audit.
@@ -69,6 +70,16 @@ pub struct AuditOptions {
 /// system cannot be tested at all.
 pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
     let out = options.overrides.get("out").map(PathBuf::from);
+    if let Some(out) = out.as_deref().filter(|out| !AuditManifest::exists(out)) {
+        let has_files = out.read_dir().is_ok_and(|mut files| files.next().is_some());
+        anyhow::ensure!(
+            !has_files,
+            UsageError(format!(
+                "--out {} is not empty; name a new directory for the audit",
+                out.display()
+            ))
+        );
+    }
     let overrides = subject::with_audit_defaults(&options.overrides)?;
     let manifest = AuditManifest {
         header: Header::new(Shard::default()),
@@ -85,6 +96,7 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
             .as_deref()
             .map(baseline::read)
             .transpose()?,
+        baseline_path: options.baseline,
         reruns: options.reruns,
         notes: options.notes,
     };

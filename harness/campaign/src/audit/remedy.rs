@@ -4,7 +4,7 @@ use plimsoll_plan::run::ClusterFacts;
 use plimsoll_plan::settings::Options;
 use plimsoll_systems::{SystemChoice, check_version};
 
-use super::catalog::{LAGGING_FOLLOWERS, POWER_OUTAGE, RACK_OUTAGE};
+use super::catalog::{COORDINATOR_LOSS, LAGGING_FOLLOWERS, POWER_OUTAGE, RACK_OUTAGE};
 use super::change::Change;
 use super::gate::{FailureKind, Summary, Thresholds};
 
@@ -36,7 +36,10 @@ impl Problem<'_> {
             changes.extend(self.for_stopped_writes());
         }
         if has(FailureKind::ConsumersStopped) {
-            changes.extend(self.more_offsets_replicas());
+            changes.extend(self.for_stopped_writes());
+            let has_group =
+                self.incident == COORDINATOR_LOSS || self.options.workload.is_pipeline();
+            changes.extend(self.more_offsets_replicas().filter(|_| has_group));
         }
         if has(FailureKind::Loss) {
             changes.extend(self.for_loss());
@@ -68,7 +71,7 @@ impl Problem<'_> {
         if has_stopped && (voters < REPLICAS || facts.brokers < REPLICAS) {
             "Run at least three brokers and three controllers, so that a majority outlives one failure."
         } else if has_stopped && self.incident == RACK_OUTAGE {
-            "Use at least three racks, with no majority of controllers or replicas in one."
+            "Check that no rack has a majority of the controllers, or several replicas of one partition."
         } else if self.options.workload.is_pipeline() && has(FailureKind::Violation) {
             "Check the report for how the application commits offsets and handles failed writes."
         } else if has(FailureKind::Loss) && self.incident == LAGGING_FOLLOWERS && !facts.elr {
@@ -81,7 +84,8 @@ impl Problem<'_> {
     fn for_loss(&self) -> Vec<Change> {
         let facts = self.facts;
         if self.incident == POWER_OUTAGE {
-            return vec![Change::SyncBatches, Change::AcksAll];
+            // Syncing alone often passes with acks=1, but only by chance.
+            return vec![Change::AcksAll, Change::SyncBatches];
         }
         let mut changes = vec![Change::AcksAll];
         changes.extend(
@@ -89,7 +93,7 @@ impl Problem<'_> {
                 .filter(|_| facts.replication_factor == 1),
         );
         let is_lagging = self.incident == LAGGING_FOLLOWERS;
-        if is_lagging && facts.min_insync == 1 {
+        if is_lagging && facts.min_insync == 1 && facts.brokers >= REPLICAS {
             changes.extend(self.more_replicas());
             changes.push(Change::MinInsync(2));
         }

@@ -52,7 +52,7 @@ pub struct IncidentResult {
 /// What to do about a failed incident.
 #[derive(Debug, Serialize)]
 pub struct Recommendation {
-    /// Whether the incident was rerun with `changes`, and survived.
+    /// Whether the incident was rerun with `changes` and survived, and a broker crash got no worse.
     pub verified: bool,
     /// The verified changes, or else those that were not rerun.
     #[serde(serialize_with = "as_properties")]
@@ -143,6 +143,11 @@ fn validity(manifest: &AuditManifest, incidents: &[IncidentResult]) -> Validity 
     }
 }
 
+/// Returns whether a change makes the reference incident fail in a new way.
+fn is_harmful([before, after]: &[Summary; 2]) -> bool {
+    before.trials > 0 && after.failures.iter().any(|it| !before.has(it.kind))
+}
+
 /// Looks up trials, and collects those that have not run.
 struct Trials<'a> {
     manifest: &'a AuditManifest,
@@ -188,7 +193,8 @@ impl<'a> Trials<'a> {
     fn incident(&mut self, name: &str) -> IncidentResult {
         let (summary, _) = self.summarize(name, &[]);
         let baseline = self.manifest.baseline.as_ref();
-        let regression = baseline.and_then(|it| baseline::regression(it.get(name), &summary));
+        let regression = baseline
+            .and_then(|it| baseline::regression(it.get(name), &summary, &self.manifest.thresholds));
         IncidentResult {
             name: name.to_owned(),
             title: catalog::title(name),
@@ -221,7 +227,12 @@ impl<'a> Trials<'a> {
             let before = self.finished(REFERENCE, &[]);
             let after = self.finished(REFERENCE, &recommendation.changes);
             recommendation.cost = before.zip(after).map(<[Summary; 2]>::from);
-        } else if recommendation.changes.is_empty() {
+        }
+        if recommendation.cost.as_ref().is_some_and(is_harmful) {
+            recommendation.verified = false;
+            recommendation.changes.clear();
+        }
+        if recommendation.changes.is_empty() {
             recommendation.advice = Some(problem.advice());
         }
         Some(recommendation)

@@ -83,7 +83,8 @@ fn defaults(options: &Options) -> Vec<(&'static str, String)> {
             add_timer("replica-lag-time-max", REPLICA_LAG, "30s");
         }
         SystemChoice::Compose(_) => add("cluster-defaults", &true),
-        SystemChoice::Builtin if options.nodes >= BUILTIN_RACKS => add("racks", &BUILTIN_RACKS),
+        // The built-in broker does not spread replicas over racks, so each needs its own.
+        SystemChoice::Builtin if options.nodes == BUILTIN_RACKS => add("racks", &BUILTIN_RACKS),
         _ => {}
     }
     defaults

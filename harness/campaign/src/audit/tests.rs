@@ -29,6 +29,7 @@ fn manifest(incidents: &[&str]) -> AuditManifest {
         trials: 1,
         thresholds: Thresholds::default(),
         baseline: None,
+        baseline_path: None,
         reruns: true,
         notes: Vec::new(),
     }
@@ -45,11 +46,12 @@ fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
             lost_acked: Some(0),
             faults: Some(1),
             unavailable_ms: Some(9000),
+            reads_unavailable_ms: Some(9000),
             ..Totals::default()
         },
         reordered: None,
         writes_stalled_ms: None,
-        commits_stalled_ms: None,
+        consumers_stalled_ms: None,
         incident_ms: 0,
         system: String::new(),
         facts: ClusterFacts {
@@ -185,7 +187,7 @@ fn changes_that_work_alone_are_also_rerun_together() {
     let result = audit(
         &manifest(&["coordinator-loss", "lagging-followers"]),
         |trial| match (trial.incident.as_str(), trial.changes.len()) {
-            ("coordinator-loss", 0 | 2) => run(|it| it.commits_stalled_ms = Some(78_000)),
+            ("coordinator-loss", 0 | 2) => run(|it| it.consumers_stalled_ms = Some(78_000)),
             ("lagging-followers", 0) => losing(7),
             _ => losing(0),
         },
@@ -293,4 +295,37 @@ fn a_compose_override_has_only_the_settings_that_come_from_the_file() {
         file(&[Change::MinInsync(2), Change::SyncBatches]).unwrap(),
         "services:\n  a:\n    environment:\n      KAFKA_CFG_LOG_FLUSH_INTERVAL_MESSAGES: \"1\"\n"
     );
+}
+
+#[test]
+fn a_change_that_breaks_a_broker_crash_is_not_recommended() {
+    let result = audit(&manifest(&["lagging-followers"]), |trial| {
+        match (trial.incident.as_str(), trial.changes.len()) {
+            ("lagging-followers", 0) => losing(7),
+            ("broker-crash", 1) => run(|it| it.writes_stalled_ms = Some(78_000)),
+            _ => losing(0),
+        }
+    });
+    assert!(!recommendation(&result, 0).verified && result.changes.is_empty());
+}
+
+#[test]
+fn a_downtime_limit_is_not_met_by_consumers_that_were_not_measured() {
+    let mut manifest = manifest(&["broker-crash"]);
+    manifest.thresholds.max_downtime_ms = Some(10_000);
+    assert_eq!(audit(&manifest, |_| losing(0)).valid, Validity::Valid);
+    let unmeasured = |_: &Trial| run(|it| it.totals.reads_unavailable_ms = None);
+    assert_eq!(audit(&manifest, unmeasured).valid, Validity::Unknown);
+}
+
+#[test]
+fn a_baseline_does_not_excuse_a_threshold_that_it_would_have_met() {
+    let mut manifest = AuditManifest {
+        reruns: false,
+        ..manifest(&["power-outage"])
+    };
+    let before = audit(&manifest, |_| losing(31)).incidents.into_iter();
+    manifest.baseline = Some(before.map(|it| (it.name, it.summary)).collect());
+    manifest.thresholds.max_lost = 50;
+    assert_eq!(audit(&manifest, |_| losing(74)).valid, Validity::Invalid);
 }

@@ -62,8 +62,8 @@ pub struct Measurements {
     pub reordered: Option<u64>,
     /// How long the incident waited in vain for writes to resume during the fault.
     pub writes_stalled_ms: Option<u64>,
-    /// The same for the commits of a consumer group.
-    pub commits_stalled_ms: Option<u64>,
+    /// The same for consumers.
+    pub consumers_stalled_ms: Option<u64>,
     /// The time from the first fault until the cluster had recovered.
     pub incident_ms: u64,
     /// The system's name and version.
@@ -117,7 +117,7 @@ impl Measurements {
                 ..verdict.totals
             },
             writes_stalled_ms: measure::stalled_ms(&history, &Condition::Writes),
-            commits_stalled_ms: measure::stalled_ms(&history, &Condition::Commits),
+            consumers_stalled_ms: measure::stalled_ms(&history, &Condition::Consumed),
             incident_ms: measure::incident_ms(&history),
             system: history
                 .header()

@@ -108,12 +108,15 @@ mod tests {
             dir.manifest.replay_command(),
             "plimsoll compare --acks 1 --acks all --scenario 'a b' --runs 4 --shard 1/2"
         );
-        let [partial, complete] = ["partial", "complete"].map(|name| dir.runs_dir().join(name));
+        let [partial, complete, foreign] =
+            ["20260101T000000Z-log-1", "20260101T000000Z-log-2", "mine"]
+                .map(|name| dir.runs_dir().join(name));
+        fs::create_dir_all(&foreign)?;
         fs::create_dir_all(&partial)?;
         fs::create_dir_all(&complete)?;
         fs::write(complete.join("verdict.json"), "{}")?;
         dir.remove_unfinished_runs();
-        assert!(!partial.exists() && complete.exists());
+        assert!(!partial.exists() && complete.exists() && foreign.exists());
         Ok(())
     }
 }

@@ -110,7 +110,8 @@ impl<M: Resumable> CampaignDir<M> {
             .flatten()
             .flatten()
         {
-            let is_run = run.file_type().is_ok_and(|kind| kind.is_dir());
+            let is_run = run.file_type().is_ok_and(|kind| kind.is_dir())
+                && has_timestamp(&run.file_name().to_string_lossy());
             if is_run && !run.path().join("verdict.json").exists() {
                 // A leftover directory only wastes space.
                 let _ = fs::remove_dir_all(run.path());
@@ -146,6 +147,14 @@ impl<M: Resumable> CampaignDir<M> {
         self.manifest.header_mut().finished = !interrupted;
         self.manifest.write(&self.path)
     }
+}
+
+/// Returns whether `name` starts like that of a run directory, as in `20260101T000000Z-`.
+fn has_timestamp(name: &str) -> bool {
+    let shape = name
+        .chars()
+        .map(|c| if c.is_ascii_digit() { '0' } else { c });
+    String::from_iter(shape).starts_with("00000000T000000Z-")
 }
 
 fn open_append(path: &Path) -> anyhow::Result<File> {

@@ -101,6 +101,8 @@ pub struct Cluster {
     pub(super) group: GroupTracker,
     /// The time of the last acknowledged write, by partition number.
     pub(super) last_ack_ns: BTreeMap<i32, u64>,
+    /// The highest position of any consumer and the time that it was reached, by partition number.
+    pub(super) deliveries: BTreeMap<i32, (i64, u64)>,
 }
 
 impl Cluster {
@@ -123,6 +125,15 @@ impl Cluster {
             lost,
             group: GroupTracker::default(),
             last_ack_ns: BTreeMap::new(),
+            deliveries: BTreeMap::new(),
+        }
+    }
+
+    /// Records that a consumer has read `partition` up to `next_offset`.
+    pub fn delivered(&mut self, partition: i32, next_offset: i64, now_ns: u64) {
+        let highest = self.deliveries.entry(partition).or_default();
+        if next_offset > highest.0 {
+            *highest = (next_offset, now_ns);
         }
     }
 

@@ -47,9 +47,16 @@ impl Observation<'_> {
             Condition::Writes => self.first_idle("acknowledged no write", &|partition, _| {
                 self.cluster.last_ack_ns.get(&partition).copied()
             }),
-            Condition::Commits if !self.cluster.group.is_observed() => None,
-            Condition::Commits => self.first_idle("has no new commit", &|_, key| {
-                self.cluster.group.last_commit_ns(key)
+            Condition::Consumed if self.cluster.group.is_observed() => self
+                .first_idle("has no new commit", &|_, key| {
+                    self.cluster.group.last_commit_ns(key)
+                }),
+            Condition::Consumed if self.cluster.deliveries.is_empty() => None,
+            Condition::Consumed => self.first_idle("delivered no new record", &|partition, _| {
+                self.cluster
+                    .deliveries
+                    .get(&partition)
+                    .map(|(_, at_ns)| *at_ns)
             }),
             Condition::OperationsDone => self
                 .operation

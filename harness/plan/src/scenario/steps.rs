@@ -20,7 +20,7 @@ const ACTIONS: [&str; 8] = [
     "for-each-node",
 ];
 const CONDITIONS: &str = "serving, isr-full, isr-shrinks, in-isr, out-of-isr, leader-changes, leader, \
-                          not-leader, acknowledged, writes, commits, operations";
+                          not-leader, acknowledged, writes, consumed, operations";
 /// The value of `heal` that means every active fault.
 const ALL_FAULTS: &str = "all";
 
@@ -183,7 +183,7 @@ fn condition(name: &str, fields: &mut Fields) -> Result<Condition, String> {
         "leader" => Condition::Leader(fields.target()?),
         "not-leader" => Condition::NotLeader(fields.target()?),
         "writes" => Condition::Writes,
-        "commits" => Condition::Commits,
+        "consumed" => Condition::Consumed,
         "operations" => Condition::OperationsDone,
         "acknowledged" => Condition::Acknowledged(fields.take("count")?.unwrap_or(1)),
         _ => {

@@ -77,6 +77,7 @@ impl TestConfig {
                 _ if role.is_rack() && racks.is_empty() => Err(UsageError(format!(
                     "faults target a rack, but no node has one; {advice}"
                 ))),
+                TargetRole::NamedRack(name) if name == TargetRole::LEADER_RACK => Ok(()),
                 TargetRole::NamedRack(name) if !racks.contains(&name.as_str()) => Err(UsageError(
                     format!("unknown rack {name}; use one of {}", racks.join(", ")),
                 )),

@@ -117,6 +117,8 @@ impl LogWorkload {
         self.workers[worker]
             .positions
             .insert(fetch.partition, fetched.next_offset);
+        cx.cluster
+            .delivered(fetch.partition, fetched.next_offset, cx.now_ns);
         let mut read = self.read_info(
             op.node,
             fetch.offset,

@@ -5,7 +5,7 @@ mod recommendations;
 use std::path::Path;
 
 use plimsoll_checkers::Validity;
-use plimsoll_plan::settings::Options;
+use plimsoll_plan::settings::{Options, shell_quote};
 use plimsoll_report::document::{
     self, Block, Cell, Document, Fact, Headline, Item, Section, Table,
 };
@@ -42,7 +42,7 @@ const NARROW_COLUMNS: [&str; 7] = [
     "trials",
 ];
 /// The settings of a run's report that decide what an incident costs.
-const SETTINGS: [&str; 16] = [
+const SETTINGS: [&str; 17] = [
     "nodes",
     "controllers",
     "racks",
@@ -55,6 +55,7 @@ const SETTINGS: [&str; 16] = [
     "session timeout",
     "replica.lag.time.max",
     "client",
+    "client config",
     "acks",
     "idempotent",
     "app",
@@ -133,6 +134,12 @@ impl Report<'_> {
             ),
         ] {
             command.extend(value.map(|value| format!(" --{option} {value}")));
+        }
+        if let Some(path) = &manifest.baseline_path {
+            command += &format!(" --baseline {}", shell_quote(&path.to_string_lossy()));
+        }
+        if !manifest.reruns {
+            command += " --no-reruns";
         }
         command
     }

@@ -41,13 +41,32 @@ impl Report<'_> {
             self.options,
             services,
         )
+        .map(|text| self.with_warning(text))
     }
 
     /// Returns the verified changes as Kafka properties.
     pub fn properties(&self) -> Option<String> {
         let changes = &self.result.changes;
-        (self.is_kafka() && !changes.is_empty())
-            .then(|| change::properties(changes, &self.manifest.overrides, self.options))
+        (self.is_kafka() && !changes.is_empty()).then(|| {
+            self.with_warning(change::properties(
+                changes,
+                &self.manifest.overrides,
+                self.options,
+            ))
+        })
+    }
+
+    /// Adds a comment if the changes were verified only one by one.
+    fn with_warning(&self, text: String) -> String {
+        let incidents = self.result.incidents.iter();
+        let mut combined =
+            incidents.filter_map(|it| it.recommendation.as_ref()?.with_all_changes.as_ref());
+        match self.result.is_complete && combined.all(|it| it.status == Status::Survived) {
+            true => text,
+            false => format!(
+                "# These changes were not shown to work together; see the audit's report.\n{text}"
+            ),
+        }
     }
 
     fn is_kafka(&self) -> bool {
@@ -90,7 +109,7 @@ impl Report<'_> {
         let mut rows = vec![("before".to_owned(), &incident.summary)];
         let mut notes = Vec::new();
         for (attempt, number) in advice.attempts.iter().zip(1..) {
-            let label = match advice.verified && number == advice.attempts.len() {
+            let label = match attempt.summary.status == Status::Survived {
                 true => "after".to_owned(),
                 false => format!("attempt {number}"),
             };
@@ -111,6 +130,16 @@ impl Report<'_> {
                     summary.explanation()
                 ));
             }
+        }
+        if let Some(last) = advice
+            .attempts
+            .last()
+            .filter(|_| advice.cost.is_some() && !advice.verified)
+        {
+            notes.push(format!(
+                "It survived with {}, but that breaks broker-crash.",
+                self.describe(&last.changes)
+            ));
         }
         notes.extend(advice.cost.as_ref().map(cost));
         notes.extend(
@@ -165,7 +194,10 @@ fn cost([before, after]: &[Summary; 2]) -> String {
     let problem = match after.status == before.status {
         true => String::new(),
         false if after.status == Status::Survived => String::new(),
-        false => format!(" That incident no longer passes: {}.", after.explanation()),
+        false => format!(
+            " The broker crash no longer passes: {}.",
+            after.explanation()
+        ),
     };
     format!(
         "Cost, in {}: median latency {}, p99 {}, producer downtime in a broker crash {}.{problem}",
