@@ -33,7 +33,7 @@ fn with_status<'a>(audit: &'a Value, status: &str) -> Vec<&'a str> {
 #[test]
 fn the_recommended_changes_make_the_whole_audit_pass() {
     let sandbox = Sandbox::new();
-    let first = audit(&sandbox, &format!("{SIMULATED} --out first"), 1);
+    let first = audit(&sandbox, &format!("{SIMULATED} --seed 2 --out first"), 1);
     assert_eq!(
         with_status(&first, "failed"),
         ["lagging-followers", "power-outage"]
@@ -60,7 +60,11 @@ fn the_recommended_changes_make_the_whole_audit_pass() {
     assert!(read("audit.html").contains(&format!("href=\"{evidence}\"")));
     assert_eq!(read(evidence), read("power-outage/report.html"));
 
-    let fixed = audit(&sandbox, &format!("{SIMULATED} --elr --flush batch"), 0);
+    let fixed = audit(
+        &sandbox,
+        &format!("{SIMULATED} --seed 2 --elr --flush batch"),
+        0,
+    );
     assert_eq!(with_status(&fixed, "survived").len(), 11);
 }
 
