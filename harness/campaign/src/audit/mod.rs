@@ -1,7 +1,7 @@
 //! Runs a catalog of incidents against one setup, and verifies a configuration change for each
 //! incident that it does not survive.
 //!
-//! [`evaluate`](result::evaluate) derives the result, and the trials that it still lacks, from the
+//! `result::evaluate` derives the result, and the trials that it still lacks, from the
 //! run log alone. An audit runs those trials until none is missing, so resuming needs no other state.
 
 mod baseline;
