@@ -88,6 +88,25 @@ fn a_command_that_hangs_or_has_no_effect_is_healed_and_is_not_a_fault() {
 }
 
 #[test]
+fn the_guard_waits_for_a_fault_that_takes_effect_after_its_command_has_exited() {
+    let cluster = Cluster::start();
+    let wait = "while kill -0 $PPID; do sleep 0.05; done; sleep 0.5";
+    let kill = format!("echo effect >>ran; {} {{id}} KILL", cluster.script());
+    // A new session, so that the command's process group ends at once.
+    write_file(
+        &cluster,
+        &format!("setsid -f sh -c \\\"{wait}; {kill}\\\""),
+        "",
+    );
+    let run = cluster.spawn("delayed", OPTIONS);
+    run.wait_for("the command", || commands_run(&cluster) == "inject");
+    drop(run);
+    let state = cluster.path().join("state");
+    eventually("the guard", || processes_mentioning(&state).is_empty());
+    assert_eq!(commands_run(&cluster), "inject effect heal");
+}
+
+#[test]
 fn a_fault_is_healed_after_sigkill_even_if_the_guard_dies_too() {
     let cluster = Cluster::start();
     // The kill comes only after the run has died, so a guard that healed at once would miss it.
