@@ -50,7 +50,7 @@ pub(crate) struct FaultCoverage {
     pub longest_fault_ms: u64,
     pub leader_changes: u64,
     pub isr_shrinks: u64,
-    pub departures: u64,
+    pub changes_under_load: u64,
 }
 
 impl FaultCoverage {
@@ -63,7 +63,7 @@ impl FaultCoverage {
             longest_fault_ms: durations.max().unwrap_or(0) / 1_000_000,
             leader_changes: measures.leader_changes,
             isr_shrinks: measures.isr_shrinks,
-            departures: measures.departures,
+            changes_under_load: measures.changes_under_load,
         }
     }
 
@@ -83,8 +83,8 @@ impl FaultCoverage {
     pub(crate) fn missed_goal(self, header: Option<&Header>) -> Option<String> {
         let goal = FaultGoal::deserialize(header?.extra.get(HEADER_FIELD)?).ok()?;
         if goal.requires == Requirement::Change {
-            return (self.leader_changes + self.isr_shrinks + self.departures == 0).then(|| {
-                "no broker left and no leader or ISR changed, so fault tolerance was not tested. Restart or upgrade brokers while plimsoll watches, or run with --faults none for a baseline".to_owned()
+            return (self.changes_under_load == 0).then(|| {
+                "no broker left and no leader or ISR changed while the clients ran, so fault tolerance was not tested. Restart or upgrade brokers while plimsoll watches, or run with --faults none for a baseline".to_owned()
             });
         }
         let longer = format!(

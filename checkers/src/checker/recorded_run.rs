@@ -52,7 +52,7 @@ pub(super) fn apply(verdict: &mut ModelVerdict, history: &History) {
         longest_fault_ms: durations.max().unwrap_or(0) / 1_000_000,
         leader_changes: cluster.leader_changes,
         isr_shrinks: cluster.isr_shrinks,
-        departures: cluster.departures,
+        changes_under_load: cluster.changes_under_load,
     };
     let reason = faults_incomplete(history)
         .or_else(|| stopped(history))

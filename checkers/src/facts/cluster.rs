@@ -16,8 +16,8 @@ pub(crate) struct Cluster {
     /// The number of leader changes over all partitions.
     pub leader_changes: u64,
     pub isr_shrinks: u64,
-    /// Times that a broker left the cluster's metadata.
-    pub departures: u64,
+    /// Leader changes, ISR shrinks and departures of brokers before the clients stopped.
+    pub changes_under_load: u64,
 }
 
 impl Cluster {
@@ -63,6 +63,7 @@ struct PartitionState {
 /// Builds a [`Cluster`] incrementally.
 #[derive(Debug, Default)]
 pub(crate) struct ClusterTracker {
+    have_clients_stopped: bool,
     pub cluster: Cluster,
     newest: BTreeMap<String, PartitionState>,
 }
@@ -70,13 +71,24 @@ pub(crate) struct ClusterTracker {
 impl ClusterTracker {
     /// Processes one nemesis operation.
     pub(crate) fn observe(&mut self, op: &Op) {
-        if op.f == "member" {
-            let change = nemesis_value(op).and_then(|fields| fields.get("change"));
-            self.cluster.departures += u64::from(change.is_some_and(|change| change == "left"));
+        let has = |name, value: &str| {
+            nemesis_value(op)
+                .and_then(|it| it.get(name))
+                .is_some_and(|it| it == value)
+        };
+        let total = |cluster: &Cluster| cluster.leader_changes + cluster.isr_shrinks;
+        let before = total(&self.cluster);
+        self.have_clients_stopped |= op.f == "phase" && has("name", "heal");
+        if op.f == "observe" {
+            self.observe_partitions(op);
         }
-        if op.f != "observe" {
-            return;
+        if !self.have_clients_stopped {
+            let has_left = op.f == "member" && has("change", "left");
+            self.cluster.changes_under_load += total(&self.cluster) - before + u64::from(has_left);
         }
+    }
+
+    fn observe_partitions(&mut self, op: &Op) {
         let partitions = nemesis_value(op)
             .and_then(|fields| fields.get("partitions"))
             .and_then(Json::as_array);
@@ -119,5 +131,24 @@ impl ClusterTracker {
             let shrank = before.is_some_and(|before| isr.len() < before);
             self.cluster.isr_shrinks += u64::from(shrank);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::history::{OpType, Process, Value};
+
+    #[test]
+    fn only_a_change_before_the_clients_stop_counts_as_under_load() {
+        let op = |f, value| Op::new(Process::Nemesis, OpType::Info, f, Value::Other(value));
+        let left = op("member", json!({"change": "left"}));
+        let mut tracker = ClusterTracker::default();
+        for op in [&left, &op("phase", json!({"name": "heal"})), &left] {
+            tracker.observe(op);
+        }
+        assert_eq!(tracker.cluster.changes_under_load, 1);
     }
 }

@@ -90,9 +90,9 @@ pub struct Measures {
     pub final_read_incomplete: bool,
     /// Observed ISR shrinks.
     pub isr_shrinks: u64,
-    /// Times that a broker left a cluster which the harness did not start.
+    /// Leader changes, ISR shrinks and departures of brokers before the clients stopped.
     #[serde(skip)]
-    pub departures: u64,
+    pub changes_under_load: u64,
     /// Acknowledgments that arrived while a fault was active.
     pub acks_in_fault_windows: u64,
     /// The total write downtime of the worst partition, in milliseconds.
@@ -120,7 +120,7 @@ pub(crate) fn measure(facts: &Facts<'_>) -> Measures {
     measures.leaders_observed = cluster.has_leaders();
     measures.final_read_incomplete = final_read_incomplete(facts, &measures);
     measures.isr_shrinks = cluster.isr_shrinks;
-    measures.departures = cluster.departures;
+    measures.changes_under_load = cluster.changes_under_load;
     measures.faults = facts.windows.len() as u64;
     measures.settled = facts.settled.as_ref().map(|settled| settled.settled);
     measures.worst_realtime_lag = realtime_lag::worst(facts.history);

@@ -74,6 +74,6 @@ fn exercised(indexed: &HistoryIndex<'_>) -> FaultCoverage {
         longest_fault_ms: durations.max().unwrap_or(0) / 1_000_000,
         leader_changes: indexed.cluster.leader_changes,
         isr_shrinks: indexed.cluster.isr_shrinks,
-        departures: 0,
+        changes_under_load: 0,
     }
 }

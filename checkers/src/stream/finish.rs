@@ -110,7 +110,7 @@ impl LogStream {
             leaders_observed: self.cluster.tracker.cluster.has_leaders(),
             leader_changes: self.cluster.tracker.cluster.leader_changes,
             isr_shrinks: self.cluster.tracker.cluster.isr_shrinks,
-            departures: self.cluster.tracker.cluster.departures,
+            changes_under_load: self.cluster.tracker.cluster.changes_under_load,
             settled: self.cluster.settled.map(|(_, settled)| settled),
             unavailable_ms: availability.writes.worst_ms,
             unavailable: availability,
