@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
 use clap::Args;
+use nix::sys::signal::{SigSet, Signal};
 use plimsoll_campaign::index;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::UsageError;
@@ -66,5 +67,10 @@ pub fn indexed_at<T>(dir: Option<&Path>, out: &Path, command: impl FnOnce() -> T
 /// Runs one test and adds it to the index.
 pub fn test(overrides: &Overrides) -> anyhow::Result<Exit> {
     let config = TestConfig::resolve(overrides)?;
-    indexed(&config.options.out, || run::test(&config))
+    indexed(&config.options.out, || {
+        let result = run::test(&config);
+        // A repeated Ctrl-C must not replace the run's exit code. The process exits after the update.
+        let _ = SigSet::from_iter([Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP]).thread_block();
+        result
+    })
 }
