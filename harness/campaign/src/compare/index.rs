@@ -7,6 +7,7 @@ use plimsoll_report::index::Entry;
 use serde::Deserialize;
 
 use super::manifest::CompareManifest;
+use super::result::{self, RunCounts};
 use crate::engine::Manifest;
 use crate::index::{first_existing, outcome, read_json, system_names};
 
@@ -14,33 +15,7 @@ use crate::index::{first_existing, outcome, read_json, system_names};
 struct StoredReport {
     recommendation: String,
     failures: Vec<String>,
-    cells: Vec<StoredCell>,
-}
-
-#[derive(Deserialize)]
-struct StoredCell {
-    runs: u64,
-    invalid: u64,
-    unknown: u64,
-}
-
-impl StoredReport {
-    /// Mirrors `ComparisonResult::exit`.
-    fn exit(&self) -> Exit {
-        if self.cells.iter().any(|cell| cell.invalid > 0) {
-            Exit::Violation
-        } else if !self.failures.is_empty() {
-            Exit::HarnessFailure
-        } else if self
-            .cells
-            .iter()
-            .any(|cell| cell.unknown > 0 || cell.runs == 0)
-        {
-            Exit::Unknown
-        } else {
-            Exit::Valid
-        }
-    }
+    cells: Vec<RunCounts>,
 }
 
 pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
@@ -49,7 +24,9 @@ pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     }
     let mut manifest = CompareManifest::read(dir)?;
     let report = read_json::<StoredReport>(&dir.join("compare.json"))?;
-    let exit = report.as_ref().map_or(Exit::Unknown, StoredReport::exit);
+    let exit = report.as_ref().map_or(Exit::Unknown, |it| {
+        result::exit(&it.cells, &it.failures, &manifest)
+    });
     let systems = manifest.matrix.values("system");
     let default = systems.is_empty().then_some(None);
     let system = system_names(systems.iter().map(|it| Some(it.as_str())).chain(default));

@@ -56,20 +56,35 @@ impl ComparisonResult {
         }
     }
 
-    /// Returns the exit code. A violation takes precedence, and permitted loss is not a failure.
+    /// Returns the exit code.
     pub fn exit(&self) -> Exit {
-        if self.cells.iter().any(|cell| cell.invalid > 0) {
-            Exit::Violation
-        } else if !self.failures.is_empty() {
-            Exit::HarnessFailure
-        } else if self
-            .cells
-            .iter()
-            .any(|cell| cell.unknown > 0 || cell.runs == 0)
-        {
-            Exit::Unknown
-        } else {
-            Exit::Valid.unless_incomplete(&self.manifest.header.incomplete_shards)
-        }
+        let cells = self.cells.iter();
+        let counts = cells.map(|cell| RunCounts {
+            runs: cell.runs,
+            invalid: cell.invalid,
+            unknown: cell.unknown,
+        });
+        exit(&Vec::from_iter(counts), &self.failures, &self.manifest)
+    }
+}
+
+/// The runs of one configuration, by verdict.
+#[derive(serde::Deserialize)]
+pub struct RunCounts {
+    runs: u64,
+    invalid: u64,
+    unknown: u64,
+}
+
+/// Returns a comparison's exit code. A violation takes precedence, and permitted loss is not a failure.
+pub fn exit(cells: &[RunCounts], failures: &[String], manifest: &CompareManifest) -> Exit {
+    if cells.iter().any(|cell| cell.invalid > 0) {
+        Exit::Violation
+    } else if !failures.is_empty() {
+        Exit::HarnessFailure
+    } else if cells.iter().any(|cell| cell.unknown > 0 || cell.runs == 0) {
+        Exit::Unknown
+    } else {
+        Exit::Valid.unless_incomplete(&manifest.header.incomplete_shards)
     }
 }
