@@ -3,7 +3,7 @@
 #   - uses: OWNER/plimsoll@v1
 #     with:
 #       system: broker.toml     # describes how to start your broker (docs/reference/systems.md)
-#       time-limit: 20m
+#       time-budget: 20m
 #
 name: plimsoll soak
 description: Run a Kafka-compatible broker under faults and fail if it violates a guarantee
@@ -21,7 +21,7 @@ inputs:
   faults:
     description: Comma-separated fault kinds
     default: kill,pause,partition
-  time-limit:
+  time-budget:
     description: No new run starts after this duration
     default: 10m
   out:
@@ -53,6 +53,6 @@ runs:
         SYSTEM: ${{ inputs.system }}
         SUITE: ${{ inputs.suite }}
         FAULTS: ${{ inputs.faults }}
-        TIME_LIMIT: ${{ inputs.time-limit }}
+        TIME_BUDGET: ${{ inputs.time-budget }}
         OUT: ${{ inputs.out }}
       run: bash "$GITHUB_ACTION_PATH/contrib/github/soak.sh"

@@ -6,7 +6,7 @@ on:
     - cron: "17 1 * * *"
   workflow_dispatch:
     inputs:
-      time-limit:
+      time-budget:
         description: "How long to run (90m, 4h)"
         default: "4h"
       suite:
@@ -26,7 +26,7 @@ jobs:
     # Exceeds the soak's time limit, so that the soak can write its summary.
     timeout-minutes: 350
     env:
-      TIME_LIMIT: ${{ inputs.time-limit || '4h' }}
+      TIME_BUDGET: ${{ inputs.time-budget || '4h' }}
       SUITE: ${{ inputs.suite }}
     steps:
       - uses: actions/checkout@v4
@@ -55,7 +55,7 @@ jobs:
         run: |
           # Exit codes: 1 violation, 2 inconclusive, 3 harness failure, 4 missed canary.
           target/release/plimsoll soak ${SUITE:+"$SUITE"} \
-            --time-limit "$TIME_LIMIT" --max-disk 2GB --out soak
+            --time-budget "$TIME_BUDGET" --max-disk 2GB --out soak
       - name: Summary
         if: always()
         run: |

@@ -3,17 +3,15 @@
 
 use std::path::Path;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use anyhow::ensure;
 use clap::Args;
 use plimsoll_campaign::engine::{Pool, interrupt_flag, run_child};
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::Overrides;
 use plimsoll_report::numbers::measured;
+use plimsoll_spec::options::{Overrides, Setting};
 
 const APPLICATION: &str = include_str!("../../examples/consumer-app.py");
-const RUN_TIMEOUT: Duration = Duration::from_secs(900);
 const REQUIRED_PERCENT: u64 = 95;
 
 /// Arguments of `plimsoll-bench app`.
@@ -35,11 +33,11 @@ pub fn run(args: &AppArgs, dir: &Path) -> anyhow::Result<Exit> {
     let script = dir.join("consumer-app.py");
     std::fs::write(&script, APPLICATION)?;
     let app = format!("{} {script:?} commit-first", args.python);
-    let options = Overrides::from_iter([("workload", "app"), ("app", &app)]);
+    let options = Overrides::default().with(Setting::App(app.clone()));
     let interrupted = interrupt_flag("app")?;
     let run_seed = |seed: &u64| {
-        let options = options.clone().with("seed", seed);
-        let run = run_child::<()>(&options, dir, Some(RUN_TIMEOUT), &interrupted);
+        let options = options.clone().with(Setting::Seed(*seed));
+        let run = run_child::<()>(&options, dir, &interrupted);
         let verdict = run.verdict.map_err(anyhow::Error::msg)?;
         let (lost, reason) = (
             measured(verdict.totals.lost_acked),

@@ -2,17 +2,16 @@
 
 use std::iter::Sum;
 use std::path::Path;
-use std::sync::Arc;
+
 use std::time::Duration;
 
 use anyhow::Context;
 use nix::time::ClockId;
 use nix::unistd::Pid;
-use plimsoll_engine::system::{Layout, MachineSetup, NodeSet, System};
+use plimsoll_clusters::ResolvedSystem;
+use plimsoll_engine::system::{Layout, MachineSetup, NodeSet};
 use plimsoll_nemesis::disk::DiskConfig;
-use plimsoll_plan::run::find;
-use plimsoll_plan::settings::Overrides;
-use plimsoll_plan::test_config::TestConfig;
+use plimsoll_spec::options::Options;
 use plimsoll_systems::{ClusterSettings, Proxy, Template};
 
 use crate::args::ComparisonArgs;
@@ -50,13 +49,12 @@ impl Cluster {
     /// Prepares the nodes of `system`. [`NodeSet::start_all`] starts them.
     pub fn new(system: &str, comparison: &ComparisonArgs, dir: &Path) -> anyhow::Result<Cluster> {
         let brokers = comparison.nodes;
-        let overrides =
-            Overrides::from_iter([("where", "local"), ("faults", "none"), ("system", system)])
-                .with("nodes", brokers)
-                .with("replication-factor", brokers);
-        let mut config = TestConfig::resolve(&overrides)?;
-        config.options.kafka_home.clone_from(&comparison.kafka_home);
-        let mut resolved = find(&config.options)?;
+        let options = Options {
+            system: plimsoll_systems::SystemChoice::parse(system).map_err(anyhow::Error::msg)?,
+            kafka_home: comparison.kafka_home.clone(),
+            ..Options::default()
+        };
+        let mut resolved = ResolvedSystem::find(&options, None)?;
         if resolved.description.needs_kafka {
             let command = &mut resolved.description.program.command;
             command.retain(|arg| !arg.starts_with("-X"));
@@ -81,11 +79,10 @@ impl Cluster {
             seed: 1,
             version: resolved.version.clone(),
         };
-        let system: Arc<dyn System> =
-            Arc::new(resolved.instantiate(&layout, &settings, dir.to_path_buf()));
+        let system = resolved.instantiate(&layout, &settings, dir.to_path_buf());
         Ok(Cluster {
             name: system.describe(),
-            kafka_version: config.options.system.kafka_version().to_owned(),
+            kafka_version: options.system.kafka_version().to_owned(),
             client_port: ports.client,
             nodes: NodeSet::new(&system, &layout, None, dir)?,
             layout,

@@ -11,7 +11,7 @@ use clap::Args;
 use plimsoll_campaign::engine::run_child;
 use plimsoll_campaign::index;
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::Overrides;
+use plimsoll_spec::options::Overrides;
 
 use crate::rounds::median;
 
@@ -70,8 +70,8 @@ pub fn run(args: &IndexArgs, dir: &Path) -> anyhow::Result<Exit> {
 /// Simulates one run and returns its directory.
 fn sample(dir: &Path, acks: &str) -> anyhow::Result<PathBuf> {
     let out = dir.join(format!("acks-{acks}"));
-    let options = Overrides::from_iter([("simulate", "true"), ("seed", "3"), ("acks", acks)]);
-    let run = run_child::<()>(&options, &out, None, &AtomicBool::new(false));
+    let options = format!("simulate seed=3 acks={acks}").parse::<Overrides>()?;
+    let run = run_child::<()>(&options, &out, &AtomicBool::new(false));
     run.verdict.map_err(anyhow::Error::msg)?;
     Ok(out.join("latest"))
 }

@@ -30,7 +30,7 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_nemesis::lab;
 
 /// The `plimsoll` subcommands that the benchmarks run in child processes.
-const FORWARDED_COMMANDS: [&str; 3] = ["broker", "disk-server", "test"];
+const FORWARDED_COMMANDS: [&str; 3] = ["broker", "disk-server", plimsoll_run::JOB_COMMAND];
 
 /// Benchmarks for plimsoll developers. Use a release build on an idle machine
 #[derive(Debug, Parser)]
@@ -62,7 +62,7 @@ fn main() -> ExitCode {
     if lab::stage() != lab::Stage::Launcher
         || FORWARDED_COMMANDS.iter().any(|command| name == *command)
     {
-        return plimsoll::main();
+        return plimsoll::Test::default().main();
     }
     run()
         .unwrap_or_else(|error| plimsoll::report_error(&error))
@@ -71,7 +71,7 @@ fn main() -> ExitCode {
 
 fn run() -> anyhow::Result<Exit> {
     let command = Command::try_parse()?;
-    plimsoll_plan::descriptors::raise_limit();
+    plimsoll_clusters::descriptors::raise_limit();
     let dir = tempfile::TempDir::with_prefix("plimsoll-bench-")
         .context("creating a temporary directory")?;
     match command {

@@ -112,7 +112,7 @@ impl FaultCoverage {
             format!("Run with {longer}")
         } else {
             format!(
-                "Check that a majority of the voting nodes remains without the leader. If the report marks the timers as assumed, set --session-timeout and --replica-lag-time-max. Otherwise run with {longer}"
+                "Check that a majority of the voting nodes remains without the leader. If the report marks the timers as assumed, set `broker-session-timeout` and `replica-lag-time-max`. Otherwise run with {longer}"
             )
         };
         let (longest, expected) = (seconds(self.longest_fault_ms), seconds(goal.detection_ms));

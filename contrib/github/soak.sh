@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the soak test for action.yml, using SUITE or a suite generated from SYSTEM and FAULTS.
-# Also reads TIME_LIMIT and OUT. Works outside GitHub Actions too.
+# Also reads TIME_BUDGET and OUT. Works outside GitHub Actions too.
 set -uo pipefail
 plimsoll=${PLIMSOLL:-${GITHUB_ACTION_PATH:-.}/target/release/plimsoll}
 out=${OUT:-plimsoll-results}
@@ -18,7 +18,7 @@ if [ -z "$suite" ]; then
   printf "title = 'From the action'\n[[run]]\nname = 'soak'\n[run.test]\nsystem = '%s'\nfaults = '%s'\n" \
     "$system" "$faults" >"$suite"
 fi
-"$plimsoll" soak "$suite" --time-limit "${TIME_LIMIT:-10m}" --out "$out"
+"$plimsoll" soak "$suite" --time-budget "${TIME_BUDGET:-10m}" --out "$out"
 code=$?
 if [ -e "$out/latest/summary.md" ]; then
   cat "$out/latest/summary.md" >>"${GITHUB_STEP_SUMMARY:-/dev/null}"

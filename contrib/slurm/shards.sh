@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs `explore`, `soak` or `compare` as a job array with one shard per task, and merges the results:
 #
-#   id=$(sbatch --parsable shards.sh explore --faults all --fault-interval 2 --time-budget 8h)
+#   id=$(sbatch --parsable shards.sh explore --faults process,network --fault-interval 2 --time-budget 8h)
 #   sbatch --dependency=afterany:"$id" --wrap "plimsoll merge shards-$id/* --out results"
 #
 # Every node needs plimsoll on its PATH and access to the working directory. The array's job ID is

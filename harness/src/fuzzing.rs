@@ -4,11 +4,11 @@ use bytes::{BufMut, Bytes, BytesMut};
 use std::sync::LazyLock;
 
 use plimsoll_campaign::fuzzing::{parse_search_manifest, parse_soak_log, parse_suite};
+use plimsoll_clusters::evidence::read_batches;
 use plimsoll_engine::run_dir::parse_manifest;
 use plimsoll_engine::session::NodeReport;
-use plimsoll_plan::evidence::read_batches;
-use plimsoll_plan::scenario::Scenario;
 use plimsoll_report::evidence::DiskEvidence;
+use plimsoll_spec::scenario::Scenario;
 use plimsoll_systems::{Description, parse_docker_inspect};
 use plimsoll_workloads::clients::groups::{CoordinatorKey, GroupRequest};
 use plimsoll_workloads::clients::kafka;

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use clap::Args;
 use plimsoll_broker::core::bugs::{Bug, BugInfo};
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::Format;
+use plimsoll_spec::options::Format;
 
 /// Arguments of `plimsoll zoo`.
 #[derive(Debug, Args)]

@@ -3,20 +3,20 @@
 use plimsoll_campaign::engine::Pool;
 use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::run::simulated::Outcome;
+use plimsoll_run::simulated::Outcome;
 
 use super::runner::{Runner, prepare_search};
 
 /// Covers the default faults, network impairments, machine faults and producer retries.
 const SIMULATED_OPTIONS: [&str; 4] = [
     "",
-    "--faults all --fault-interval 1",
+    "--faults process,network --fault-interval 1",
     "--faults kill,partition,machine --fault-interval 1 --flush batch",
     "--idempotent --retries 20 --fault-target leader --fault-interval 1",
 ];
 const REAL_OPTIONS: [&str; 2] = [
     "--time-limit 20 --fault-interval 3",
-    "--faults all --time-limit 20 --fault-interval 3",
+    "--faults process,network --time-limit 20 --fault-interval 3",
 ];
 
 /// The results of one command with the seeds from 1 to `last_seed`.

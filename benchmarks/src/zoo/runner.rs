@@ -3,14 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use plimsoll_campaign::engine::{Pool, default_jobs, interrupt_flag, run_child};
 use plimsoll_campaign::explore::{Search, Strategy};
 use plimsoll_checkers::StoredVerdict;
-use plimsoll_plan::settings::Overrides;
-
-const REAL_RUN_TIMEOUT: Duration = Duration::from_secs(600);
+use plimsoll_spec::options::{Overrides, Setting};
 
 /// The output directory and interrupt flag that all runs share.
 pub struct Runner {
@@ -38,13 +35,8 @@ impl Runner {
 
     /// Runs `plimsoll test` on real processes. Fails if the run produces no verdict.
     pub fn run_real(&self, options: &str, seed: u64) -> anyhow::Result<StoredVerdict> {
-        let overrides = parse_options(options)?.with("seed", seed);
-        let run = run_child(
-            &overrides,
-            &self.out,
-            Some(REAL_RUN_TIMEOUT),
-            &self.interrupted,
-        );
+        let overrides = parse_options(options)?.with(Setting::Seed(seed));
+        let run = run_child(&overrides, &self.out, &self.interrupted);
         run.verdict.map_err(anyhow::Error::msg)
     }
 }
@@ -54,14 +46,21 @@ impl Runner {
 pub fn prepare_search(options: &str, strategy: Option<Strategy>) -> anyhow::Result<Search> {
     let (options, default) = match options.split_once("--search ") {
         Some((options, name)) => (options, name.parse().map_err(anyhow::Error::msg)?),
-        None => (options, Strategy::Aimed),
+        None => (options, Strategy::Triggered),
     };
     Search::new(&parse_options(options)?, strategy.unwrap_or(default))
 }
 
+/// Parses the flags of a command in the zoo's tables. No value contains a space.
 fn parse_options(options: &str) -> anyhow::Result<Overrides> {
-    let args: Vec<_> = options.split_whitespace().map(str::to_owned).collect();
-    Ok(Overrides::from_args(&args)?)
+    let flags = format!(" {options}").replace(" --set ", " --");
+    let settings = flags
+        .split(" --")
+        .map(str::trim)
+        .filter(|it| !it.is_empty());
+    settings
+        .map(|it| it.replacen(' ', "=", 1).parse().map_err(anyhow::Error::msg))
+        .collect()
 }
 
 #[cfg(test)]

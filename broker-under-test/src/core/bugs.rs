@@ -251,7 +251,7 @@ impl Bug {
                 source: "KIP-279",
                 anomalies: &["divergent-replicas", "lost-write"],
                 explore_options: Some(
-                    "--nodes 2 --replication-factor 2 --partitions 8 --min-insync 1 --acks 1 --unclean-elections --faults kill,partition --fault-target leader --fault-plane replication --fault-interval 1",
+                    "--nodes 2 --replication-factor 2 --partitions 8 --min-insync 1 --acks 1 --unclean-elections --faults kill,partition --fault-target leader --set fault-plane=replication --fault-interval 1",
                 ),
                 seed: 8,
                 test_options: None,
@@ -277,11 +277,11 @@ impl Bug {
                 source: "Dynamo's sloppy quorum, mistaken for a strict one",
                 anomalies: &["stale-read"],
                 explore_options: Some(
-                    "--workload register --mode quorum --clients pinned --faults partition",
+                    "--workload register --mode quorum --set client-placement=pinned --faults partition",
                 ),
                 seed: 1,
                 test_options: Some(
-                    "--workload register --mode quorum --clients pinned --faults partition --fault-target leader --rate 60 --time-limit 15 --fault-interval 3",
+                    "--workload register --mode quorum --set client-placement=pinned --faults partition --fault-target leader --rate 60 --time-limit 15 --fault-interval 3",
                 ),
                 undetected_reason: None,
             },
@@ -317,11 +317,11 @@ impl Bug {
                 source: "Jepsen: Redis (2013)",
                 anomalies: &["stale-read", "lost-write"],
                 explore_options: Some(
-                    "--workload register --mode isr --clients pinned --faults partition",
+                    "--workload register --mode isr --set client-placement=pinned --faults partition",
                 ),
                 seed: 1,
                 test_options: Some(
-                    "--workload register --mode isr --clients pinned --faults partition --fault-target leader --time-limit 15 --fault-interval 3",
+                    "--workload register --mode isr --set client-placement=pinned --faults partition --fault-target leader --time-limit 15 --fault-interval 3",
                 ),
                 undetected_reason: None,
             },
@@ -332,11 +332,11 @@ impl Bug {
                 source: "consul #54, etcd #20418",
                 anomalies: &["stale-read"],
                 explore_options: Some(
-                    "--workload register --mode raft --clients pinned --faults pause,partition --fault-target leader",
+                    "--workload register --mode raft --set client-placement=pinned --faults pause,partition --fault-target leader",
                 ),
                 seed: 12,
                 test_options: Some(
-                    "--workload register --mode raft --clients pinned --faults pause,partition --fault-target leader --partitions 1 --rate 100 --concurrency 120 --time-limit 20 --fault-interval 1",
+                    "--workload register --mode raft --set client-placement=pinned --faults pause,partition --fault-target leader --partitions 1 --rate 100 --set concurrency=120 --time-limit 20 --fault-interval 1",
                 ),
                 undetected_reason: None,
             },
@@ -348,7 +348,7 @@ impl Bug {
                 explore_options: Some("--workload register --mode quorum --faults partition"),
                 seed: 2,
                 test_options: Some(
-                    "--workload register --mode quorum --clients pinned --faults partition --fault-target leader --time-limit 15 --fault-interval 3",
+                    "--workload register --mode quorum --set client-placement=pinned --faults partition --fault-target leader --time-limit 15 --fault-interval 3",
                 ),
                 undetected_reason: None,
             },
@@ -359,11 +359,11 @@ impl Bug {
                 source: "MySQL semisynchronous replication",
                 anomalies: &["lost-write", "stale-read"],
                 explore_options: Some(
-                    "--workload register --mode primary-sync --clients pinned --faults kill,partition",
+                    "--workload register --mode primary-sync --set client-placement=pinned --faults kill,partition",
                 ),
                 seed: 1,
                 test_options: Some(
-                    "--workload register --mode primary-sync --clients pinned --faults partition --fault-target leader --time-limit 20 --fault-interval 2",
+                    "--workload register --mode primary-sync --set client-placement=pinned --faults partition --fault-target leader --time-limit 20 --fault-interval 2",
                 ),
                 undetected_reason: None,
             },
@@ -376,7 +376,7 @@ impl Bug {
                 explore_options: Some("--workload register --mode quorum --faults partition"),
                 seed: 1,
                 test_options: Some(
-                    "--workload register --mode quorum --clients pinned --faults partition --fault-target leader --time-limit 15 --fault-interval 3",
+                    "--workload register --mode quorum --set client-placement=pinned --faults partition --fault-target leader --time-limit 15 --fault-interval 3",
                 ),
                 undetected_reason: None,
             },
@@ -546,7 +546,7 @@ impl Bug {
                 source: "common Raft mistake",
                 anomalies: &["two-leaders", "divergent-replicas", "lost-write"],
                 explore_options: Some(
-                    "--session-timeout 400ms --faults partition --fault-target controller",
+                    "--set broker-session-timeout=400ms --faults partition --fault-target controller",
                 ),
                 seed: 2,
                 test_options: None,
@@ -595,7 +595,7 @@ impl Bug {
                 source: "KAFKA-7164",
                 anomalies: &["divergent-replicas"],
                 explore_options: Some(
-                    "--replication-factor 2 --min-insync 1 --acks 1 --unclean-elections --faults power,partition --fault-plane controller --fault-interval 1 --search guided",
+                    "--replication-factor 2 --min-insync 1 --acks 1 --unclean-elections --faults power,partition --set fault-plane=controller --fault-interval 1 --search guided",
                 ),
                 seed: 109,
                 test_options: None,

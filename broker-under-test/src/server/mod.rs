@@ -45,8 +45,8 @@ use tokio::net::{TcpListener, TcpSocket};
 use tokio::runtime::{Handle, Runtime};
 use tokio::signal::unix::{SignalKind, signal};
 
-pub use self::args::BrokerArgs;
 use self::args::Settings;
+pub use self::args::{BrokerArgs, Flush, Role};
 use self::core_handle::CoreHandle;
 use self::core_loop::CoreExit;
 use self::limits::{Limits, Plane};

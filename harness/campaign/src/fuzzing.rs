@@ -6,7 +6,11 @@ use crate::soak::{Record, Suite};
 
 /// Parses a soak suite.
 pub fn parse_suite(bytes: &[u8]) {
-    drop(Suite::parse("suite", &String::from_utf8_lossy(bytes)));
+    drop(Suite::parse(
+        "suite",
+        &String::from_utf8_lossy(bytes),
+        &Default::default(),
+    ));
 }
 
 /// Parses the contents of `soak.jsonl`.

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::bail;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::{UsageError, usage_error};
-use plimsoll_plan::settings::Format;
+use plimsoll_spec::options::Format;
 
 use crate::engine::Manifest;
 use crate::{compare, explore, soak};

@@ -1,5 +1,6 @@
-//! Enters the lab by re-executing the current command line inside its namespaces.
+//! Enters the lab by starting the executable again inside its namespaces.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -33,23 +34,23 @@ pub fn own_exe() -> anyhow::Result<PathBuf> {
 /// # Errors
 /// If `work` fails, the lab cannot be created, or the child's exit code is unknown.
 pub fn in_lab(work: impl FnOnce() -> anyhow::Result<Exit>) -> anyhow::Result<Exit> {
-    in_lab_with(&Forwards::default(), work)
+    match stage() {
+        Stage::Runner => work(),
+        _ => launch(
+            &Vec::from_iter(std::env::args_os().skip(1)),
+            &Forwards::default(),
+        ),
+    }
 }
 
-/// Like [`in_lab`], and relays the connections that [`Forwards::listen_in`] accepts to the host.
+/// Runs the executable with `args` in a new lab, and relays the connections that
+/// [`Forwards::listen_in`] accepts to the host.
 ///
 /// # Errors
-/// The same as [`in_lab`], or if a destination is unreachable.
-pub fn in_lab_with(
-    forwards: &Forwards,
-    work: impl FnOnce() -> anyhow::Result<Exit>,
-) -> anyhow::Result<Exit> {
-    if stage() == Stage::Runner {
-        return work();
-    }
-    let args: Vec<_> = std::env::args_os().skip(1).collect();
+/// If the lab cannot be created, a destination is unreachable, or the child's exit code is unknown.
+pub fn launch(args: &[OsString], forwards: &Forwards) -> anyhow::Result<Exit> {
     let relay = forwards.relay_to_host()?;
-    let code = launch_with(&args, relay.as_ref().map(|it| it.variable()).as_slice())?;
+    let code = launch_with(args, relay.as_ref().map(|it| it.variable()).as_slice())?;
     Exit::from_code(code)
         .with_context(|| format!("the lab process exited with unknown code {code}"))
 }

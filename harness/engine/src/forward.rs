@@ -91,7 +91,7 @@ impl Forwards {
     }
 
     /// Listens on 127.0.0.1 in the caller's namespace and in `namespaces`, until the result is
-    /// dropped. The lab must have been entered with [`in_lab_with`](crate::enter::in_lab_with).
+    /// dropped. The lab must have been entered with [`launch`](crate::enter::launch).
     ///
     /// # Errors
     /// If a port cannot be bound.
@@ -179,6 +179,18 @@ async fn serve_host(listener: UnixListener, addr: SocketAddr) {
 async fn relay(mut tcp: TcpStream, mut unix: UnixStream) -> io::Result<()> {
     tcp.set_nodelay(true)?;
     copy_bidirectional(&mut tcp, &mut unix).await.map(drop)
+}
+
+impl std::fmt::Display for Forwards {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let item = |(port, destination): (&u16, &String)| match *destination
+            == format!("localhost:{port}")
+        {
+            true => port.to_string(),
+            false => format!("{port}:{destination}"),
+        };
+        f.write_str(&Vec::from_iter(self.0.iter().map(item)).join(","))
+    }
 }
 
 #[cfg(test)]

@@ -9,3 +9,14 @@ pub struct UsageError(pub String);
 pub fn usage_error(message: &str) -> UsageError {
     UsageError(message.to_owned())
 }
+
+/// Marks a [`UsageError`] whose request is valid, but is not supported by this cluster.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct Unsupported(pub String);
+
+/// Returns an error that is both a [`UsageError`] and [`Unsupported`].
+pub fn unsupported(message: impl Into<String>) -> anyhow::Error {
+    let message = message.into();
+    anyhow::Error::new(UsageError(message.clone())).context(Unsupported(message))
+}

@@ -6,20 +6,21 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
+use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, anyhow, ensure};
 use plimsoll_checkers::{Totals, Validity};
-use plimsoll_engine::exit::Exit;
-use plimsoll_engine::run_dir::RunDir;
-use plimsoll_engine::system::die_with_parent;
+use plimsoll_clusters::{capabilities, random_seed, resolve};
 use plimsoll_nemesis::lab;
-use plimsoll_plan::run::{self, Extensions};
-use plimsoll_plan::test_config::TestConfig;
+use plimsoll_run::{Child, Job};
+use plimsoll_spec::options::{Overrides, Setting};
 use serde::{Deserialize, Serialize};
 
 use crate::cli::index::indexed;
+use crate::cli::{self, Program};
 
 pub const SEED_VARIABLE: &str = "PLIMSOLL_SEED";
 const JOB_VARIABLE: &str = "PLIMSOLL_TEST_JOB";
@@ -67,82 +68,72 @@ impl TestResult {
     }
 }
 
-/// The run that a child process must execute.
+/// What a restarted test binary needs to reach the requested run.
 #[derive(Serialize, Deserialize)]
-struct Job {
+struct Restart {
     earlier: Vec<Result<TestResult, String>>,
-    seed: u64,
-    dir: (RunDir, String),
+    job: PathBuf,
 }
 
-pub fn run(config: TestConfig, extensions: Extensions) -> anyhow::Result<TestResult> {
+pub fn run(program: Program) -> anyhow::Result<TestResult> {
     let result = match std::env::var(JOB_VARIABLE) {
-        Ok(job) => {
-            let job: Job = serde_json::from_str(&job).context(JOB_VARIABLE)?;
-            match job.earlier.get(RESULTS.with_borrow(Vec::len)) {
-                Some(result) => result.clone(),
-                None => execute(job, config, extensions),
-            }
+        Ok(restart) => {
+            let restart: Restart = serde_json::from_str(&restart).context(JOB_VARIABLE)?;
+            let Some(result) = restart.earlier.get(RESULTS.with_borrow(Vec::len)) else {
+                plimsoll_engine::enter::use_installed_exe();
+                let exit = cli::run_program(|| cli::run_job(&restart.job, program.components));
+                std::process::exit(exit.code().into())
+            };
+            result.clone()
         }
-        Err(_) => indexed(&config.options.out, || spawn(&config, extensions.name))
-            .map_err(|error| format!("{error:#}")),
+        Err(_) => indexed(&program.defaults.options().out, || {
+            spawn(program.defaults.clone())
+        })
+        .map_err(|error| plimsoll_engine::exit::error_chain(&error)),
     };
     RESULTS.with_borrow_mut(|results| results.push(result.clone()));
     result.map_err(|message| anyhow!(message))
 }
 
-fn spawn(config: &TestConfig, name: &str) -> anyhow::Result<TestResult> {
+fn spawn(given: Overrides) -> anyhow::Result<TestResult> {
+    let seed = given.options().seed.unwrap_or_else(random_seed);
+    let spec = resolve(&given.with(Setting::Seed(seed)))?;
     ensure!(
-        !config.options.system.is_attached(),
+        !capabilities(spec.options()).is_discovered,
         "a compose cluster or an existing one cannot be tested with `Test::run`; use `Test::main`"
     );
     let args = lab::current_test_args()
         .context("call `Test::run` on the thread of a #[test]; in a program, use `Test::main`")?;
-    let (seed, out) = (
-        config.options.seed.unwrap_or_else(run::random_seed),
-        &config.options.out,
-    );
-    let dir = RunDir::create(out, name, seed)
-        .with_context(|| format!("creating the run directory in {}", out.display()))?;
-    let job = Job {
+    let test = std::thread::current().name().unwrap_or_default().to_owned();
+    let mut job = Job::new(vec![spec]);
+    job.replay = Some(format!(
+        "{SEED_VARIABLE}={seed} cargo test -- --include-ignored --exact {test}"
+    ));
+    let (child, mut results) = (Child::new(job)?, Vec::new());
+    let restart = Restart {
         earlier: RESULTS.with_borrow(Clone::clone),
-        seed,
-        dir,
+        job: child.job_file().to_owned(),
     };
     let mut command = Command::new(std::env::current_exe()?);
     command
         .args(args)
-        .env(JOB_VARIABLE, serde_json::to_string(&job)?)
-        .stdout(Stdio::null());
-    die_with_parent(&mut command);
-    let output = command.output().context("starting the test binary")?;
-    let report = String::from_utf8_lossy(&output.stderr);
-    let exit = output.status.code().and_then(Exit::from_code);
-    ensure!(
-        matches!(exit, Some(Exit::Valid | Exit::Violation | Exit::Unknown)),
-        "the run failed ({}):\n{report}",
-        output.status
-    );
+        .env(JOB_VARIABLE, serde_json::to_string(&restart)?)
+        .stdout(Stdio::null())
+        .stderr(File::create(child.log_file())?);
+    child.run(command, &AtomicBool::new(false), &mut |result| {
+        results.push(result)
+    })?;
     // The test harness captures this, and shows it if the test fails.
-    eprint!("{report}");
-    let dir = job.dir.0.path().to_owned();
-    let verdict = std::fs::read(dir.join("verdict.json")).context("the run left no verdict; it was interrupted, or the test did not reach this call when it was started again")?;
+    eprint!("{}", String::from_utf8_lossy(&fs::read(child.log_file())?));
+    let result = results
+        .into_iter()
+        .next()
+        .context("the run has no result")?;
+    let run = result
+        .finished()
+        .map_err(|reason| anyhow!("the run failed: {reason}"))?;
     Ok(TestResult {
-        dir,
-        ..serde_json::from_slice(&verdict)?
+        dir: run.dir,
+        ..serde_json::from_value(run.verdict)?
     })
-}
-
-fn execute(job: Job, mut config: TestConfig, mut extensions: Extensions) -> ! {
-    let test = std::thread::current().name().unwrap_or_default().to_owned();
-    config.options.seed = Some(job.seed);
-    extensions.dir = Some(job.dir);
-    extensions.replay = Some(format!(
-        "{SEED_VARIABLE}={} cargo test -- --include-ignored --exact {test}",
-        job.seed
-    ));
-    crate::cli::logging::init(0);
-    plimsoll_engine::enter::use_installed_exe();
-    let exit = crate::run_program(|| run::test_with(&config, extensions));
-    std::process::exit(exit.code().into())
 }

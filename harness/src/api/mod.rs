@@ -8,49 +8,45 @@ use std::fmt::Display;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use clap::{ArgAction, Args, FromArgMatches};
 use plimsoll_checkers::Checker;
 use plimsoll_engine::system::NodeSpec;
 use plimsoll_engine::tasks::AsyncWorkload;
-use plimsoll_engine::usage::UsageError;
+use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_engine::{Client, System, Workload};
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::registry;
-use plimsoll_plan::run::{self, Extensions};
-use plimsoll_plan::settings::Overrides;
-use plimsoll_plan::test_config::TestConfig;
+use plimsoll_run::{Components, LogTarget};
+use plimsoll_spec::options::{Key, Setting};
+use plimsoll_workloads::clients::{Request, Response};
 
-use crate::cli::args::{GenericArgs, TestArgs, show_defaults};
-use crate::cli::index::indexed;
-
-/// The subcommands with which a run starts its own executable as a node or a helper.
-const HELPER_COMMANDS: [&str; 4] = ["broker", "producer", "compose-helper", "compose-guard"];
+use crate::cli::{self, Program};
 
 /// A fault-injection test.
 ///
-/// Without further calls it is the same as `plimsoll test`. Each method replaces or adds one part.
+/// [`Test::default`] is the `plimsoll` command itself. Each method replaces or adds one part.
 /// Finish with [`Test::main`] in a program, or with [`Test::run`] in a `#[test]`.
 ///
 /// The executable is started again to enter the namespaces, so the code before either call runs
 /// several times. Keep side effects in [`System::prepare`].
+#[derive(Default)]
 #[must_use]
 pub struct Test {
-    extensions: Extensions,
-    defaults: Overrides,
+    components: Components,
+    /// Names and values. They can be parsed only after the custom faults are registered.
+    options: Vec<(String, String)>,
 }
 
 impl Test {
     /// Creates a test. `name` appears in reports and in the name of the run directory.
     pub fn new(name: &'static str) -> Self {
-        Self {
-            extensions: Extensions::named(name),
-            defaults: Overrides::default(),
-        }
+        let mut test = Self::default();
+        test.components.name = Some(name);
+        test
     }
 
     /// Tests `system` instead of a bundled one. It also needs a [`Test::workload`].
     pub fn system(mut self, system: impl System + 'static) -> Self {
-        self.extensions.system = Some(Arc::new(system));
+        self.components.system = Some(Arc::new(system));
         self
     }
 
@@ -60,7 +56,7 @@ impl Test {
         W: Workload,
         C: Client<Request = W::Request, Response = W::Response>,
     {
-        self.extensions.set_workload(workload, client);
+        self.components.set_workload(workload, client);
         self
     }
 
@@ -70,51 +66,48 @@ impl Test {
         mut self,
         build: impl FnOnce(&[NodeSpec]) -> W + 'static,
     ) -> Self {
-        self.extensions.set_async_workload(build);
+        self.components.set_async_workload(build);
+        self
+    }
+
+    /// Runs the log workload through the client that `build` returns, on a system description whose
+    /// protocol has no bundled client. An error from `build` is a usage error, before any node starts.
+    pub fn log_client<C>(mut self, build: impl Fn(LogTarget) -> anyhow::Result<C> + 'static) -> Self
+    where
+        C: Client<Request = Request, Response = Response>,
+    {
+        self.components.set_log_client(build);
         self
     }
 
     /// Adds a checker to those of the workload. The run is valid only if all of them pass.
     pub fn checker(mut self, checker: impl Checker + 'static) -> Self {
-        self.extensions.checkers.push(Box::new(checker));
+        self.components.checkers.push(Box::new(checker));
         self
     }
 
     /// Adds fault kinds. They join the default faults, and `--faults` and scenarios can name them.
     pub fn nemesis(mut self, nemesis: impl Nemesis + 'static) -> Self {
-        self.extensions.nemeses.push(Box::new(nemesis));
+        self.components.nemeses.push(Box::new(nemesis));
         self
     }
 
-    /// Sets an option of `plimsoll test` by its long name, as in `option("time-limit", "10s")`.
-    /// The command line overrides it.
+    /// Sets an option by its name in `plimsoll.toml`, as in `option("time-limit", "10s")`.
+    /// A config file and the command line override it.
     ///
-    /// Fault durations are based on `session-timeout`. For your own system, set it to the time that
+    /// Fault durations are based on `broker-session-timeout`. For your own system, set it to the time that
     /// the system takes to detect a failed node.
     pub fn option(mut self, name: &str, value: impl Display) -> Self {
-        self.defaults.set(name, value);
+        self.options.push((name.to_owned(), value.to_string()));
         self
     }
 
     /// Runs the test as a program with the standard options, prints the report and returns the exit
     /// code: 0 valid, 1 violation, 2 unknown, 3 harness failure or 64 usage error.
-    pub fn main(mut self) -> ExitCode {
-        if std::env::args_os()
-            .nth(1)
-            .is_some_and(|arg| HELPER_COMMANDS.iter().any(|name| arg == *name))
-        {
-            return crate::main();
-        }
-        crate::run_program(|| {
-            self.register_faults()?;
-            let overrides = self.parse_command_line()?;
-            self.extensions.program = std::env::args().next();
-            let config = self.resolve(overrides)?;
-            indexed(&config.options.out, || {
-                run::test_with(&config, self.extensions)
-            })
-        })
-        .into()
+    ///
+    /// The program also has the subcommands `scenario`, `compare` and `soak`, for its own system.
+    pub fn main(self) -> ExitCode {
+        cli::run_program(|| cli::run(self.into_program()?)).into()
     }
 
     /// Runs the test in a child process and returns its result. Call it on the thread of a `#[test]`.
@@ -126,51 +119,54 @@ impl Test {
     /// # Errors
     /// If an option is invalid or the harness fails. A violation is a result, not an error.
     pub fn run(mut self) -> anyhow::Result<TestResult> {
-        self.register_faults()?;
-        let seed = std::env::var(child::SEED_VARIABLE)
-            .ok()
-            .map(|seed| ("seed", seed));
-        let config = self.resolve(seed.into_iter().collect())?;
-        child::run(config, self.extensions)
+        if let Ok(seed) = std::env::var(child::SEED_VARIABLE) {
+            self = self.option(Key::Seed.name(), seed);
+        }
+        child::run(self.into_program()?)
     }
 
-    fn register_faults(&mut self) -> Result<(), UsageError> {
-        let mut names = vec!["kill", "pause", "partition"];
-        for nemesis in &self.extensions.nemeses {
+    /// Registers the custom faults, and parses the options. They count as explicit, so that a fault
+    /// that the program asks for is never dropped.
+    fn into_program(self) -> Result<Program, UsageError> {
+        let Self {
+            components,
+            mut options,
+        } = self;
+        if components
+            .name
+            .is_some_and(|name| name.is_empty() || name.contains('/'))
+        {
+            return Err(usage_error(
+                "the test's name is part of a directory name; it must not be empty or contain a slash",
+            ));
+        }
+        let mut defaults = components.selection();
+        if defaults.contains(Key::System) && !defaults.contains(Key::Workload) {
+            return Err(usage_error(
+                "a custom system needs a workload and a client; call `Test::workload`",
+            ));
+        }
+        let mut faults = vec!["kill", "pause", "partition"];
+        for nemesis in &components.nemeses {
             registry::register(nemesis.as_ref()).map_err(|error| UsageError(error.to_string()))?;
-            names.extend(nemesis.kinds().iter().map(|kind| kind.name()));
+            faults.extend(nemesis.kinds().iter().map(|kind| kind.name()));
         }
-        if !self.extensions.nemeses.is_empty() && !self.defaults.contains("faults") {
-            self.defaults.set("faults", names.join(","));
+        if !components.nemeses.is_empty() {
+            options.insert(0, (Key::Faults.name().to_owned(), faults.join(",")));
         }
-        Ok(())
-    }
-
-    fn parse_command_line(&self) -> Result<Overrides, clap::Error> {
-        let verbose = clap::Arg::new("verbose")
-            .short('v')
-            .long("verbose")
-            .action(ArgAction::Count)
-            .help("Log phases and faults; repeat for more detail");
-        let command = clap::Command::new(self.extensions.name).arg(verbose);
-        let is_custom = self.extensions.system.is_some();
-        let command = if is_custom {
-            GenericArgs::augment_args(command)
-        } else {
-            TestArgs::augment_args(command)
-        };
-        let matches = show_defaults(command, &self.defaults).try_get_matches()?;
-        crate::cli::logging::init(matches.get_count("verbose"));
-        Ok(if is_custom {
-            GenericArgs::from_arg_matches(&matches)?.overrides
-        } else {
-            TestArgs::from_arg_matches(&matches)?.overrides
+        for (name, value) in options {
+            let setting = Setting::parse(&name, &value).map_err(UsageError)?;
+            if !components.accepts(setting.key()) {
+                return Err(UsageError(format!(
+                    "{} applies only to the bundled systems and workloads; remove it",
+                    setting.key()
+                )));
+            }
+            defaults.set(setting);
+        }
+        Ok(Program {
+            components,
+            defaults,
         })
-    }
-
-    /// The program's options count as explicit, so that a fault it asks for is never dropped.
-    fn resolve(&self, command_line: Overrides) -> Result<TestConfig, UsageError> {
-        self.extensions
-            .resolve(&self.defaults.iter().chain(command_line.iter()).collect())
     }
 }

@@ -8,7 +8,8 @@ use plimsoll_broker::small_file;
 use plimsoll_checkers::guarantees::{Acks, Guarantees};
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::models::{FailedCas, Model, ModelOverrides};
-use plimsoll_plan::settings::{Format, STRICT_REQUIRES_ACKS};
+use plimsoll_spec::STRICT_REQUIRES_ACKS;
+use plimsoll_spec::options::Format;
 use serde_json::Value as Json;
 
 use super::error::CheckError;

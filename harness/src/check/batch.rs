@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::Format;
 use plimsoll_report::Screen;
 use plimsoll_report::escape::printable_json;
+use plimsoll_spec::options::Format;
 use serde_json::{Value as Json, json};
 
 use super::args::CheckArgs;

@@ -10,9 +10,9 @@ use plimsoll_checkers::pipeline::PipelineChecker;
 use plimsoll_checkers::stores::{StoreOptions, check_store, is_store};
 use plimsoll_checkers::{AnyVerdict, ModelChecker, check, check_all, evaluate};
 use plimsoll_engine::run_dir;
-use plimsoll_plan::settings::Format;
 use plimsoll_report::escape::printable;
 use plimsoll_report::{Screen, evidence};
+use plimsoll_spec::options::Format;
 
 use super::args::CheckArgs;
 use super::error::CheckError;

@@ -10,9 +10,9 @@ use plimsoll_checkers::history::{History, HistoryReader};
 use plimsoll_checkers::models::{Model, ModelSelection, SettingSource as Source};
 use plimsoll_checkers::stream::{LogStream, StreamReader, StreamResult};
 use plimsoll_checkers::{check, evaluate};
-use plimsoll_plan::settings::Format;
 use plimsoll_report::escape::printable;
 use plimsoll_report::{Screen, unmeasured_by_stream};
+use plimsoll_spec::options::Format;
 
 use super::args::CheckArgs;
 use super::error::CheckError;

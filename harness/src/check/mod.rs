@@ -19,8 +19,8 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::Format;
 use plimsoll_report::Screen;
+use plimsoll_spec::options::Format;
 
 use self::output::print_json;
 

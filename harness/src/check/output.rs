@@ -6,8 +6,8 @@ use std::path::Path;
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::{AnyVerdict, Validity};
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::Format;
 use plimsoll_report::{RunMeta, RunReport, Screen};
+use plimsoll_spec::options::Format;
 
 use super::args::CheckArgs;
 use super::error::CheckError;

@@ -1,104 +1,183 @@
-//! Builds clap arguments from the option declarations. Each type here can be used with
-//! `#[command(flatten)]`, and contains only the options that the user set.
+//! The test options of a subcommand: its flags, `--set` and the config file.
 
 use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
 
 use clap::builder::{PossibleValue, PossibleValuesParser, StringValueParser, TypedValueParser};
-use clap::error::ErrorKind;
-use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
+use clap::{Arg, ArgAction, ArgMatches, Command};
+use plimsoll_engine::usage::UsageError;
+use plimsoll_spec::options::{
+    CONFIG_FILE, Format, Key, Matrix, Overrides, PER_RUN_OPTIONS, Setting,
+};
 
-use crate::settings::{Format, Matrix, OptionSpec, Options, Overrides, PER_RUN_OPTIONS};
+const CONFIG: &str = "config";
+const SET: &str = "set";
+const HEADING: &str = "Configuration";
 
-/// Test options with one value each. `GENERIC_ONLY` omits the options specific to bundled systems.
-#[derive(Clone, Debug)]
-pub struct OptionArgs<const GENERIC_ONLY: bool> {
-    /// The options on the command line, in order.
-    pub overrides: Overrides,
+/// Adds a flag for each of `keys` that has one, unless `command` has its own flag of that name. The
+/// help shows `defaults` instead of the declared ones.
+pub fn add_options(command: Command, keys: &[Key], defaults: &Overrides) -> Command {
+    let is_taken = |key: &Key| {
+        command
+            .get_arguments()
+            .any(|arg| arg.get_long() == Some(key.name()))
+    };
+    let flags = keys
+        .iter()
+        .filter(|key| key.info().has_flag && !is_taken(key));
+    let flags = Vec::from_iter(flags.map(|key| flag(*key, defaults)));
+    let others = Vec::from_iter(
+        keys.iter()
+            .filter(|key| !key.info().has_flag)
+            .map(|key| key.name()),
+    );
+    let config = Arg::new(CONFIG)
+        .long(CONFIG)
+        .value_name("FILE")
+        .value_parser(clap::value_parser!(PathBuf))
+        .help(format!("Read options from this TOML file. Flags override it [default: {CONFIG_FILE}, if it exists]"));
+    let set_help = "Set any option of the config file";
+    let set = Arg::new(SET)
+        .long(SET)
+        .value_name("NAME=VALUE")
+        .action(ArgAction::Append)
+        .value_parser(str::parse::<Setting>)
+        .help(set_help)
+        .long_help(format!(
+            "{set_help}. These have no flag; docs/reference/cli.md describes them: {}",
+            others.join(", ")
+        ));
+    command
+        .args(flags)
+        .args([config, set].map(|arg| arg.help_heading(HEADING)))
 }
 
-/// All options of `plimsoll test`.
-pub type TestArgs = OptionArgs<false>;
-/// The options that apply to every system and workload, for custom test programs.
-pub type GenericArgs = OptionArgs<true>;
-
-/// All options of `plimsoll test`, each of which may be repeated to vary it.
-#[derive(Clone, Debug)]
-pub struct MatrixArgs {
-    /// The options on the command line, in order.
-    pub matrix: Matrix,
+/// The options that a subcommand was given.
+pub struct OptionArgs<'a> {
+    /// The subcommand's name.
+    pub command: &'a str,
+    pub matches: &'a ArgMatches,
+    /// The options that the subcommand takes.
+    pub keys: Vec<Key>,
+    /// The program's own options.
+    pub defaults: Overrides,
 }
 
-impl<const GENERIC_ONLY: bool> Args for OptionArgs<GENERIC_ONLY> {
-    fn augment_args(command: Command) -> Command {
-        command.args(specs(GENERIC_ONLY).map(build_arg))
+impl OptionArgs<'_> {
+    /// Returns the settings on the command line, in order.
+    pub fn flags(&self) -> Result<Matrix, UsageError> {
+        let mut settings = Vec::new();
+        for id in self.keys.iter().map(|key| key.name()).chain([SET]) {
+            if let Ok(Some(values)) = self.matches.try_get_many::<Setting>(id) {
+                settings.extend(
+                    self.matches
+                        .indices_of(id)
+                        .into_iter()
+                        .flatten()
+                        .zip(values.cloned()),
+                );
+            }
+        }
+        settings.sort_by_key(|(index, _)| *index);
+        match settings
+            .iter()
+            .find(|(_, it)| !self.keys.contains(&it.key()))
+        {
+            Some((_, setting)) => Err(UsageError(not_accepted(setting.key(), self.command))),
+            None => Ok(settings.into_iter().map(|(_, it)| it).collect()),
+        }
     }
 
-    fn augment_args_for_update(command: Command) -> Command {
-        Self::augment_args(command)
+    /// Returns the flags over the config file over the program's options. Flags may be repeated.
+    pub fn matrix(&self) -> Result<Matrix, UsageError> {
+        let flags = self.flags()?;
+        let base = self.defaults.clone().with_all(&self.config_file()?);
+        let base = base
+            .iter()
+            .filter(|it| flags.values(it.key()).next().is_none());
+        Ok(base.chain(flags.iter()).cloned().collect())
     }
-}
 
-impl<const GENERIC_ONLY: bool> FromArgMatches for OptionArgs<GENERIC_ONLY> {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let mut args = Self {
-            overrides: Overrides::default(),
+    /// Like [`Self::matrix`], but each option has one value.
+    pub fn overrides(&self) -> Result<Overrides, UsageError> {
+        let matrix = self.matrix()?;
+        // Scripts append per-run options to a replay command, so their last value wins.
+        match matrix
+            .axes()
+            .into_iter()
+            .find(|key| !PER_RUN_OPTIONS.contains(key))
+        {
+            Some(key) => Err(UsageError(format!(
+                "{key} is given twice; use `plimsoll compare` to test several values"
+            ))),
+            None => Ok(matrix.last()),
+        }
+    }
+
+    /// Returns the flags of a command that takes everything else from elsewhere, such as `--resume`.
+    pub fn only(&self, allowed: &[Key], context: &str) -> Result<Overrides, UsageError> {
+        let flags = self.flags()?.last();
+        let refused = flags
+            .iter()
+            .map(Setting::key)
+            .find(|key| !allowed.contains(key));
+        let refused = refused.map(|key| key.to_string()).or_else(|| {
+            self.matches
+                .contains_id(CONFIG)
+                .then(|| "--config".to_owned())
+        });
+        refused.map_or(Ok(flags), |name| {
+            Err(UsageError(format!(
+                "{name} cannot be used with {context}; remove it"
+            )))
+        })
+    }
+
+    /// Reads the config file, if there is one, and says so. One file serves all subcommands, so an
+    /// option that this one does not take is left out.
+    fn config_file(&self) -> Result<Overrides, UsageError> {
+        let named = self
+            .matches
+            .get_one::<PathBuf>(CONFIG)
+            .map(PathBuf::as_path);
+        let Some(path) =
+            named.or(Some(Path::new(CONFIG_FILE)).filter(|it| it.symlink_metadata().is_ok()))
+        else {
+            return Ok(Overrides::default());
         };
-        args.update_from_arg_matches(matches)?;
-        Ok(args)
-    }
-
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        for (name, values) in occurrences(matches, GENERIC_ONLY) {
-            // Scripts append per-run options to a replay command, so their last value wins.
-            if !PER_RUN_OPTIONS.contains(&name) && values.iter().any(|value| *value != values[0]) {
-                let advice = if GENERIC_ONLY {
-                    "remove one of the values"
-                } else {
-                    "use `plimsoll compare` to test several values"
-                };
-                let message = format!("--{name} is given twice; {advice}");
-                return Err(clap::Error::raw(ErrorKind::ArgumentConflict, message));
-            }
-            for value in values {
-                self.overrides.set(name, value);
-            }
+        let settings = Overrides::read(path)?;
+        let (used, ignored): (Vec<_>, Vec<_>) = settings
+            .iter()
+            .map(Setting::key)
+            .partition(|key| self.keys.contains(key));
+        let names = |keys: &[Key]| Vec::from_iter(keys.iter().map(|key| key.name())).join(", ");
+        match used.is_empty() {
+            true => say!(
+                "using {}, which has no option for this command",
+                path.display()
+            ),
+            false => say!("using {}: {}", path.display(), names(&used)),
         }
-        Ok(())
-    }
-}
-
-impl Args for MatrixArgs {
-    fn augment_args(command: Command) -> Command {
-        TestArgs::augment_args(command)
-    }
-
-    fn augment_args_for_update(command: Command) -> Command {
-        Self::augment_args(command)
-    }
-}
-
-impl FromArgMatches for MatrixArgs {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let mut matrix = Matrix::default();
-        for (name, values) in occurrences(matches, false) {
-            values.iter().for_each(|value| matrix.add(name, value));
+        if !ignored.is_empty() {
+            say!(
+                "`{}` ignores these options of that file: {}",
+                self.command,
+                names(&ignored)
+            );
         }
-        Ok(Self { matrix })
-    }
-
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        *self = Self::from_arg_matches(matches)?;
-        Ok(())
+        Ok(settings.without(&ignored))
     }
 }
 
-/// Makes the help of `command` show `defaults` instead of the declared defaults. Pass the same
-/// values when resolving the options.
-pub fn show_defaults(command: Command, defaults: &Overrides) -> Command {
-    command.mut_args(|arg| match Options::spec(arg.get_id().as_str()) {
-        Ok(spec) if defaults.contains(spec.name) => with_help(arg, spec, defaults.get(spec.name)),
-        _ => arg,
-    })
+/// Says why `command` does not take an option.
+pub fn not_accepted(key: Key, command: &str) -> String {
+    let advice = match key {
+        Key::BootstrapServer | Key::KeepTopic | Key::FaultCommands | Key::DryRun => {
+            "use `plimsoll watch` for an existing cluster"
+        }
+        _ => "remove it",
+    };
+    format!("{key} does not apply to `{command}`; {advice}")
 }
 
 /// Returns the parser for `--format` in subcommands that do not take the test options.
@@ -106,78 +185,58 @@ pub fn format_parser() -> impl TypedValueParser<Value = Format> {
     PossibleValuesParser::new(Format::NAMES).try_map(|name| name.parse::<Format>())
 }
 
-fn specs(generic_only: bool) -> impl Iterator<Item = &'static OptionSpec> {
-    Options::SPECS
-        .iter()
-        .filter(move |spec| spec.is_generic || !generic_only)
-}
-
-/// Returns each option on the command line with its values, in order of first occurrence.
-fn occurrences(matches: &ArgMatches, generic_only: bool) -> Vec<(&'static str, Vec<String>)> {
-    let mut options: Vec<_> = specs(generic_only)
-        .filter_map(|spec| {
-            Some((
-                spec.name,
-                matches.get_many::<String>(spec.name)?.cloned().collect(),
-            ))
-        })
-        .collect();
-    options.sort_by_key(|(name, _)| matches.index_of(name));
-    options
-}
-
-fn build_arg(spec: &'static OptionSpec) -> Arg {
-    let arg = Arg::new(spec.name)
-        .long(spec.name)
+fn flag(key: Key, defaults: &Overrides) -> Arg {
+    let info = key.info();
+    // The default appears only in the help, because it is applied during resolution.
+    let default = defaults
+        .get(key)
+        .map(Setting::text)
+        .or(info.default.map(str::to_owned));
+    let default = default.filter(|it| !matches!(it.as_str(), "" | "false"));
+    let default = default.map_or_else(String::new, |value| format!(" [default: {value}]"));
+    let summary = info.help.split(". ").next().unwrap_or_default();
+    let arg = Arg::new(info.name)
+        .long(info.name)
         .action(ArgAction::Append)
-        .value_parser(Validator(spec))
-        .help_heading(spec.heading)
-        .hide_short_help(!spec.is_common);
-    let arg = match spec.value_name {
+        .value_parser(SettingParser(key))
+        .help(format!("{summary}{default}"))
+        .long_help(format!("{}{default}", info.help))
+        .help_heading(info.heading)
+        .hide_short_help(!info.is_common);
+    match info.value_name {
         Some(value_name) => arg.value_name(value_name).allow_negative_numbers(true),
         None => arg
             .value_name("BOOL")
             .num_args(0..=1)
             .require_equals(true)
             .default_missing_value("true"),
-    };
-    with_help(arg, spec, spec.default)
+    }
 }
 
-/// Adds the help text. The default appears only there, because it is applied during resolution.
-fn with_help(arg: Arg, spec: &OptionSpec, default: Option<&str>) -> Arg {
-    let default = default.map_or_else(String::new, |value| format!(" [default: {value}]"));
-    let summary = spec.help.split(". ").next().unwrap_or_default();
-    arg.help(format!("{summary}{default}"))
-        .long_help(format!("{}{default}", spec.help))
-}
-
-/// Checks a value with the option's parser, so that clap formats errors and suggestions.
+/// Parses a value inside clap, so that it formats errors and suggestions.
 #[derive(Clone)]
-struct Validator(&'static OptionSpec);
+struct SettingParser(Key);
 
-impl TypedValueParser for Validator {
-    type Value = String;
+impl TypedValueParser for SettingParser {
+    type Value = Setting;
 
     fn parse_ref(
         &self,
         command: &Command,
         arg: Option<&Arg>,
         value: &OsStr,
-    ) -> Result<String, clap::Error> {
-        let spec = self.0;
-        let parser =
-            StringValueParser::new().try_map(move |text| spec.validate(&text).map(|()| text));
-        match parser.parse_ref(command, arg, value) {
-            Err(_) if !spec.choices.is_empty() => {
-                PossibleValuesParser::new(spec.choices).parse_ref(command, arg, value)
-            }
-            result => result,
-        }
+    ) -> Result<Setting, clap::Error> {
+        let (key, choices) = (self.0, self.0.info().choices);
+        let parser = StringValueParser::new().try_map(move |text| key.parse(&text));
+        parser.parse_ref(command, arg, value).map_err(|error| {
+            let suggestion = (!choices.is_empty())
+                .then(|| PossibleValuesParser::new(choices).parse_ref(command, arg, value));
+            suggestion.and_then(Result::err).unwrap_or(error)
+        })
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        match self.0.choices {
+        match self.0.info().choices {
             [] => None,
             choices => Some(Box::new(choices.iter().map(PossibleValue::new))),
         }
@@ -188,21 +247,45 @@ impl TypedValueParser for Validator {
 pub(super) mod tests {
     use super::*;
 
-    fn command<A: Args>() -> Command {
-        A::augment_args(Command::new("test").no_binary_name(true).term_width(0))
+    /// Parses the arguments of the subcommand `name`, and passes them to `read`.
+    pub fn parse_with<A: clap::FromArgMatches, T>(
+        name: &str,
+        line: &str,
+        read: impl FnOnce(A, &OptionArgs<'_>) -> Result<T, UsageError>,
+    ) -> anyhow::Result<T> {
+        let program = crate::cli::Program::default();
+        let mut matches = program
+            .command()
+            .try_get_matches_from(["plimsoll", name].into_iter().chain(line.split(' ')))?;
+        let (_, matches) = matches.remove_subcommand().unwrap();
+        let options = OptionArgs {
+            command: name,
+            matches: &matches,
+            keys: program.options_of(name),
+            defaults: Overrides::default(),
+        };
+        Ok(read(A::from_arg_matches(&matches)?, &options)?)
     }
 
-    pub fn parse<A: Args>(line: &str) -> Result<A, clap::Error> {
-        A::from_arg_matches(&command::<A>().try_get_matches_from(line.split_whitespace())?)
+    fn command() -> Command {
+        let defaults = "rate=7".parse().unwrap();
+        add_options(
+            Command::new("test").no_binary_name(true).term_width(0),
+            Key::ALL,
+            &defaults,
+        )
+    }
+
+    fn parse(line: &str) -> Result<String, String> {
+        parse_with("test", line, |(), options| Ok(options.overrides()?.flags()))
+            .map_err(|e| e.to_string())
     }
 
     #[test]
     fn keeps_explicit_options_in_order() {
-        let args: TestArgs =
-            parse("--seed 1 --simulate --acks -1 --elr=false --seed 2").expect("valid");
         assert_eq!(
-            args.overrides.command_line("test"),
-            "test --seed 2 --simulate --acks=-1 --elr=false"
+            parse("--seed 1 --simulate --set keys=3 --acks -1 --elr=false --seed 2").unwrap(),
+            " --seed 2 --simulate --set keys=3 --acks all --elr=false"
         );
     }
 
@@ -213,40 +296,24 @@ pub(super) mod tests {
             ("--fault-target leeder", "similar value exists: 'leader'"),
             ("--nodes 0", "from 1 to 50"),
             ("--rate NaN", "from 0.1 to 1000000"),
-            ("--acks 1 --acks all", "plimsoll compare"),
+            ("--acks 1 --set acks=all", "plimsoll compare"),
+            ("--set fabrik=switch", "did you mean fabric?"),
         ] {
-            let error = parse::<TestArgs>(line).expect_err(line).to_string();
+            let error = parse(line).expect_err(line);
             assert!(error.contains(hint), "{error}");
         }
     }
 
     #[test]
-    fn options_with_distinct_values_become_axes() {
-        let args: MatrixArgs =
-            parse("--elr --nodes 5 --acks 1 --elr=false --acks all --nodes 5").expect("valid");
-        assert_eq!(args.matrix.axes(), ["elr", "acks"]);
-        assert_eq!(
-            args.matrix.to_args().join(" "),
-            "--elr --elr=false --nodes 5 --acks 1 --acks all"
-        );
-    }
-
-    #[test]
-    fn generic_args_omit_kafka_options_and_show_custom_defaults() {
-        assert!(parse::<GenericArgs>("--nodes 5").is_ok());
-        assert!(parse::<GenericArgs>("--acks 1").is_err());
-        let defaults = Overrides::default().with("rate", 7);
-        let help = show_defaults(command::<GenericArgs>(), &defaults)
-            .render_help()
-            .to_string();
-        assert!(help.contains("per second [default: 7]"), "{help}");
-    }
-
-    #[test]
     fn only_the_long_help_lists_uncommon_options() {
-        let short = command::<TestArgs>().render_help().to_string();
-        let long = command::<TestArgs>().render_long_help().to_string();
-        assert!(short.contains("--acks") && !short.contains("--fabric"));
-        assert!(long.contains("--acks") && long.contains("--fabric"));
+        let (short, long) = (
+            command().render_help().to_string(),
+            command().render_long_help().to_string(),
+        );
+        assert!(
+            short.contains("per second [default: 7]") && !short.contains("--racks"),
+            "{short}"
+        );
+        assert!(long.contains("--racks") && long.contains("settle-limit"));
     }
 }

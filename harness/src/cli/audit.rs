@@ -4,25 +4,19 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use plimsoll_campaign::audit::{self, AuditOptions, FAULT_OPTIONS, Thresholds, incident_names};
+use plimsoll_campaign::audit::{self, AuditOptions, Thresholds, incident_names};
+use plimsoll_clusters::mirror;
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::exit::Exit;
-use plimsoll_engine::usage::{UsageError, usage_error};
-use plimsoll_plan::mirror;
+use plimsoll_engine::usage::usage_error;
 
-use super::args::TestArgs;
+use super::args::OptionArgs;
 use super::values::count_up_to;
-use crate::settings::{Format, Overrides};
-
-const OUT_HELP: &str = "Directory for the audit [default: results/TIMESTAMP-audit]";
+use plimsoll_spec::options::{Key, Overrides};
 
 /// Arguments of `plimsoll audit`.
 #[derive(Debug, Args)]
-#[command(mut_args(|arg| match arg.get_id().as_str() {
-    "out" => arg.help(OUT_HELP).long_help(OUT_HELP),
-    name if FAULT_OPTIONS.contains(&name) => arg.hide(true),
-    _ => arg,
-}))]
+
 pub struct AuditArgs {
     /// Run only these incidents
     #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = incident_parser())]
@@ -57,8 +51,9 @@ pub struct AuditArgs {
         "incident", "skip", "trials", "max_lost", "max_duplicates", "max_downtime", "baseline", "no_reruns",
     ])]
     resume: Option<PathBuf>,
-    #[command(flatten)]
-    test: TestArgs,
+    /// Directory for the audit [default: results/TIMESTAMP-audit]
+    #[arg(long = "out", value_name = "DIR", conflicts_with = "resume")]
+    dir: Option<PathBuf>,
 }
 
 fn incident_parser() -> PossibleValuesParser {
@@ -73,8 +68,8 @@ fn subject(given: Overrides, like_topic: Option<&str>) -> anyhow::Result<(Overri
             let notes = mirror.notes();
             Ok((mirror.options, notes))
         }
-        None if given.contains("bootstrap-server") => Err(usage_error(
-            "an audit destroys data, so it never runs on an existing cluster; add --like-topic TOPIC to audit a local copy, or watch the cluster with `plimsoll test`",
+        None if given.contains(Key::BootstrapServer) => Err(usage_error(
+            "an audit destroys data, so it never runs on an existing cluster; add --like-topic TOPIC to audit a local copy, or watch the cluster with `plimsoll watch`",
         )
         .into()),
         None => Ok((given, Vec::new())),
@@ -82,29 +77,24 @@ fn subject(given: Overrides, like_topic: Option<&str>) -> anyhow::Result<(Overri
 }
 
 impl AuditArgs {
-    pub fn run(self) -> anyhow::Result<Exit> {
-        let out = self.test.overrides.get("out").map(PathBuf::from);
-        let dir = self.resume.clone().or(out);
-        super::index::indexed_at(dir.as_deref(), "results".as_ref(), || self.execute())
+    pub fn run(self, options: &OptionArgs<'_>) -> anyhow::Result<Exit> {
+        let given = match self.resume {
+            Some(_) => options.only(&[Key::Format], "--resume")?,
+            None => options.overrides()?,
+        };
+        let dir = self.resume.clone().or(self.dir.clone());
+        super::index::indexed_at(dir.as_deref(), &given.options().out, || self.execute(given))
     }
 
-    fn execute(self) -> anyhow::Result<Exit> {
-        let overrides = self.test.overrides;
-        let format = match overrides.get("format") {
-            Some("json") => Format::Json,
-            _ => Format::Human,
-        };
+    fn execute(self, given: Overrides) -> anyhow::Result<Exit> {
+        let format = given.options().format;
         if let Some(dir) = self.resume {
-            if let Some((name, _)) = overrides.iter().find(|(name, _)| *name != "format") {
-                let message =
-                    format!("--{name} cannot be used with --resume; only --format can be changed");
-                return Err(UsageError(message).into());
-            }
             return audit::resume(&dir, format);
         }
-        let (overrides, notes) = subject(overrides, self.like_topic.as_deref())?;
+        let (overrides, notes) = subject(given, self.like_topic.as_deref())?;
         let options = AuditOptions {
             overrides,
+            dir: self.dir,
             incidents: self.incident,
             skip: self.skip,
             trials: self.trials,

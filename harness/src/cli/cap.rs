@@ -1,14 +1,13 @@
 //! `plimsoll cap`.
 
-use std::path::PathBuf;
-
 use clap::Args;
 use plimsoll_campaign::cap::{self, CapOptions, Scheme};
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::Format;
+
+use plimsoll_engine::usage::usage_error;
 use plimsoll_systems::SystemChoice;
 
-use super::args::format_parser;
+use super::args::OptionArgs;
 use super::values::count_up_to;
 
 /// Arguments of `plimsoll cap`.
@@ -21,47 +20,41 @@ pub struct CapArgs {
     /// Third-party system to include: etcd, zookeeper, redis, cassandra or postgresql, optionally
     /// with settings (postgresql:synchronous=yes). Repeatable
     #[arg(long = "system", value_name = "NAME", value_parser = parse_system)]
-    systems: Vec<String>,
+    systems: Vec<SystemChoice>,
     /// Instead of partitioning the network, measure latency at these round-trip times between nodes
     #[arg(long, value_name = "MS,...", value_delimiter = ',', num_args = 0..=1, require_equals = false,
           default_missing_value = "0,10,50,100", value_parser = clap::value_parser!(u64).range(0..=1000))]
     rtt: Vec<u64>,
-    /// Run in virtual time, which is fast and deterministic
-    #[arg(long, conflicts_with = "systems")]
-    simulate: bool,
+
     /// Parallel runs
     #[arg(long, default_value_t = 2, value_name = "N", value_parser = count_up_to(64))]
     jobs: usize,
-    /// Seed for every run
-    #[arg(long, default_value_t = 1, value_name = "N")]
-    seed: u64,
-    /// Parent directory for the results
-    #[arg(long, value_name = "DIR", default_value = "results")]
-    out: PathBuf,
-    /// Output format
-    #[arg(long, value_parser = format_parser(), default_value = "human")]
-    format: Format,
 }
 
 impl CapArgs {
-    pub fn run(self) -> anyhow::Result<Exit> {
+    pub fn run(self, options: &OptionArgs<'_>) -> anyhow::Result<Exit> {
+        let shared = options.overrides()?;
+        let test = shared.options();
+        anyhow::ensure!(
+            !test.simulate || self.systems.is_empty(),
+            usage_error("--simulate cannot be used with --system; remove one of them")
+        );
         let options = CapOptions {
             schemes: self.schemes,
             systems: self.systems,
             rtt_ms: self.rtt,
-            simulate: self.simulate,
+
             jobs: self.jobs,
-            seed: self.seed,
-            out: self.out,
-            format: self.format,
+            shared,
+            test,
         };
-        super::index::indexed(&options.out, || cap::run(&options))
+        super::index::indexed(&options.test.out, || cap::run(&options))
     }
 }
 
-fn parse_system(text: &str) -> Result<String, String> {
+fn parse_system(text: &str) -> Result<SystemChoice, String> {
     match SystemChoice::parse(text)? {
-        SystemChoice::Store(..) | SystemChoice::File(_) => Ok(text.to_owned()),
+        system @ (SystemChoice::Store(..) | SystemChoice::File(_)) => Ok(system),
         _ => Err(format!(
             "{text} is not a key-value store; use one such as etcd, or omit --system"
         )),
@@ -75,7 +68,10 @@ mod tests {
     #[test]
     fn accepts_only_key_value_stores() {
         for store in ["etcd", "postgresql:synchronous=yes", "mine.toml"] {
-            assert_eq!(parse_system(store), Ok(store.to_owned()));
+            assert_eq!(
+                parse_system(store).map(|it| it.to_string()),
+                Ok(store.to_owned())
+            );
         }
         assert!(parse_system("kafka").is_err());
     }

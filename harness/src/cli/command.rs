@@ -1,8 +1,7 @@
 //! The subcommands of `plimsoll`.
 
-use clap::{ArgAction, CommandFactory, Parser, Subcommand};
+use clap::{ArgAction, Parser, Subcommand};
 
-use super::args::TestArgs;
 use super::scenario::ScenarioArgs;
 use super::{examples, manual};
 
@@ -17,15 +16,6 @@ pub struct Cli {
     pub verbose: u8,
 }
 
-impl Cli {
-    /// Returns the command tree for completions, manual pages and the reference.
-    pub fn documented() -> clap::Command {
-        let mut root = Cli::command();
-        root.build();
-        root
-    }
-}
-
 /// A subcommand with its arguments.
 #[derive(Debug, Subcommand)]
 pub enum Command {
@@ -34,17 +24,23 @@ pub enum Command {
     Audit(super::audit::AuditArgs),
     /// Run a cluster under faults and check its guarantees
     #[command(after_help = examples::TEST)]
-    Test(TestArgs),
+    Test,
+    /// Watch a running cluster for losses, without injecting faults
+    ///
+    /// The run writes to a new topic with a partition per broker and the cluster's default settings,
+    /// and lasts until Ctrl-C.
+    #[command(after_help = examples::WATCH)]
+    Watch,
     /// Compare configurations under the same workload, faults and seeds
     #[command(after_help = examples::COMPARE)]
     Compare(super::compare::CompareArgs),
-    /// Compare the consistency and availability of replication modes during a network partition
+    /// Compare the consistency and availability of replication modes in a network partition
     #[command(after_help = examples::CAP)]
     Cap(super::cap::CapArgs),
     /// Search many simulated runs for a violation
     #[command(after_help = examples::EXPLORE)]
     Explore(super::explore::ExploreArgs),
-    /// Run a test suite repeatedly, with a new seed for each run
+    /// Run a test or a suite repeatedly, with a new seed for each run
     #[command(after_help = examples::SOAK)]
     Soak(super::soak::SoakArgs),
     /// Reduce a run with an anomaly to a minimal scenario
@@ -71,7 +67,7 @@ pub enum Command {
     /// Show the progress of an audit, soak or comparison
     #[command(after_help = examples::STATUS)]
     Status(super::status::StatusArgs),
-    /// Heal the faults that a killed `test --fault-commands` left on an existing cluster
+    /// Heal the faults that a killed `watch --fault-commands` left on an existing cluster
     #[command(after_help = examples::HEAL)]
     Heal {
         /// Print the pending heal commands without running them
@@ -84,9 +80,9 @@ pub enum Command {
     /// Run one node of the built-in broker
     #[command(after_help = examples::BROKER)]
     Broker(Box<plimsoll_broker::server::BrokerArgs>),
-    /// Run several tests on one cluster
-    #[command(hide = true)]
-    Series { tests: String },
+    /// Run the tests in a job file
+    #[command(hide = true, name = plimsoll_run::JOB_COMMAND)]
+    RunJob { file: std::path::PathBuf },
     /// Serve a compose run from inside its helper container
     #[command(hide = true)]
     ComposeHelper,
@@ -109,11 +105,11 @@ pub enum Command {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use crate::cli::tree::documented;
 
     #[test]
     fn compare_completes_the_test_options() {
-        let root = Cli::documented();
+        let root = documented();
         let compare = root.find_subcommand("compare").expect("a subcommand");
         assert!(
             compare
@@ -124,7 +120,10 @@ mod tests {
 
     #[test]
     fn every_visible_command_has_examples() {
-        for command in Cli::command().get_subcommands() {
+        for command in documented()
+            .get_subcommands()
+            .filter(|it| it.get_name() != "help")
+        {
             let footer = command.get_after_help().map(ToString::to_string);
             let has_examples = footer.is_some_and(|text| text.contains("Example"));
             assert!(

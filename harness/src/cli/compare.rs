@@ -9,18 +9,14 @@ use plimsoll_campaign::compare::{self, CompareOptions, Limits, RUNS_DEFAULT};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::UsageError;
 
-use super::args::MatrixArgs;
+use super::args::OptionArgs;
 use super::values::{count_up_to, parse_budget, parse_fraction};
 
 const MIN_RUNS_DEFAULT: usize = 3;
-const OUT_HELP: &str = "Directory for the comparison [default: results/TIMESTAMP-compare]";
 
 /// Arguments of `plimsoll compare`.
 #[derive(Debug, Args)]
-#[command(mut_args(|arg| match arg.get_id().as_str() {
-    "out" => arg.help(OUT_HELP).long_help(OUT_HELP),
-    _ => arg,
-}))]
+
 pub struct CompareArgs {
     /// Maximum runs per configuration; all configurations use the same seeds [default: 3]
     #[arg(long, value_name = "N", value_parser = count_up_to(1000))]
@@ -33,7 +29,7 @@ pub struct CompareArgs {
     min_runs: Option<usize>,
     /// Start no run after this time, such as 15m
     #[arg(long, value_name = "TIME", value_parser = parse_budget)]
-    budget: Option<Duration>,
+    time_budget: Option<Duration>,
     /// Parallel runs [default: half of the cores, or all with --simulate]
     #[arg(long, value_name = "N", value_parser = count_up_to(1000))]
     jobs: Option<usize>,
@@ -43,25 +39,25 @@ pub struct CompareArgs {
     /// Continue an interrupted comparison with its original test options
     #[arg(long, value_name = "DIR", conflicts_with = "shard")]
     resume: Option<PathBuf>,
-    #[command(flatten)]
-    test: MatrixArgs,
+    /// Directory for the comparison [default: results/TIMESTAMP-compare]
+    #[arg(long = "out", value_name = "DIR", conflicts_with = "resume")]
+    dir: Option<PathBuf>,
 }
 
 impl CompareArgs {
-    pub fn run(self) -> anyhow::Result<Exit> {
-        let options = self.resolve()?;
+    pub fn run(self, options: &OptionArgs<'_>) -> anyhow::Result<Exit> {
+        let options = self.resolve(options)?;
         let dir = options.resume.as_deref().or(options.out.as_deref());
-        super::index::indexed_at(dir, "results".as_ref(), || compare::run(&options))
+        super::index::indexed_at(dir, &options.matrix.last().options().out, || {
+            compare::run(&options)
+        })
     }
 
-    fn resolve(self) -> Result<CompareOptions, UsageError> {
-        let mut matrix = self.test.matrix;
-        if let (Some(_), Some(option)) = (&self.resume, matrix.to_args().first()) {
-            return Err(UsageError(format!(
-                "{option} cannot be used with --resume; only --runs, --min-runs, --precision, \
-                 --budget and --jobs can be changed"
-            )));
-        }
+    fn resolve(self, options: &OptionArgs<'_>) -> Result<CompareOptions, UsageError> {
+        let matrix = match self.resume {
+            Some(_) => options.only(&[], "--resume").map(|_| Default::default())?,
+            None => options.matrix()?,
+        };
         // A resumed comparison defaults to its stored number of runs.
         let runs = self.runs.or(self.resume.is_none().then_some(RUNS_DEFAULT));
         if let Some((min, max)) = self.min_runs.zip(runs).filter(|(min, max)| min > max) {
@@ -70,13 +66,13 @@ impl CompareArgs {
             )));
         }
         Ok(CompareOptions {
-            out: matrix.remove("out").map(PathBuf::from),
+            out: self.dir,
             matrix,
             runs,
             limits: Limits {
                 min_runs: self.min_runs.unwrap_or(MIN_RUNS_DEFAULT),
                 precision: self.precision,
-                budget: self.budget,
+                budget: self.time_budget,
             },
             jobs: self.jobs,
             shard: self.shard.unwrap_or_default(),
@@ -90,19 +86,19 @@ mod tests {
     use super::*;
 
     fn parse(line: &str) -> anyhow::Result<CompareOptions> {
-        Ok(crate::cli::args::tests::parse::<CompareArgs>(line)?.resolve()?)
+        crate::cli::args::tests::parse_with("compare", line, CompareArgs::resolve)
     }
 
     #[test]
     fn separates_comparison_options_from_test_options() {
         let line =
-            "--acks 1 --runs 9 --precision=2% --budget 15m --out here --min-runs 4 --acks all";
+            "--acks 1 --runs 9 --precision=2% --time-budget 15m --out here --min-runs 4 --acks all";
         let options = parse(line).expect(line);
         assert_eq!((options.runs, options.limits.min_runs), (Some(9), 4));
         assert_eq!(options.limits.precision, Some(0.02));
         assert_eq!(options.limits.budget, Some(Duration::from_secs(900)));
         assert_eq!(options.out, Some("here".into()));
-        assert_eq!(options.matrix.to_args(), ["--acks", "1", "--acks", "all"]);
+        assert_eq!(options.matrix.flags(), " --acks 1 --acks all");
     }
 
     #[test]
@@ -114,7 +110,7 @@ mod tests {
             "--precision 0",
             "--precision 200%",
             "--precision NaN",
-            "--budget soon",
+            "--time-budget soon",
             "--min-runs 5 --runs 2",
             "--min-runs 5",
             "--shard 5/4",

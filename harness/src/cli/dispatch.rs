@@ -1,46 +1,85 @@
 //! Calls the implementation of each subcommand.
 
-use super::command::{Cli, Command};
-use super::{index, logging, manual, scenario};
-use crate::exit::Exit;
-use crate::{check, convert, doctor, zoo};
+use std::path::Path;
+
+use nix::sys::signal::{SigSet, Signal};
+use plimsoll_clusters::resolve;
+use plimsoll_run::{Components, Job};
+use plimsoll_spec::options::{Key, Overrides};
 use plimsoll_systems::{serve_guard, serve_helper};
+
+use super::args::OptionArgs;
+use super::command::{Cli, Command};
+use super::index::indexed;
+use super::tree::documented;
+use super::{logging, manual};
+use crate::exit::Exit;
+use crate::usage::usage_error;
+use crate::{check, convert, doctor, zoo};
 
 impl Cli {
     /// Runs the selected subcommand.
-    pub fn run(self) -> anyhow::Result<Exit> {
-        // The broker installs a subscriber for its log file.
-        if !matches!(self.command, Command::Broker(_)) {
+    pub fn run(self, options: &OptionArgs<'_>, components: Components) -> anyhow::Result<Exit> {
+        // The broker installs a subscriber for its log file, and a job has its own verbosity.
+        if !matches!(self.command, Command::Broker(_) | Command::RunJob { .. }) {
             logging::init(self.verbose);
         }
         match self.command {
-            Command::Test(args) => index::test(&args.overrides),
-            Command::Audit(args) => args.run(),
-            Command::Series { tests } => super::series::run(&tests),
-            Command::Compare(args) => args.run(),
-            Command::Cap(args) => args.run(),
-            Command::Explore(args) => args.run(),
-            Command::Shrink(args) => args.run(),
-            Command::Soak(args) => args.run(),
+            Command::Test => test(&options.overrides()?, components),
+            Command::Watch => watch(&options.overrides()?, components),
+            Command::Audit(args) => args.run(options),
+            Command::RunJob { file } => run_job(&file, components),
+            Command::Compare(args) => args.run(options),
+            Command::Cap(args) => args.run(options),
+            Command::Explore(args) => args.run(options),
+            Command::Shrink(args) => args.run(options),
+            Command::Soak(args) => args.run(options),
             Command::Merge(args) => args.run(),
             Command::Index(args) => args.run(),
             Command::Status(args) => args.run(),
             Command::Zoo(args) => zoo::zoo(&args),
             Command::Doctor(args) => doctor::doctor(&args),
-            Command::Scenario(args) => scenario::run(&args),
+            Command::Scenario(args) => args.run(options, |given| test(given, components)),
             Command::Check(args) => Ok(check::command(&args)),
             Command::Convert(args) => Ok(convert::command(&args)),
             Command::ComposeHelper => serve_helper().map(|()| Exit::Valid),
             Command::DiskServer => Ok(plimsoll_nemesis::disk::serve().map(|()| Exit::Valid)?),
             Command::ComposeGuard { project } => serve_guard(&project).map(|()| Exit::Valid),
-            Command::Heal { dry_run } => plimsoll_plan::run::heal(dry_run),
-            Command::HealGuard { dir } => plimsoll_plan::run::guard_heals(dir),
-            Command::Completions(args) => manual::completions(Cli::documented(), &args),
-            Command::Man(args) => manual::man(Cli::documented(), &args),
+            Command::Heal { dry_run } => plimsoll_clusters::heal(dry_run),
+            Command::HealGuard { dir } => plimsoll_clusters::guard_heals(dir),
+            Command::Completions(args) => manual::completions(documented(), &args),
+            Command::Man(args) => manual::man(documented(), &args),
             Command::Broker(args) => {
                 plimsoll_broker::server::run(*args)?;
                 Ok(Exit::Valid)
             }
         }
     }
+}
+
+/// Runs one test and adds it to the index.
+fn test(given: &Overrides, components: Components) -> anyhow::Result<Exit> {
+    let spec = resolve(given)?;
+    indexed(&spec.options().out, || {
+        let result = plimsoll_run::run(&spec, components);
+        // A repeated Ctrl-C must not replace the run's exit code. The process exits after the update.
+        let _ = SigSet::from_iter([Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP]).thread_block();
+        result
+    })
+}
+
+fn watch(given: &Overrides, components: Components) -> anyhow::Result<Exit> {
+    anyhow::ensure!(
+        given.contains(Key::BootstrapServer),
+        usage_error("name the cluster with --bootstrap-server HOST:PORT")
+    );
+    test(given, components)
+}
+
+/// Runs the job that a parent process has written to `file`.
+pub fn run_job(file: &Path, components: Components) -> anyhow::Result<Exit> {
+    let job = Job::read(file)?;
+    logging::init(job.invocation.verbosity);
+    job.invocation.clone().install();
+    plimsoll_run::run_job_file(file, &job, components)
 }

@@ -21,9 +21,15 @@ pub const TEST: &str = "\
 Examples:
   plimsoll test --seed 7 --time-limit 60
   plimsoll test --acks 1 --faults kill,partition --fault-target leader
-  plimsoll test --faults delay=100ms/20ms,loss=5% --fault-interval 3
+  plimsoll test --faults delay=100ms/20ms,packet-loss=5% --fault-interval 3
   plimsoll test --system kafka --acks all --min-insync 2
-  plimsoll test --bootstrap-server kafka-1:9092";
+  plimsoll test --app 'python app.py' --input orders --output invoices
+  plimsoll test --config results/latest/plimsoll.toml";
+
+pub const WATCH: &str = "\
+Examples:
+  plimsoll watch --bootstrap-server kafka-1:9092
+  plimsoll watch --bootstrap-server kafka-1:9093 --command-config client.properties";
 
 pub const HEAL: &str = "\
 A run heals its own faults, even if it is killed. This command is for when its machine went down, or
@@ -47,13 +53,17 @@ pub const EXPLORE: &str = "\
 Examples:
   plimsoll explore
   plimsoll explore --bug truncate-to-hw --fault-target leader --runs 1000
-  plimsoll explore --faults all --fault-interval 2 --time-budget 8h --seed 1 --shard 1/4";
+  plimsoll explore --faults process,network --fault-interval 2 --time-budget 8h --seed 1 --shard 1/4";
 
 pub const SOAK: &str = "\
+--time-limit applies to each run, and --time-budget to the soak. --seed determines the order and
+the seeds of the runs.
+
 Examples:
-  plimsoll soak --time-limit 8h
+  plimsoll soak --time-budget 8h
+  plimsoll soak --system kafka --acks 1 --runs 20
   plimsoll soak my-suite.toml --jobs 2 --stop-on-violation
-  plimsoll soak --time-limit 8h --seed 1 --shard 1/4
+  plimsoll soak --time-budget 8h --seed 1 --shard 1/4
   plimsoll soak --resume results/20260101T000000Z-soak-7";
 
 pub const SHRINK: &str = "\

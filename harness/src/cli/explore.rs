@@ -9,27 +9,14 @@ use plimsoll_campaign::engine::default_jobs;
 use plimsoll_campaign::explore::{self, Search, SearchOptions, Strategy};
 use plimsoll_engine::exit::Exit;
 
-use super::args::TestArgs;
+use super::args::OptionArgs;
 use super::values::{count_up_to, parse_time_limit};
 
 const TIME_BUDGET_DEFAULT: Duration = Duration::from_secs(60);
-/// Test options that are irrelevant because every run is simulated.
-const HIDDEN: [&str; 7] = [
-    "system",
-    "where",
-    "fabric",
-    "kafka-home",
-    "client",
-    "cut-with",
-    "simulate",
-];
 
 /// Arguments of `plimsoll explore`.
 #[derive(Debug, Args)]
-#[command(mut_args(|arg| match HIDDEN.contains(&arg.get_id().as_str()) {
-    true => arg.hide(true),
-    false => arg,
-}))]
+
 pub struct ExploreArgs {
     /// Maximum runs across all shards
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
@@ -40,10 +27,10 @@ pub struct ExploreArgs {
     /// Parallel runs [default: the number of cores]
     #[arg(long, value_name = "N", value_parser = count_up_to(1000))]
     jobs: Option<usize>,
-    /// How to schedule faults: at random times (uniform), on cluster events (aimed), also by
+    /// How to schedule faults: at random times (uniform), on cluster events (triggered), also by
     /// mutating schedules that reached new states (guided), or every combination of up to three
     /// kills and network partitions (systematic)
-    #[arg(long, value_name = "STRATEGY", default_value = "aimed",
+    #[arg(long, value_name = "STRATEGY", default_value = "triggered",
         value_parser = PossibleValuesParser::new(Strategy::NAMES).try_map(|name| name.parse::<Strategy>()))]
     search: Strategy,
     /// Print a hash of all histories, to check that simulation is deterministic
@@ -52,12 +39,11 @@ pub struct ExploreArgs {
     /// Run only shard I of N, such as 1/4; requires --seed
     #[arg(long, value_name = "I/N")]
     shard: Option<Shard>,
-    #[command(flatten)]
-    test: TestArgs,
 }
 
 impl ExploreArgs {
-    pub fn run(self) -> anyhow::Result<Exit> {
+    pub fn run(self, options: &OptionArgs<'_>) -> anyhow::Result<Exit> {
+        let search = Search::new(&options.overrides()?, self.search)?;
         let options = SearchOptions {
             runs: self.runs,
             time_budget: self
@@ -68,8 +54,8 @@ impl ExploreArgs {
             show_progress: true,
             digest: self.digest,
         };
-        let search = Search::new(&self.test.overrides, self.search)?;
-        super::index::indexed(&search.config.options.out, || {
+
+        super::index::indexed(&search.spec.options().out, || {
             explore::run(&search, &options)
         })
     }
@@ -78,21 +64,23 @@ impl ExploreArgs {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::args::tests::parse;
+
+    fn parse(line: &str) -> anyhow::Result<(ExploreArgs, String)> {
+        crate::cli::args::tests::parse_with("explore", line, |args, options| {
+            Ok((args, options.overrides()?.flags()))
+        })
+    }
 
     #[test]
     fn separates_search_options_from_test_options() {
         let line = "--acks 1 --runs 9 --shard=2/3 --time-budget 15m --jobs 2 --seed 5";
-        let args: ExploreArgs = parse(line).expect(line);
+        let (args, flags) = parse(line).expect(line);
         assert_eq!(
             (args.runs, args.jobs, args.shard),
             (Some(9), Some(2), "2/3".parse().ok())
         );
         assert_eq!(args.time_budget, Some(Duration::from_secs(900)));
-        assert_eq!(
-            args.test.overrides.to_args(),
-            ["--acks", "1", "--seed", "5"]
-        );
+        assert_eq!(flags, " --acks 1 --seed 5");
     }
 
     #[test]
@@ -105,7 +93,7 @@ mod tests {
             "--jobs none",
             "--time-budget 0",
         ] {
-            assert!(parse::<ExploreArgs>(line).is_err(), "{line}");
+            assert!(parse(line).is_err(), "{line}");
         }
     }
 }

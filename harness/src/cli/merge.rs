@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::Format;
+use plimsoll_spec::options::Format;
 
 use super::args::format_parser;
 

@@ -9,39 +9,125 @@ mod dispatch;
 mod examples;
 mod explore;
 pub mod index;
-pub mod logging;
+mod logging;
 mod manual;
 mod merge;
 #[cfg(test)]
 mod reference;
 mod scenario;
-mod series;
+
 mod shrink;
 mod soak;
 mod status;
+mod tree;
 mod values;
 
-use clap::error::ErrorKind;
-use clap::{CommandFactory, FromArgMatches};
-use plimsoll_broker::server::BrokerError;
+use std::ffi::OsString;
 
+use clap::FromArgMatches;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use plimsoll_broker::server::BrokerError;
+use plimsoll_nemesis::lab;
+use plimsoll_spec::Invocation;
+use plimsoll_spec::options::{CONFIG_FILE, Key, shell_quote};
+
+use self::args::{OptionArgs, not_accepted};
 use self::command::Cli;
+pub use self::dispatch::run_job;
+pub use self::tree::Program;
 use crate::exit::{Exit, error_chain, is_interruption};
 use crate::usage::UsageError;
 
+/// Prepares the process, runs `program` and reports its error.
+pub fn run_program(program: impl FnOnce() -> anyhow::Result<Exit>) -> Exit {
+    if std::env::args_os().any(|arg| arg.to_str().is_none()) {
+        say!("plimsoll: the arguments must be UTF-8");
+        return Exit::Usage;
+    }
+    plimsoll_clusters::descriptors::raise_limit();
+    let result = match lab::stage() {
+        // PID 1 of a lab only supervises the runner and forwards its exit code.
+        lab::Stage::Init => lab::run_init()
+            .map(|code| std::process::exit(code))
+            .map_err(Into::into),
+        _ => program(),
+    };
+    result.unwrap_or_else(|error| report_error(&error))
+}
+
 /// Parses the process's arguments and runs the subcommand. Usage errors are returned as clap errors
 /// that end with the subcommand's usage line.
-pub fn run() -> anyhow::Result<Exit> {
-    let mut root = Cli::command();
-    let matches = root.try_get_matches_from_mut(std::env::args_os())?;
-    let name = matches.subcommand_name().unwrap_or_default();
-    let mut command = root.find_subcommand(name).cloned().unwrap_or(root);
-    let cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
-    cli.run()
-        .map_err(|error| match error.downcast_ref::<UsageError>() {
-            Some(usage) => command.error(ErrorKind::ValueValidation, usage).into(),
-            None => error,
-        })
+pub fn run(program: Program) -> anyhow::Result<Exit> {
+    let (mut root, mut argv) = (program.command(), Vec::from_iter(std::env::args()));
+    let position = argv
+        .iter()
+        .skip(1)
+        .find(|arg| !arg.starts_with("-v") && *arg != "--verbose");
+    let mut name = position.cloned().unwrap_or_default();
+    if program.is_named() && name != "help" && root.find_subcommand(&name).is_none() {
+        name = "test".to_owned();
+        argv.insert(argv.len().min(1), name.clone());
+    }
+    let matches = root.try_get_matches_from_mut(argv.iter().map(OsString::from));
+    let shown = if name == plimsoll_run::JOB_COMMAND {
+        "test"
+    } else {
+        &name
+    };
+    let keys = program.options_of(&name);
+    let run = || {
+        anyhow::ensure!(
+            program.offers(&name),
+            UsageError(format!("only `plimsoll` itself has the command {name}"))
+        );
+        let matches = matches.map_err(|error| explain(error, &name, &keys))?;
+        let cli = Cli::from_arg_matches(&matches)?;
+        if name != plimsoll_run::JOB_COMMAND {
+            let own_name = argv.first().filter(|_| program.is_named());
+            Invocation {
+                program: own_name.map_or("plimsoll".to_owned(), |it| shell_quote(it)),
+                verbosity: cli.verbose,
+            }
+            .install();
+        }
+        let (command, matches) = matches.subcommand().unwrap_or((&name, &matches));
+        cli.run(
+            &OptionArgs {
+                command,
+                matches,
+                keys,
+                defaults: program.defaults,
+            },
+            program.components,
+        )
+    };
+    run().map_err(|error| match error.downcast_ref::<UsageError>() {
+        Some(usage) => {
+            root.build();
+            let mut command = root.find_subcommand(shown).cloned().unwrap_or(root);
+            command.error(ErrorKind::ValueValidation, usage).into()
+        }
+        None => error,
+    })
+}
+
+/// Replaces clap's error if the unknown flag is an option that has no flag, or none in this command.
+fn explain(error: clap::Error, command: &str, keys: &[Key]) -> anyhow::Error {
+    let key = match (error.kind(), error.get(ContextKind::InvalidArg)) {
+        (ErrorKind::UnknownArgument, Some(ContextValue::String(flag))) if !keys.is_empty() => {
+            flag.trim_start_matches('-').parse::<Key>().ok()
+        }
+        _ => None,
+    };
+    match key {
+        Some(key) if keys.contains(&key) => UsageError(format!(
+            "{key} has no flag; use --set {}=VALUE, or put it in {CONFIG_FILE}",
+            key.name()
+        ))
+        .into(),
+        Some(key) => UsageError(not_accepted(key, command)).into(),
+        None => error.into(),
+    }
 }
 
 /// Prints `error` and returns its exit code. Help and version requests, which clap reports as

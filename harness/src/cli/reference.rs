@@ -2,7 +2,8 @@
 
 use clap::{Arg, Command};
 
-use super::command::Cli;
+use super::tree::documented;
+use plimsoll_spec::options::Key;
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/cli.md");
 const UPDATE_COMMAND: &str = "PLIMSOLL_UPDATE_DOCS=1 cargo test -p plimsoll --lib cli::reference";
@@ -14,7 +15,26 @@ fn render(root: &Command) -> String {
     );
     page += &tables(root.get_arguments().filter(|arg| arg.is_global_set()));
     let test = root.find_subcommand("test").expect("the test subcommand");
-    page + &sections(root, test)
+    page + &sections(root, test) + &options_without_a_flag()
+}
+
+fn options_without_a_flag() -> String {
+    let row = |key: &Key| {
+        let info = key.info();
+        let values = match info.choices {
+            [] => info.value_name.unwrap_or("BOOL").to_owned(),
+            choices => choices.join(", "),
+        };
+        format!(
+            "| `{}` | {values} | {} | {} |\n",
+            info.name,
+            info.default.unwrap_or_default(),
+            info.help
+        )
+    };
+    let rows = Key::ALL.iter().filter(|key| !key.info().has_flag).map(row);
+    "\n## Options without a flag\n\nSet these in [`plimsoll.toml`](../how-to/config-file.md), or with `--set NAME=VALUE`.\n\n\
+     | Option | Value | Default | Description |\n|---|---|---|---|\n".to_owned() + &String::from_iter(rows)
 }
 
 /// Renders the subcommands of `parent`. Options shared with `test` are listed only there.
@@ -86,7 +106,7 @@ fn row(arg: &Arg) -> String {
 
 #[test]
 fn the_reference_page_is_current() {
-    let expected = render(&Cli::documented());
+    let expected = render(&documented());
     if std::env::var_os("PLIMSOLL_UPDATE_DOCS").is_some() {
         std::fs::write(PATH, &expected).expect(PATH);
     }

@@ -1,59 +1,51 @@
 //! `plimsoll scenario`: lists or runs scenarios and walkthroughs.
 
 use clap::Args;
+use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_spec::options::{Key, Overrides, Setting};
+use plimsoll_spec::scenario::{BUILT_IN, INCIDENTS, Scenario};
 
-use super::args::TestArgs;
+use super::args::OptionArgs;
 use super::manual::print;
 use crate::exit::Exit;
-use crate::settings::Overrides;
-use crate::test_config::TestConfig;
-use crate::usage::UsageError;
 use crate::walkthrough::{self, isr_recovery};
-use plimsoll_nemesis::faults::FaultKind;
-use plimsoll_plan::scenario::{BUILT_IN, INCIDENTS, Scenario};
 
 /// Arguments of `plimsoll scenario`.
 #[derive(Debug, Args)]
-#[command(override_usage = "plimsoll scenario <NAME> [OPTIONS]")]
+
 pub struct ScenarioArgs {
     /// A name from --list, or a TOML file. Its options replace the defaults of `plimsoll test`
-    #[arg(required_unless_present = "list", conflicts_with = "scenario")]
+    #[arg(required_unless_present = "list")]
     name: Option<String>,
     /// List the bundled scenarios
     #[arg(long, exclusive = true)]
     list: bool,
-    #[command(flatten)]
-    test: TestArgs,
 }
 
-/// Runs the subcommand.
-pub fn run(args: &ScenarioArgs) -> anyhow::Result<Exit> {
-    let Some(name) = args.name.as_deref() else {
-        return print(list()?.as_bytes());
-    };
-    let overrides = &args.test.overrides;
-    if name == isr_recovery::NAME {
-        allow_only(&["where", "out"], name, overrides)?;
-        return isr_recovery::run(&TestConfig::resolve(overrides)?.options);
-    }
-    if walkthrough::is_simulated(name) {
-        allow_only(&[], name, overrides)?;
-        return walkthrough::run(name);
-    }
-    let overrides = [("scenario", name)].into_iter().chain(overrides.iter());
-    super::index::test(&overrides.collect())
-}
-
-fn allow_only(
-    allowed: &[&str],
-    walkthrough: &str,
-    overrides: &Overrides,
-) -> Result<(), UsageError> {
-    match overrides.iter().find(|(name, _)| !allowed.contains(name)) {
-        Some((name, _)) => Err(UsageError(format!(
-            "the walkthrough {walkthrough} has no option --{name}"
-        ))),
-        None => Ok(()),
+impl ScenarioArgs {
+    /// Runs a walkthrough, or passes the options of a scenario to `test`.
+    pub fn run(
+        self,
+        options: &OptionArgs<'_>,
+        test: impl FnOnce(&Overrides) -> anyhow::Result<Exit>,
+    ) -> anyhow::Result<Exit> {
+        let Some(name) = self.name else {
+            return print(list()?.as_bytes());
+        };
+        let context = format!("the walkthrough {name}");
+        if name == isr_recovery::NAME {
+            return isr_recovery::run(
+                &options
+                    .only(&[Key::Isolation, Key::Out], &context)?
+                    .options(),
+            );
+        }
+        if walkthrough::is_simulated(&name) {
+            options.only(&[], &context)?;
+            return walkthrough::run(&name);
+        }
+        let scenario = Overrides::default().with(Setting::Scenario(name.into()));
+        test(&scenario.with_all(&options.overrides()?))
     }
 }
 
@@ -63,12 +55,14 @@ fn list() -> anyhow::Result<String> {
     let mut text = "Scenarios (they accept the options of `plimsoll test`):\n".to_owned();
     for (name, file) in BUILT_IN {
         let scenario = Scenario::parse(name, file)?;
-        let note = match scenario.options.get("system") {
-            Some(system) => format!(" [{system}]"),
+        let note = match scenario.options.get(Key::System) {
+            Some(system) => format!(" [{}]", system.text()),
             None if scenario.fault_kinds().contains(&FaultKind::Recreate) => {
                 " [compose]".to_owned()
             }
-            None if scenario.options.contains("simulate") => " [simulated by default]".to_owned(),
+            None if scenario.options.contains(Key::Simulate) => {
+                " [simulated by default]".to_owned()
+            }
             None if scenario
                 .fault_kinds()
                 .iter()

@@ -6,9 +6,8 @@ use std::time::Duration;
 use clap::Args;
 use plimsoll_campaign::shrink::{self, ShrinkOptions};
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::Format;
 
-use super::args::format_parser;
+use super::args::OptionArgs;
 use super::values::{count_up_to, parse_budget};
 
 /// Arguments of `plimsoll shrink`.
@@ -26,25 +25,20 @@ pub struct ShrinkArgs {
     /// Run each candidate up to N times on real processes instead of simulating it
     #[arg(long, value_name = "N", value_parser = count_up_to(100))]
     real: Option<usize>,
-    /// Directory for the scenario and its run
-    #[arg(long, value_name = "DIR", default_value = "results")]
-    out: PathBuf,
-    /// Output format
-    #[arg(long, value_parser = format_parser(), default_value = "human")]
-    format: Format,
 }
 
 impl ShrinkArgs {
-    pub fn run(self) -> anyhow::Result<Exit> {
+    pub fn run(self, options: &OptionArgs<'_>) -> anyhow::Result<Exit> {
         let options = ShrinkOptions {
             run: self.run,
             anomaly: self.anomaly,
             time_budget: self.time_budget,
             real_runs: self.real,
-            out: self.out,
-            format: self.format,
+            shared: options.overrides()?,
         };
         let history = || Ok(crate::check::load(&options.run, None)?.history);
-        super::index::indexed(&options.out, || shrink::run(&options, &history))
+        super::index::indexed(&options.shared.options().out, || {
+            shrink::run(&options, &history)
+        })
     }
 }

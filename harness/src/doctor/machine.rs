@@ -40,11 +40,11 @@ pub fn check() -> anyhow::Result<Exit> {
 
 /// Optional programs: name, version arguments, the feature that needs it, and its Debian package.
 const OPTIONAL_PROGRAMS: [(&str, &str, &str, &str); 5] = [
-    ("nft", "-v", "--fabric bridge", "nftables"),
+    ("nft", "-v", "--set fabric=bridge", "nftables"),
     (
         "iptables",
         "-V",
-        "--cut-with iptables and containers",
+        "--set firewall=iptables and containers",
         "iptables",
     ),
     (
@@ -57,7 +57,7 @@ const OPTIONAL_PROGRAMS: [(&str, &str, &str, &str); 5] = [
         "mvn",
         // Batch mode disables colors.
         "-B -version",
-        "--system kafka without --kafka-home",
+        "--system kafka without `kafka-home`",
         "maven",
     ),
     (
@@ -141,7 +141,7 @@ fn check_network() -> anyhow::Result<Exit> {
     }
     let netem = Netem::detect(lab.netns(UNPINNED_NETNS)?);
     let state = netem.map_or_else(|error| format!("no: {error}"), |_| "yes".to_owned());
-    outln!("  netem (link impairments for containers and --fabric bridge): {state}");
+    outln!("  netem (link impairments for containers and --set fabric=bridge): {state}");
     Ok(Exit::Valid)
 }
 

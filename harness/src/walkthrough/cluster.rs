@@ -10,8 +10,9 @@ use plimsoll_broker::core::messages::{
     Request, Response,
 };
 use plimsoll_broker::simulation::{ClientEvent, Cluster, Link, Plane, Side, SimEvent};
-use plimsoll_plan::run;
-use plimsoll_plan::settings::ModeChoice;
+use plimsoll_clusters::{ResolvedSystem, resolve};
+use plimsoll_run::simulated::Simulation;
+use plimsoll_spec::options::{ModeChoice, Overrides, Setting};
 
 pub const NODES: [NodeId; 3] = [1, 2, 3];
 const TOPIC: &str = "registers";
@@ -44,7 +45,7 @@ impl RegisterCluster {
     /// Starts the cluster and creates the register's topic with the given mode and settings.
     pub fn new(mode: &ModeChoice, settings: &[(&str, &str)]) -> anyhow::Result<RegisterCluster> {
         let mut cluster = RegisterCluster {
-            simulation: run::simulated::cluster()?,
+            simulation: default_nodes()?,
             context: None,
         };
         NODES
@@ -232,6 +233,12 @@ impl RegisterCluster {
         }
         None
     }
+}
+
+/// Returns the nodes of a simulated test with the default options.
+fn default_nodes() -> anyhow::Result<plimsoll_broker::simulation::Cluster> {
+    let spec = resolve(&Overrides::default().with(Setting::Simulate(true)))?;
+    Simulation::new(&spec, &ResolvedSystem::find(spec.options(), None)?, 1)?.nodes()
 }
 
 #[cfg(test)]

@@ -4,9 +4,9 @@
 use anyhow::ensure;
 use plimsoll_broker::core::ids::NodeId;
 use plimsoll_broker::core::messages::ReadLevel;
-use plimsoll_plan::settings::ModeChoice;
 use plimsoll_report::Screen;
 use plimsoll_report::render::layout::paragraph;
+use plimsoll_spec::options::ModeChoice;
 
 use super::cluster::{Outcome, RegisterCluster};
 

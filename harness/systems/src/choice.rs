@@ -1,5 +1,6 @@
 //! The system under test, as `--system` selects it.
 
+use std::fmt;
 use std::path::PathBuf;
 
 use super::broker_config::BrokerConfig;
@@ -21,7 +22,7 @@ pub enum SystemChoice {
     /// NATS JetStream, with an optional version.
     Nats(Option<String>),
     /// A bundled key-value store, with overrides for the variables in its description.
-    Store(&'static str, Vec<(String, String)>),
+    Store(&'static str, BrokerConfig),
     /// A system description in a TOML file.
     File(PathBuf),
     /// The containers of a compose file.
@@ -38,11 +39,6 @@ impl SystemChoice {
         matches!(self, SystemChoice::Store(name, _) if *name == store)
     }
 
-    /// Returns whether the nodes and their configuration are discovered rather than chosen.
-    pub fn is_attached(&self) -> bool {
-        matches!(self, SystemChoice::Compose(_) | SystemChoice::External)
-    }
-
     /// Parses a value such as `builtin`, `kafka:4.1.0`, `redis:fsync=always` or `FILE.toml`.
     ///
     /// # Errors
@@ -50,15 +46,14 @@ impl SystemChoice {
     pub fn parse(text: &str) -> Result<SystemChoice, String> {
         let (name, rest) = text.split_once(':').unwrap_or((text, ""));
         if let Some(store) = bundled::store_names().find(|store| *store == name) {
-            return Ok(SystemChoice::Store(
-                store,
-                BrokerConfig::parse(rest)?.pairs(),
-            ));
+            return Ok(SystemChoice::Store(store, BrokerConfig::parse(rest)?));
         }
         match text.split_once(':') {
             None if text == "builtin" => Ok(SystemChoice::Builtin),
             None if text == "kafka" => Ok(SystemChoice::Kafka(None)),
             None if text == "kafka-zookeeper" => Ok(SystemChoice::KafkaZookeeper(None)),
+            None if text == "existing" => Ok(SystemChoice::External),
+            None if text == "custom" => Ok(SystemChoice::Custom),
             None if text == "nats" => Ok(SystemChoice::Nats(None)),
             Some(("nats", version)) => {
                 Ok(SystemChoice::Nats(Some(go_module::parse_version(version)?)))
@@ -111,6 +106,25 @@ impl SystemChoice {
     }
 }
 
+/// Formats the choice in the syntax that [`SystemChoice::parse`] accepts.
+impl fmt::Display for SystemChoice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (name, argument) = match self {
+            Self::Builtin => ("builtin", None),
+            Self::Kafka(version) => ("kafka", version.clone()),
+            Self::KafkaZookeeper(version) => ("kafka-zookeeper", version.clone()),
+            Self::Nats(version) => ("nats", version.clone()),
+            Self::Store(name, vars) => (*name, (!vars.is_empty()).then(|| vars.to_pairs())),
+            Self::File(path) => return path.display().fmt(f),
+            Self::Compose(path) => ("compose", Some(path.display().to_string())),
+            Self::External => ("existing", None),
+            Self::Custom => ("custom", None),
+        };
+        f.write_str(name)?;
+        argument.map_or(Ok(()), |argument| write!(f, ":{argument}"))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -128,10 +142,10 @@ mod tests {
         );
         let with_zookeeper = |version: &str| SystemChoice::KafkaZookeeper(Some(version.into()));
         for (text, expected) in [
-            ("etcd", SystemChoice::Store("etcd", Vec::new())),
+            ("etcd", SystemChoice::Store("etcd", BrokerConfig::default())),
             (
                 "redis:fsync=always",
-                SystemChoice::Store("redis", vec![("fsync".into(), "always".into())]),
+                SystemChoice::Store("redis", BrokerConfig::default().with("fsync", "always")),
             ),
             ("nats:2.10.22", SystemChoice::Nats(Some("2.10.22".into()))),
             ("kafka:3.3.2", SystemChoice::Kafka(Some("3.3.2".into()))),

@@ -29,7 +29,8 @@ pub use broker_config::BrokerConfig;
 pub use cache::cache_dir;
 pub use choice::SystemChoice;
 pub use compose::{
-    AppService, Cluster, ClusterOptions, parse_docker_inspect, serve_guard, serve_helper,
+    AppService, Cluster as ComposeCluster, ClusterOptions, parse_docker_inspect, serve_guard,
+    serve_helper,
 };
 pub use dependencies::{Dependencies, ProgramSource};
 pub use description::{Description, Protocol, State, Template};

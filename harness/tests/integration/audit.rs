@@ -115,7 +115,7 @@ fn each_weak_setting_fails_its_incident_and_gets_its_own_fix() {
             json!({"replication.factor": "3"}),
         ),
         (
-            "--session-timeout 9s --max-downtime 7s",
+            "--set broker-session-timeout=9s --max-downtime 7s",
             "long-pause",
             "downtime",
             json!({"broker.session.timeout.ms": "3500"}),

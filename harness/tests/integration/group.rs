@@ -10,8 +10,8 @@ use crate::prerequisites::require_python;
 use crate::sandbox::Sandbox;
 
 const SMALL: &str = "--nodes 1 --replication-factor 1 --partitions 2 --faults none --seed 1";
-const STEADY: &str = "--churn none --time-limit 4";
-const LEAVING: &str = "--churn leave --fault-interval 1 --time-limit 5";
+const STEADY: &str = "--set churn=none --time-limit 4";
+const LEAVING: &str = "--set churn=leave --fault-interval 1 --time-limit 5";
 
 /// Runs a class of `faulty_client.py` on the built-in broker.
 fn run(sandbox: &Sandbox, class: &str, options: &str) -> Output {
@@ -96,7 +96,7 @@ fn finds_a_skipped_record() {
     assert_finds(
         "skipped-record",
         "DropsFirstRecord",
-        "--churn none --time-limit 1",
+        "--set churn=none --time-limit 1",
     );
 }
 
@@ -134,7 +134,7 @@ fn nightly_finds_a_stuck_partition() {
     assert_finds(
         "stuck-partition",
         "StopsFetching",
-        &format!("{STEADY} --settle-limit 60"),
+        &format!("{STEADY} --set settle-limit=60"),
     );
 }
 
@@ -156,7 +156,7 @@ fn nightly_finds_an_unowned_partition() {
     assert_finds(
         "unowned-partition",
         "IgnoresPartition",
-        &format!("{STEADY} --settle-limit 20"),
+        &format!("{STEADY} --set settle-limit=20"),
     );
 }
 
@@ -165,7 +165,7 @@ fn nightly_finds_an_unowned_partition() {
 fn nightly_a_crash_skips_records_whose_offsets_are_stored_on_delivery() {
     for (stores_on_delivery, code) in [(true, 1), (false, 0)] {
         let (exit, verdict) = Sandbox::new().verdict(&format!(
-            "--workload group --commit auto --churn none --app-instances 1 --static-membership \
+            "--workload group --commit auto --set churn=none --app-instances 1 --set static-membership=true \
              --client-config enable.auto.offset.store={stores_on_delivery},auto.commit.interval.ms=10 \
              --faults kill --fault-target app --fault-interval 2 --rate 50 --time-limit 40 --seed 2"
         ));

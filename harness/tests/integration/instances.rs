@@ -115,7 +115,7 @@ fn options_that_cannot_work_are_refused() {
             "--system compose:FILE",
         ),
         (
-            "--workload app --app x --app-forward 1 --where local",
+            "--workload app --app x --app-forward 1 --set isolation=none",
             64,
             "only in the lab",
         ),

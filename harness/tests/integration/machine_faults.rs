@@ -175,11 +175,11 @@ fn a_fault_that_would_have_no_effect_is_refused() {
 fn sigkill_leaves_no_mount_and_no_process() {
     require_root();
     let _lock = lock_host_network();
-    for environment in ["lab", "local"] {
+    for environment in ["namespaces", "none"] {
         let sandbox = Sandbox::new();
         let out = sandbox.results();
         let line = format!(
-            "test --faults slow-disk --time-limit 300 --where {environment} --out {}",
+            "test --faults slow-disk --time-limit 300 --set isolation={environment} --out {}",
             out.display()
         );
         let mut run = sandbox

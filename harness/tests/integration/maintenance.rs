@@ -22,7 +22,7 @@ fn assert_valid(options: &str, evidence: &[&str]) -> Sandbox {
 #[ignore = "requires Java and Maven"]
 fn nightly_a_rolling_upgrade_ends_on_the_new_version() {
     let sandbox = assert_valid(
-        "rolling-upgrade --upgrade-to 4.4.0",
+        "rolling-upgrade --set upgrade-to=4.4.0",
         &["upgrade n3", "raised metadata.version"],
     );
     let log = fs::read_to_string(sandbox.results().join("latest/nodes/n1/broker.log")).unwrap();

@@ -223,7 +223,7 @@ fn a_custom_checker_sees_that_pinned_clients_connect_from_their_own_namespaces()
         )
         // One address per node, and one for the final read.
         .checker(SourceAddresses(4))
-        .option("clients", clients)
+        .option("client-placement", clients)
         .run()
         .unwrap()
     };
@@ -238,7 +238,7 @@ fn a_final_read_that_hangs_is_unknown() {
         GeneratedWorkload::new(|_| Request::read("source")).finally([Request::read("hang")]);
     let test = test(workload, "none", out.path())
         .checker(SourceAddresses(1))
-        .option("clients", "everywhere");
+        .option("client-placement", "everywhere");
     assert_eq!(
         test.option("settle-limit", "2s").run().unwrap().valid,
         Validity::Unknown

@@ -70,7 +70,8 @@ fn ctrl_c_ends_a_simulated_run_with_a_verdict() {
 #[ignore = "slow: a long simulated run"]
 fn every_kind_of_fault_is_injected_and_healed() {
     let dir = tempfile::tempdir().unwrap();
-    let line = "test --simulate --faults all --fault-interval 1 --time-limit 60 --seed 1";
+    let line =
+        "test --simulate --faults process,network --fault-interval 1 --time-limit 60 --seed 1";
     let output = plimsoll(dir.path(), line);
     assert_exit_code(&output, 0);
     let history = String::from_utf8(history(&dir.path().join("results"))).unwrap();
@@ -129,7 +130,10 @@ fn bundled_scenarios_pass_with_short_and_default_kafka_timers() {
         .collect();
     assert!(names.len() >= 15, "{list}");
     for name in names {
-        for timers in ["", "--session-timeout 9s --replica-lag-time-max 30s"] {
+        for timers in [
+            "",
+            "--set broker-session-timeout=9s --set replica-lag-time-max=30s",
+        ] {
             let line = format!("scenario {name} --simulate --seed 1 --rate 30 {timers}");
             let output = plimsoll(dir.path(), &line);
             let text = stderr(&output);
@@ -247,7 +251,7 @@ fn assert_deterministic(runs: u32) {
     let digest = |jobs: u32, seed: u32| {
         let line = format!(
             "explore --runs {runs} --seed {seed} --jobs {jobs} --digest --format json --time-limit 1 \
-             --partitions 1 --concurrency 4 --rate 50 --faults kill,partition --fault-interval 500ms"
+             --partitions 1 --set concurrency=4 --rate 50 --faults kill,partition --fault-interval 500ms"
         );
         let output = plimsoll(dir.path(), &line);
         assert_exit_code(&output, 0);
@@ -282,7 +286,7 @@ fn systematic_search_exhausts_its_grid_and_finds_a_known_bug() {
 #[ignore = "slow: a long simulated run"]
 fn simulated_machine_faults_are_survived() {
     let dir = tempfile::tempdir().unwrap();
-    let line = "test --simulate --aimed --faults machine --fault-interval 1 --flush batch \
+    let line = "test --simulate --set triggered-faults=true --faults machine --fault-interval 1 --flush batch \
                 --time-limit 60 --seed 1";
     let output = plimsoll(dir.path(), line);
     assert_exit_code(&output, 0);
@@ -350,7 +354,8 @@ fn shrink_reduces_the_faults_and_preserves_the_violation() {
 #[ignore = "slow: many simulated runs"]
 fn explore_reports_no_false_positives() {
     let dir = tempfile::tempdir().unwrap();
-    let line = "explore --faults all --fault-interval 2 --time-limit 10 --runs 20 --seed 1000";
+    let line =
+        "explore --faults process,network --fault-interval 2 --time-limit 10 --runs 20 --seed 1000";
     let output = plimsoll(dir.path(), line);
     let message = stderr(&output);
     assert_eq!(output.status.code(), Some(0), "{message}");
@@ -372,7 +377,7 @@ fn explore_reports_no_false_positives() {
 #[test]
 fn cluster_recovers_from_controller_partitions() {
     let dir = tempfile::tempdir().unwrap();
-    let line = "test --simulate --acks all --min-insync 2 --controllers 3 --faults partition --fault-plane controller \
+    let line = "test --simulate --acks all --min-insync 2 --controllers 3 --faults partition --set fault-plane=controller \
                 --fault-interval 2 --time-limit 20 --seed 1137800926";
     let output = plimsoll(dir.path(), line);
     assert_exit_code(&output, 0);
@@ -384,7 +389,7 @@ fn options_for_real_runs_are_rejected() {
     for (options, hint) in [
         ("--system kafka", "remove --system"),
         ("--client java", "remove --client"),
-        ("--where local", "remove --where"),
+        ("--set isolation=none", "`isolation` does not apply"),
     ] {
         let output = plimsoll(dir.path(), &format!("test --simulate {options}"));
         assert_eq!(output.status.code(), Some(64), "{options}");
@@ -406,7 +411,7 @@ fn faults_at_leaders_without_a_failover_are_inconclusive() {
 fn leaderless_store_needs_no_failover() {
     let dir = tempfile::tempdir().unwrap();
     let line = "test --simulate --workload register --mode quorum --faults pause --fault-target leader \
-                --session-timeout 9s --rate 20 --seed 1 --time-limit 8";
+                --set broker-session-timeout=9s --rate 20 --seed 1 --time-limit 8";
     let output = plimsoll(dir.path(), line);
     assert_exit_code(&output, 0);
     assert!(!stderr(&output).contains("failover"), "{}", stderr(&output));
@@ -414,8 +419,7 @@ fn leaderless_store_needs_no_failover() {
 
 fn needs_a_failover(workload: &str) {
     let dir = tempfile::tempdir().unwrap();
-    let options =
-        "--simulate --faults pause --fault-target leader --session-timeout 9s --rate 20 --seed 1";
+    let options = "--simulate --faults pause --fault-target leader --set broker-session-timeout=9s --rate 20 --seed 1";
     let options = format!("{options} --workload {workload}");
     let too_short = format!("test {options} --time-limit 8");
     for line in [&too_short, "check results/latest"] {
@@ -448,7 +452,7 @@ fn retention_does_not_hide_records_that_acks_0_lost() {
 #[test]
 fn report_names_the_error_if_every_send_was_rejected() {
     let dir = tempfile::tempdir().unwrap();
-    let line = "test --simulate --topic-config max.message.bytes=1000 --record-size 2KiB --time-limit 2 --rate 20 --seed 1";
+    let line = "test --simulate --topic-config max.message.bytes=1000 --set record-size=2KiB --time-limit 2 --rate 20 --seed 1";
     let output = plimsoll(dir.path(), line);
     assert_eq!(output.status.code(), Some(2));
     assert!(stderr(&output).contains("TOO_LARGE"), "{}", stderr(&output));

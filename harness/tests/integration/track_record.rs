@@ -71,9 +71,9 @@ bugs! {
     nightly_kip_890: "scenario produce-after-abort", ""
         => "hanging-transaction", Some("--system kafka:3.6.2");
     nightly_kafka_17582: "scenario abort-without-seek", ""
-        => "lost-input", Some("--after-abort rewind");
+        => "lost-input", Some("--set after-abort=rewind");
     nightly_kafka_14196:
-        "test --workload group --commit auto --churn leave --faults none --nodes 1 --replication-factor 1",
+        "test --workload group --commit auto --set churn=leave --faults none --nodes 1 --replication-factor 1",
         "--client java:3.2.1" => "redelivery", Some("--client java:3.2.3");
     nightly_franz_go_1217: "scenario canceled-after-timeout", "--client franz-go:1.20.6"
         => "lost-write", Some("--client franz-go:1.20.7");

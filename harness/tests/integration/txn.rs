@@ -47,7 +47,7 @@ fn assert_client(class: &str, options: &str, violations: &[&str]) -> Value {
 fn conflicting_options_are_usage_errors() {
     for (options, advice) in [
         ("--workload txn", "--system kafka"),
-        ("--after-abort continue", "requires --workload txn"),
+        ("--set after-abort=continue", "requires --workload txn"),
         (
             "--workload txn --system kafka --client-config isolation.level=read_committed",
             "both isolation levels",
@@ -78,7 +78,7 @@ fn nightly_finds_violations_of_atomicity() {
     ];
     assert_client(
         "BreaksAtomicity",
-        "--txn-faults none --time-limit 15",
+        "--set txn-faults=none --time-limit 15",
         &violations,
     );
 }
@@ -98,7 +98,7 @@ fn nightly_finds_violations_of_isolation_and_fencing() {
 fn nightly_finds_a_hanging_transaction() {
     assert_client(
         "AbandonsTransaction",
-        "--txn-faults none --time-limit 5",
+        "--set txn-faults=none --time-limit 5",
         &["hanging-transaction"],
     );
 }

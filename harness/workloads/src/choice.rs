@@ -33,8 +33,8 @@ pub enum WorkloadChoice {
     KeyValue(DataType),
     /// Client processes consume an input topic.
     Pipeline(PipelineKind),
-    /// A named workload from the public API.
-    Custom(&'static str),
+    /// The workload that a program built on the public API supplies.
+    Custom,
 }
 
 impl WorkloadChoice {
@@ -53,6 +53,9 @@ impl WorkloadChoice {
     /// # Errors
     /// If the name is unknown.
     pub fn parse(text: &str) -> Result<WorkloadChoice, String> {
+        if text == "custom" {
+            return Ok(WorkloadChoice::Custom);
+        }
         let known = WorkloadChoice::ALL.iter().find(|(name, _)| *name == text);
         known.map(|(_, choice)| *choice).ok_or_else(|| {
             let names = WorkloadChoice::ALL.map(|(name, _)| name).join(", ");
@@ -85,23 +88,15 @@ impl WorkloadChoice {
 
     /// Returns the name used on the command line.
     pub fn name(self) -> &'static str {
-        if let WorkloadChoice::Custom(name) = self {
-            return name;
-        }
         let mut all = WorkloadChoice::ALL.iter();
         let known = all.find(|(_, choice)| *choice == self);
-        known.map_or("log", |(name, _)| name)
-    }
-
-    /// Returns whether the workload runs client instances that faults can target.
-    pub fn has_instances(self) -> bool {
-        self.is_pipeline()
+        known.map_or("custom", |(name, _)| name)
     }
 
     /// Returns the data type of a key-value workload, or `None` for any other.
     pub fn data_type(self) -> Option<DataType> {
         match self {
-            WorkloadChoice::Log | WorkloadChoice::Pipeline(_) | WorkloadChoice::Custom(_) => None,
+            WorkloadChoice::Log | WorkloadChoice::Pipeline(_) | WorkloadChoice::Custom => None,
             WorkloadChoice::KeyValue(kind) => Some(kind),
         }
     }

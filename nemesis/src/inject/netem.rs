@@ -84,7 +84,7 @@ impl ImpairmentBackend for Netem {
 
     fn unsupported_reason(&self, impairment: &Impairment) -> Option<String> {
         matches!(impairment, Impairment::Flapping(_))
-            .then(|| "netem does not support flapping; use --fabric switch".to_owned())
+            .then(|| "netem does not support flapping; use --set fabric=switch".to_owned())
     }
 }
 

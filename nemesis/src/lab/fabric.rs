@@ -14,7 +14,7 @@ pub enum Fabric {
 }
 
 impl Fabric {
-    /// Returns the name used by `--fabric`.
+    /// Returns the name used by `fabric`.
     pub fn name(self) -> &'static str {
         match self {
             Fabric::Bridge => "bridge",

@@ -139,5 +139,5 @@ fn troubleshooting() -> &'static str {
      \x20 2. Ubuntu 23.10 and later: an AppArmor profile with `userns,` for this binary, or \
      sysctl -w kernel.apparmor_restrict_unprivileged_userns=0\n\
      \x20 3. run plimsoll as root\n\
-     Without a lab, `--where local` runs plain processes, with kill and pause only."
+     Without a lab, `--set isolation=none` runs plain processes, with kill and pause only."
 }

@@ -5,11 +5,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 use super::timers::Timers;
 use crate::faults::{Fault, Operation, TargetRole, TargetSelector};
 
 /// The nodes that a loop visits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NodeGroup {
     /// The brokers.
     Brokers,
@@ -39,7 +41,7 @@ pub struct Script {
 }
 
 /// One step of a script.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Step {
     /// Position in the scenario file, such as `3`, or `3.1` inside a loop.
     pub number: String,
@@ -48,7 +50,7 @@ pub struct Step {
 }
 
 /// The action of a step.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Action {
     /// Gives names to nodes. A name keeps referring to its node after leadership moves.
     Assign(BTreeMap<String, TargetSelector>),
@@ -79,7 +81,7 @@ pub enum Action {
 }
 
 /// A precondition of the steps that follow.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wait {
     /// The state to wait for.
     pub condition: Condition,
@@ -92,7 +94,7 @@ pub struct Wait {
 }
 
 /// A state of the cluster.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Condition {
     /// The nodes respond and have loaded their replicas.
     Serving(TargetRole),
@@ -164,7 +166,7 @@ impl fmt::Display for Condition {
 }
 
 /// A duration that is fixed or relative to one of the cluster's timers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Span {
     /// A number of milliseconds.
     Millis(u64),

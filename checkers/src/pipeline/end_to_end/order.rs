@@ -55,7 +55,7 @@ pub(super) fn check(
         }
     }
     if compared == 0 && output.complete {
-        verdict.unknown("no output partition has separate outputs with the same key, so order was not tested; lower --keys, or print one output per line");
+        verdict.unknown("no output partition has separate outputs with the same key, so order was not tested; lower `keys`, or print one output per line");
     }
     (compared > 0).then_some(reordered)
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use plimsoll_engine::usage::{UsageError, usage_error};
-use plimsoll_plan::scenario::{self, INCIDENT_PREFIX};
+use plimsoll_spec::scenario::{self, INCIDENT_PREFIX};
 
 /// The incident whose latency and downtime show what a change costs. It does not use FUSE, where
 /// syncing is free, and it always runs on a new cluster.

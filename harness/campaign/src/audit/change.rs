@@ -3,15 +3,17 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use plimsoll_plan::run::ClusterFacts;
-use plimsoll_plan::settings::config_names::{
+use plimsoll_clusters::capabilities;
+use plimsoll_engine::duration::Duration;
+use plimsoll_run::ClusterFacts;
+use plimsoll_spec::options::config_names::{
     BROKER_FLUSH, BROKER_SESSION, MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS, ZOOKEEPER_SESSION,
 };
-use plimsoll_plan::settings::{Options, Overrides};
-use plimsoll_systems::SystemChoice;
+use plimsoll_spec::options::{Acks, FlushPolicy, Key, Options, Overrides, Setting};
+
 use serde::{Deserialize, Serialize};
 
-use super::subject::edit_pairs;
+use super::subject::{edit_pairs, speaks_kafka};
 
 const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
 
@@ -69,31 +71,28 @@ impl Change {
         }
     }
 
-    /// Returns the test option that makes the change, and its value.
-    pub fn option(self) -> Option<(&'static str, String)> {
-        let (_, value) = self.property();
+    /// Returns the test option that makes the change.
+    pub fn option(self) -> Option<Setting> {
         Some(match self {
-            Self::AcksAll => ("acks", value),
-            Self::Idempotence => ("idempotent", value),
-            Self::ReplicationFactor(_) => ("replication-factor", value),
-            Self::MinInsync(_) => ("min-insync", value),
-            Self::CleanElections => ("unclean-elections", value),
-            Self::EligibleLeaderReplicas => ("elr", "true".to_owned()),
+            Self::AcksAll => Setting::Acks(Acks::All),
+            Self::Idempotence => Setting::Idempotent(true),
+            Self::ReplicationFactor(count) => Setting::ReplicationFactor(count),
+            Self::MinInsync(count) => Setting::MinInsync(count),
+            Self::CleanElections => Setting::UncleanElections(false),
+            Self::EligibleLeaderReplicas => Setting::Elr(true),
             Self::OffsetsReplicationFactor(_) => return None,
-            Self::BrokerSessionMs(_) | Self::ZookeeperSessionMs(_) => {
-                ("session-timeout", value + "ms")
+            Self::BrokerSessionMs(ms) | Self::ZookeeperSessionMs(ms) => {
+                Setting::BrokerSessionTimeout(Duration { ms })
             }
-            Self::SyncBatches => ("flush", "batch".to_owned()),
+            Self::SyncBatches => Setting::Flush(FlushPolicy::Batch),
         })
     }
 
-    /// Returns where the setting of `setup` comes from. A compose file provides the topic settings
+    /// Returns where the setting of `setup` comes from. A discovered cluster provides the topic settings
     /// that no option sets.
     pub fn scope(self, setup: &Overrides, options: &Options) -> Scope {
         let (name, _) = self.property();
-        let is_given = self
-            .option()
-            .is_some_and(|(option, _)| setup.contains(option))
+        let is_given = self.option().is_some_and(|it| setup.contains(it.key()))
             || options.topic_config.iter().any(|(other, _)| other == name);
         match self {
             Self::AcksAll | Self::Idempotence => Scope::Producer,
@@ -101,7 +100,7 @@ impl Change {
             Self::OffsetsReplicationFactor(_)
             | Self::BrokerSessionMs(_)
             | Self::ZookeeperSessionMs(_) => Scope::Broker,
-            _ if matches!(options.system, SystemChoice::Compose(_)) && !is_given => Scope::Broker,
+            _ if capabilities(options).is_discovered && !is_given => Scope::Broker,
             _ => Scope::Topic,
         }
     }
@@ -188,7 +187,7 @@ pub fn apply(
     options: &Options,
     facts: &ClusterFacts,
 ) -> Overrides {
-    let is_compose = matches!(options.system, SystemChoice::Compose(_));
+    let is_discovered = capabilities(options).is_discovered;
     let mut changed = setup.clone();
     // In a cluster that plimsoll configures, these would follow the replication factor unnoticed.
     let adds_replicas = changes
@@ -201,26 +200,23 @@ pub fn apply(
         Some(Change::MinInsync(facts.min_insync)),
         offsets.map(Change::OffsetsReplicationFactor),
     ];
-    let has_isr = !matches!(
-        options.system,
-        SystemChoice::Nats(_) | SystemChoice::Store(..)
-    );
+    let has_isr = speaks_kafka(options);
     let unchanged = unchanged
         .into_iter()
         .flatten()
-        .filter(|_| adds_replicas && has_isr && !is_compose);
+        .filter(|_| adds_replicas && has_isr && !is_discovered);
     for change in unchanged.chain(changes.iter().copied()) {
-        if is_compose && change.scope(setup, options) == Scope::Broker {
+        if is_discovered && change.scope(setup, options) == Scope::Broker {
             continue;
         }
         let (name, value) = change.property();
         let is_other = |other: &str| other != name && Some(other) != change.broker_name();
-        for option in ["broker-config", "topic-config", "client-config"] {
+        for option in [Key::BrokerConfig, Key::TopicConfig, Key::ClientConfig] {
             edit_pairs(&mut changed, option, |pairs| pairs.filter(is_other));
         }
         match change.option() {
-            Some((option, value)) => changed.set(option, value),
-            None => edit_pairs(&mut changed, "broker-config", |it| it.with(name, &value)),
+            Some(setting) => changed.set(setting),
+            None => edit_pairs(&mut changed, Key::BrokerConfig, |it| it.with(name, &value)),
         }
     }
     changed

@@ -1,22 +1,20 @@
 //! Runs trials, as many as possible on one cluster, and logs their outcomes.
 
-use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use anyhow::bail;
-use plimsoll_checkers::StoredVerdict;
-use plimsoll_engine::usage::{UsageError, usage_error};
-use plimsoll_plan::run::can_share_cluster;
-use plimsoll_plan::settings::Overrides;
-use plimsoll_plan::test_config::TestConfig;
-use plimsoll_systems::SystemChoice;
+use plimsoll_clusters::capabilities;
+use plimsoll_engine::usage::{UsageError, unsupported};
+use plimsoll_run::{RunResult, can_share_cluster};
+use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::{Overrides, Setting};
 
 use super::change::{self, Scope};
 use super::manifest::AuditDir;
 use super::trial::{Measurements, Outcome, Trial, TrialRecord};
 use super::{progress, subject};
-use crate::engine::{SeriesError, millis, run_series};
+use crate::engine::{child_spec, millis, run_tests};
 
 /// If this many trials fail before any has a verdict, the cause is the setup and not the incident.
 const FAILED_STARTS_MAX: usize = 2;
@@ -52,50 +50,40 @@ impl<'a> Executor<'a> {
         let Some((first, others)) = missing.split_first() else {
             return Ok(());
         };
-        let first_config = match self.resolve(first) {
-            Ok(config) => config,
-            Err(error) => {
-                return self.record(first, None, Outcome::NotApplicable(error.0), missing);
-            }
+        let (mut trials, mut tests) = match self.resolve(first) {
+            Ok(spec) => (vec![first], vec![spec]),
+            Err(error) => return self.record_result(first, RunResult::from_error(&error), missing),
         };
-        let mut series = vec![(first, first_config.overrides.clone())];
         for trial in others.iter().filter(|it| it.changes == first.changes) {
-            let config = self.resolve(trial).ok();
-            let config = config.filter(|config| can_share_cluster(&first_config, config));
-            series.extend(config.map(|config| (trial, config.overrides)));
-        }
-        self.run_on_one_cluster(&series, missing)
-    }
-
-    fn run_on_one_cluster(
-        &mut self,
-        series: &[(&Trial, Overrides)],
-        missing: &[Trial],
-    ) -> anyhow::Result<()> {
-        let tests = Vec::from_iter(series.iter().map(|(_, test)| test.clone()));
-        let mut trials = series.iter().map(|(trial, _)| *trial);
-        let (mut logged, runs_dir, interrupted) = (Ok(()), self.dir.runs_dir(), self.interrupted);
-        let ended = run_series(&tests, &runs_dir, interrupted, &mut |verdict| {
-            if let Some(trial) = trials.next().filter(|_| logged.is_ok()) {
-                logged = self.record_verdict(trial, verdict, missing);
+            if let Ok(spec) = self.resolve(trial)
+                && can_share_cluster(&tests[0], &spec)
+            {
+                trials.push(trial);
+                tests.push(spec);
             }
-        });
-        logged?;
+        }
+        let (mut trials, mut logged, interrupted) = (trials.into_iter(), Ok(()), self.interrupted);
+        run_tests(
+            tests,
+            interrupted,
+            &mut |result| match (trials.next(), result) {
+                (_, RunResult::Failed(_)) if interrupted.load(Ordering::Relaxed) => {}
+                (Some(trial), result) if logged.is_ok() => {
+                    logged = self.record_result(trial, result, missing)
+                }
+                (None, RunResult::Failed(reason)) => {
+                    say!("audit: after the last trial on a cluster: {reason}")
+                }
+                _ => {}
+            },
+        );
         if interrupted.load(Ordering::Relaxed) {
             self.dir.remove_unfinished_runs();
-            return Ok(());
         }
-        match (ended, trials.next()) {
-            (Err(error), Some(trial)) => self.record_failure(trial, error, missing),
-            (Err(error), None) => {
-                say!("audit: after the last trial on a cluster: {}", error.reason);
-                Ok(())
-            }
-            (Ok(()), _) => Ok(()),
-        }
+        logged
     }
 
-    fn resolve(&self, trial: &Trial) -> Result<TestConfig, UsageError> {
+    fn resolve(&self, trial: &Trial) -> anyhow::Result<RunSpec> {
         let manifest = &self.dir.manifest;
         let unchanged = || self.records.iter().filter(|it| it.trial.changes.is_empty());
         let known = unchanged().find_map(TrialRecord::measurements);
@@ -107,15 +95,16 @@ impl<'a> Executor<'a> {
             .filter(|_| trial.changes.is_empty())
             .map(|it| &it.facts);
         let test = subject::for_incident(&setup, &trial.incident, facts)?;
-        TestConfig::resolve(&test.with("seed", manifest.seed.wrapping_add(trial.number as u64)))
+        let seed = manifest.seed.wrapping_add(trial.number as u64);
+        child_spec(&test.with(Setting::Seed(seed)), &self.dir.runs_dir())
     }
 
     /// Applies the trial's changes. Those of a compose cluster go into a file in the audit's directory.
-    fn changed_setup(&self, trial: &Trial, known: &Measurements) -> Result<Overrides, UsageError> {
+    fn changed_setup(&self, trial: &Trial, known: &Measurements) -> anyhow::Result<Overrides> {
         let (setup, changes) = (&self.dir.manifest.overrides, &trial.changes);
-        let options = subject::options(setup)?;
+        let options = setup.options();
         let changed = change::apply(changes, setup, &options, &known.facts);
-        let needs_file = matches!(options.system, SystemChoice::Compose(_))
+        let needs_file = capabilities(&options).is_discovered
             && changes
                 .iter()
                 .any(|it| it.scope(setup, &options) == Scope::Broker);
@@ -124,7 +113,7 @@ impl<'a> Executor<'a> {
         }
         let text = change::compose_override(changes, setup, &options, &known.services);
         let text = text.ok_or_else(|| {
-            usage_error("the containers do not take their settings from KAFKA_ variables")
+            unsupported("the containers do not take their settings from KAFKA_ variables")
         })?;
         let name = change::describe(changes)
             .replace(", ", "+")
@@ -133,56 +122,40 @@ impl<'a> Executor<'a> {
             "{}.override.yml",
             name.chars().take(200).collect::<String>()
         );
-        let written = self.dir.write(&name, &text);
-        written.map_err(|error| UsageError(format!("{error:#}")))?;
+        self.dir.write(&name, &text)?;
         let file = self.dir.path().join(name).display().to_string();
         let files = Vec::from_iter(options.compose_override.into_iter().chain([file]));
-        Ok(changed.with("compose-override", files.join(",")))
+        Ok(changed.with(Setting::ComposeOverride(files.join(","))))
     }
 
-    fn record_verdict(
+    /// Only an unsupported incident is not applicable. Any other error leaves the audit inconclusive.
+    fn record_result(
         &mut self,
         trial: &Trial,
-        verdict: StoredVerdict,
+        result: RunResult,
         missing: &[Trial],
     ) -> anyhow::Result<()> {
-        let path = verdict.run.clone().unwrap_or_default();
-        let path = Path::new(&path);
-        let outcome = match Measurements::read(verdict, path) {
-            Ok(run) => check_changes(trial, run),
-            Err(error) => Outcome::Error(format!("{error:#}")),
+        let has_run = self.records.iter().any(|it| it.measurements().is_some());
+        self.failed_starts +=
+            usize::from(!has_run && matches!(result, RunResult::Usage(_) | RunResult::Failed(_)));
+        let is_hopeless = self.failed_starts >= FAILED_STARTS_MAX;
+        let (run_dir, outcome) = match result {
+            RunResult::Finished(run) => {
+                let run_dir = run
+                    .dir
+                    .file_name()
+                    .map(|name| format!("runs/{}", name.display()));
+                (
+                    run_dir,
+                    Measurements::new(*run)
+                        .map_or_else(Outcome::Error, |run| check_changes(trial, run)),
+                )
+            }
+            RunResult::Unsupported(reason) => (None, Outcome::NotApplicable(reason)),
+            RunResult::Usage(reason) if is_hopeless => bail!(UsageError(reason)),
+            RunResult::Failed(reason) if is_hopeless => bail!("no incident could be run: {reason}"),
+            RunResult::Usage(reason) | RunResult::Failed(reason) => (None, Outcome::Error(reason)),
         };
-        let run_dir = path
-            .file_name()
-            .map(|name| format!("runs/{}", name.display()));
-        self.record(trial, run_dir, outcome, missing)
-    }
-
-    fn record_failure(
-        &mut self,
-        trial: &Trial,
-        error: SeriesError,
-        missing: &[Trial],
-    ) -> anyhow::Result<()> {
-        if self.records.iter().all(|it| it.measurements().is_none()) {
-            self.failed_starts += 1;
-        }
-        let outcome = match (error.is_usage, self.failed_starts >= FAILED_STARTS_MAX) {
-            (true, true) => bail!(UsageError(error.reason)),
-            (false, true) => bail!("no incident could be run: {}", error.reason),
-            (true, false) => Outcome::NotApplicable(error.reason),
-            (false, false) => Outcome::Error(error.reason),
-        };
-        self.record(trial, None, outcome, missing)
-    }
-
-    fn record(
-        &mut self,
-        trial: &Trial,
-        run_dir: Option<String>,
-        outcome: Outcome,
-        missing: &[Trial],
-    ) -> anyhow::Result<()> {
         let record = TrialRecord {
             trial: trial.clone(),
             run_dir,

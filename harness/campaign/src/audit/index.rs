@@ -6,6 +6,7 @@ use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::index::Entry;
 use plimsoll_report::text::{join, text_if};
+use plimsoll_spec::options::{Key, Setting};
 use serde::Deserialize;
 
 use super::gate::Status;
@@ -69,8 +70,8 @@ pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     Ok(Some(Entry {
         link: first_existing(dir, &["audit.html", "audit-plan.json"]),
         outcome: outcome(exit, header.finished && audit.is_some()),
-        system: system_names([overrides.get("system")]),
-        settings: settings(&overrides.with("seed", seed)),
+        system: system_names([overrides.get(Key::System).map(Setting::text)]),
+        settings: settings(&overrides.with(Setting::Seed(seed))),
         summary: audit.map(|it| it.summary()).unwrap_or_default(),
         started: header.started_utc,
         ..Entry::default()

@@ -15,7 +15,7 @@ pub fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite {
         started_utc: Some(manifest.header.started_utc.clone()),
         duration: Some(Duration::from_millis(result.wall_ms)),
         properties: options
-            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .map(|it| (it.key().name().to_owned(), it.text()))
             .collect(),
         cases: result
             .incidents

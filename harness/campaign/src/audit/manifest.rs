@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use plimsoll_plan::settings::Overrides;
+use plimsoll_spec::options::Overrides;
 use serde::{Deserialize, Serialize};
 
 use super::baseline::Baseline;
@@ -18,6 +18,7 @@ pub struct AuditManifest {
     #[serde(flatten)]
     pub header: Header,
     /// The options that describe the setup.
+    #[serde(rename = "options")]
     pub overrides: Overrides,
     pub incidents: Vec<String>,
     /// Whether the user named the incidents, so that one that does not apply is an error.
@@ -46,7 +47,7 @@ impl Manifest for AuditManifest {
     }
 
     fn identity(&self, _: &Path) -> anyhow::Result<Identity> {
-        Ok(vec![("set of options", self.overrides.to_args().join(" "))])
+        Ok(vec![("set of options", self.overrides.flags())])
     }
 }
 

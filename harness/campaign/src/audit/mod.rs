@@ -12,7 +12,7 @@ mod gate;
 mod index;
 mod junit;
 mod manifest;
-mod measure;
+
 mod output;
 mod progress;
 mod remedy;
@@ -26,10 +26,10 @@ mod trial;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
+use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_plan::run::random_seed;
-use plimsoll_plan::settings::{Format, Overrides, shell_quote};
+use plimsoll_spec::options::{Format, Overrides, shell_quote};
 
 pub use self::catalog::incident_names;
 use self::execute::Executor;
@@ -47,6 +47,8 @@ use crate::shard::Shard;
 pub struct AuditOptions {
     /// The test options that describe the setup.
     pub overrides: Overrides,
+    /// The audit's directory. The default is a new one in the results directory.
+    pub dir: Option<PathBuf>,
     /// The incidents to run. Empty means all.
     pub incidents: Vec<String>,
     /// The incidents to leave out.
@@ -69,7 +71,7 @@ pub struct AuditOptions {
 /// If the options or the baseline are invalid, the directory is in use or not writable, or the
 /// system cannot be tested at all.
 pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
-    let out = options.overrides.get("out").map(PathBuf::from);
+    let (out, given) = (options.dir, options.overrides.options());
     if let Some(out) = out.as_deref().filter(|out| !AuditManifest::exists(out)) {
         let has_files = out.read_dir().is_ok_and(|mut files| files.next().is_some());
         anyhow::ensure!(
@@ -85,9 +87,7 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
         header: Header::new(Shard::default()),
         incidents: catalog::select(&options.incidents, &options.skip)?,
         are_required: !options.incidents.is_empty(),
-        seed: subject::options(&options.overrides)?
-            .seed
-            .unwrap_or_else(random_seed),
+        seed: given.seed.unwrap_or_else(random_seed),
         overrides,
         trials: options.trials,
         thresholds: options.thresholds,
@@ -100,7 +100,7 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
         reruns: options.reruns,
         notes: options.notes,
     };
-    let path = out.unwrap_or_else(|| manifest.header.unused_dir(Path::new("results"), "audit"));
+    let path = out.unwrap_or_else(|| manifest.header.unused_dir(&given.out, "audit"));
     complete(AuditDir::create(&path, manifest)?, format)
 }
 

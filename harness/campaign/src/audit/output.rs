@@ -4,15 +4,15 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use plimsoll_plan::settings::Format;
 use plimsoll_report::escape::printable_json;
 use plimsoll_report::{Screen, render};
+use plimsoll_spec::options::Format;
 use serde_json::json;
 
+use super::junit;
 use super::manifest::AuditDir;
 use super::report::{Medium, OVERRIDE_FILE, PROPERTIES_FILE, Report};
 use super::result::AuditResult;
-use super::{junit, subject};
 use crate::engine::print_json;
 
 /// The result in the form that `--baseline` reads.
@@ -26,7 +26,7 @@ pub fn publish(dir: &AuditDir, result: &AuditResult, format: Format) -> anyhow::
     let report = Report {
         manifest,
         result,
-        options: &subject::options(&manifest.overrides)?,
+        options: &manifest.overrides.options(),
         dir: dir.path(),
     };
     let mut json = serde_json::to_value(result)?;

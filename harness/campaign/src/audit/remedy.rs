@@ -1,12 +1,13 @@
 //! Proposes the changes that may fix a failed incident, cheapest first.
 
-use plimsoll_plan::run::ClusterFacts;
-use plimsoll_plan::settings::Options;
+use plimsoll_run::ClusterFacts;
+use plimsoll_spec::options::Options;
 use plimsoll_systems::{SystemChoice, check_version};
 
 use super::catalog::{COORDINATOR_LOSS, LAGGING_FOLLOWERS, POWER_OUTAGE, RACK_OUTAGE};
 use super::change::Change;
 use super::gate::{FailureKind, Summary, Thresholds};
+use super::subject::speaks_kafka;
 
 /// Three replicas allow one to be down while two acknowledge.
 const REPLICAS: u16 = 3;
@@ -148,7 +149,7 @@ impl Problem<'_> {
             (Change::SyncBatches, _) => true,
             (_, SystemChoice::Store(..)) => false,
             (Change::ReplicationFactor(_) | Change::Idempotence, _) => true,
-            (_, SystemChoice::Nats(_)) => false,
+            _ if !speaks_kafka(self.options) => false,
             (Change::EligibleLeaderReplicas, SystemChoice::Kafka(_)) => {
                 check_version(system.kafka_version()).is_ok_and(|(major, _)| major >= 4)
             }

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::Options;
+use plimsoll_spec::options::Options;
 use serde::Serialize;
 
+use super::baseline;
 use super::catalog::{self, REFERENCE};
 use super::change::{self, Change};
 use super::gate::{Status, Summary, Thresholds};
 use super::manifest::AuditManifest;
 use super::remedy::Problem;
 use super::trial::{Measurements, Trial, TrialRecord};
-use super::{baseline, subject};
 
 /// The contents of `audit.json`.
 #[derive(Debug, Serialize)]
@@ -101,8 +101,8 @@ pub fn evaluate(manifest: &AuditManifest, records: &[TrialRecord]) -> (AuditResu
     };
     let mut incidents = Vec::from_iter(manifest.incidents.iter().map(|name| trials.incident(name)));
     let first_round = std::mem::take(&mut trials.missing);
-    // The options were validated when the audit began.
-    let options = subject::options(&manifest.overrides).unwrap_or_default();
+
+    let options = manifest.overrides.options();
     for incident in &mut incidents {
         incident.recommendation = trials.recommend(&incident.name, &incident.summary, &options);
     }

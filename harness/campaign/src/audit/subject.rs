@@ -1,150 +1,162 @@
 //! Turns the user's options into those of each incident's test.
 
 use plimsoll_broker::core::metadata::Mode;
-use plimsoll_engine::usage::{UsageError, usage_error};
-use plimsoll_plan::run::ClusterFacts;
-use plimsoll_plan::settings::config_names::{BROKER_SESSION, REPLICA_LAG, ZOOKEEPER_SESSION};
-use plimsoll_plan::settings::{Acks, Options, Overrides, PER_RUN_OPTIONS, is_consumer_only};
-use plimsoll_plan::test_config::TestConfig;
+use plimsoll_clusters::{capabilities, resolve};
+use plimsoll_engine::duration::Duration;
+use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
+use plimsoll_run::ClusterFacts;
+use plimsoll_spec::options::{
+    Acks, Key, Options, Overrides, PER_RUN_OPTIONS, Setting, equivalent_option, is_consumer_only,
+    is_producer_only,
+};
 use plimsoll_systems::{BrokerConfig, Description, Protocol, SystemChoice};
-use plimsoll_workloads::WorkloadChoice;
+use plimsoll_workloads::{PipelineKind, WorkloadChoice};
 
 use super::catalog::{self, CONTROLLER_LOSS, COORDINATOR_LOSS, LAGGING_FOLLOWERS, REFERENCE};
 
 /// The options of `plimsoll test` that choose faults, which an audit takes from its catalog.
-pub const FAULT_OPTIONS: [&str; 10] = [
-    "faults",
-    "fault-interval",
-    "fault-target",
-    "fault-plane",
-    "aimed",
-    "lost-nodes",
-    "scenario",
-    "time-limit",
-    "stop-at-violation",
-    "upgrade-to",
+pub const FAULT_OPTIONS: [Key; 10] = [
+    Key::Faults,
+    Key::FaultInterval,
+    Key::FaultTarget,
+    Key::FaultPlane,
+    Key::TriggeredFaults,
+    Key::LostNodes,
+    Key::Scenario,
+    Key::TimeLimit,
+    Key::StopOnViolation,
+    Key::UpgradeTo,
 ];
 /// Options of the log workload's clients, which a consumer group does not have.
-const LOG_OPTIONS: [&str; 5] = ["acks", "retries", "idempotent", "concurrency", "clients"];
+const LOG_OPTIONS: [Key; 5] = [
+    Key::Acks,
+    Key::Retries,
+    Key::Idempotent,
+    Key::Concurrency,
+    Key::ClientPlacement,
+];
 const BUILTIN_RACKS: u16 = 3;
 
-/// Parses the options without resolving them against a system or scenario.
-pub fn options(overrides: &Overrides) -> Result<Options, UsageError> {
-    let mut options = Options::default();
-    for (name, value) in overrides.iter() {
-        options.set(name, value)?;
-    }
-    Ok(options)
+/// Returns whether the system has Kafka's settings and consumer groups.
+pub fn speaks_kafka(options: &Options) -> bool {
+    Description::load(&options.system).is_ok_and(|it| it.speaks == Protocol::Kafka)
 }
 
 /// Adds the defaults in which an audit differs from a test, and validates the result.
-pub fn with_audit_defaults(given: &Overrides) -> Result<Overrides, UsageError> {
-    if let Some(name) = FAULT_OPTIONS.iter().find(|name| given.contains(name)) {
-        return Err(UsageError(format!(
-            "--{name} does not apply to an audit, whose incidents choose the faults; remove it, or use `plimsoll test`"
-        )));
-    }
+pub fn with_audit_defaults(given: &Overrides) -> anyhow::Result<Overrides> {
     let mut overrides = given.clone().without(&PER_RUN_OPTIONS);
-    for (name, value) in defaults(&options(given)?) {
-        if !overrides.contains(name) {
-            overrides.set(name, value);
-        }
-    }
-    let config = TestConfig::resolve(&for_incident(&overrides, REFERENCE, None)?)?;
-    match config.options.acks {
+    let unset = defaults(&given.options())
+        .into_iter()
+        .filter(|it| !given.contains(it.key()));
+    unset.for_each(|it| overrides.set(it));
+    match resolve(&for_incident(&overrides, REFERENCE, None)?)?.options().acks {
         Acks::None => Err(usage_error(
             "an audit counts acknowledged records, and acks=0 acknowledges none; use `plimsoll test --acks 0`",
-        )),
+        ).into()),
         _ => Ok(overrides),
     }
 }
 
-fn defaults(options: &Options) -> Vec<(&'static str, String)> {
-    let mut defaults = Vec::new();
-    let mut add = |name, value: &dyn ToString| defaults.push((name, value.to_string()));
-    if options.app.is_some() || options.app_service.is_some() {
-        add("workload", &"app");
-    } else if matches!(options.system, SystemChoice::Store(..)) {
-        add("workload", &"register");
-    }
+fn defaults(options: &Options) -> Vec<Setting> {
     // The short timeouts of a test would understate the downtime.
-    let mut add_timer = |option, name, value: &str| {
-        if options.broker_config.iter().all(|(other, _)| other != name) {
-            add(option, &value);
-        }
+    let kafka_timers = |session_ms| {
+        vec![
+            Setting::BrokerSessionTimeout(Duration { ms: session_ms }),
+            Setting::ReplicaLagTimeMax(Duration { ms: 30_000 }),
+        ]
     };
-    match options.system {
-        SystemChoice::Kafka(_) => {
-            add_timer("session-timeout", BROKER_SESSION, "9s");
-            add_timer("replica-lag-time-max", REPLICA_LAG, "30s");
-        }
-        SystemChoice::KafkaZookeeper(_) => {
-            add_timer("session-timeout", ZOOKEEPER_SESSION, "18s");
-            add_timer("replica-lag-time-max", REPLICA_LAG, "30s");
-        }
-        SystemChoice::Compose(_) => add("cluster-defaults", &true),
+    let mut defaults = match options.system {
+        SystemChoice::Kafka(_) => kafka_timers(9_000),
+        SystemChoice::KafkaZookeeper(_) => kafka_timers(18_000),
         // The built-in broker does not spread replicas over racks, so each needs its own.
-        SystemChoice::Builtin if options.nodes == BUILTIN_RACKS => add("racks", &BUILTIN_RACKS),
-        _ => {}
-    }
+        SystemChoice::Builtin if options.nodes == BUILTIN_RACKS => {
+            vec![Setting::Racks(BUILTIN_RACKS)]
+        }
+        _ if capabilities(options).is_discovered => vec![Setting::ClusterDefaults(true)],
+        _ => Vec::new(),
+    };
+    let is_configured = |key| {
+        options
+            .broker_config
+            .iter()
+            .any(|(name, _)| equivalent_option(name) == Some(key))
+    };
+    defaults.retain(|it| !is_configured(it.key()));
     defaults
 }
 
 /// Returns the options of the test that runs `incident`. `facts` are those of an earlier trial.
 ///
 /// # Errors
-/// If the incident does not apply to this setup.
+/// [`Unsupported`](plimsoll_engine::usage::Unsupported) if the incident does not apply to this setup.
 pub fn for_incident(
     setup: &Overrides,
     incident: &str,
     facts: Option<&ClusterFacts>,
-) -> Result<Overrides, UsageError> {
-    let options = options(setup)?;
+) -> anyhow::Result<Overrides> {
+    let options = setup.options();
     let protocol = Description::load(&options.system)
         .map_err(|error| UsageError(error.0))?
         .speaks;
-    let is_log = options.workload == WorkloadChoice::Log;
-    let has_groups = protocol == Protocol::Kafka && options.workload.uses_topics();
+    let workload = options
+        .implied_workload(protocol)
+        .filter(|_| !setup.contains(Key::Workload))
+        .unwrap_or(options.workload);
+    let has_groups = protocol == Protocol::Kafka && workload.uses_topics();
     let has_isr = has_groups && options.mode.mode == Mode::Isr;
     let has_followers = facts.is_none_or(|facts| facts.replication_factor > 1);
-    let mut test = setup.clone();
-    match incident {
-        COORDINATOR_LOSS if !has_groups => {
-            return Err(usage_error("it requires Kafka's consumer groups"));
+    let mut test = setup
+        .clone()
+        .with(Setting::Scenario(catalog::scenario_name(incident).into()));
+    let reason = match incident {
+        COORDINATOR_LOSS if !has_groups => "it requires Kafka's consumer groups",
+        CONTROLLER_LOSS if protocol.store().is_some() => "this system has no controller",
+        COORDINATOR_LOSS if workload.is_log() => return with_consumer_group(test),
+        LAGGING_FOLLOWERS if !has_isr => "it requires a log with an ISR",
+        LAGGING_FOLLOWERS if !has_followers => "the topic has one replica, so it has no followers",
+        _ => {
+            let is_used = |name: &str| !workload.is_log() || !is_consumer_only(name);
+            edit_pairs(&mut test, Key::ClientConfig, |it| it.filter(is_used));
+            return Ok(test);
         }
-        CONTROLLER_LOSS if protocol.store().is_some() => {
-            return Err(usage_error("this system has no controller"));
-        }
-        COORDINATOR_LOSS if is_log => {
-            test = test.without(&LOG_OPTIONS).with("workload", "group");
-            if !options.client.is_library() {
-                test = test.without(&["client"]);
-            }
-        }
-        LAGGING_FOLLOWERS if !has_isr => return Err(usage_error("it requires a log with an ISR")),
-        LAGGING_FOLLOWERS if !has_followers => {
-            return Err(usage_error(
-                "the topic has one replica, so it has no followers",
-            ));
-        }
-        _ if is_log => edit_pairs(&mut test, "client-config", |it| {
-            it.filter(|name| !is_consumer_only(name))
-        }),
-        _ => {}
+    };
+    Err(unsupported(reason))
+}
+
+/// Replaces the log workload with a consumer group.
+fn with_consumer_group(log: Overrides) -> anyhow::Result<Overrides> {
+    let mut test = log
+        .without(&LOG_OPTIONS)
+        .with(Setting::Workload(WorkloadChoice::Pipeline(
+            PipelineKind::Group,
+        )));
+    if !test.options().client.is_library() {
+        test = test.without(&[Key::Client]);
     }
-    Ok(test.with("scenario", catalog::scenario_name(incident)))
+    edit_pairs(&mut test, Key::ClientConfig, |it| {
+        it.filter(|name| !is_producer_only(name))
+    });
+    let removes_records = |name: &str| name.starts_with("retention.") || name == "cleanup.policy";
+    // The group's offsets do not depend on cleanup, and its check needs every record.
+    edit_pairs(&mut test, Key::TopicConfig, |it| {
+        it.filter(|name| !removes_records(name))
+    });
+    Ok(test)
 }
 
 /// Edits an option whose value is a list of `NAME=VALUE` pairs. A file name is left alone.
 pub fn edit_pairs(
     overrides: &mut Overrides,
-    option: &str,
+    key: Key,
     edit: impl FnOnce(BrokerConfig) -> BrokerConfig,
 ) {
-    if let Ok(pairs) = BrokerConfig::parse(overrides.get(option).unwrap_or_default()) {
-        match edit(pairs) {
-            pairs if pairs.is_empty() => *overrides = overrides.clone().without(&[option]),
-            pairs => overrides.set(option, pairs.to_pairs()),
-        }
+    let text = overrides.get(key).map(Setting::text).unwrap_or_default();
+    match BrokerConfig::parse(&text).map(edit) {
+        Ok(pairs) if pairs.is_empty() => *overrides = overrides.clone().without(&[key]),
+        Ok(pairs) => key
+            .parse(&pairs.to_pairs())
+            .into_iter()
+            .for_each(|it| overrides.set(it)),
+        Err(_) => {}
     }
 }

@@ -3,26 +3,26 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::{Totals, Validity};
-use plimsoll_plan::run::ClusterFacts;
-use plimsoll_plan::scenario::INCIDENTS;
-use plimsoll_plan::settings::Overrides;
+use plimsoll_run::ClusterFacts;
+use plimsoll_spec::options::Overrides;
+use plimsoll_spec::scenario::INCIDENTS;
 
+use super::catalog;
 use super::change::{self, Change};
 use super::gate::{Status, Thresholds};
 use super::manifest::AuditManifest;
 use super::result::{AuditResult, Recommendation, evaluate};
 use super::trial::{Measurements, Outcome, Trial, TrialRecord};
-use super::{catalog, subject};
 use crate::engine::Header;
 
 fn overrides(line: &str) -> Overrides {
-    Overrides::from_args(&Vec::from_iter(line.split_whitespace().map(str::to_owned))).unwrap()
+    line.parse().unwrap()
 }
 
 fn manifest(incidents: &[&str]) -> AuditManifest {
     AuditManifest {
         header: Header::new(Default::default()),
-        overrides: overrides("--system kafka"),
+        overrides: overrides("system=kafka"),
         incidents: incidents.iter().map(|it| (*it).to_owned()).collect(),
         are_required: false,
         seed: 1,
@@ -264,7 +264,7 @@ fn only_a_regression_from_the_baseline_fails_an_audit() {
 #[test]
 fn a_change_replaces_the_users_value_and_nothing_else() {
     let setup = overrides(
-        "--system kafka --replication-factor 1 --client-config acks=1,linger.ms=5 --broker-config log.flush.interval.messages=9",
+        "system=kafka replication-factor=1 client-config=acks=1,linger.ms=5 broker-config=log.flush.interval.messages=9",
     );
     let facts = ClusterFacts {
         min_insync: 1,
@@ -276,9 +276,9 @@ fn a_change_replaces_the_users_value_and_nothing_else() {
         Change::ReplicationFactor(3),
         Change::SyncBatches,
     ];
-    let changed = change::apply(&changes, &setup, &subject::options(&setup).unwrap(), &facts);
+    let changed = change::apply(&changes, &setup, &setup.options(), &facts);
     assert_eq!(
-        changed.to_args().join(" "),
+        changed.flags().trim(),
         "--system kafka --replication-factor 3 --client-config linger.ms=5 \
          --broker-config offsets.topic.replication.factor=1 --min-insync 1 --acks all --flush batch"
     );
@@ -286,8 +286,8 @@ fn a_change_replaces_the_users_value_and_nothing_else() {
 
 #[test]
 fn a_compose_override_has_only_the_settings_that_come_from_the_file() {
-    let setup = overrides("--system compose:x.yml --topic-config min.insync.replicas=1");
-    let options = subject::options(&setup).unwrap();
+    let setup = overrides("system=compose:x.yml topic-config=min.insync.replicas=1");
+    let options = setup.options();
     let services = BTreeMap::from([("a".to_owned(), "KAFKA_CFG_".to_owned())]);
     let file = |changes: &[Change]| change::compose_override(changes, &setup, &options, &services);
     assert_eq!(file(&[Change::MinInsync(2), Change::AcksAll]), None);

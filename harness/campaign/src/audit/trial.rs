@@ -1,20 +1,13 @@
 //! One run of one incident, and what an audit keeps of it in `trials.jsonl`.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
-use anyhow::Context;
 use plimsoll_checkers::{StoredVerdict, Totals, Validity};
-use plimsoll_engine::journal::read_history;
-use plimsoll_nemesis::schedule::script::Condition;
-use plimsoll_plan::run::{ClusterFacts, ResolvedPlan};
 use plimsoll_report::ORDER_ANOMALIES;
-use serde::de::DeserializeOwned;
+use plimsoll_run::{ClusterFacts, Finished};
 use serde::{Deserialize, Serialize};
 
 use super::change::Change;
-use super::measure;
-use crate::engine::read_text;
 
 /// The identity of a trial.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,65 +68,30 @@ pub struct Measurements {
     pub services: BTreeMap<String, String>,
 }
 
-#[derive(Deserialize)]
-struct TestFile {
-    resolved: ResolvedPlan,
-    settings: BTreeMap<String, String>,
-}
-
-#[derive(Default, Deserialize)]
-struct ContainersFile {
-    nodes: Vec<ContainerNode>,
-}
-
-#[derive(Deserialize)]
-struct ContainerNode {
-    service: String,
-    setting_prefix: Option<String>,
-}
-
 impl Measurements {
-    /// Combines a verdict with the files in its run directory.
-    pub fn read(verdict: StoredVerdict, dir: &Path) -> anyhow::Result<Self> {
-        let test: TestFile = read_json(&dir.join("test.json"))?;
-        let containers = dir.join("containers.json");
-        let containers: ContainersFile = match containers.exists() {
-            true => read_json(&containers)?,
-            false => ContainersFile::default(),
-        };
-        let services = containers.nodes.into_iter();
-        let history = read_history(&dir.join("history.jsonl.zst"))?;
+    /// Extracts what an audit needs from the result of an incident's scenario.
+    pub fn new(run: Finished) -> Result<Self, String> {
+        let verdict: StoredVerdict = run.verdict()?;
+        let steps = run.scenario.ok_or("the scenario has no steps")?;
         Ok(Self {
             reordered: reordered(&verdict),
             valid: verdict.valid,
             reason: verdict.reason,
             violations: verdict.violations,
             totals: Totals {
-                reads_unavailable_ms: match test.settings.get("workload").map(String::as_str) {
-                    Some("log") => measure::delivery_downtime_ms(&history),
-                    _ => verdict.totals.reads_unavailable_ms,
-                },
-                latency_ms: measure::healthy_latency(&history),
+                reads_unavailable_ms: steps.consumer_downtime_ms,
+                latency_ms: steps.healthy_latency_ms,
                 ..verdict.totals
             },
-            writes_stalled_ms: measure::stalled_ms(&history, &Condition::Writes),
-            consumers_stalled_ms: measure::stalled_ms(&history, &Condition::Consumed),
-            incident_ms: measure::incident_ms(&history),
-            system: history
-                .header()
-                .map(|it| it.system.clone())
-                .unwrap_or_default(),
-            facts: test.resolved.cluster.unwrap_or_default(),
-            settings: test.settings,
-            services: services
-                .filter_map(|node| Some((node.service, node.setting_prefix?)))
-                .collect(),
+            writes_stalled_ms: steps.writes_stalled_ms,
+            consumers_stalled_ms: steps.consumers_stalled_ms,
+            incident_ms: steps.incident_ms,
+            system: run.system,
+            facts: run.facts,
+            settings: run.settings,
+            services: run.services,
         })
     }
-}
-
-fn read_json<T: DeserializeOwned>(file: &Path) -> anyhow::Result<T> {
-    serde_json::from_str(&read_text(file)?).with_context(|| format!("parsing {}", file.display()))
 }
 
 /// Sums the findings of the order checks, if any of them ran.

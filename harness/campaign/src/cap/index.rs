@@ -7,6 +7,7 @@ use plimsoll_engine::run_dir::replace;
 use plimsoll_report::index::{Entry, Outcome};
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{join, text_if};
+use plimsoll_spec::options::{Key, Setting};
 
 use super::options::CapOptions;
 use super::rows::Row;
@@ -19,15 +20,18 @@ const FILE: &str = "cap-summary.json";
 pub fn save(dir: &Path, options: &CapOptions, rows: &[Row], exit: Exit, is_finished: bool) {
     let rtts = join(options.rtt_ms.iter().map(u64::to_string), ",");
     let settings = [
-        text_if(options.simulate, "--simulate"),
+        text_if(options.test.simulate, "--simulate"),
         text_if(!rtts.is_empty(), format!("--rtt {rtts}")),
-        format!("--seed {}", options.seed),
+        format!("--seed {}", options.seed()),
     ];
     let labels = join(rows.iter().map(|row| &row.label), "; ");
     let entry = Entry {
         link: Some("cap.html".to_owned()),
         outcome: outcome(exit, is_finished),
-        system: system_names(rows.iter().map(|row| row.overrides.get("system"))),
+        system: system_names(
+            rows.iter()
+                .map(|row| row.overrides.get(Key::System).map(Setting::text)),
+        ),
         settings: join(settings, " "),
         summary: format!("{}: {labels}", counted(rows.len() as u64, "scheme")),
         ..Entry::default()

@@ -101,7 +101,7 @@ fn point(rtt_ms: u64, verdict: &RowVerdict) -> Latency {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use plimsoll_plan::scenario::Scenario;
+    use plimsoll_spec::scenario::Scenario;
 
     #[test]
     fn every_round_trip_time_gives_a_valid_scenario() {

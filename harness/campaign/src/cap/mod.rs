@@ -29,8 +29,8 @@ use crate::engine::interrupt_flag;
 /// # Errors
 /// If the output cannot be written, or a latency run fails.
 pub fn run(options: &CapOptions) -> anyhow::Result<Exit> {
-    let (dir, _) = RunDir::create(&options.out, "cap", options.seed)
-        .with_context(|| format!("creating a directory in {}", options.out.display()))?;
+    let (dir, _) = RunDir::create(&options.test.out, "cap", options.seed())
+        .with_context(|| format!("creating a directory in {}", options.test.out.display()))?;
     let interrupted = interrupt_flag("cap")?;
     let rows = rows::rows(&options.schemes, &options.systems);
     let statuses: Vec<Option<Validity>> = if options.rtt_ms.is_empty() {

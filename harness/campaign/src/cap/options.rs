@@ -1,8 +1,6 @@
 //! The parameters of a CAP comparison.
 
-use std::path::PathBuf;
-
-use plimsoll_plan::settings::Format;
+use plimsoll_spec::options::{Options, Overrides};
 
 use super::rows::Scheme;
 
@@ -11,18 +9,21 @@ use super::rows::Scheme;
 pub struct CapOptions {
     /// Replication schemes of the built-in broker.
     pub schemes: Vec<Scheme>,
-    /// Third-party key-value stores, as values of `--system`.
-    pub systems: Vec<String>,
+    /// Third-party key-value stores.
+    pub systems: Vec<plimsoll_systems::SystemChoice>,
     /// If not empty, latency is measured at these round-trip times, without network partitions.
     pub rtt_ms: Vec<u64>,
-    /// Whether to run in virtual time.
-    pub simulate: bool,
     /// The number of parallel runs.
     pub jobs: usize,
-    /// The seed of every run.
-    pub seed: u64,
-    /// The parent of the output directory.
-    pub out: PathBuf,
-    /// The output format.
-    pub format: Format,
+    /// The test options that every run gets.
+    pub shared: Overrides,
+    /// The same with their defaults.
+    pub test: Options,
+}
+
+impl CapOptions {
+    /// Returns the seed of every run. It is fixed by default, so that the rows can be compared with the docs.
+    pub fn seed(&self) -> u64 {
+        self.test.seed.unwrap_or(1)
+    }
 }

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use plimsoll_engine::run_dir::replace;
-use plimsoll_plan::settings::Format;
 use plimsoll_report::document::{Block, Document, Section};
 use plimsoll_report::{Screen, render};
+use plimsoll_spec::options::Format;
 use serde_json::{Value, json};
 
 use super::classification::{CapClass, describe};
@@ -28,7 +28,7 @@ pub fn publish_partitions(
         .sections
         .push(commands(options, &rows, "cuts.toml"));
     let json = json!({ "rows": Vec::from_iter(results.iter().map(row_json)) });
-    publish(options.format, dir, &document, &json)
+    publish(options.test.format, dir, &document, &json)
 }
 
 /// Reports each row's latency by round-trip time.
@@ -41,7 +41,12 @@ pub fn publish_latency(
     let scenario = format!("rtt-{}ms.toml", options.rtt_ms.iter().max().unwrap_or(&0));
     let mut document = report::latency::document(curves);
     document.sections.push(commands(options, rows, &scenario));
-    publish(options.format, dir, &document, &json!({ "curves": curves }))
+    publish(
+        options.test.format,
+        dir,
+        &document,
+        &json!({ "curves": curves }),
+    )
 }
 
 fn commands(options: &CapOptions, rows: &[Row], scenario: &str) -> Section {
@@ -84,19 +89,18 @@ mod tests {
 
     #[test]
     fn repeat_command_includes_the_scheme_and_seed() {
+        let shared: plimsoll_spec::options::Overrides = "simulate seed=7".parse().unwrap();
         let options = CapOptions {
             schemes: vec![Scheme::parse("raft/local").unwrap()],
             systems: Vec::new(),
             rtt_ms: Vec::new(),
-            simulate: true,
             jobs: 1,
-            seed: 7,
-            out: "results".into(),
-            format: Format::Human,
+            test: shared.options(),
+            shared,
         };
         assert_eq!(
             command(&options, &rows(&options.schemes, &[])[0], "cuts.toml"),
-            "plimsoll test --scenario cuts.toml --seed 7 --mode raft --reads local --simulate"
+            "plimsoll test --scenario cuts.toml --seed 7 --mode raft --set reads=local --simulate"
         );
     }
 }

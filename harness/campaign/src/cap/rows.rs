@@ -1,10 +1,11 @@
 //! The rows of the comparison: replication schemes of the built-in broker, and third-party systems.
 
-use plimsoll_plan::settings::{ModeChoice, Overrides};
+use plimsoll_spec::options::{ModeChoice, Overrides, Setting};
+use plimsoll_systems::SystemChoice;
 use plimsoll_workloads::clients::registers::Reads;
 
 /// One key-value store configuration.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Row {
     /// The name in the reports.
     pub label: String,
@@ -62,22 +63,20 @@ impl Scheme {
         };
         Row {
             label: format!("{mode}{suffix}"),
-            overrides: Overrides::default()
-                .with("mode", &mode)
-                .with("reads", self.reads.name()),
+            overrides: Overrides::from_iter([Setting::Mode(self.mode), Setting::Reads(self.reads)]),
         }
     }
 }
 
 /// Returns a row for each scheme and system, or the default rows if both are empty.
-pub fn rows(schemes: &[Scheme], systems: &[String]) -> Vec<Row> {
+pub fn rows(schemes: &[Scheme], systems: &[SystemChoice]) -> Vec<Row> {
     let defaults = SCHEMES.into_iter().filter_map(|(mode, reads)| {
         let mode = ModeChoice::parse(mode).ok()?;
         Some(Scheme { mode, reads }.row())
     });
     let third_party = systems.iter().map(|system| Row {
-        label: system.clone(),
-        overrides: Overrides::default().with("system", system),
+        label: system.to_string(),
+        overrides: Overrides::default().with(Setting::System(system.clone())),
     });
     let built_in: Vec<Row> = match (schemes.is_empty(), systems.is_empty()) {
         (true, true) => defaults.collect(),
@@ -103,7 +102,7 @@ mod tests {
     fn naming_a_system_replaces_the_default_rows() {
         let scheme = Scheme::parse("raft/local").expect("a scheme");
         let labels = |schemes: &[Scheme]| -> Vec<String> {
-            let rows = rows(schemes, &["etcd".to_owned()]);
+            let rows = rows(schemes, &[SystemChoice::parse("etcd").unwrap()]);
             rows.into_iter().map(|row| row.label).collect()
         };
         assert_eq!(labels(&[]), ["etcd"]);

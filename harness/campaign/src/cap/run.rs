@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use anyhow::Context;
 use plimsoll_checkers::Validity;
+use plimsoll_clusters::{ResolvedSystem, resolve};
 use plimsoll_engine::run_dir::replace;
-use plimsoll_plan::run;
-use plimsoll_plan::settings::Overrides;
-use plimsoll_plan::test_config::TestConfig;
+use plimsoll_run::simulated::Simulation;
+use plimsoll_spec::options::{Overrides, PER_RUN_OPTIONS, Setting};
 
 use super::figures::{Figures, RowVerdict};
 use super::options::CapOptions;
@@ -50,7 +50,7 @@ pub fn run_partitions(
     replace(&scenario, include_bytes!("cuts.toml"))?;
     let started = AtomicUsize::new(0);
     Pool::new(options.jobs, interrupted).map(rows, &|row| {
-        if !options.simulate {
+        if !options.test.simulate {
             let number = started.fetch_add(1, Ordering::Relaxed) + 1;
             say!("cap: running {} ({number} of {})", row.label, rows.len());
         }
@@ -76,37 +76,29 @@ pub fn run_row(
     interrupted: &AtomicBool,
 ) -> anyhow::Result<RowVerdict> {
     let overrides = overrides(options, row, &std::path::absolute(scenario)?);
-    if !options.simulate {
-        let child = run_child(
-            &overrides,
-            &scenario.with_file_name("runs"),
-            None,
-            interrupted,
-        );
+    if !options.test.simulate {
+        let child = run_child(&overrides, &scenario.with_file_name("runs"), interrupted);
         return child.verdict.map_err(anyhow::Error::msg);
     }
-    let config = TestConfig::resolve(&overrides)?;
-    let system = run::find(&config.options)?;
-    let verdict = run::simulated::run_key_value(&config, &system, options.seed, interrupted)?;
+    let spec = resolve(&overrides)?;
+    let system = ResolvedSystem::find(spec.options(), None)?;
+    let verdict = Simulation::new(&spec, &system, options.seed())?.run_key_value(interrupted)?;
     // Read it back exactly like the verdict of a child process.
     serde_json::from_slice(&serde_json::to_vec(&verdict)?).context("reading the verdict")
 }
 
 /// Returns the command that repeats a row from within the output directory.
 pub fn command(options: &CapOptions, row: &Row, scenario: &str) -> String {
-    overrides(options, row, Path::new(scenario)).command_line("plimsoll test")
+    overrides(options, row, Path::new(scenario)).command_line("test")
 }
 
 fn overrides(options: &CapOptions, row: &Row, scenario: &Path) -> Overrides {
-    let shared = Overrides::default()
-        .with("scenario", scenario.display())
-        .with("seed", options.seed);
-    let simulate = options.simulate.then_some(("simulate", "true"));
-    shared
-        .iter()
-        .chain(row.overrides.iter())
-        .chain(simulate)
-        .collect()
+    Overrides::from_iter([
+        Setting::Scenario(scenario.to_owned()),
+        Setting::Seed(options.seed()),
+    ])
+    .with_all(&row.overrides)
+    .with_all(&options.shared.clone().without(&PER_RUN_OPTIONS))
 }
 
 fn run_dir_name(verdict: &RowVerdict) -> Option<String> {

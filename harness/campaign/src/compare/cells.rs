@@ -1,11 +1,10 @@
 //! Expands the option matrix into cells. A cell is one configuration in a comparison.
 
-use std::ops::Deref;
-
 use plimsoll_checkers::guarantees::{self, Replication};
+use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::usage::UsageError;
-use plimsoll_plan::settings::{Acks, Options};
-use plimsoll_plan::test_config::TestConfig;
+use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::Acks;
 use serde::{Serialize, Serializer};
 
 use super::manifest::CompareManifest;
@@ -16,17 +15,9 @@ const CELLS_MAX: usize = 200;
 /// One combination of settings.
 #[derive(Clone, Debug)]
 pub struct Cell {
-    config: TestConfig,
+    pub spec: RunSpec,
     /// The values of the options that vary, in the order of the axes.
     pub values: Vec<String>,
-}
-
-impl Deref for Cell {
-    type Target = TestConfig;
-
-    fn deref(&self) -> &TestConfig {
-        &self.config
-    }
 }
 
 /// The settings of a cell that the reports show.
@@ -65,18 +56,10 @@ fn serialize_acks<S: Serializer>(acks: &Acks, serializer: S) -> Result<S::Ok, S:
     }
 }
 
-pub fn acks_name(acks: Acks) -> &'static str {
-    match acks {
-        Acks::None => "0",
-        Acks::Leader => "1",
-        Acks::All => "all",
-    }
-}
-
 impl Cell {
     /// Returns the settings that were in force in `runs`, or else those that the options ask for.
     pub fn settings(&self, runs: &[&RunVerdict]) -> CellSettings {
-        let options: &Options = &self.config.options;
+        let options = self.spec.options();
         let mut guarantees = runs
             .iter()
             .filter_map(|run| run.detail.0.guarantees.as_ref());
@@ -105,27 +88,27 @@ impl Cell {
             clients: self.clients(),
             fault_schedule: self.fault_schedule(),
             is_log,
-            uses_fuse: self.config.uses_fuse(),
+            uses_fuse: capabilities(options).uses_fuse(&self.spec.faults()),
             is_pipeline: options.workload.is_pipeline(),
             is_isr_log: is_log && actual.is_none_or(|settings| settings.mode == Replication::Isr),
         }
     }
 
     fn clients(&self) -> String {
-        let options: &Options = &self.config.options;
-        format!("{} {:?}", options.concurrency, options.clients).to_lowercase()
+        let options = self.spec.options();
+        format!("{} {:?}", options.concurrency, options.client_placement).to_lowercase()
     }
 
     /// Returns the scenario's title, or the kinds and target of the random faults.
     fn fault_schedule(&self) -> String {
-        let options: &Options = &self.config.options;
+        let options = self.spec.options();
         let kinds: Vec<&str> = options
             .faults
             .kinds
             .iter()
             .map(|kind| kind.name())
             .collect();
-        match (&self.config.scenario, kinds.is_empty()) {
+        match (self.spec.scenario(), kinds.is_empty()) {
             (Some(scenario), _) => scenario.title.clone(),
             (None, true) => "none".to_owned(),
             (None, false) => format!(
@@ -138,7 +121,7 @@ impl Cell {
 
     /// Returns the cell's axis values, or its main settings if no option varies.
     pub fn label(&self, axes: &[String]) -> String {
-        let options: &Options = &self.config.options;
+        let options = self.spec.options();
         if axes.is_empty() && !options.workload.is_log() {
             return format!("workload={}", options.workload);
         }
@@ -146,8 +129,7 @@ impl Cell {
             return format!("client={}", options.client);
         }
         if axes.is_empty() {
-            let acks = acks_name(options.acks);
-            return format!("acks={acks}, min-insync={}", options.min_insync());
+            return format!("acks={}, min-insync={}", options.acks, options.min_insync());
         }
         let pairs: Vec<String> = axes
             .iter()
@@ -169,7 +151,7 @@ pub struct Comparison {
 
 impl Comparison {
     /// Resolves the cells. Shards divide the seeds, so paired runs always use the same machine.
-    pub fn new(manifest: &CompareManifest) -> Result<Self, UsageError> {
+    pub fn new(manifest: &CompareManifest) -> anyhow::Result<Self> {
         let axes = manifest.matrix.axes();
         let combinations = manifest.matrix.combinations(CELLS_MAX).ok_or_else(|| {
             UsageError(format!(
@@ -178,27 +160,27 @@ impl Comparison {
         })?;
         let mut cells = Vec::new();
         for overrides in combinations {
-            let values = axes.iter().filter_map(|axis| overrides.get(axis));
-            let config = TestConfig::resolve(&overrides)?;
-            config.options.refuse_existing_cluster()?;
+            let values = axes.iter().filter_map(|axis| overrides.get(*axis));
+
             cells.push(Cell {
-                config,
-                values: values.map(str::to_owned).collect(),
+                spec: resolve(&overrides)?,
+                values: values.map(|it| it.text()).collect(),
             });
         }
         let first = cells
             .first()
-            .and_then(|cell| cell.options.seed)
+            .and_then(|cell| cell.spec.options().seed)
             .unwrap_or(1);
         let seeds = (first..first.saturating_add(manifest.runs as u64))
             .filter(|seed| manifest.header.shard.contains_seed(*seed))
             .collect();
+        let axes = axes.iter().map(|axis| axis.name().to_owned()).collect();
         Ok(Self { cells, axes, seeds })
     }
 
     /// Returns whether every cell is simulated.
     pub fn is_simulated(&self) -> bool {
-        self.cells.iter().all(|cell| cell.options.simulate)
+        self.cells.iter().all(|cell| cell.spec.options().simulate)
     }
 }
 
@@ -207,7 +189,7 @@ mod tests {
     use super::*;
     use crate::compare::samples::manifest;
 
-    fn parse(line: &str) -> Result<Comparison, UsageError> {
+    fn parse(line: &str) -> anyhow::Result<Comparison> {
         Comparison::new(&manifest(line, 4))
     }
 
@@ -223,7 +205,7 @@ mod tests {
             comparison
                 .cells
                 .iter()
-                .all(|cell| cell.options.faults.kinds.len() == 2)
+                .all(|cell| cell.spec.options().faults.kinds.len() == 2)
         );
     }
 
@@ -240,10 +222,21 @@ mod tests {
 
     #[test]
     fn rejects_too_many_cells_without_overflowing() {
-        let options = Options::SPECS
-            .iter()
-            .flat_map(|spec| (0..9).map(move |value| format!("--{}={value} ", spec.name)));
-        let error = parse(&String::from_iter(options)).expect_err("too many").0;
+        let options = [
+            "seed",
+            "nodes",
+            "partitions",
+            "rate",
+            "keys",
+            "retries",
+            "concurrency",
+            "racks",
+        ]
+        .iter()
+        .flat_map(|name| (2..50).map(move |value| format!("--{name}={value} ")));
+        let error = parse(&String::from_iter(options))
+            .expect_err("too many")
+            .to_string();
         assert!(error.contains("more than 200 configurations"), "{error}");
     }
 

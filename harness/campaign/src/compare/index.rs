@@ -4,6 +4,7 @@ use std::path::Path;
 
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::index::Entry;
+use plimsoll_spec::options::Key;
 use serde::Deserialize;
 
 use super::manifest::CompareManifest;
@@ -27,11 +28,18 @@ pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     let exit = report.as_ref().map_or(Exit::Unknown, |it| {
         result::exit(&it.cells, &it.failures, &manifest)
     });
-    let systems = manifest.matrix.values("system");
-    let default = systems.is_empty().then_some(None);
-    let system = system_names(systems.iter().map(|it| Some(it.as_str())).chain(default));
-    manifest.matrix.remove("system");
-    manifest.matrix.remove("format");
+    let systems = Vec::from_iter(
+        manifest
+            .matrix
+            .values(Key::System)
+            .map(|it| Some(it.text())),
+    );
+    let system = system_names(if systems.is_empty() {
+        vec![None]
+    } else {
+        systems
+    });
+    manifest.matrix = manifest.matrix.without(&[Key::System, Key::Format]);
     Ok(Some(Entry {
         link: first_existing(dir, &["compare.html", "plan.json"]),
         outcome: outcome(exit, manifest.header.finished && report.is_some()),

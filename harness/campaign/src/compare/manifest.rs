@@ -2,7 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use plimsoll_plan::settings::{Matrix, shell_quote};
+use plimsoll_spec::Invocation;
+use plimsoll_spec::options::{Key, Matrix};
 use serde::{Deserialize, Serialize};
 
 use super::run_verdict::RunVerdict;
@@ -16,7 +17,7 @@ pub type CompareDir = CampaignDir<CompareManifest>;
 pub struct CompareManifest {
     #[serde(flatten)]
     pub header: Header,
-    #[serde(rename = "words")]
+    #[serde(rename = "options")]
     pub matrix: Matrix,
     /// Runs per cell, across all shards.
     pub runs: usize,
@@ -47,17 +48,20 @@ impl CompareManifest {
 
     /// Returns the shell command that repeats the comparison.
     pub fn replay_command(&self) -> String {
-        format!("plimsoll compare {}", self.arguments())
+        format!(
+            "{} compare {}",
+            Invocation::current().program,
+            self.arguments()
+        )
     }
 
     /// Returns the quoted arguments of [`Self::replay_command`].
     pub fn arguments(&self) -> String {
-        let mut args = Vec::from_iter(self.matrix.to_args().iter().map(|arg| shell_quote(arg)));
-        args.push(format!("--runs {}", self.runs));
+        let mut args = format!("{} --runs {}", self.matrix.flags(), self.runs);
         if !self.header.shard.is_whole() {
-            args.push(format!("--shard {}", self.header.shard));
+            args += &format!(" --shard {}", self.header.shard);
         }
-        args.join(" ")
+        args.trim_start().to_owned()
     }
 }
 
@@ -73,10 +77,9 @@ impl Manifest for CompareManifest {
     }
 
     fn identity(&self, _: &Path) -> anyhow::Result<Identity> {
-        let mut matrix = self.matrix.clone();
-        matrix.remove("format");
+        let matrix = self.matrix.clone().without(&[Key::Format]);
         Ok(vec![
-            ("set of options", matrix.to_args().join(" ")),
+            ("set of options", matrix.flags()),
             run_limit_identity(Some(self.runs as u64)),
         ])
     }
@@ -101,7 +104,7 @@ mod tests {
     fn resumes_a_stored_plan_and_removes_only_unfinished_runs() -> anyhow::Result<()> {
         let out = tempfile::tempdir()?;
         let plan = r#"{"plimsoll": "0.1.0", "started_utc": "2026-01-01T00:00:00Z", "runs": 4,
-            "shard": "1/2", "words": ["--acks", "1", "--scenario=a b", "--acks=all"]}"#;
+            "shard": "1/2", "options": ["acks=1", "acks=all", "scenario=a b"]}"#;
         fs::write(out.path().join("plan.json"), plan)?;
         let dir = CompareDir::resume(out.path(), |_| {})?;
         assert_eq!(

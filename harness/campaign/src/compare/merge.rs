@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::Format;
+use plimsoll_spec::options::Format;
 use serde::Deserialize;
 
 use super::cells::Comparison;

@@ -21,11 +21,12 @@ mod scheduler;
 mod statistics;
 mod sums;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::{Format, Matrix, shell_quote};
+use plimsoll_spec::Invocation;
+use plimsoll_spec::options::{Format, Key, Matrix, Setting, shell_quote};
 
 use self::cells::Comparison;
 pub(crate) use self::index::index_entry;
@@ -55,7 +56,7 @@ pub struct CompareOptions {
     pub jobs: Option<usize>,
     /// The subset of seeds to run.
     pub shard: Shard,
-    /// The comparison's directory. Defaults to a new one in `results`.
+    /// The comparison's directory. Defaults to a new one in the results directory.
     pub out: Option<PathBuf>,
     /// A comparison to continue, in which case `matrix`, `shard` and `out` are ignored.
     pub resume: Option<PathBuf>,
@@ -78,11 +79,13 @@ pub fn run(options: &CompareOptions) -> anyhow::Result<Exit> {
         .jobs
         .unwrap_or_else(|| default_jobs(comparison.is_simulated()));
     Pool::new(jobs, &interrupted).run(&mut scheduler, &|&(cell, run)| {
-        let overrides = comparison.cells[cell]
-            .overrides
-            .clone()
-            .with("seed", comparison.seeds[run]);
-        run_child(&overrides, &dir.runs_dir(), None, &interrupted).verdict
+        let given = comparison.cells[cell].spec.given().clone();
+        run_child(
+            &given.with(Setting::Seed(comparison.seeds[run])),
+            &dir.runs_dir(),
+            &interrupted,
+        )
+        .verdict
     })?;
     let interrupted = interrupted.load(Ordering::Relaxed);
     let result = ComparisonResult::new(scheduler, interrupted);
@@ -90,12 +93,15 @@ pub fn run(options: &CompareOptions) -> anyhow::Result<Exit> {
     let format = comparison
         .cells
         .first()
-        .map_or(Format::Human, |cell| cell.options.format);
+        .map_or(Format::Human, |cell| cell.spec.options().format);
     output::publish(&dir, &result, format)?;
     if interrupted {
         dir.remove_unfinished_runs();
         let path = shell_quote(&dir.path().to_string_lossy());
-        say!("Resume:  plimsoll compare --resume {path}");
+        say!(
+            "Resume:  {} compare --resume {path}",
+            Invocation::current().program
+        );
     }
     Ok(result.exit().unless_interrupted(interrupted))
 }
@@ -109,14 +115,15 @@ fn open(options: &CompareOptions) -> anyhow::Result<(Comparison, CompareDir)> {
         return Ok((Comparison::new(&dir.manifest)?, dir));
     }
     let manifest = CompareManifest::new(
-        options.matrix.clone(),
+        options.matrix.clone().without(&[Key::Out]),
         options.runs.unwrap_or(RUNS_DEFAULT),
         options.shard,
     );
-    let path = options
-        .out
-        .clone()
-        .unwrap_or_else(|| manifest.header.unused_dir(Path::new("results"), "compare"));
+    let path = options.out.clone().unwrap_or_else(|| {
+        manifest
+            .header
+            .unused_dir(&options.matrix.last().options().out, "compare")
+    });
     Ok((
         Comparison::new(&manifest)?,
         CompareDir::create(&path, manifest)?,

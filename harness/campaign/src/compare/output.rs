@@ -1,8 +1,8 @@
 //! Writes and prints the reports of a comparison.
 
-use plimsoll_plan::settings::Format;
 use plimsoll_report::escape::printable_json;
 use plimsoll_report::{Screen, render};
+use plimsoll_spec::options::Format;
 use serde_json::{Value, json};
 
 use super::manifest::CompareDir;

@@ -10,8 +10,12 @@ use crate::shard::Shard;
 
 /// Returns an unsharded manifest for the test options in `line`.
 pub fn manifest(line: &str, runs: usize) -> CompareManifest {
-    let args = Vec::from_iter(line.split_whitespace().map(str::to_owned));
-    CompareManifest::new(args.try_into().expect(line), runs, Shard::WHOLE)
+    let flags = format!(" {line}");
+    let settings = flags
+        .split(" --")
+        .skip(1)
+        .map(|it| it.trim().replacen(' ', "=", 1).parse().expect(line));
+    CompareManifest::new(settings.collect(), runs, Shard::WHOLE)
 }
 
 /// Returns a valid run with 1,000 acknowledged writes.

@@ -34,7 +34,7 @@ impl<'a> CompareScheduler<'a> {
         let time_limits_ms = comparison
             .cells
             .iter()
-            .map(|cell| cell.options.time_limit.ms as f64);
+            .map(|cell| cell.spec.options().time_limit.ms as f64);
         let mut scheduler = Self {
             comparison,
             dir,

@@ -105,7 +105,7 @@ impl CellSummary {
             unknown_reason: runs.iter().find_map(|run| run.reason.clone()),
             failed_runs: 0,
             stopped: StopReason::Runs,
-            sums: Sums::new(runs, &cell.options),
+            sums: Sums::new(runs, cell.spec.options()),
             runs_with_loss: count(|run| losses(run).is_some_and(|(lost, _)| lost > 0)),
             lost_share: loss.map(|interval| interval.point),
             lost_share_interval: loss,

@@ -1,8 +1,8 @@
 //! Counts summed over the runs of a cell.
 
-use plimsoll_plan::settings::Options;
 use plimsoll_report::ORDER_ANOMALIES;
 use plimsoll_report::numbers::sum_measured;
+use plimsoll_spec::options::Options;
 use serde::Serialize;
 
 use super::run_verdict::RunVerdict;

@@ -10,9 +10,8 @@ mod manifest;
 mod output;
 mod pool;
 mod shards;
-mod wait;
 
-pub use self::child::{ChildRun, SeriesError, run_child, run_series};
+pub use self::child::{ChildRun, child_spec, run_child, run_tests};
 pub(crate) use self::directory::{CampaignDir, Progress, Resumable, parse_log, read_log};
 pub use self::interrupt::interrupt_flag;
 pub(crate) use self::manifest::{

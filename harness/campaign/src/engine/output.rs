@@ -4,8 +4,8 @@ use std::io::Write;
 use std::path::Path;
 
 use anyhow::Context;
-use plimsoll_plan::settings::Format;
 use plimsoll_report::escape::printable_json;
+use plimsoll_spec::options::Format;
 
 /// Prints `json` to stdout if `format` selects it. Human-readable output goes to stderr.
 pub fn print_json(format: Format, json: &str) -> anyhow::Result<()> {

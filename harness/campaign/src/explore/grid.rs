@@ -5,7 +5,7 @@ use plimsoll_nemesis::faults::{
     Fault, GrudgeShape, Kill, KillMode, Partition, Plane, TargetRole, TargetSelector,
 };
 use plimsoll_nemesis::schedule::PlannedFault;
-use plimsoll_plan::settings::Options;
+use plimsoll_spec::options::Options;
 
 /// The maximum number of faults in a schedule.
 pub const FAULTS_MAX: usize = 3;

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use plimsoll_report::index::Entry;
 use plimsoll_report::numbers::counted;
+use plimsoll_spec::options::Setting;
 
 use super::manifest::SearchManifest;
 use crate::engine::Manifest;
@@ -20,7 +21,10 @@ pub fn index_entry(file: &Path) -> anyhow::Result<Option<Entry>> {
         (None, Some(reason)) => format!("cannot simulate {reason}"),
         (None, None) => totals.conclusion(),
     };
-    let overrides = manifest.overrides.clone().with("seed", manifest.first_seed);
+    let overrides = manifest
+        .overrides
+        .clone()
+        .with(Setting::Seed(manifest.first_seed));
     Ok(Some(Entry {
         outcome: outcome(manifest.exit(), header.finished),
         system: BUILT_IN.to_owned(),

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::{Overrides, PER_RUN_OPTIONS};
+use plimsoll_spec::options::{Overrides, PER_RUN_OPTIONS};
 use serde::{Deserialize, Serialize};
 
 use super::result::SearchTotals;
@@ -17,7 +17,7 @@ pub struct SearchManifest {
     #[serde(flatten)]
     pub header: Header,
     /// The test options that all runs share.
-    #[serde(rename = "words")]
+    #[serde(rename = "options")]
     pub overrides: Overrides,
     pub first_seed: u64,
     /// The maximum number of runs across all shards.
@@ -123,7 +123,7 @@ impl Manifest for SearchManifest {
     fn identity(&self, _: &Path) -> anyhow::Result<Identity> {
         Ok(vec![
             ("seed", self.first_seed.to_string()),
-            ("set of options", self.overrides.to_args().join(" ")),
+            ("set of options", self.overrides.flags()),
             run_limit_identity(self.runs_max),
         ])
     }
@@ -141,7 +141,7 @@ mod tests {
                 count: 3,
             })
         };
-        let overrides = Overrides::from_iter([("acks", "1"), ("out", "here"), ("seed", "7")]);
+        let overrides = "acks=1 out=here seed=7".parse().unwrap();
         SearchManifest::new(
             header,
             &overrides,
@@ -170,7 +170,7 @@ mod tests {
         let file = manifest.save(out.path())?;
         assert!(file.ends_with("explore-7-2-of-3.json") && SearchManifest::exists(&file));
         let stored = SearchManifest::read(&file)?;
-        assert_eq!(stored.overrides.to_args(), ["--acks", "1"]);
+        assert_eq!(stored.overrides.flags(), " --acks 1");
         assert_eq!(
             stored.failing.and_then(|run| run.run_dir),
             Some("20260102T000000Z-log-8".into())

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::Context;
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::Format;
 use plimsoll_report::numbers::counted;
+use plimsoll_spec::options::Format;
 use serde_json::json;
 
 use super::manifest::SearchManifest;

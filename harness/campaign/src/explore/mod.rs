@@ -16,13 +16,15 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
 use anyhow::Context;
+use plimsoll_clusters::{random_seed, resolve};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::runner::HarnessError;
 use plimsoll_nemesis::schedule::PlannedFault;
-use plimsoll_plan::run;
-use plimsoll_plan::scenario::Scenario;
-use plimsoll_plan::test_config::TestConfig;
 use plimsoll_report::numbers::{count, counted};
+use plimsoll_run::Components;
+use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::Setting;
+use plimsoll_spec::scenario::Scenario;
 use serde_json::json;
 
 pub(crate) use self::index::index_entry;
@@ -39,9 +41,9 @@ use crate::engine::{Header, check_writable, interrupt_flag, print_json};
 /// # Errors
 /// If a sharded search has no seed, the output directory is not writable, or a simulation fails.
 pub fn run(search: &Search, options: &SearchOptions) -> anyhow::Result<Exit> {
-    let test = &search.config.options;
+    let test = search.spec.options();
     options.shard.check_seed(test.seed)?;
-    let first_seed = test.seed.unwrap_or_else(run::random_seed);
+    let first_seed = test.seed.unwrap_or_else(random_seed);
     check_writable(&test.out)?;
     let interrupted = interrupt_flag("explore")?;
     let mut header = Header::new(options.shard);
@@ -50,13 +52,13 @@ pub fn run(search: &Search, options: &SearchOptions) -> anyhow::Result<Exit> {
     header.finished = !interrupted.load(Ordering::Relaxed);
     let manifest = SearchManifest::new(
         header,
-        &search.config.overrides,
+        search.spec.given(),
         first_seed,
         options.runs,
         result.totals.clone(),
     );
     if let Some(violation) = &result.violation {
-        return replay(&search.config, violation, manifest);
+        return replay(&search.spec, violation, manifest);
     }
     manifest.save_or_warn(&test.out);
     let totals = &result.totals;
@@ -84,14 +86,14 @@ pub fn run(search: &Search, options: &SearchOptions) -> anyhow::Result<Exit> {
 
 /// Repeats the failing run as an ordinary test, which writes a run directory and report.
 fn replay(
-    config: &TestConfig,
+    spec: &RunSpec,
     violation: &Violation,
     mut manifest: SearchManifest,
 ) -> anyhow::Result<Exit> {
-    let (out, seed) = (&config.options.out, violation.seed);
-    let mut overrides = config.overrides.clone().with("seed", seed);
+    let (out, seed) = (&spec.options().out, violation.seed);
+    let mut overrides = spec.given().clone().with(Setting::Seed(seed));
     if let Some(schedule) = &violation.schedule {
-        overrides.set("scenario", write_scenario(out, seed, schedule)?.display());
+        overrides.set(Setting::Scenario(write_scenario(out, seed, schedule)?));
     }
     manifest.failing = Some(FailingRun {
         seed,
@@ -103,8 +105,8 @@ fn replay(
         "explore: seed {seed} fails ({}); repeating it to write a report",
         violation.anomalies.join(", ")
     );
-    let exit = run::test(&TestConfig::resolve(&overrides)?)?;
-    manifest.locate_failing_run(out, config.options.workload.name());
+    let exit = plimsoll_run::run(&resolve(&overrides)?, Components::default())?;
+    manifest.locate_failing_run(out, spec.options().workload.name());
     manifest.save_or_warn(out);
     Ok(exit)
 }
@@ -118,7 +120,7 @@ fn print_conclusion(strategy: Strategy, result: &SearchResult, manifest: &Search
             result.unknown_reason
         );
         // The other strategies build schedules that the seed alone does not reproduce.
-        if matches!(strategy, Strategy::Uniform | Strategy::Aimed) {
+        if matches!(strategy, Strategy::Uniform | Strategy::Triggered) {
             say!(
                 "explore: repeat it with `{}`",
                 manifest.overrides.replay_command(seed)

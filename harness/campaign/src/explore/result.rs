@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use plimsoll_nemesis::schedule::PlannedFault;
-use plimsoll_plan::run::simulated::{Outcome, RunSummary};
 use plimsoll_report::numbers::{counted, labeled, sum_measured};
+use plimsoll_run::simulated::{Outcome, RunSummary};
 use serde::{Deserialize, Serialize};
 
 /// The inputs of one run. See [`Violation`] for the fields.

@@ -3,13 +3,12 @@
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
+use plimsoll_clusters::{Observer, ResolvedSystem, resolve};
 use plimsoll_engine::runner::simulated::Coverage;
 use plimsoll_nemesis::schedule::PlannedFault;
-use plimsoll_plan::run::simulated::{self, Observer, Outcome, RunSummary};
-use plimsoll_plan::run::{self, ResolvedSystem};
-use plimsoll_plan::scenario::Scenario;
-use plimsoll_plan::settings::Overrides;
-use plimsoll_plan::test_config::TestConfig;
+use plimsoll_run::simulated::{Outcome, RunSummary, Simulation};
+use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::Overrides;
 
 use super::grid::Grid;
 use super::guide::Guide;
@@ -40,7 +39,7 @@ pub struct SearchOptions {
 /// A validated test and strategy, which can be searched from any first seed.
 pub struct Search {
     /// The options of every run.
-    pub config: TestConfig,
+    pub spec: RunSpec,
     pub(super) strategy: Strategy,
     system: ResolvedSystem,
 }
@@ -51,10 +50,10 @@ impl Search {
     /// # Errors
     /// If the options are invalid, conflict with `strategy`, or cannot be simulated.
     pub fn new(overrides: &Overrides, strategy: Strategy) -> anyhow::Result<Self> {
-        let config = TestConfig::resolve(&strategy.apply(overrides)?)?;
-        let system = run::find(&config.options)?;
+        let spec = resolve(&strategy.apply(overrides)?)?;
+        let system = ResolvedSystem::find(spec.options(), None)?;
         Ok(Self {
-            config,
+            spec,
             strategy,
             system,
         })
@@ -76,7 +75,7 @@ impl Search {
             first_seed,
             next_index: 0,
             guide: Guide::default(),
-            grid: Grid::new(&self.config.options),
+            grid: Grid::new(self.spec.options()),
             start: Instant::now(),
             last_progress: Instant::now(),
             result: SearchResult::default(),
@@ -92,13 +91,10 @@ impl Search {
     /// # Errors
     /// If the simulation cannot be set up.
     pub fn run_seed(&self, seed: u64, interrupted: &AtomicBool) -> anyhow::Result<Outcome> {
-        Ok(simulated::summarize(
-            &self.config,
-            &self.system,
-            seed,
-            Observer::until(interrupted),
-        )?
-        .outcome)
+        let simulation = Simulation::new(&self.spec, &self.system, seed)?;
+        Ok(simulation
+            .summarize(Observer::until(interrupted), false)?
+            .outcome)
     }
 
     fn execute(
@@ -108,25 +104,18 @@ impl Search {
         interrupted: &AtomicBool,
     ) -> anyhow::Result<JobOutput> {
         let cpu_before = thread_cpu_time();
-        let scripted = job.schedule.clone().map(|faults| TestConfig {
-            scenario: Some(Scenario {
-                faults,
-                ..Scenario::default()
-            }),
-            ..self.config.clone()
-        });
+        let scripted = job
+            .schedule
+            .clone()
+            .map(|faults| self.spec.with_faults(faults));
         let mut coverage = Coverage::default();
         let observer = Observer {
-            canceled: interrupted,
             coverage: (self.strategy == Strategy::Guided).then_some(&mut coverage),
-            wants_digest,
+            ..Observer::until(interrupted)
         };
-        let run = simulated::summarize(
-            scripted.as_ref().unwrap_or(&self.config),
-            &self.system,
-            job.seed,
-            observer,
-        )?;
+        let spec = scripted.as_ref().unwrap_or(&self.spec);
+        let run =
+            Simulation::new(spec, &self.system, job.seed)?.summarize(observer, wants_digest)?;
         Ok(JobOutput {
             run,
             coverage,
@@ -168,9 +157,14 @@ impl SearchScheduler<'_> {
     }
 
     fn guided_schedule(&self, seed: u64) -> Vec<PlannedFault> {
-        let Search { config, system, .. } = self.search;
-        let random = simulated::fault_schedule(config, system, seed);
-        self.guide.next(seed, random, config.options.time_limit.ms)
+        let Search { spec, system, .. } = self.search;
+        // If the simulation cannot be set up, the job reports that.
+        let random = Simulation::new(spec, system, seed).map(|it| it.fault_schedule());
+        self.guide.next(
+            seed,
+            random.unwrap_or_default(),
+            spec.options().time_limit.ms,
+        )
     }
 }
 
@@ -186,7 +180,7 @@ impl Scheduler for SearchScheduler<'_> {
         self.next_index += 1;
         let seed = self.options.shard.seed(self.first_seed, index);
         let (seed, schedule) = match self.search.strategy {
-            Strategy::Uniform | Strategy::Aimed => (seed, None),
+            Strategy::Uniform | Strategy::Triggered => (seed, None),
             Strategy::Guided => (seed, Some(self.guided_schedule(seed))),
             // Every run uses the first seed, so that only the faults differ.
             Strategy::Systematic => match self.grid.nth(seed.wrapping_sub(self.first_seed)) {

@@ -1,8 +1,9 @@
 //! Search strategies and the test options that they imply.
 
 use plimsoll_engine::choice_enum;
+use plimsoll_engine::duration::Duration;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_plan::settings::Overrides;
+use plimsoll_spec::options::{Key, Overrides, Setting};
 
 choice_enum! {
     /// A method of generating fault schedules.
@@ -10,8 +11,8 @@ choice_enum! {
         /// Sequential faults at random times, as in `plimsoll test`.
         Uniform = "uniform",
         /// Faults that are triggered by cluster events and may overlap.
-        Aimed = "aimed",
-        /// Like `Aimed`, but also mutates schedules that reached new cluster states.
+        Triggered = "triggered",
+        /// Like `Triggered`, but also mutates schedules that reached new cluster states.
         Guided = "guided",
         /// Every schedule of up to three kills and network partitions at fixed times.
         Systematic = "systematic",
@@ -21,58 +22,57 @@ choice_enum! {
 impl Strategy {
     /// Checks the user's options and adds this strategy's defaults.
     pub(super) fn apply(self, overrides: &Overrides) -> Result<Overrides, UsageError> {
-        if let Some(name) = self
-            .conflicts()
-            .iter()
-            .find(|name| overrides.contains(name))
-        {
+        if let Some(key) = overrides.first_of(self.conflicts()) {
             return Err(UsageError(format!(
-                "--search {self} generates its own fault schedules; remove --{name}"
+                "--search {self} generates its own fault schedules; remove {key}"
             )));
         }
         let mut combined = overrides.clone();
         // The defaults would take precedence over a scenario's options.
-        if !overrides.contains("scenario") {
-            let aimed = matches!(self, Self::Aimed | Self::Guided).then_some(("aimed", "true"));
-            for (name, default) in self.defaults().iter().chain(&aimed) {
-                combined.set(name, overrides.get(name).unwrap_or(default));
-            }
+        if !overrides.contains(Key::Scenario) {
+            let unset = self
+                .defaults()
+                .into_iter()
+                .filter(|it| !overrides.contains(it.key()));
+            unset.for_each(|it| combined.set(it));
         }
-        Ok(combined.with("simulate", true))
+        Ok(combined.with(Setting::Simulate(true)))
     }
 
     /// Returns defaults that keep each run short and cheap.
-    fn defaults(self) -> &'static [(&'static str, &'static str)] {
-        match self {
-            Strategy::Systematic => &[
-                ("rate", "50"),
-                ("concurrency", "6"),
-                ("partitions", "1"),
-                ("time-limit", "8s"),
-            ],
-            Strategy::Uniform | Strategy::Aimed | Strategy::Guided => &[
-                ("rate", "50"),
-                ("concurrency", "8"),
-                ("partitions", "2"),
-                ("time-limit", "15s"),
-                ("fault-interval", "2s"),
-            ],
+    fn defaults(self) -> Vec<Setting> {
+        let (concurrency, partitions, ms) = match self {
+            Strategy::Systematic => (6, 1, 8_000),
+            _ => (8, 2, 15_000),
+        };
+        let mut defaults = vec![
+            Setting::Rate(50.0),
+            Setting::Concurrency(concurrency),
+            Setting::Partitions(partitions),
+            Setting::TimeLimit(Duration { ms }),
+        ];
+        if self != Strategy::Systematic {
+            defaults.push(Setting::FaultInterval(Duration { ms: 2_000 }));
         }
+        if matches!(self, Strategy::Triggered | Strategy::Guided) {
+            defaults.push(Setting::TriggeredFaults(true));
+        }
+        defaults
     }
 
     /// Returns the options that this strategy would ignore.
-    fn conflicts(self) -> &'static [&'static str] {
+    fn conflicts(self) -> &'static [Key] {
         match self {
-            Strategy::Uniform | Strategy::Aimed => &[],
-            Strategy::Guided => &["scenario"],
+            Strategy::Uniform | Strategy::Triggered => &[],
+            Strategy::Guided => &[Key::Scenario],
             Strategy::Systematic => &[
-                "scenario",
-                "faults",
-                "fault-interval",
-                "fault-target",
-                "fault-plane",
-                "lost-nodes",
-                "aimed",
+                Key::Scenario,
+                Key::Faults,
+                Key::FaultInterval,
+                Key::FaultTarget,
+                Key::FaultPlane,
+                Key::LostNodes,
+                Key::TriggeredFaults,
             ],
         }
     }

@@ -20,9 +20,9 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::{Context, bail, ensure};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::replace;
-use plimsoll_plan::settings::Overrides;
 use plimsoll_report::index::{self, Entry, Outcome};
 use plimsoll_report::text::join;
+use plimsoll_spec::options::{Key, Overrides};
 use serde::de::DeserializeOwned;
 
 use crate::{audit, cap, compare, explore, soak};
@@ -244,16 +244,23 @@ pub(crate) fn outcome(exit: Exit, is_finished: bool) -> Outcome {
 }
 
 /// Names the distinct values of `--system`, in which `None` is the default.
-pub(crate) fn system_names<'a>(values: impl IntoIterator<Item = Option<&'a str>>) -> String {
-    let named = values
+pub(crate) fn system_names(values: impl IntoIterator<Item = Option<impl AsRef<str>>>) -> String {
+    let name = |value: Option<&str>| {
+        value
+            .filter(|it| *it != "builtin")
+            .unwrap_or(BUILT_IN)
+            .to_owned()
+    };
+    let names = values
         .into_iter()
-        .map(|value| value.filter(|it| *it != "builtin"));
-    let names = std::collections::BTreeSet::from_iter(named.map(|it| it.unwrap_or(BUILT_IN)));
-    join(names, ", ")
+        .map(|value| name(value.as_ref().map(AsRef::as_ref)));
+    join(std::collections::BTreeSet::from_iter(names), ", ")
 }
 
 /// Formats the options that the index has no other column for.
 pub(crate) fn settings(overrides: &Overrides) -> String {
-    let shown = overrides.clone().without(&["system", "out", "format"]);
-    shown.command_line("").trim_start().to_owned()
+    let shown = overrides
+        .clone()
+        .without(&[Key::System, Key::Out, Key::Format]);
+    shown.flags().trim_start().to_owned()
 }

@@ -5,10 +5,10 @@ use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 
 use plimsoll_checkers::Validity;
-use plimsoll_plan::settings::Overrides;
 use plimsoll_report::index::{Entry, Outcome};
 use plimsoll_report::numbers::labeled;
 use plimsoll_report::text::join;
+use plimsoll_spec::options::{Key, Overrides, Setting};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -20,9 +20,9 @@ const HEADER_BYTES_MAX: u64 = 1 << 20;
 struct StoredTest {
     started_utc: String,
     seed: u64,
-    /// Not parsed as options, because an earlier version may have had others.
+    /// Parsed one by one, because another version or program may have had other options.
     #[serde(default)]
-    words: Vec<String>,
+    options: Vec<String>,
     scenario: Option<IgnoredAny>,
 }
 
@@ -41,9 +41,10 @@ pub fn entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
         return Ok(None);
     };
     let result = read_json::<StoredResult>(&dir.join("verdict.json"))?;
-    let overrides = Overrides::from_args(&test.words).map(|it| it.with("seed", test.seed));
-    let system = match overrides.as_ref().map(|it| it.get("system")) {
-        Ok(Some(system)) => system_names([Some(system)]),
+    let known = test.options.iter().filter_map(|it| it.parse().ok());
+    let overrides = Overrides::from_iter(known).with(Setting::Seed(test.seed));
+    let system = match overrides.get(Key::System).filter(|it| !it.is_custom()) {
+        Some(system) => system_names([Some(system.text())]),
         // A scenario or a program can choose the system.
         _ => recorded_system(dir).unwrap_or_default(),
     };
@@ -54,7 +55,7 @@ pub fn entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
             .as_ref()
             .map_or(Outcome::Incomplete, StoredResult::outcome),
         system,
-        settings: overrides.map_or_else(|_| test.words.join(" "), |it| settings(&it)),
+        settings: settings(&overrides),
         summary: result.map_or_else(
             || "Still running, or ended without a verdict".to_owned(),
             |it| it.summary(),

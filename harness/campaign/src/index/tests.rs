@@ -10,7 +10,7 @@ fn write_run(out: &Path, name: &str, verdict: Option<serde_json::Value>) -> anyh
     let dir = out.join(name);
     fs::create_dir_all(&dir)?;
     let test = json!({ "started_utc": "2026-01-02T03:04:05Z", "seed": 7,
-        "words": ["--system", "kafka", "--acks", "1", "--out", "x"] });
+        "options": ["system=kafka", "acks=1", "out=x"] });
     replace(&dir.join("test.json"), test.to_string().as_bytes())?;
     if let Some(verdict) = verdict {
         replace(&dir.join("verdict.json"), verdict.to_string().as_bytes())?;

@@ -4,10 +4,10 @@ use plimsoll_engine::duration::Duration;
 use plimsoll_engine::session::key;
 use plimsoll_nemesis::faults::TargetRole;
 use plimsoll_nemesis::schedule::PlannedFault;
-use plimsoll_plan::run::ResolvedPlan;
-use plimsoll_plan::scenario::Scenario;
-use plimsoll_plan::settings::{Options, Overrides};
 use plimsoll_report::numbers::counted;
+use plimsoll_run::ResolvedRun;
+use plimsoll_spec::options::{Key, Options, Overrides, Setting};
+use plimsoll_spec::scenario::Scenario;
 
 /// A candidate run.
 #[derive(Clone, Debug)]
@@ -20,19 +20,19 @@ pub struct Case {
 }
 
 /// Options that configure random faults or apply only to the original run.
-const EXCLUDED_OPTIONS: [&str; 12] = [
-    "seed",
-    "out",
-    "format",
-    "simulate",
-    "scenario",
-    "faults",
-    "fault-interval",
-    "fault-target",
-    "fault-plane",
-    "aimed",
-    "lost-nodes",
-    "stop-at-violation",
+const EXCLUDED_OPTIONS: [Key; 12] = [
+    Key::Seed,
+    Key::Out,
+    Key::Format,
+    Key::Simulate,
+    Key::Scenario,
+    Key::Faults,
+    Key::FaultInterval,
+    Key::FaultTarget,
+    Key::FaultPlane,
+    Key::TriggeredFaults,
+    Key::LostNodes,
+    Key::StopOnViolation,
 ];
 
 impl Case {
@@ -40,21 +40,22 @@ impl Case {
     pub fn scenario(&self, title: &str) -> Scenario {
         let options = &self.options;
         let sizes = [
-            ("nodes", options.nodes.to_string()),
-            ("replication-factor", options.replication_factor.to_string()),
-            ("min-insync", options.min_insync().to_string()),
-            ("partitions", options.partitions.to_string()),
-            ("concurrency", options.concurrency.to_string()),
-            ("rate", options.rate.to_string()),
-            ("time-limit", options.time_limit.to_string()),
+            Setting::Nodes(options.nodes),
+            Setting::ReplicationFactor(options.replication_factor),
+            Setting::MinInsync(options.min_insync()),
+            Setting::Partitions(options.partitions),
+            Setting::Concurrency(options.concurrency),
+            Setting::Rate(options.rate),
+            Setting::TimeLimit(options.time_limit),
+            Setting::Seed(self.seed),
         ];
-        let mut overrides = self.overrides.clone().without(&EXCLUDED_OPTIONS);
-        for (name, value) in sizes {
-            overrides.set(name, value);
-        }
-        overrides.set("seed", self.seed);
+        let mut overrides = self
+            .overrides
+            .clone()
+            .without(&EXCLUDED_OPTIONS)
+            .with_all(&sizes.into_iter().collect());
         if options.simulate {
-            overrides.set("simulate", true);
+            overrides.set(Setting::Simulate(true));
         }
         Scenario {
             title: title.to_owned(),
@@ -80,14 +81,11 @@ impl Case {
     }
 
     /// Replaces what the options imply with what the run actually used.
-    pub fn adopt(&mut self, resolved: &ResolvedPlan) {
+    pub fn adopt(&mut self, resolved: &ResolvedRun) {
         self.options.time_limit.ms = resolved.time_limit_ms;
-        self.options.nodes = resolved.nodes;
-        self.options.replication_factor = resolved.replication_factor;
-        self.options.min_insync = Some(resolved.min_insync);
-        if let Some(faults) = &resolved.faults {
-            self.faults.clone_from(faults);
-        }
+        self.options.nodes = resolved.cluster.brokers;
+        self.options.replication_factor = resolved.cluster.replication_factor;
+        self.options.min_insync = Some(resolved.cluster.min_insync);
     }
 
     /// Drops random faults that the run had to skip, because a scenario may not contain them.

@@ -7,18 +7,20 @@ mod stored_run;
 mod target;
 
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use plimsoll_engine::enter::own_exe;
+use plimsoll_clusters::resolve;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_plan::run::{self, simulated};
-use plimsoll_plan::settings::{Format, Overrides};
-use plimsoll_plan::test_config::TestConfig;
+
+use plimsoll_run::simulated::Simulation;
+use plimsoll_run::{Child, Components, Job};
+use plimsoll_spec::options::{Overrides, Setting};
+
 use plimsoll_report::event_sequence;
 use plimsoll_report::numbers::counted;
 
@@ -45,10 +47,8 @@ pub struct ShrinkOptions {
     pub time_budget: Duration,
     /// The number of real runs per candidate, or `None` to simulate.
     pub real_runs: Option<usize>,
-    /// The directory for the scenario and its run.
-    pub out: PathBuf,
-    /// The output format.
-    pub format: Format,
+    /// The options that every run gets: the results directory, the format and the timeout.
+    pub shared: Overrides,
 }
 
 /// Shrinks a run, saves the result as a scenario, and runs that scenario with a report.
@@ -59,16 +59,18 @@ pub struct ShrinkOptions {
 /// If the run cannot be read, has no reproducible anomaly, or the output cannot be written.
 pub fn run(options: &ShrinkOptions, read_history: &HistoryReader<'_>) -> anyhow::Result<Exit> {
     let (stored, target) = StoredRun::read(&options.run, options.anomaly.as_deref())?;
-    check_writable(&options.out)?;
+    let out = options.shared.options().out;
+    check_writable(&out)?;
     let interrupted = interrupt_flag("shrink")?;
     let (case, system) = stored.to_case(read_history, options.real_runs.is_none())?;
     say!("shrink: {}, from {}", target.anomaly, case.describe());
-    let (scratch, _) = RunDir::create_without_latest(&options.out, "shrink", case.seed)
-        .with_context(|| format!("creating a directory in {}", options.out.display()))?;
+    let (scratch, _) = RunDir::create_without_latest(&out, "shrink", case.seed)
+        .with_context(|| format!("creating a directory in {}", out.display()))?;
     let mut oracle = Oracle {
         target: &target,
         system,
         real_runs: options.real_runs,
+        shared: &options.shared,
         scratch_dir: scratch.path().to_owned(),
         deadline: Instant::now() + options.time_budget,
         interrupted: &interrupted,
@@ -89,7 +91,7 @@ pub fn run(options: &ShrinkOptions, read_history: &HistoryReader<'_>) -> anyhow:
     print_result(&oracle, &smallest)?;
     let title = title(&oracle, &smallest)?;
     drop(oracle);
-    let exit = save_and_run(options, &target, &smallest, &title)?;
+    let exit = save_and_run(options, &target, &smallest, &title, &interrupted)?;
     if exit == Exit::Valid && target.is_violation {
         say!("shrink: the violation depends on timing and did not recur; run the scenario again");
         return Ok(Exit::Unknown);
@@ -126,32 +128,38 @@ fn save_and_run(
     target: &Target,
     case: &Case,
     title: &str,
+    interrupted: &AtomicBool,
 ) -> anyhow::Result<Exit> {
     let file = options
+        .shared
+        .options()
         .out
         .join(format!("{}-{}.toml", target.anomaly, case.seed));
     std::fs::write(&file, case.scenario(title).to_toml())
         .with_context(|| format!("writing {}", file.display()))?;
-    let overrides = Overrides::default().with("scenario", file.display());
+    let overrides = Overrides::default().with(Setting::Scenario(file));
     say!("shrink: {title}");
     say!(
         "shrink: repeat it with `{}`",
-        overrides.command_line("plimsoll test")
+        overrides.command_line("test")
     );
-    let overrides = overrides
-        .with("out", options.out.display())
-        .with("format", options.format);
+    let spec = resolve(&overrides.with_all(&options.shared))?;
     if options.real_runs.is_none() {
-        return run::test(&TestConfig::resolve(&overrides)?);
+        return plimsoll_run::run(&spec, Components::default());
     }
-    // Entering a lab re-executes the current command line, which must therefore be `test`.
-    let status = Command::new(own_exe()?)
-        .arg("test")
-        .args(overrides.to_args())
-        .status();
-    let status = status.context("running the scenario")?;
-    let exit = status.code().and_then(Exit::from_code);
-    exit.with_context(|| format!("the run of the scenario ended with {status}"))
+    let (child, mut results) = (Child::new(Job::new(vec![spec]))?, Vec::new());
+    let mut command = child.command()?;
+    command.stdout(Stdio::inherit()).stderr(Stdio::inherit());
+    child.run(command, interrupted, &mut |result| results.push(result))?;
+    let result = results
+        .into_iter()
+        .next()
+        .context("the run has no result")?;
+    match result.finished().and_then(|run| run.verdict::<()>()) {
+        Ok(verdict) => Ok(Exit::from_validity(verdict.valid)),
+        Err(_) if interrupted.load(Ordering::Relaxed) => Ok(Exit::Unknown),
+        Err(reason) => Err(anyhow::Error::msg(reason).context("running the scenario")),
+    }
 }
 
 /// Returns the scenario's title: for a simulated log, the events that lead to the anomaly.
@@ -160,12 +168,8 @@ fn title(oracle: &Oracle<'_>, case: &Case) -> anyhow::Result<String> {
     if !case.options.simulate || case.options.workload.data_type().is_some() {
         return Ok(format!("Smallest run found that shows {anomaly}"));
     }
-    let run = simulated::run_log(
-        &oracle.resolve(case)??,
-        &oracle.system,
-        case.seed,
-        &AtomicBool::new(false),
-    )?;
+    let spec = oracle.resolve(case)??;
+    let run = Simulation::new(&spec, &oracle.system, case.seed)?.run_log(&AtomicBool::new(false));
     Ok(run
         .map(|(history, verdict)| event_sequence(&history, &verdict, anomaly))
         .unwrap_or_default())

@@ -5,11 +5,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+use plimsoll_clusters::{ResolvedSystem, resolve};
 use plimsoll_engine::runner::HarnessError;
-use plimsoll_engine::usage::UsageError;
-use plimsoll_plan::run::{ResolvedSystem, simulated};
-use plimsoll_plan::settings::Overrides;
-use plimsoll_plan::test_config::TestConfig;
+use plimsoll_run::simulated::Simulation;
+use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::{Overrides, Setting};
 
 use super::case::Case;
 use super::target::Target;
@@ -26,6 +26,8 @@ pub struct Oracle<'a> {
     pub system: ResolvedSystem,
     /// The number of real runs per candidate, or `None` to simulate.
     pub real_runs: Option<usize>,
+    /// The options that every run gets.
+    pub shared: &'a Overrides,
     /// Removed on drop.
     pub scratch_dir: PathBuf,
     pub deadline: Instant,
@@ -46,13 +48,11 @@ impl Drop for Oracle<'_> {
 impl Oracle<'_> {
     /// Resolves `case` through a scenario file, so that it runs exactly as the final file will. The
     /// inner error means that the combination of options is invalid.
-    pub fn resolve(&self, case: &Case) -> anyhow::Result<Result<TestConfig, UsageError>> {
+    pub fn resolve(&self, case: &Case) -> anyhow::Result<anyhow::Result<RunSpec>> {
         let file = self.scratch_dir.join("candidate.toml");
         std::fs::write(&file, case.scenario("Candidate").to_toml())
             .context("writing a candidate scenario")?;
-        Ok(TestConfig::resolve(
-            &Overrides::default().with("scenario", file.display()),
-        ))
+        Ok(resolve(&self.shared.clone().with(Setting::Scenario(file))))
     }
 
     pub fn should_stop(&self) -> bool {
@@ -69,7 +69,7 @@ impl Oracle<'_> {
     /// Returns the first of `seed_count` seeds that reproduces the anomaly, starting with the
     /// case's seed. Real runs repeat that seed instead.
     pub fn find_seed(&mut self, case: &Case, seed_count: usize) -> anyhow::Result<Option<u64>> {
-        let Ok(config) = self.resolve(case)? else {
+        let Ok(spec) = self.resolve(case)? else {
             return Ok(None);
         };
         let others = (1..).filter(|seed| *seed != case.seed);
@@ -88,9 +88,8 @@ impl Oracle<'_> {
             pending: 0..seeds.len(),
             first: None,
         };
-        Pool::new(jobs, self.interrupted).run(&mut search, &|index| {
-            self.reproduces(&config, seeds[*index])
-        })?;
+        Pool::new(jobs, self.interrupted)
+            .run(&mut search, &|index| self.reproduces(&spec, seeds[*index]))?;
         self.runs += search.pending.start as u64;
         self.elapsed += start.elapsed();
         Ok(search.first.map(|index| seeds[index]))
@@ -98,29 +97,30 @@ impl Oracle<'_> {
 
     /// Counts the `seeds` that reproduce the anomaly in simulation.
     pub fn count_reproducing(&self, case: &Case, seeds: &[u64]) -> anyhow::Result<usize> {
-        let config = self.resolve(case)??;
+        let spec = self.resolve(case)??;
         let results = Pool::new(default_jobs(true), self.interrupted)
-            .map(seeds, &|seed| self.reproduces(&config, *seed))?;
+            .map(seeds, &|seed| self.reproduces(&spec, *seed))?;
         Ok(results.into_iter().filter(|reproduced| *reproduced).count())
     }
 
     /// Executes one run. A harness failure does not count as a reproduction.
-    fn reproduces(&self, config: &TestConfig, seed: u64) -> anyhow::Result<bool> {
+    fn reproduces(&self, spec: &RunSpec, seed: u64) -> anyhow::Result<bool> {
         if self.real_runs.is_some() {
-            let verdict =
-                run_child::<()>(&config.overrides, &self.scratch_dir, None, self.interrupted)
-                    .verdict
-                    .inspect_err(|reason| say!("shrink: a run produced no verdict: {reason}"));
+            let verdict = run_child::<()>(spec.given(), &self.scratch_dir, self.interrupted)
+                .verdict
+                .inspect_err(|reason| say!("shrink: a run produced no verdict: {reason}"));
             return Ok(verdict.is_ok_and(|verdict| self.target.is_in(&verdict)));
         }
-        if config.options.workload.data_type().is_none() {
-            let run = simulated::run_log(config, &self.system, seed, self.interrupted)?;
-            return Ok(run.is_ok_and(|(_, verdict)| self.target.is_in(&verdict)));
-        }
-        match simulated::run_key_value(config, &self.system, seed, self.interrupted) {
-            Err(error) if error.is::<HarnessError>() => Ok(false),
-            verdict => Ok(self.target.is_in(&verdict?)),
-        }
+        let simulation = Simulation::new(spec, &self.system, seed)?;
+        let found = match spec.options().workload.is_log() {
+            true => simulation
+                .run_log(self.interrupted)
+                .map(|(_, verdict)| self.target.is_in(&verdict)),
+            false => simulation
+                .run_key_value(self.interrupted)
+                .map(|verdict| self.target.is_in(&verdict)),
+        };
+        found.or_else(|error| error.downcast::<HarnessError>().map(|_| false))
     }
 }
 

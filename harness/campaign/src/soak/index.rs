@@ -4,6 +4,7 @@ use std::path::Path;
 
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::index::{Entry, TrendPoint};
+use plimsoll_spec::options::Key;
 use serde::Deserialize;
 
 use super::manifest::{SUITE_FILE, SoakManifest};
@@ -56,6 +57,7 @@ pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
         header,
         suite,
         seed,
+        options,
         ..
     } = SoakManifest::read(dir)?;
     let summary: StoredSummary = read_json(&dir.join("summary.json"))?.unwrap_or_default();
@@ -75,8 +77,14 @@ pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     Ok(Some(Entry {
         link: first_existing(dir, &["summary.html", "summary.md"]),
         outcome: outcome(summary.exit(), header.finished),
-        system: systems(&file),
-        settings: format!("suite {suite}, seed {seed}{}", header.shard.label_suffix()),
+        system: options
+            .get(Key::System)
+            .map_or_else(|| systems(&file), |it| system_names([Some(it.text())])),
+        settings: format!(
+            "suite {suite}, seed {seed}{}{}",
+            header.shard.label_suffix(),
+            options.clone().without(&[Key::System]).flags()
+        ),
         summary: summary.headline,
         // The runs of a shard count in the merged soak.
         trend: header.shard.is_whole().then_some(point),

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
-use plimsoll_plan::settings::Overrides;
+use plimsoll_spec::options::{Overrides, Setting};
 
 use super::manifest::SoakDir;
 use super::record::{CanaryTrial, Record, RunStatus};
@@ -21,7 +21,7 @@ pub struct Job<'a> {
     name: String,
     seed: u64,
     overrides: &'a Overrides,
-    timeout: Duration,
+
     /// The canary and the trial number, starting at 1.
     canary: Option<(&'a Canary, u32)>,
 }
@@ -34,7 +34,7 @@ impl<'a> Job<'a> {
             name: cell.name.clone(),
             seed,
             overrides: &cell.overrides,
-            timeout: cell.limit,
+
             canary: None,
         }
     }
@@ -46,7 +46,7 @@ impl<'a> Job<'a> {
             name: format!("canary {}", canary.bug),
             seed,
             overrides: &canary.overrides,
-            timeout: canary.limit,
+
             canary: Some((canary, trial)),
         }
     }
@@ -78,17 +78,13 @@ impl<'a> Job<'a> {
         }
         let started_utc = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
         let start = Instant::now();
-        let overrides = self.overrides.clone().with("seed", self.seed);
+        let overrides = self.overrides.clone().with(Setting::Seed(self.seed));
         let timeout = dir
             .manifest
             .run_limit_ms
-            .map_or(self.timeout, Duration::from_millis);
-        let child = run_child(
-            &overrides,
-            &self.scratch_dir(dir.path()),
-            Some(timeout),
-            interrupted,
-        );
+            .map(|ms| Setting::RunTimeout(plimsoll_engine::duration::Duration { ms }));
+        let limited = timeout.into_iter().fold(overrides.clone(), Overrides::with);
+        let child = run_child(&limited, &self.scratch_dir(dir.path()), interrupted);
         let mut record = Record {
             run: self.run,
             cell: self.name.clone(),
@@ -135,7 +131,6 @@ mod tests {
             expect: vec!["two-leaders".to_owned()],
             trials: 3,
             overrides: Overrides::default(),
-            limit: Duration::ZERO,
         };
         let job = Job::for_canary(4, &canary, 2, 99);
         let caught = |status, anomaly: &str| {
@@ -157,7 +152,6 @@ mod tests {
             name: "acks all [faults=kill,pause]".to_owned(),
             weight: 1,
             overrides: Overrides::default(),
-            limit: Duration::ZERO,
         };
         assert_eq!(
             Job::for_cell(11, &cell, 5).label(12),

@@ -317,7 +317,7 @@ mod tests {
     fn suite() -> Suite {
         let text = "[[run]]\nname='a'\n[[canary]]\nbug='ignores-deposition'\nexpect='two-leaders'\n\
                     trials=2\n";
-        Suite::parse("mine", text).expect("valid input")
+        Suite::parse("mine", text, &Default::default()).expect("valid input")
     }
 
     fn trial(round: u64, trial: u32, caught: bool, status: RunStatus) -> Record {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use plimsoll_engine::run_dir::{RunDir, replace};
-use plimsoll_plan::settings::Format;
+use plimsoll_spec::options::{Key, Overrides, PER_RUN_OPTIONS};
 use serde::{Deserialize, Serialize};
 
 use super::record::Record;
@@ -29,28 +29,36 @@ pub type SoakDir = CampaignDir<SoakManifest>;
 pub struct SoakOptions {
     /// The suite file.
     pub suite: Option<PathBuf>,
+    /// The test options. They override those of the suite, except for its canaries.
+    pub test: Overrides,
     /// The total running time after which no run starts.
-    pub time_limit: Option<Duration>,
+    pub time_budget: Option<Duration>,
     /// The maximum number of runs across all shards, excluding canaries.
     pub runs: Option<u64>,
     /// The number of parallel runs.
     pub jobs: Option<usize>,
-    /// Whether to stop at the first violation.
-    pub stop_on_violation: bool,
+
     /// The directory size above which old runs are thinned.
     pub max_disk_bytes: Option<u64>,
-    /// The timeout for each run.
-    pub run_limit: Option<Duration>,
-    /// The seed that determines the order and seeds of the runs.
-    pub seed: Option<u64>,
+
     /// The subset of runs to execute.
     pub shard: Shard,
-    /// The parent of the soak's directory.
-    pub out: PathBuf,
-    /// A soak to continue, in which case `suite`, `seed`, `shard` and `out` are ignored.
+
+    /// A soak to continue, which keeps its suite, shard and test options.
     pub resume: Option<PathBuf>,
-    /// The output format.
-    pub format: Format,
+}
+
+/// The test options that describe the soak itself, rather than each of its runs.
+const SOAK_OPTIONS: [Key; 2] = [Key::StopOnViolation, Key::RunTimeout];
+
+impl SoakOptions {
+    /// Returns the options that every run of the suite gets.
+    pub(super) fn run_options(&self) -> Overrides {
+        self.test
+            .clone()
+            .without(&PER_RUN_OPTIONS)
+            .without(&SOAK_OPTIONS)
+    }
 }
 
 /// The contents of `soak.json`. See [`SoakOptions`] for the fields.
@@ -59,6 +67,8 @@ pub struct SoakManifest {
     #[serde(flatten)]
     pub header: Header,
     pub suite: String,
+    #[serde(default)]
+    pub options: Overrides,
     pub seed: u64,
     pub time_limit_ms: u64,
     pub runs: Option<u64>,
@@ -73,6 +83,7 @@ impl SoakManifest {
         let mut manifest = Self {
             header: Header::new(options.shard),
             suite,
+            options: options.run_options(),
             seed,
             time_limit_ms: options.runs.map_or(TIME_LIMIT_MS_DEFAULT, |_| UNLIMITED_MS),
             runs: None,
@@ -87,12 +98,13 @@ impl SoakManifest {
 
     /// Overrides the limits that are set in `options`.
     pub fn apply(&mut self, options: &SoakOptions) {
-        self.time_limit_ms = options.time_limit.map_or(self.time_limit_ms, millis);
+        let test = options.test.options();
+        self.time_limit_ms = options.time_budget.map_or(self.time_limit_ms, millis);
         self.runs = options.runs.or(self.runs);
         self.jobs = options.jobs.unwrap_or(self.jobs);
-        self.stop_on_violation |= options.stop_on_violation;
+        self.stop_on_violation |= test.stop_on_violation;
         self.max_disk_bytes = options.max_disk_bytes.unwrap_or(self.max_disk_bytes);
-        self.run_limit_ms = options.run_limit.map(millis).or(self.run_limit_ms);
+        self.run_limit_ms = test.run_timeout.map(|it| it.ms).or(self.run_limit_ms);
     }
 
     /// Creates the soak's directory in `out`.
@@ -106,8 +118,12 @@ impl SoakManifest {
 
 /// Reads the copy of the suite in a soak's directory.
 pub fn read_suite(dir: &Path) -> anyhow::Result<Suite> {
-    let file = dir.join(SUITE_FILE);
-    Ok(Suite::parse(&file.to_string_lossy(), &read_text(&file)?)?)
+    let (file, options) = (dir.join(SUITE_FILE), SoakManifest::read(dir)?.options);
+    Ok(Suite::parse(
+        &file.to_string_lossy(),
+        &read_text(&file)?,
+        &options,
+    )?)
 }
 
 impl Manifest for SoakManifest {
@@ -124,6 +140,7 @@ impl Manifest for SoakManifest {
     fn identity(&self, path: &Path) -> anyhow::Result<Identity> {
         Ok(vec![
             ("suite", read_text(&path.join(SUITE_FILE))?),
+            ("set of options", self.options.flags()),
             ("seed", self.seed.to_string()),
             run_limit_identity(self.runs),
         ])

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::settings::Format;
+use plimsoll_spec::options::Format;
 
 use super::manifest::{SUITE_FILE, SoakManifest, read_suite};
 use super::retention::kept_and_thinned;

@@ -22,8 +22,8 @@ mod summary;
 
 use std::sync::atomic::Ordering;
 
+use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
-use plimsoll_plan::run::random_seed;
 use plimsoll_report::numbers::counted;
 
 pub(crate) use self::index::index_entry;
@@ -58,7 +58,7 @@ pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
     say!("{}", summary.terminal().trim_end());
     let (json, exit) = (summary.json(), scheduler.ledger.exit());
     dir.finish(interrupted)?;
-    print_json(options.format, &json.to_string())?;
+    print_json(options.test.options().format, &json.to_string())?;
     Ok(exit.unless_interrupted(interrupted))
 }
 
@@ -69,10 +69,11 @@ fn open(options: &SoakOptions) -> anyhow::Result<(Suite, SoakDir)> {
         let dir = SoakDir::resume(&path, |manifest| manifest.apply(options))?;
         return Ok((read_suite(&path)?, dir));
     }
-    options.shard.check_seed(options.seed)?;
-    let (suite, name, text) = Suite::load(options.suite.as_deref())?;
-    let manifest = SoakManifest::new(options, name, options.seed.unwrap_or_else(random_seed));
-    Ok((suite, manifest.create_dir(&options.out, &text)?))
+    let test = options.test.options();
+    options.shard.check_seed(test.seed)?;
+    let (suite, name, text) = Suite::load(options.suite.as_deref(), &options.run_options())?;
+    let manifest = SoakManifest::new(options, name, test.seed.unwrap_or_else(random_seed));
+    Ok((suite, manifest.create_dir(&test.out, &text)?))
 }
 
 fn print_banner(dir: &SoakDir, suite: &Suite, completed: u64) {
@@ -82,6 +83,9 @@ fn print_banner(dir: &SoakDir, suite: &Suite, completed: u64) {
         false => format!(" ({})", suite.title),
     };
     say!("soak: suite {}{title}", manifest.suite);
+    if manifest.options.iter().any(|it| !it.is_custom()) {
+        say!("soak: every run has{}", manifest.options.flags());
+    }
     say!(
         "soak: {}, {}, seed {}{}, {} at a time, in {}",
         counted(suite.cells.len() as u64, "cell"),

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use plimsoll_engine::run_dir::MANIFEST;
+use plimsoll_spec::options::CONFIG_FILE;
 
 pub const RUNNING: &str = "running";
 const KEPT: &str = "kept";
@@ -22,6 +23,7 @@ const STEPS: [(&str, &[&str]); 3] = [
         "thinned to its verdict and history to stay within --max-disk",
         &[
             "test.json",
+            CONFIG_FILE,
             "verdict.json",
             "history.jsonl",
             "history.jsonl.zst",
@@ -30,11 +32,11 @@ const STEPS: [(&str, &[&str]); 3] = [
     ),
     (
         "thinned to its verdict to stay within --max-disk",
-        &["test.json", "verdict.json", MANIFEST],
+        &["test.json", CONFIG_FILE, "verdict.json", MANIFEST],
     ),
     (
         "thinned to its settings to stay within --max-disk",
-        &["test.json", MANIFEST],
+        &["test.json", CONFIG_FILE, MANIFEST],
     ),
 ];
 
@@ -45,15 +47,20 @@ pub fn reset(soak_dir: &Path) -> io::Result<()> {
     fs::create_dir_all(soak_dir.join(KEPT))
 }
 
-/// Moves the run directory in `scratch`, if any, to `kept/`. Returns its relative path.
+/// Moves the run directory in `scratch`, and the log of a child that crashed or hung, to `kept/`.
+/// Returns the relative path, if there was anything to move.
 pub fn keep(soak_dir: &Path, scratch: &Path, label: &str) -> io::Result<Option<String>> {
-    let Some(run) = entries(scratch).find(|path| path.is_dir() && !path.is_symlink()) else {
-        return Ok(None);
-    };
     let destination = format!("{KEPT}/{label}");
-    remove(&soak_dir.join(&destination));
-    fs::rename(run, soak_dir.join(&destination))?;
-    Ok(Some(destination))
+    let kept = soak_dir.join(&destination);
+    remove(&kept);
+    if let Some(run) = entries(scratch).find(|path| path.is_dir() && !path.is_symlink()) {
+        fs::rename(run, &kept)?;
+    }
+    for log in entries(scratch).filter(|path| path.extension().is_some_and(|it| it == "log")) {
+        fs::create_dir_all(&kept)?;
+        fs::rename(&log, kept.join(log.file_name().unwrap_or_default()))?;
+    }
+    Ok(kept.exists().then_some(destination))
 }
 
 /// Returns the size of the soak's directory in bytes, excluding runs in progress.

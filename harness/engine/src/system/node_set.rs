@@ -110,10 +110,10 @@ impl NodeSet {
     ///
     /// # Errors
     /// If a node cannot be prepared or spawned, or [`System::supervise`] fails.
-    pub fn start_all(&self) -> anyhow::Result<RunningNodes<'_>> {
+    pub fn start_all(&self) -> anyhow::Result<RunningNodes> {
         // Create the guard first, so that a failure kills the nodes that have already started.
         let mut running = RunningNodes {
-            nodes: self,
+            nodes: self.handle(),
             supervisor: None,
         };
         let Members::Processes(nodes) = &self.members else {
@@ -238,12 +238,19 @@ impl NodeSet {
 
 /// A guard that kills and reaps all node processes when dropped. It does not affect containers.
 #[must_use]
-pub struct RunningNodes<'a> {
-    nodes: &'a NodeSet,
+pub struct RunningNodes {
+    nodes: NodeSet,
     supervisor: Option<Box<dyn std::any::Any>>,
 }
 
-impl Drop for RunningNodes<'_> {
+impl RunningNodes {
+    /// Returns the nodes.
+    pub fn nodes(&self) -> &NodeSet {
+        &self.nodes
+    }
+}
+
+impl Drop for RunningNodes {
     fn drop(&mut self) {
         // Stop the supervisor first, or it would react to the kills.
         self.supervisor = None;

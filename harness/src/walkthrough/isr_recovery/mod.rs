@@ -19,7 +19,7 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::system::{Layout, NodeSet, System};
 use plimsoll_nemesis::lab::{Fabric, Lab, LabPlan};
-use plimsoll_plan::settings::{NodeEnvironment, Options};
+use plimsoll_spec::options::{Isolation, Options};
 use plimsoll_systems::{ClusterSettings, Description, TomlSystem};
 
 use self::cluster::Cluster;
@@ -30,12 +30,12 @@ pub const NAME: &str = "isr-recovery";
 const LAG_LIMIT_MS: u64 = 60_000;
 const SESSION_TIMEOUT_MS: u64 = 1500;
 
-/// Runs the walkthrough with the options `where` and `out`. Fails if a step has an unexpected
+/// Runs the walkthrough with the options `isolation` and `out`. Fails if a step has an unexpected
 /// result.
 pub fn run(options: &Options) -> anyhow::Result<Exit> {
-    match options.environment {
-        NodeEnvironment::Local => run_cluster(options, None),
-        NodeEnvironment::Lab => in_lab(|| {
+    match options.isolation {
+        Isolation::None => run_cluster(options, None),
+        Isolation::Namespaces => in_lab(|| {
             let lab = Lab::build(
                 &LabPlan::with_clients(Layout::new(3, 0).names()),
                 Fabric::Switch,

@@ -224,6 +224,17 @@ impl Cluster {
         )
     }
 
+    /// Returns the prefix of Kafka's variables in each service that takes its settings from them.
+    pub fn setting_prefixes(&self) -> std::collections::BTreeMap<String, String> {
+        let prefix = |it: &Member| {
+            Some((
+                it.container.service().to_owned(),
+                setting_prefix(it)?.to_owned(),
+            ))
+        };
+        self.topology.members().filter_map(prefix).collect()
+    }
+
     /// Returns the discovered topology as JSON, for the run directory.
     pub fn to_json(&self) -> serde_json::Value {
         let node = |(spec, member): &(NodeSpec, Member)| {

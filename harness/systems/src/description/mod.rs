@@ -45,6 +45,11 @@ pub enum Protocol {
 }
 
 impl Protocol {
+    /// Returns whether plimsoll's own crates have a client. For other protocols, the program supplies one.
+    pub fn has_bundled_client(self) -> bool {
+        self != Protocol::Nats
+    }
+
     /// Returns the key-value protocol, or `None` for a log.
     pub fn store(self) -> Option<StoreProtocol> {
         match self {
@@ -172,6 +177,8 @@ pub struct Description {
     pub start_again: Option<Duration>,
     /// Defaults for `plimsoll test` options, by long name.
     pub options: Vec<(String, String)>,
+    /// The options that do not apply to this system, each with the reason.
+    pub unsupported: BTreeMap<String, String>,
     /// User-defined variables in file order. Each may refer to earlier ones.
     pub vars: Vec<(String, Template)>,
     /// List variables. They are rendered after `vars`, which therefore cannot refer to them.
@@ -229,7 +236,7 @@ impl Description {
             }
             SystemChoice::Store(name, vars) => {
                 let mut description = Description::built_in(name)?;
-                for (name, value) in vars {
+                for (name, value) in vars.iter() {
                     description.set(name, value)?;
                 }
                 Ok(description)

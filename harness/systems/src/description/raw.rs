@@ -36,6 +36,9 @@ pub struct RawDescription {
     /// Defaults for `plimsoll test` options.
     #[serde(default)]
     pub options: BTreeMap<Spanned<String>, toml::Value>,
+    /// The options that do not apply, each with the reason.
+    #[serde(default)]
+    pub unsupported: BTreeMap<String, String>,
     #[serde(default)]
     pub vars: BTreeMap<Spanned<String>, Spanned<String>>,
     /// Variables that join one item per node.

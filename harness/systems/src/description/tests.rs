@@ -215,7 +215,7 @@ fn planes_may_share_a_port_except_in_the_built_in_broker() {
 #[test]
 fn store_variables_can_be_overridden() {
     let with = |name: &str| {
-        let vars = vec![(name.to_owned(), "{1}".to_owned())];
+        let vars = crate::BrokerConfig::default().with(name, "{1}");
         Description::load(&SystemChoice::Store("redis", vars))
     };
     let read = with("min_replicas").expect("a variable");

@@ -141,6 +141,7 @@ impl<'a> Validator<'a> {
                 given => Some(self.duration("limits.start_again", given, 0)?),
             },
             options: self.options(&raw.options)?,
+            unsupported: raw.unsupported.clone(),
             vars,
             lists,
             failover_manager: self.failover_manager(raw.failover_manager.as_ref())?,

@@ -11,7 +11,7 @@ pub fn resolve(version: &str) -> anyhow::Result<PathBuf> {
         title: format!("Apache Kafka {version}"),
         dir: format!("kafka-{version}"),
         artifacts: artifacts(version),
-        install_hint: ", or pass an unpacked Kafka distribution with --kafka-home",
+        install_hint: ", or pass an unpacked Kafka distribution with `kafka-home`",
     })
 }
 

@@ -1,4 +1,4 @@
-//! Locates Apache Kafka in `--kafka-home`, or downloads it with Maven.
+//! Locates Apache Kafka in `kafka-home`, or downloads it with Maven.
 
 mod jars;
 mod maintenance;
@@ -83,7 +83,7 @@ fn inspect_distribution(home: &Path) -> anyhow::Result<(PathBuf, String)> {
     let libs = std::path::absolute(home)?.join("libs");
     let entries = std::fs::read_dir(&libs).with_context(|| {
         format!(
-            "--kafka-home {}: cannot read the libs directory; specify an unpacked Kafka distribution",
+            "`kafka-home` {}: cannot read the libs directory; specify an unpacked Kafka distribution",
             home.display()
         )
     })?;
@@ -97,7 +97,7 @@ fn inspect_distribution(home: &Path) -> anyhow::Result<(PathBuf, String)> {
         }
     }
     bail!(
-        "--kafka-home {}: libs does not contain kafka-clients-VERSION.jar; specify an unpacked Kafka distribution",
+        "`kafka-home` {}: libs does not contain kafka-clients-VERSION.jar; specify an unpacked Kafka distribution",
         home.display()
     )
 }
@@ -132,7 +132,7 @@ mod tests {
             .expect_err("empty")
             .to_string();
         assert!(
-            error.contains("--kafka-home") && error.contains("libs"),
+            error.contains("`kafka-home`") && error.contains("libs"),
             "{error}"
         );
         std::fs::create_dir(dir.path().join("libs")).expect("create a directory");

@@ -32,7 +32,13 @@ fn an_application_that_never_consumes_is_reported_with_its_log() {
         "echo idle $((6 * 7)); sleep 600",
         ["did not consume", "idle 42"],
     );
-    assert_error(&Sandbox::new(), app, &["--settle-limit", "4"], 3, &parts);
+    assert_error(
+        &Sandbox::new(),
+        app,
+        &["--set", "settle-limit=4"],
+        3,
+        &parts,
+    );
 }
 
 #[test]
@@ -42,7 +48,7 @@ fn an_unusable_output_command_is_reported() {
         ("yes '(7 rows)' | head -20", "no recognizable ids"),
         ("echo error $((6 * 7)) >&2; exit 1", "error 42"),
     ] {
-        let args = ["--settle-limit", "6", "--output-command", command];
+        let args = ["--set", "settle-limit=6", "--output-command", command];
         assert_error(&Sandbox::new(), "sleep 600", &args, 3, &[part]);
     }
 }
@@ -61,7 +67,7 @@ fn conflicting_options_are_refused() {
             "--workload app --app x --output-id key --output-command x",
             "no key",
         ),
-        ("--workload app --app x --ordered --keys 0", "per key"),
+        ("--workload app --app x --ordered --set keys=0", "per key"),
     ] {
         let output = sandbox.run(&format!("test {line}"));
         assert_exit_code(&output, 64);
@@ -89,7 +95,8 @@ fn nightly_a_slow_application_is_unknown() {
     let sandbox = Sandbox::new();
     let seconds = "600 if int(records[-1].value()) > 200 else 0";
     let app = example(&sandbox, "consumer-app.py", "commit-first", seconds);
-    let options = format!("{SMALL} --partitions 1 --faults none --time-limit 15 --settle-limit 20");
+    let options =
+        format!("{SMALL} --partitions 1 --faults none --time-limit 15 --set settle-limit=20");
     let found = verdict(&mut test_app(&sandbox, &app, &options), 2);
     assert!(found["lost_acked"].is_null());
     assert!(found["reason"].as_str().unwrap().contains("lag"), "{found}");

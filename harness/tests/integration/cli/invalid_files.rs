@@ -100,7 +100,13 @@ fn hanging_prepare_command_fails_at_the_start_limit() {
     let node = "prepare = [[\"sleep\", \"86462\"]]\ncommand = [\"true\"]";
     let system = description(dir.path(), "client = 9092", node);
     let args = [
-        "test", "--where", "local", "--system", &system, "--out", &out,
+        "test",
+        "--set",
+        "isolation=none",
+        "--system",
+        &system,
+        "--out",
+        &out,
     ];
     assert_rejected(
         &args,

@@ -39,7 +39,7 @@ fn help_and_version_succeed() {
 fn closed_stderr_does_not_affect_the_result() {
     let dir = tempfile::tempdir().unwrap();
     let mut child = std::process::Command::new(PLIMSOLL)
-        .args(["compare", "--budget", "0", "--out", "c"])
+        .args(["compare", "--time-budget", "0", "--out", "c"])
         .current_dir(dir.path())
         .stderr(std::process::Stdio::piped())
         .spawn()
@@ -64,7 +64,10 @@ fn usage_errors_include_a_hint() {
     assert_usage_error("test --acks 2", "all");
     assert_usage_error("test --faults quake", "kill, pause, partition");
     assert_usage_error("test --time-limit soon", "30s");
-    assert_usage_error("test --where local --faults partition", "--where lab");
+    assert_usage_error(
+        "test --set isolation=none --faults partition",
+        "`isolation` to namespaces",
+    );
     assert_usage_error("test --system postgres", "builtin");
     assert_usage_error("test --scenario nowhere.toml", "rolling-restart");
     assert_usage_error("test --bug no-such-bug", "ack-all-on-local-append");

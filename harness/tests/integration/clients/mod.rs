@@ -48,7 +48,7 @@ fn setting(dir: &Path, name: &str) -> String {
     test["settings"][name].as_str().unwrap().to_owned()
 }
 
-const LOCAL: &str = "--where local --faults none --partitions 2 --time-limit 2 --seed 1";
+const LOCAL: &str = "--set isolation=none --faults none --partitions 2 --time-limit 2 --seed 1";
 const KILLS: &str = "--faults kill --fault-target leader --fault-interval 2s --time-limit 8 --partitions 2 --seed 7";
 
 /// Asserts that an idempotent producer neither loses nor duplicates records when leaders are
@@ -82,7 +82,7 @@ fn acks_1_does_not_permit_loss_without_a_fault_or_a_leader_change() {
     let output = run(
         dir.path(),
         &client,
-        &format!("{LOCAL} --acks 1 --session-timeout 9s"),
+        &format!("{LOCAL} --acks 1 --set broker-session-timeout=9s"),
     );
     let violations = stdout_json(&output)["violations"].to_string();
     assert!(violations.contains("lost-write"), "{violations}");

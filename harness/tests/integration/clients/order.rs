@@ -16,7 +16,7 @@ fn run_producer(directory: &Path, argument: &str, options: &str) -> Value {
     stdout_json(&run(
         directory,
         &client,
-        &format!("--idempotent --clients everywhere --seed 1 {options}"),
+        &format!("--idempotent --set client-placement=everywhere --seed 1 {options}"),
     ))
 }
 
@@ -56,7 +56,7 @@ fn only_the_swapping_producer_violates_order(system: &str) {
 #[test]
 #[ignore = "requires the Python package confluent-kafka"]
 fn reversed_batches_violate_producer_order() {
-    only_the_swapping_producer_violates_order("--where local");
+    only_the_swapping_producer_violates_order("--set isolation=none");
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn nightly_reversed_batches_violate_producer_order_on_kafka() {
 #[ignore = "nightly: requires confluent-kafka; the scenario takes 45 s"]
 fn nightly_duplicates_after_an_epoch_bump_are_attributed_to_the_client() {
     let options = format!(
-        "--scenario {ROOT}/tests/real-world/freeze-two-brokers.toml --concurrency 400 --rate 40"
+        "--scenario {ROOT}/tests/real-world/freeze-two-brokers.toml --set concurrency=400 --rate 40"
     );
     let directory = tempfile::tempdir().unwrap();
     let verdict = run_producer(directory.path(), "", &options);

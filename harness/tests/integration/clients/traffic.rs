@@ -11,7 +11,8 @@ use super::{confluent_client, run, setting};
 use crate::binary::{assert_exit_code, plimsoll, stderr, stdout_json};
 use crate::prerequisites::require_java;
 
-const SHORT: &str = "--where local --faults none --partitions 1 --rate 100 --time-limit 1 --seed 1";
+const SHORT: &str =
+    "--set isolation=none --faults none --partitions 1 --rate 100 --time-limit 1 --seed 1";
 const RETENTION: &str = "--topic-config retention.ms=2000,segment.ms=500";
 const COMPACTION: &str = "--topic-config cleanup.policy=compact,segment.ms=500";
 
@@ -42,8 +43,9 @@ fn stores_the_requested_format(client: &str, compression: &str, codec: Codec) {
     // A valid run removes the usual data directory.
     let system = include_str!("../../../../systems/builtin.toml").replace("{data}", "{dir}/kept");
     fs::write(dir.path().join("kept.toml"), system).unwrap();
-    let line =
-        format!("{SHORT} --system kept.toml --record-size 1k --keys 3 --compression {compression}");
+    let line = format!(
+        "{SHORT} --system kept.toml --set record-size=1k --set keys=3 --compression {compression}"
+    );
     let output = run(dir.path(), client, &line);
     assert_exit_code(&output, 0);
     let mut stored = 0;
@@ -90,12 +92,12 @@ fn exec_client_sends_keys_sizes_and_compression() {
 #[test]
 #[ignore = "requires the Python package confluent-kafka"]
 fn producer_without_key_or_size_support_is_rejected() {
-    for option in ["--keys", "--record-size"] {
+    for option in ["keys", "record-size"] {
         let dir = tempfile::tempdir().unwrap();
         let output = run(
             dir.path(),
             &confluent_client("real-world/producer.py"),
-            &format!("{SHORT} {option} 50"),
+            &format!("{SHORT} --set {option}=50"),
         );
         assert_eq!(output.status.code(), Some(3));
         assert!(
@@ -112,7 +114,7 @@ fn secrets_are_redacted_even_if_the_producer_logs_them() {
     let properties = "linger.ms=5\nssl.key.password=hunter2\nauth.token=hunter2\n";
     fs::write(dir.path().join("p.properties"), properties).unwrap();
     fs::write(dir.path().join("echo.sh"), "head -n 1 >&2").unwrap();
-    let line = format!("{SHORT} --client-config p.properties --allow-unknown-config");
+    let line = format!("{SHORT} --client-config p.properties --set allow-unknown-config=true");
     let output = run(dir.path(), "exec:sh echo.sh", &line);
     assert!(stderr(&output).contains("[hidden]"), "{}", stderr(&output));
     assert_eq!(
@@ -162,7 +164,11 @@ fn invalid_client_settings_are_usage_errors() {
         ("raw", "linger.ms=5", "--client java"),
         ("raw", "missing.properties", "cannot read"),
         ("java", "lingr.ms=5", "did you mean linger.ms?"),
-        ("java", "batch.num.messages=5", "--allow-unknown-config"),
+        (
+            "java",
+            "batch.num.messages=5",
+            "--set allow-unknown-config=true",
+        ),
         ("java", "sasl.password=x", ".properties file"),
         ("java", "max.in.flight=6 --idempotent", "5 or less"),
         (
@@ -246,7 +252,7 @@ fn summaries_show_unverified_records() {
         topic-config = 'retention.ms=2000,segment.ms=500'";
     fs::write(dir.path().join("s.toml"), suite).unwrap();
     let compare =
-        format!("compare --simulate --faults none --rate 2 {RETENTION} --keys 0 --keys 5");
+        format!("compare --simulate --faults none --rate 2 {RETENTION} --set keys=0 --set keys=5");
     for line in ["soak s.toml", &compare] {
         let output = plimsoll(dir.path(), &format!("{line} --runs 1 --seed 1"));
         let text = stderr(&output) + &String::from_utf8_lossy(&output.stdout);

@@ -104,7 +104,7 @@ impl Cluster {
 
     pub fn test(&self, options: &str) -> Command {
         self.command(&format!(
-            "test --bootstrap-server {} {options}",
+            "watch --bootstrap-server {} {options}",
             self.bootstrap()
         ))
     }

@@ -51,7 +51,7 @@ impl Kafka {
     fn watch(&self, name: &str, options: &str) -> Run {
         let bootstrap = self.address("bootstrap");
         let line = format!(
-            "test --bootstrap-server {bootstrap} --command-config scram512.properties {options}"
+            "watch --bootstrap-server {bootstrap} --command-config scram512.properties {options}"
         );
         let run = Run::start(
             plimsoll_command(self.0.path(), &line),
@@ -107,7 +107,7 @@ fn rolling_restart_is_valid(kafka: &Kafka, name: &str, options: &str) {
 }
 
 fn unclean_election_loses_what_kcat_misses(kafka: &Kafka) {
-    let mut run = kafka.watch("unclean", "--topic plimsoll-kept --keep-topic");
+    let mut run = kafka.watch("unclean", "--set topic=plimsoll-kept --keep-topic");
     kafka.control("stop 3");
     run.wait_for_isr(3, 2);
     run.wait_for_acks(200);

@@ -10,7 +10,7 @@ use crate::prerequisites::{require_programs, require_root};
 
 /// Learns the cluster's id from the error message, as a user would, and waits until it is healthy.
 const SCRIPT: &str = r#"
-test="./plimsoll test --bootstrap-server kafka-101:9092 --fault-commands faults.toml"
+test="./plimsoll watch --bootstrap-server kafka-101:9092 --fault-commands faults.toml"
 for attempt in $(seq 600); do
   $test --dry-run 2>dry-run.log && break
   id=$(sed -n 's/^found cluster \([^ ]*\) .*/\1/p' dry-run.log)

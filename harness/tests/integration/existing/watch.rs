@@ -52,7 +52,7 @@ fn follows_brokers_that_join_move_and_leave() {
 fn an_uneventful_watch_is_inconclusive_and_no_other_topic_is_touched() {
     let cluster = Cluster::start();
     let output = cluster
-        .test("--time-limit 500ms --topic orders --keep-topic")
+        .test("--time-limit 500ms --set topic=orders --keep-topic")
         .output()
         .unwrap();
     assert_exit_code(&output, 2);
@@ -62,7 +62,7 @@ fn an_uneventful_watch_is_inconclusive_and_no_other_topic_is_touched() {
         stderr(&output)
     );
 
-    let output = cluster.test("--topic orders").output().unwrap();
+    let output = cluster.test("--set topic=orders").output().unwrap();
     assert_exit_code(&output, 64);
     assert!(stderr(&output).contains("already has a topic orders"));
     // This is found only after the topic has been created.

@@ -110,7 +110,10 @@ fn sigkill_leaves_only_a_checkable_journal() {
 fn sigkill_in_local_mode_leaves_no_processes() {
     let sandbox = Sandbox::new();
     let out = sandbox.results();
-    let line = format!("test --where local --time-limit 60 --out {}", out.display());
+    let line = format!(
+        "test --set isolation=none --time-limit 60 --out {}",
+        out.display()
+    );
     let mut run = sandbox
         .command(&line)
         .stderr(Stdio::null())

@@ -37,7 +37,7 @@ fn scenario_title_and_system_name_are_sanitized() {
     let builtin = fs::read_to_string(builtin).unwrap();
     let renamed = builtin.replacen("name = \"", &format!("name = \"{HOSTILE} "), 1);
     fs::write(sandbox.path().join("system.toml"), renamed).unwrap();
-    let line = "test --where local --time-limit 2 --scenario s.toml --system system.toml";
+    let line = "test --set isolation=none --time-limit 2 --scenario s.toml --system system.toml";
     let output = sandbox.run(line);
     let message = stderr(&output);
     assert_eq!(output.status.code(), Some(0), "{message}");
@@ -77,9 +77,9 @@ fn error_messages_and_log_tails_are_sanitized() {
     ] {
         fs::write(sandbox.path().join(name), &text).unwrap();
         let line = match name {
-            "s.toml" => "test --where local --time-limit 2 --scenario s.toml",
+            "s.toml" => "test --set isolation=none --time-limit 2 --scenario s.toml",
             "suite.toml" => "soak suite.toml",
-            _ => "test --where local --time-limit 2 --system system.toml",
+            _ => "test --set isolation=none --time-limit 2 --system system.toml",
         };
         let output = sandbox.run(line);
         let message = stderr(&output);

@@ -17,13 +17,13 @@ fn limited(sandbox: &Sandbox, limit: &str, line: &str) -> Command {
 #[test]
 fn concurrency_above_the_descriptor_limit_is_rejected() {
     let sandbox = Sandbox::new();
-    let line = "test --concurrency 500 --time-limit 5";
+    let line = "test --set concurrency=500 --time-limit 5";
     let output = limited(&sandbox, "ulimit -n 1024", line).output();
     let output = output.unwrap();
     let message = stderr(&output);
     assert_eq!(output.status.code(), Some(3), "{message}");
     assert!(
-        message.contains("--concurrency 500") && message.contains("1,024"),
+        message.contains("`concurrency` 500") && message.contains("1,024"),
         "{message}"
     );
     assert!(!sandbox.results().exists(), "the run must not start");
@@ -32,7 +32,7 @@ fn concurrency_above_the_descriptor_limit_is_rejected() {
 #[test]
 fn low_soft_limit_is_raised() {
     let sandbox = Sandbox::new();
-    let line = "test --where local --faults none --time-limit 2 --format json";
+    let line = "test --set isolation=none --faults none --time-limit 2 --format json";
     let output = limited(&sandbox, "ulimit -Sn 40", line).output();
     let output = output.unwrap();
     let message = stderr(&output);
@@ -65,7 +65,8 @@ fn lower_descriptor_limit(pid: u32) {
 #[test]
 fn descriptor_exhaustion_is_reported_as_a_harness_failure() {
     let sandbox = Sandbox::new();
-    let line = "test --where local --faults kill --fault-interval 1s --time-limit 120 --seed 5";
+    let line =
+        "test --set isolation=none --faults kill --fault-interval 1s --time-limit 120 --seed 5";
     let child = sandbox.command(line).stderr(Stdio::piped()).spawn();
     let child = child.unwrap();
     let journal = sandbox.results().join("latest/history.jsonl");

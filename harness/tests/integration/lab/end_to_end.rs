@@ -32,7 +32,7 @@ fn acks_all_with_min_isr_2_loses_nothing() {
 fn acks_1_loss_is_permitted_unless_strict() {
     let sandbox = Sandbox::new();
     let line = format!(
-        "{SHORT} --acks 1 --faults kill,partition --fault-target leader --clients everywhere"
+        "{SHORT} --acks 1 --faults kill,partition --fault-target leader --set client-placement=everywhere"
     );
     let losing = (1..8).find(|seed| {
         let (code, verdict) = sandbox.verdict(&format!("{line} --seed {seed}"));
@@ -55,7 +55,7 @@ fn ack_before_replication_bug_is_detected() {
     let sandbox = Sandbox::new();
     let line = format!(
         "{SHORT} --bug ack-all-on-local-append --faults kill,partition --fault-target leader \
-         --clients everywhere"
+         --set client-placement=everywhere"
     );
     let caught = (1..8).any(|seed| {
         let (code, verdict) = sandbox.verdict(&format!("{line} --seed {seed}"));
@@ -78,7 +78,7 @@ fn lab_works_without_root() {
 #[test]
 fn local_mode_injects_process_faults() {
     let sandbox = Sandbox::new();
-    let line = "--where local --time-limit 5 --fault-interval 1s --seed 2";
+    let line = "--set isolation=none --time-limit 5 --fault-interval 1s --seed 2";
     let (code, verdict) = sandbox.verdict(line);
     assert!(code == 0 || code == 2, "{:#}", verdict["anomalies"]);
     assert!(count(&verdict, "faults") > 0, "{verdict:#}");

@@ -73,7 +73,7 @@ fn forbidden_namespaces_error_names_the_step_and_workarounds() {
         "doctor",
         "test --time-limit 1 --faults partition",
         "test --time-limit 1 --faults loss=5%",
-        "test --time-limit 1 --where lab",
+        "test --time-limit 1 --set isolation=namespaces",
         // Link impairments also require a lab.
         "scenario slow-but-alive",
     ] {
@@ -85,7 +85,7 @@ fn forbidden_namespaces_error_names_the_step_and_workarounds() {
             "No space left",
             "AppArmor",
             "as root",
-            "--where local",
+            "--set isolation=none",
         ] {
             assert!(text.contains(hint), "{line}: {hint}: {text}");
         }

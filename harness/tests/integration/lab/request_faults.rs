@@ -15,7 +15,7 @@ fn run_steps(steps: &str, options: &str) -> (i32, Value) {
     let scenario = format!("title='t'\nsteps=[{steps}, {{wait='acknowledged', count=10}}]");
     std::fs::write(sandbox.path().join("s.toml"), scenario).unwrap();
     sandbox.verdict(&format!(
-        "--scenario s.toml {ONE_BROKER} --concurrency 2 --rate 50 {options}"
+        "--scenario s.toml {ONE_BROKER} --set concurrency=2 --rate 50 {options}"
     ))
 }
 
@@ -51,7 +51,7 @@ fn a_partition_blocks_clients_behind_the_proxy() {
     let steps = "{inject='drop-response'}, {wait='acknowledged', count=5}, \
         {inject='partition', target='n1', shape='isolate-one'}, \
         {wait='acknowledged', count=5, timeout='2s'}";
-    let (_, verdict) = run_steps(steps, "--clients everywhere");
+    let (_, verdict) = run_steps(steps, "--set client-placement=everywhere");
     assert!(
         verdict.to_string().contains("step 4 timed out"),
         "{verdict:#}"

@@ -149,7 +149,7 @@ fn interrupted_soak_prints_a_summary() {
     let sandbox = Sandbox::new();
     std::fs::write(sandbox.path().join("quiet.toml"), QUIET).unwrap();
     let soak = sandbox
-        .command("soak quiet.toml --time-limit 1h")
+        .command("soak quiet.toml --time-budget 1h")
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();

@@ -8,7 +8,7 @@ use crate::binary::{assert_exit_code, stderr};
 
 /// Every run outlasts several SASL sessions.
 const CLUSTER: &str = "1 connections.max.reauth.ms=2000";
-const TEST: &str = "test --faults none --time-limit 5s --concurrency 4";
+const TEST: &str = "watch --faults none --time-limit 5s --set concurrency=4";
 
 #[test]
 #[ignore = "requires Java and Maven"]

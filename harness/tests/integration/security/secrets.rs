@@ -101,7 +101,7 @@ fn errors_about_secret_settings_do_not_quote_them() {
             "looks like a secret",
         ),
     ] {
-        let line = format!("test -vv --bootstrap-server localhost:1 {option}");
+        let line = format!("watch -vv --bootstrap-server localhost:1 {option}");
         let output = plimsoll(dir.path(), &line);
         assert_exit_code(&output, 64);
         assert!(stderr(&output).contains(expected), "{}", stderr(&output));
@@ -116,7 +116,8 @@ fn nightly_secrets_stay_out_of_results_logs_and_processes_with_every_client() {
     // The clients below also get their own secrets through --client-config.
     let plugin = kafka.read("scram512.properties") + "\nacme.api.token=plugin-secret-44";
     fs::write(kafka.dir().join("app.properties"), plugin).unwrap();
-    let with_plugin = "--client java --client-config app.properties --allow-unknown-config";
+    let with_plugin =
+        "--client java --client-config app.properties --set allow-unknown-config=true";
     for (options, bootstrap, client, processes) in [
         ("", "bootstrap", "oauth", 1),
         ("--client-config plain.properties", "bootstrap", "plain", 1),
@@ -125,13 +126,13 @@ fn nightly_secrets_stay_out_of_results_logs_and_processes_with_every_client() {
         ("--client confluent-kafka", "bootstrap", "scram256", 2),
         ("--client confluent-kafka", "bootstrap-mtls", "mtls", 2),
     ] {
-        let line = format!("test --faults none --concurrency 4 --time-limit 4s {options}");
+        let line = format!("watch --faults none --set concurrency=4 --time-limit 4s {options}");
         let seen = run_and_search(kafka.plimsoll(&line, bootstrap, client), 0);
         assert!(seen >= processes, "{options}: saw {seen} processes");
     }
     for (options, client, expected) in [
-        ("test --client java", "oauth", "omit --client"),
-        ("test --client exec:cat", "plain", "--client java"),
+        ("watch --client java", "oauth", "omit --client"),
+        ("watch --client exec:cat", "plain", "--client java"),
     ] {
         let output = kafka.plimsoll(options, "bootstrap", client).output();
         let output = output.unwrap();

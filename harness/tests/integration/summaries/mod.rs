@@ -14,7 +14,7 @@ const WORKLOADS: [&str; 4] = ["log", "register", "set", "counter"];
 const SCENARIO: &str = "title = 'Isolated leader'
 [test]
 simulate = true
-clients = 'pinned'
+client-placement = 'pinned'
 partitions = 1
 concurrency = 6
 rate = 60
@@ -232,7 +232,7 @@ fn cap_does_not_call_lossy_writes_cp() {
     let (lossy, safe) = (&table["rows"][0], &table["rows"][1]);
     assert_eq!(lossy["choice"], "lossy writes, AP reads");
     assert_eq!(safe["choice"], "CP writes, AP reads");
-    let line = "test --scenario results/latest/cuts.toml --simulate --seed 1 --mode primary-async --reads local --out again";
+    let line = "test --scenario results/latest/cuts.toml --simulate --seed 1 --mode primary-async --set reads=local --out again";
     let verdict = run(dir.path(), line, 0);
     assert!(verdict["lost_acked"].as_u64() > Some(0));
     assert_eq!(lossy["figures"]["lost"], verdict["lost_acked"]);

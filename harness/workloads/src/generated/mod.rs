@@ -116,7 +116,7 @@ impl GeneratedWorkload {
     }
 
     /// Adds operations that run in order, each on one node, after recovery. Each is retried until it
-    /// succeeds. If `--settle-limit` passes first, the run cannot be valid.
+    /// succeeds. If `settle-limit` passes first, the run cannot be valid.
     ///
     /// By default, the last generated read of each function and key is repeated, so that data lost
     /// in the last fault is noticed.

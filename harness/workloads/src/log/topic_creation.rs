@@ -69,7 +69,7 @@ impl TopicCreation {
             0 => Ok(()),
             TOPIC_ALREADY_EXISTS if self.may_have_created => Ok(()),
             TOPIC_ALREADY_EXISTS => Err(CreationError::Permanent(format!(
-                "the cluster already has a topic {topic}; choose another name with --topic"
+                "the cluster already has a topic {topic}; choose another name with `topic`"
             ))),
             _ if INVALID_OPTIONS.contains(&code) => Err(CreationError::InvalidOptions(rejected)),
             _ if PERMANENT.contains(&code) => Err(CreationError::Permanent(rejected)),

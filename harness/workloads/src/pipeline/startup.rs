@@ -153,7 +153,7 @@ fn join_grace(cx: &PipelineContext) -> Duration {
 fn explain_silence(cx: &PipelineContext) -> String {
     let (input, seconds) = (&cx.input.name, cx.settle_limit().as_secs());
     let observed = cx.observed.borrow();
-    let never = format!("did not consume topic {input} within {seconds} s (--settle-limit)");
+    let never = format!("did not consume topic {input} within {seconds} s (`settle-limit`)");
     let problem = match (&observed.group, observed.listed_groups.first()) {
         _ if has_committed(cx) => {
             let (place, option) = match &cx.output {

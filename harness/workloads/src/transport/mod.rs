@@ -8,8 +8,7 @@ mod kafka_client;
 mod kafka_monitor;
 mod key_value_client;
 mod known_nodes;
-#[cfg(feature = "nats")]
-mod nats;
+
 mod producers;
 mod registers;
 mod remote;
@@ -26,8 +25,7 @@ pub use kafka_client::{KafkaClient, LogTransport};
 pub use kafka_monitor::kafka_monitor;
 pub use key_value_client::KeyValueClient;
 pub use known_nodes::KnownNodes;
-#[cfg(feature = "nats")]
-pub use nats::{NatsClient, NatsConnection};
+
 pub(crate) use producers::LibraryChild;
 pub use producers::LibraryPlan;
 pub use registers::RegisterConnection;

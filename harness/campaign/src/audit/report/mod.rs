@@ -5,11 +5,11 @@ mod recommendations;
 use std::path::Path;
 
 use plimsoll_checkers::Validity;
-use plimsoll_plan::settings::{Options, shell_quote};
 use plimsoll_report::document::{
     self, Block, Cell, Document, Fact, Headline, Item, Section, Table,
 };
 use plimsoll_report::numbers::{count, counted, duration_ms, outage_ms};
+use plimsoll_spec::options::{Options, Setting, shell_quote};
 use plimsoll_systems::SystemChoice;
 
 use super::catalog::incident_names;
@@ -110,8 +110,11 @@ impl Report<'_> {
     /// Returns the command that runs the same trials.
     pub fn replay(&self) -> String {
         let manifest = self.manifest;
-        let overrides = manifest.overrides.clone().with("seed", manifest.seed);
-        let mut command = overrides.command_line("plimsoll audit");
+        let overrides = manifest
+            .overrides
+            .clone()
+            .with(Setting::Seed(manifest.seed));
+        let mut command = overrides.command_line("audit");
         let limits = &manifest.thresholds;
         let is_subset = manifest.incidents.len() < incident_names().count();
         for (option, value) in [

@@ -1,14 +1,14 @@
 //! The part of the report that says what to change, what that fixed and what it costs.
 
-use plimsoll_plan::settings::shell_quote;
 use plimsoll_report::document::{self, Block, Item};
 use plimsoll_report::numbers::counted;
-use plimsoll_systems::SystemChoice;
+use plimsoll_spec::options::{Overrides, shell_quote};
 
 use super::{Medium, OVERRIDE_FILE, Report, downtime, latency, summary_table};
 use crate::audit::change::{self, Change, Scope};
 use crate::audit::gate::{Status, Summary};
 use crate::audit::result::{IncidentResult, Recommendation};
+use crate::audit::subject::speaks_kafka;
 
 const COST_NOTE: &str =
     "Costs compare separate runs on this machine, so other load on it distorts them.";
@@ -47,7 +47,7 @@ impl Report<'_> {
     /// Returns the verified changes as Kafka properties.
     pub fn properties(&self) -> Option<String> {
         let changes = &self.result.changes;
-        (self.is_kafka() && !changes.is_empty()).then(|| {
+        (speaks_kafka(self.options) && !changes.is_empty()).then(|| {
             self.with_warning(change::properties(
                 changes,
                 &self.manifest.overrides,
@@ -69,20 +69,16 @@ impl Report<'_> {
         }
     }
 
-    fn is_kafka(&self) -> bool {
-        !matches!(
-            self.options.system,
-            SystemChoice::Nats(_) | SystemChoice::Store(..)
-        )
-    }
-
     /// Names changes as Kafka settings, or for other systems as options.
     fn describe(&self, changes: &[Change]) -> String {
-        if self.is_kafka() {
+        if speaks_kafka(self.options) {
             return change::describe(changes);
         }
         let options = changes.iter().filter_map(|change| change.option());
-        Vec::from_iter(options.map(|(name, value)| format!("--{name}={value}"))).join(" ")
+        Overrides::from_iter(options)
+            .flags()
+            .trim_start()
+            .to_owned()
     }
 
     fn recommendation(
@@ -148,7 +144,11 @@ impl Report<'_> {
                 .map(|text| format!("Advice, not rerun: {text}")),
         );
         let caveats = advice.changes.iter().filter_map(|change| change.caveat());
-        notes.extend(caveats.filter(|_| self.is_kafka()).map(str::to_owned));
+        notes.extend(
+            caveats
+                .filter(|_| speaks_kafka(self.options))
+                .map(str::to_owned),
+        );
         let table = (rows.len() > 1).then(|| summary_table("", rows.into_iter(), medium).into());
         let list = Block::List(notes.into_iter().map(Item::from).collect());
         let heading = Block::Heading(Item::new(status, heading));

@@ -1,7 +1,7 @@
 //! Answers common questions about Kafka's durability settings from the measurements.
 
-use plimsoll_plan::settings::Acks;
 use plimsoll_report::numbers::{count, counted, duration_ms, sum_measured};
+use plimsoll_spec::options::Acks;
 
 use crate::compare::statistics::CellSummary;
 

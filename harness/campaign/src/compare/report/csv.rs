@@ -3,7 +3,6 @@
 use plimsoll_report::document::Table;
 use plimsoll_report::row;
 
-use crate::compare::cells::acks_name;
 use crate::compare::format::extra_axes;
 use crate::compare::result::ComparisonResult;
 use crate::compare::statistics::CellSummary;
@@ -11,7 +10,7 @@ use crate::compare::statistics::CellSummary;
 type Column = (&'static str, fn(&CellSummary) -> String);
 
 const COLUMNS: &[Column] = &[
-    ("acks", |c| acks_name(c.settings.acks).to_owned()),
+    ("acks", |c| c.settings.acks.name().to_owned()),
     ("min_insync", |c| c.settings.min_insync.to_string()),
     ("unclean_elections", |c| {
         c.settings.unclean_elections.to_string()

@@ -1,9 +1,9 @@
 //! A grid of configurations that plots each run's loss rate on a logarithmic axis.
 
 use maud::{Markup, html};
-use plimsoll_plan::settings::Acks;
 use plimsoll_report::document::Status;
 use plimsoll_report::render::html::status_class;
+use plimsoll_spec::options::Acks;
 
 use crate::compare::format;
 use crate::compare::result::ComparisonResult;

@@ -11,7 +11,7 @@ use plimsoll_report::numbers::{counted, duration_ms};
 use plimsoll_report::text::{and_list, text_if};
 
 use super::advice::{self, MAX_PAIRS_SHOWN, Pair};
-use super::cells::{CellSettings, acks_name};
+use super::cells::CellSettings;
 use super::format::status;
 use super::result::ComparisonResult;
 use super::statistics::CellSummary;
@@ -126,7 +126,7 @@ fn shared_settings(cells: &[CellSummary]) -> Block {
 fn named_settings(settings: &CellSettings) -> Vec<(&'static str, String)> {
     let mut named = if settings.is_log {
         vec![
-            ("acks", acks_name(settings.acks).to_owned()),
+            ("acks", settings.acks.name().to_owned()),
             ("min.insync.replicas", settings.min_insync.to_string()),
             ("unclean elections", settings.unclean_elections.to_string()),
             ("client", settings.client.clone()),

@@ -8,7 +8,6 @@ use plimsoll_report::numbers::{after_ms, count, duration_ms, measured, outage_ms
 use plimsoll_report::row;
 use plimsoll_report::text::join;
 
-use crate::compare::cells::acks_name;
 use crate::compare::format;
 use crate::compare::result::ComparisonResult;
 use crate::compare::statistics::CellSummary;
@@ -93,7 +92,7 @@ fn setting_columns(result: &ComparisonResult) -> Vec<(&str, Vec<String>)> {
     if result.cells.iter().any(|cell| cell.settings.is_log) {
         // These can vary without being axes, because their defaults depend on other options.
         columns = vec![
-            ("acks", values(&|cell| acks_name(cell.settings.acks).into())),
+            ("acks", values(&|cell| cell.settings.acks.name().into())),
             (
                 "min ISR",
                 values(&|cell| cell.settings.min_insync.to_string()),

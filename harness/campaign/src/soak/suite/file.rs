@@ -3,12 +3,14 @@
 use std::str::FromStr;
 
 use plimsoll_broker::core::bugs::Bug;
+use plimsoll_clusters::resolve;
 use plimsoll_engine::duration::parse_duration;
 use plimsoll_engine::usage::UsageError;
+use plimsoll_spec::options::{Overrides, Setting, line_at};
 use serde::Deserialize;
 use toml::Spanned;
 
-use super::options::{CELLS_MAX, Options, combinations, run_timeout, to_overrides};
+use super::options::{CELLS_MAX, Options, combinations, to_overrides};
 use super::{Canary, CanaryInterval, Cell, Suite};
 
 const WEIGHT_MAX: u32 = 1000;
@@ -76,8 +78,7 @@ struct Source<'a> {
 
 impl Source<'_> {
     fn error(&self, offset: usize, field: &str, reason: &str) -> UsageError {
-        let before = self.text.get(..offset).unwrap_or_default();
-        let line = before.matches('\n').count() + 1;
+        let line = line_at(self.text, offset);
         UsageError(format!(
             "suite {}, line {line}: {field}: {reason}",
             self.name
@@ -85,7 +86,7 @@ impl Source<'_> {
     }
 }
 
-pub(super) fn parse(name: &str, text: &str) -> Result<Suite, UsageError> {
+pub(super) fn parse(name: &str, text: &str, given: &Overrides) -> Result<Suite, UsageError> {
     let raw: RawSuite =
         toml::from_str(text).map_err(|e| UsageError(format!("suite {name}: {e}")))?;
     let source = Source { name, text };
@@ -96,7 +97,7 @@ pub(super) fn parse(name: &str, text: &str) -> Result<Suite, UsageError> {
     }
     let mut cells: Vec<Cell> = Vec::new();
     for run in &raw.run {
-        let expanded = expand_run(&source, &raw.test, run)?;
+        let expanded = expand_run(&source, &raw.test, run, given)?;
         let duplicate = expanded
             .iter()
             .find(|new| cells.iter().any(|cell| cell.name == new.name));
@@ -130,6 +131,7 @@ fn expand_run(
     source: &Source<'_>,
     defaults: &Options,
     run: &RawRun,
+    given: &Overrides,
 ) -> Result<Vec<Cell>, UsageError> {
     let name = run.name.get_ref();
     let offset = run.name.span().start;
@@ -142,10 +144,17 @@ fn expand_run(
         source.error(offset, &format!("{field}, test.{option}"), &reason)
     };
     let mut cells = Vec::new();
-    for combination in combinations(defaults, &run.test).map_err(locate)? {
-        let overrides = to_overrides(&combination.values).map_err(locate)?;
-        let limit =
-            run_timeout(&overrides).map_err(|reason| source.error(offset, &field, &reason))?;
+    // A list that is overridden must not produce cells whose names have its values.
+    let [defaults, own] = [defaults, &run.test].map(|options| {
+        let mut remaining = options.clone();
+        remaining.retain(|name, _| !name.parse().is_ok_and(|key| given.contains(key)));
+        remaining
+    });
+    for combination in combinations(&defaults, &own).map_err(locate)? {
+        let overrides = to_overrides(&combination.values)
+            .map_err(locate)?
+            .with_all(given);
+        resolve(&overrides).map_err(|error| source.error(offset, &field, &error.to_string()))?;
         let name = match combination.varied.is_empty() {
             true => name.clone(),
             false => format!("{name} [{}]", combination.varied.join(" ")),
@@ -154,7 +163,6 @@ fn expand_run(
             name,
             weight,
             overrides,
-            limit,
         });
     }
     Ok(cells)
@@ -205,14 +213,13 @@ fn parse_canary(
     }
     let overrides = to_overrides(&combination.remove(0).values)
         .map_err(locate)?
-        .with("bug", bug);
-    let limit = run_timeout(&overrides).map_err(|reason| source.error(offset, &field, &reason))?;
+        .with(Setting::Bug(bug.clone()));
+    resolve(&overrides).map_err(|error| source.error(offset, &field, &error.to_string()))?;
     Ok(Canary {
         bug: bug.clone(),
         expect,
         trials,
         overrides,
-        limit,
     })
 }
 

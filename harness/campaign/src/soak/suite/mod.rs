@@ -8,11 +8,14 @@ use std::time::Duration;
 
 use plimsoll_broker::small_file;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_plan::settings::Overrides;
+use plimsoll_spec::options::Overrides;
 
 /// The suite that is used when none is given.
 pub const BUILT_IN: &str = include_str!("../../../../suites/nightly.toml");
 pub const BUILT_IN_NAME: &str = "nightly (built in)";
+
+/// The suite of a soak that has only test options.
+const SINGLE_RUN: &str = "[[run]]\nname = \"test\"\n";
 
 /// A validated suite.
 #[derive(Clone, Debug)]
@@ -33,8 +36,6 @@ pub struct Cell {
     pub weight: u32,
     /// Options of `plimsoll test`.
     pub overrides: Overrides,
-    /// The timeout for a run.
-    pub limit: Duration,
 }
 
 /// A run of the built-in broker with a known bug, which must be caught.
@@ -46,7 +47,6 @@ pub struct Canary {
     /// The maximum number of runs per round.
     pub trials: u32,
     pub overrides: Overrides,
-    pub limit: Duration,
 }
 
 /// The interval between canary rounds, in runs or time.
@@ -57,14 +57,22 @@ pub enum CanaryInterval {
 }
 
 impl Suite {
-    /// Parses and validates a suite. `name` is used in error messages.
-    pub fn parse(name: &str, text: &str) -> Result<Suite, UsageError> {
-        file::parse(name, text)
+    /// Parses and validates a suite. `name` is used in error messages. `given` overrides the
+    /// options of every cell.
+    pub fn parse(name: &str, text: &str, given: &Overrides) -> Result<Suite, UsageError> {
+        file::parse(name, text, given)
     }
 
-    /// Loads the suite at `path`, or the built-in one. Also returns its name and source text.
-    pub fn load(path: Option<&Path>) -> Result<(Suite, String, String), UsageError> {
+    /// Loads the suite at `path`, or else one that runs the `given` options, or else the built-in one.
+    /// Also returns its name and source text.
+    pub fn load(
+        path: Option<&Path>,
+        given: &Overrides,
+    ) -> Result<(Suite, String, String), UsageError> {
         let (name, text) = match path {
+            None if given.iter().next().is_some() => {
+                ("of one test".to_owned(), SINGLE_RUN.to_owned())
+            }
             None => (BUILT_IN_NAME.to_owned(), BUILT_IN.to_owned()),
             Some(path) => {
                 let name = path.display().to_string();
@@ -73,7 +81,11 @@ impl Suite {
                 (name, text)
             }
         };
-        let suite = Suite::parse(&name, &text)?;
+        // Without a file, an error is about the options and has no line.
+        if path.is_none() {
+            plimsoll_clusters::resolve(given).map_err(|e| UsageError(e.to_string()))?;
+        }
+        let suite = Suite::parse(&name, &text, given)?;
         Ok((suite, name, text))
     }
 }

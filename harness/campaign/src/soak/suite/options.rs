@@ -1,12 +1,9 @@
 //! Expands a suite's test options. An option with a list of values produces one cell per value.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use plimsoll_plan::scenario;
-use plimsoll_plan::settings::{self, Overrides, PER_RUN_OPTIONS, option_text};
-use plimsoll_plan::test_config::{PIPELINE_SETTLE_LIMIT_MS, TestConfig};
-use plimsoll_systems::{Description, SystemChoice};
+use plimsoll_spec::options::{Key, Overrides, PER_RUN_OPTIONS, Setting, option_text};
+use plimsoll_spec::scenario;
 
 /// Options of `test` by name.
 pub(super) type Options = BTreeMap<String, toml::Spanned<toml::Value>>;
@@ -15,8 +12,6 @@ pub(super) type OptionError = (usize, String, String);
 
 /// The maximum number of cells in a suite.
 pub(super) const CELLS_MAX: usize = 2000;
-/// Extra time for setup, the final read and checking.
-const ALLOWANCE: Duration = Duration::from_secs(120);
 
 /// One choice of values.
 #[derive(Clone, Debug, Default)]
@@ -89,14 +84,17 @@ fn expand<'a>(
 impl Combination {
     /// Returns the names of the options that the scenario sets. Load errors are reported later.
     fn scenario_options(&self) -> Vec<String> {
-        let scenario = self.values.iter().find(|(_, name, _)| name == "scenario");
+        let scenario = self
+            .values
+            .iter()
+            .find(|(_, name, _)| name == Key::Scenario.name());
         scenario
             .and_then(|(_, _, value)| scenario::find(value.as_ref()).ok())
             .map(|found| {
                 found
                     .options
                     .iter()
-                    .map(|(name, _)| name.to_owned())
+                    .map(|it| it.key().name().to_owned())
                     .collect()
             })
             .unwrap_or_default()
@@ -116,46 +114,19 @@ impl Combination {
 
 /// Validates each option separately, so that an error can name its line.
 pub(super) fn to_overrides(values: &[(usize, String, String)]) -> Result<Overrides, OptionError> {
-    let mut options = settings::Options::default();
     let mut overrides = Overrides::default();
     for (offset, name, value) in values {
         let invalid = |reason: String| (*offset, name.clone(), reason);
-        if PER_RUN_OPTIONS.contains(&name.as_str()) {
+        let setting = Setting::parse(name, value).map_err(invalid)?;
+        if PER_RUN_OPTIONS.contains(&setting.key()) {
             return Err(invalid("the soak sets this for each run".to_owned()));
         }
-        options.set(name, value).map_err(|error| invalid(error.0))?;
-        overrides.set(name, value);
+        if setting.key() == Key::BootstrapServer {
+            return Err(invalid(
+                "a soak starts its own clusters; use `plimsoll watch`".to_owned(),
+            ));
+        }
+        overrides.set(setting);
     }
     Ok(overrides)
-}
-
-/// A pipeline may use one settle limit each for startup, recovery and two topic reads, and four for
-/// the drain.
-const PIPELINE_SETTLE_LIMITS: u64 = 8;
-
-/// Validates the options together and returns the timeout for a run.
-pub(super) fn run_timeout(overrides: &Overrides) -> Result<Duration, String> {
-    let options = TestConfig::resolve(overrides)
-        .map_err(|error| error.0)?
-        .options;
-    options.refuse_existing_cluster().map_err(|error| error.0)?;
-    let description = Description::load(&options.system).map_err(|e| e.to_string())?;
-    let settle = options.settle_limit.unwrap_or(description.settle_limit).ms;
-    let settle = match options.workload.is_pipeline() {
-        true => settle
-            .max(PIPELINE_SETTLE_LIMIT_MS)
-            .saturating_mul(PIPELINE_SETTLE_LIMITS),
-        false => settle,
-    };
-    let limits_ms = options
-        .time_limit
-        .ms
-        .saturating_add(settle)
-        .saturating_add(description.start_limit.ms);
-    // A third-party cluster's timers, which are not known yet, may raise the default limits.
-    let slow_timers = match options.system {
-        SystemChoice::Builtin => Duration::ZERO,
-        _ => Duration::from_secs(20 * 60),
-    };
-    Ok(Duration::from_millis(limits_ms) + slow_timers + ALLOWANCE)
 }

@@ -1,23 +1,25 @@
 //! Tests for suite parsing and its error messages.
 
+use plimsoll_spec::options::Key;
+
 use super::*;
 
 fn parse_error(text: &str) -> String {
-    Suite::parse("mine.toml", text)
+    Suite::parse("mine.toml", text, &Default::default())
         .expect_err("an invalid suite")
         .to_string()
 }
 
 #[test]
 fn the_built_in_suite_has_real_and_simulated_cells_and_canaries() {
-    let suite = Suite::parse(BUILT_IN_NAME, BUILT_IN).expect("valid input");
+    let suite = Suite::parse(BUILT_IN_NAME, BUILT_IN, &Default::default()).expect("valid input");
     assert!(suite.cells.len() > 20, "{}", suite.cells.len());
     let mut bugs: Vec<&str> = suite.canaries.iter().map(|c| c.bug.as_str()).collect();
     bugs.sort_unstable();
     bugs.dedup();
     assert!(bugs.len() >= 10, "{bugs:?}");
     assert_eq!(bugs.len(), suite.canaries.len(), "bugs must be unique");
-    let simulated = |overrides: &Overrides| overrides.contains("simulate");
+    let simulated = |overrides: &Overrides| overrides.contains(Key::Simulate);
     let (cells, canaries) = (&suite.cells, &suite.canaries);
     for is_simulated in [true, false] {
         assert!(
@@ -37,7 +39,7 @@ fn the_built_in_suite_has_real_and_simulated_cells_and_canaries() {
 fn lists_expand_into_named_cells() {
     let text = "[test]\ntime-limit='9s'\n[[run]]\nname='a'\nweight=3\n[run.test]\nacks=['1','all']\n\
                 faults=['kill','pause']\nidempotent=false\n";
-    let suite = Suite::parse("mine.toml", text).expect("valid input");
+    let suite = Suite::parse("mine.toml", text, &Default::default()).expect("valid input");
     let names: Vec<&str> = suite.cells.iter().map(|c| c.name.as_str()).collect();
     assert_eq!(
         names,
@@ -51,20 +53,30 @@ fn lists_expand_into_named_cells() {
     let last = suite.cells.last().expect("four");
     assert_eq!(last.weight, 3);
     assert_eq!(
-        last.overrides.to_args().join(" "),
+        last.overrides.flags().trim(),
         "--acks all --faults pause --idempotent=false --time-limit 9s"
     );
-    assert_eq!(last.limit, Duration::from_secs(9 + 20 + 30 + 120));
+}
+
+#[test]
+fn given_options_replace_those_of_the_suite_without_misnaming_cells() {
+    let text = "[test]\nrate=9\n[[run]]\nname='a'\ntest.acks=['1','all']\n";
+    let suite = Suite::parse("mine.toml", text, &"acks=0".parse().unwrap()).expect("valid input");
+    let cells = suite
+        .cells
+        .iter()
+        .map(|it| it.name.clone() + &it.overrides.flags());
+    assert_eq!(Vec::from_iter(cells), ["a --rate 9 --acks 0"]);
 }
 
 #[test]
 fn scenario_options_override_suite_defaults() {
     let text = "[test]\ntime-limit='9s'\nrate=100\n[[run]]\nname='a'\n[run.test]\n\
                 scenario=['rolling-restart']\n";
-    let suite = Suite::parse("mine.toml", text).expect("valid input");
+    let suite = Suite::parse("mine.toml", text, &Default::default()).expect("valid input");
     assert_eq!(
-        suite.cells[0].overrides.to_args(),
-        ["--scenario", "rolling-restart", "--rate", "100"]
+        suite.cells[0].overrides.flags(),
+        " --scenario rolling-restart --rate 100"
     );
 }
 
@@ -182,6 +194,7 @@ fn the_clients_suite_has_six_cells_per_library() {
     let suite = Suite::parse(
         "clients.toml",
         include_str!("../../../../suites/clients.toml"),
+        &Default::default(),
     );
     assert_eq!(suite.expect("valid").cells.len(), 30);
 }
@@ -190,7 +203,7 @@ fn the_clients_suite_has_six_cells_per_library() {
 fn the_kafka_traffic_suite_has_twenty_cells() {
     let text = include_str!("../../../../suites/kafka-traffic.toml");
     assert_eq!(
-        Suite::parse("kafka-traffic.toml", text)
+        Suite::parse("kafka-traffic.toml", text, &Default::default())
             .expect("valid")
             .cells
             .len(),

@@ -4,11 +4,12 @@ use std::collections::VecDeque;
 use std::path::Path;
 use std::time::Duration;
 
-use plimsoll_plan::settings::shell_quote;
 use plimsoll_report::document::{Block, Cell, Document, Headline, Section, Table};
 use plimsoll_report::numbers::{NOT_MEASURED, count, counted, measured};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{Screen, render, row};
+use plimsoll_spec::Invocation;
+use plimsoll_spec::options::shell_quote;
 
 use super::Summary;
 use super::format::{bytes, excerpt, kib_as_mib, seconds};
@@ -96,7 +97,11 @@ impl Summary<'_> {
             self.dir,
         ));
         let dir = self.dir.to_string_lossy();
-        let resume = format!("plimsoll soak --resume {}", shell_quote(&dir));
+        let resume = format!(
+            "{} soak --resume {}",
+            Invocation::current().program,
+            shell_quote(&dir)
+        );
         blocks.extend([
             Block::Command(
                 "Report".into(),
@@ -269,7 +274,10 @@ mod tests {
     fn summarize(records: &[Record]) -> String {
         let text = "[[run]]\nname='a|b'\n[[run]]\nname='c'\n[[canary]]\nbug='ignores-deposition'\n\
                     expect='two-leaders'\n";
-        let mut ledger = Ledger::new(&Suite::parse("mine", text).expect("valid"), Shard::WHOLE);
+        let mut ledger = Ledger::new(
+            &Suite::parse("mine", text, &Default::default()).expect("valid"),
+            Shard::WHOLE,
+        );
         records.iter().for_each(|record| ledger.add(record));
         let summary = Summary {
             title: "",

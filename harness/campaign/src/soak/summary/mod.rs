@@ -131,7 +131,8 @@ mod tests {
 
     #[test]
     fn interrupted_soak_prints_the_resume_command() {
-        let suite = Suite::parse("mine", "[[run]]\nname='a'\n").expect("valid");
+        let suite =
+            Suite::parse("mine", "[[run]]\nname='a'\n", &Default::default()).expect("valid");
         let mut ledger = Ledger::new(&suite, Shard::WHOLE);
         ledger.add(&Record {
             status: RunStatus::Invalid,

@@ -147,8 +147,8 @@ impl Process {
 fn check_support(plan: &LibraryPlan, supports: &[String]) -> Result<(), String> {
     let format = plan.format;
     let fields = [
-        (format.keys.is_some(), "key", "--keys or a compacted topic"),
-        (format.size.is_some(), "payload", "--record-size"),
+        (format.keys.is_some(), "key", "`keys` or a compacted topic"),
+        (format.size.is_some(), "payload", "`record-size`"),
         (plan.cancel_after_ms.is_some(), "cancel", "cancel.after.ms"),
     ];
     for (is_needed, field, option) in fields {

@@ -1,0 +1,244 @@
+//! The containers of a compose file. They are removed or restored however the run ends.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use anyhow::{Context, bail};
+use plimsoll_engine::run_dir::RunDir;
+use plimsoll_engine::runner::RunOutcome;
+use plimsoll_engine::session::Placement;
+use plimsoll_engine::system::{Instances, NodeSet};
+use plimsoll_engine::usage::UsageError;
+use plimsoll_nemesis::faults::{FaultKind, Plane, RequestAction, TargetRole};
+use plimsoll_spec::options::{Key, Options, Setting};
+use plimsoll_spec::{Capabilities, RunSpec};
+use plimsoll_systems::{AppService, ClusterOptions, ComposeCluster, SystemChoice};
+use plimsoll_workloads::PipelineKind;
+
+use crate::cluster::{Cluster, Execution, OpenRequest, Opened};
+use crate::effective::{Effective, disk_config};
+use crate::info::{ClusterInfo, INSTANCE_LOG_DIR};
+use crate::live::LiveNodes;
+
+/// Fields are dropped in this order, so the containers outlive their users.
+struct Containers {
+    live: LiveNodes,
+    info: ClusterInfo,
+    compose: ComposeCluster,
+    is_down: bool,
+}
+
+pub fn capabilities(options: &Options) -> Capabilities {
+    let mut cluster = Capabilities::new("a compose cluster");
+    cluster.is_discovered = true;
+    cluster
+        .defaults
+        .set(Setting::ClientPlacement(Placement::Everywhere));
+    // Without the file system, the data of a container is out of reach even for a wipe.
+    cluster.needs_fuse = FaultKind::affects_storage;
+    // A command shares the host's network.
+    cluster.isolates_instances = options.app_service.is_some()
+        && matches!(options.fault_plane.plane(), Plane::All | Plane::Client);
+    cluster.refuse_options(
+        &[
+            Key::Controllers,
+            Key::Racks,
+            Key::Isolation,
+            Key::Firewall,
+            Key::BrokerConfig,
+        ],
+        "the compose file defines the nodes, their settings and their network; edit it instead",
+    );
+    cluster.refuse_options(
+        &[Key::ClientPlacement, Key::AppForward],
+        "its clients run outside the lab; remove the option",
+    );
+    cluster.refuse_faults(
+        FaultKind::affects_clock,
+        "containers share the host's clock; use --system kafka",
+    );
+    cluster.refuse_faults(
+        |kind| kind == FaultKind::Request(RequestAction::KillClient),
+        "it requires the lab; use --system kafka",
+    );
+    if options.app_service.is_some() {
+        cluster.refuse_faults(
+            FaultKind::affects_requests,
+            "a compose service bypasses the proxy for request faults; use --app",
+        );
+    }
+    cluster
+}
+
+/// Adds the faults that would not work on the discovered containers.
+fn discovered_capabilities(spec: &RunSpec, compose: &ComposeCluster) -> Capabilities {
+    let mut cluster = capabilities(spec.options());
+    let spares_nodes =
+        spec.scenario().is_none() && spec.options().fault_target.role() == TargetRole::App;
+    if spares_nodes && !cluster.isolates_instances {
+        let reason =
+            "a command shares the host's network, so only an --app-service can be isolated";
+        cluster.refuse_faults(FaultKind::affects_links, reason);
+    }
+    let advise = |reason| format!("{reason}; change the compose file to include this fault");
+    if let Some(reason) = compose
+        .topology
+        .volatile_storage()
+        .filter(|_| !spares_nodes)
+    {
+        cluster.refuse_faults(FaultKind::stops_node, advise(reason));
+    }
+    if let Some(reason) = compose.topology.network_bypass() {
+        cluster.refuse_faults(FaultKind::affects_links, advise(reason));
+    }
+    cluster
+}
+
+pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
+    let OpenRequest {
+        spec, mut system, ..
+    } = request;
+    let options = spec.options();
+    let SystemChoice::Compose(file) = &options.system else {
+        bail!("the system is not a compose file");
+    };
+    let overrides = options.compose_override.iter();
+    let overrides = Vec::from_iter(overrides.flat_map(|files| files.split(',').map(PathBuf::from)));
+    let compose = ComposeCluster::up(
+        file,
+        &ClusterOptions {
+            variables: &variables(options),
+            overrides: &overrides,
+            service: options.app_service.as_deref().map(|name| AppService {
+                name,
+                instances: options.app_instances.into(),
+            }),
+            storage_fault: spec.faults().find(FaultKind::needs_node),
+            disks: disk_config(spec, &capabilities(options), options.seed.unwrap_or(0)),
+        },
+    )?;
+    let nodes = compose.topology.nodes.iter();
+    let nodes = nodes.map(|(spec, member)| format!("{} ({})", spec.name, member.container.name));
+    say!("found {}", Vec::from_iter(nodes).join(", "));
+    system.description =
+        compose.open_gateway(system.library.is_some() || options.workload.is_pipeline())?;
+    system.version = String::new();
+    let capabilities = discovered_capabilities(spec, &compose);
+    let info = ClusterInfo {
+        title: compose.title()?,
+        services: compose.setting_prefixes(),
+        ..ClusterInfo::new(system, compose.layout(), "container network", capabilities)
+    };
+    Ok(Opened::Cluster(Box::new(Containers {
+        live: LiveNodes::default(),
+        info,
+        compose,
+        is_down: false,
+    })))
+}
+
+/// Returns the environment variables that expose options to a compose file.
+fn variables(options: &Options) -> [(String, String); 4] {
+    [
+        ("SESSION_TIMEOUT_MS", options.session_timeout.ms.to_string()),
+        (
+            "REPLICA_LAG_TIME_MAX_MS",
+            options.replica_lag_time_max.ms.to_string(),
+        ),
+        ("MIN_INSYNC", options.min_insync().to_string()),
+        ("FLUSH", options.flush.name().to_owned()),
+    ]
+    .map(|(name, value)| (format!("PLIMSOLL_{name}"), value))
+}
+
+impl Containers {
+    fn attach(&mut self, options: &Options, dir: &RunDir) -> anyhow::Result<()> {
+        let logs = dir.path().join(INSTANCE_LOG_DIR);
+        if let Some(count) = options.instance_count() {
+            self.info.instances = match options.app_service {
+                Some(_) => Instances::attach(count, self.compose.instances(), &logs)?,
+                None => Instances::new(count, None, &logs)?,
+            };
+        }
+        let containers = self.compose.containers.iter();
+        let nodes =
+            NodeSet::from_containers(containers.map(|it| Arc::new(it.clone()) as _).collect())?;
+        self.live
+            .start(&nodes.with_instances(self.info.instances.clone()))
+    }
+}
+
+impl Cluster for Containers {
+    fn info(&self) -> &ClusterInfo {
+        &self.info
+    }
+
+    fn adapt(&self, effective: &mut Effective<'_>) -> anyhow::Result<()> {
+        let (spec, options, layout) = (effective.spec, &mut effective.options, &self.info.layout);
+        let brokers = u16::try_from(layout.nodes.iter().filter(|node| node.is_broker).count())?;
+        let mismatch = |advice| {
+            UsageError(format!(
+                "the compose file has {brokers} broker(s); {advice}"
+            ))
+        };
+        if spec.given().contains(Key::Nodes) && options.nodes != brokers {
+            bail!(mismatch("omit --nodes"));
+        }
+        if spec.is_set(Key::ReplicationFactor) && options.replication_factor > brokers {
+            bail!(mismatch("lower --replication-factor"));
+        }
+        options.nodes = brokers;
+        options.replication_factor = options.replication_factor.min(brokers);
+        options.controllers = u16::try_from(layout.nodes.len())? - brokers;
+        // An application decides which topic it reads.
+        let is_named = spec.is_set(Key::Topic)
+            || spec.is_set(Key::Input)
+            || options.workload.pipeline() == Some(PipelineKind::App);
+        if self.compose.was_running && !is_named {
+            options.topic = format!("plimsoll-{}", self.compose.run_id);
+        }
+        plimsoll_spec::conflict(options)?;
+        plimsoll_spec::check_nodes(options, spec.scenario(), Some(layout))
+    }
+
+    fn start(&mut self, effective: &mut Effective<'_>, dir: &RunDir) -> anyhow::Result<()> {
+        if self.compose.was_running {
+            say!(
+                "writing to the new topic {}, which is kept",
+                effective.options.topic
+            );
+        }
+        dir.write_json("containers.json", &self.compose.to_json())?;
+        if !self.live.is_started() {
+            self.attach(&effective.options, dir)?;
+        }
+        self.live.nemeses = plimsoll_nemesis::registry::process_nemeses();
+        if effective.faults().any(FaultKind::affects_links) {
+            self.live.nemeses.push(self.compose.network_nemesis()?);
+        }
+        self.compose.interrupt.check()?;
+        self.live.prepare(&mut self.info, effective, None)
+    }
+
+    fn execute(
+        &mut self,
+        _: &Effective<'_>,
+        execution: Execution<'_>,
+    ) -> anyhow::Result<RunOutcome> {
+        self.live.execute(&self.info.layout, None, execution)
+    }
+
+    fn save_evidence(&mut self, _: &Effective<'_>, dir: &RunDir) -> anyhow::Result<()> {
+        self.compose
+            .save_logs(&dir.nodes())
+            .context("saving the containers' logs")
+    }
+
+    fn stop(&mut self) -> anyhow::Result<()> {
+        self.live = LiveNodes::default();
+        match std::mem::replace(&mut self.is_down, true) {
+            true => Ok(()),
+            false => self.compose.down(),
+        }
+    }
+}

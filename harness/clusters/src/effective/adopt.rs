@@ -1,0 +1,228 @@
+//! Replaces options by the values that the cluster reported, and rejects settings that it ignored.
+//! Errors are usage messages.
+
+use plimsoll_engine::duration::Duration;
+use plimsoll_systems::BrokerConfig;
+use plimsoll_workloads::clients::ConfigEntry;
+
+use super::{Effective, values};
+use plimsoll_spec::options::config_names::{
+    BROKER_SESSION, MIN_INSYNC, REPLICA_LAG, TOPIC_FLUSH, UNCLEAN_ELECTIONS, ZOOKEEPER_SESSION,
+    suggestion,
+};
+use plimsoll_spec::options::{Acks, FlushPolicy, Key};
+
+/// Kafka's defaults, assumed for a cluster that does not report its timers.
+const DEFAULT_SESSION_MS: u64 = 9_000;
+const DEFAULT_REPLICA_LAG_MS: u64 = 30_000;
+
+impl Effective<'_> {
+    /// Returns whether ZooKeeper stores the cluster's metadata.
+    pub fn uses_zookeeper(&self) -> bool {
+        let is_set = |name| values::<String>(&self.brokers, name).next().is_some();
+        is_set("zookeeper.connect") && !is_set("process.roles")
+    }
+
+    /// Returns the settings of the nodes that fence brokers and elect leaders.
+    fn controller_settings(&self) -> &[ConfigEntry] {
+        match self.controllers.is_empty() {
+            true => &self.brokers,
+            false => &self.controllers,
+        }
+    }
+
+    /// Returns whether there are dedicated controllers whose settings could not be read.
+    fn has_unread_controllers(&self) -> bool {
+        let mut roles = values::<String>(&self.brokers, "process.roles").peekable();
+        self.controllers.is_empty()
+            && roles.peek().is_some()
+            && roles.all(|roles| roles == "broker")
+    }
+
+    /// Adopts the cluster's timers, the longest if nodes differ, and sizes the run's limits from them.
+    /// `configured_by_us` is true if the nodes were started with the timers from the options.
+    pub(crate) fn adopt_timers(&mut self, configured_by_us: bool) -> Result<(), String> {
+        let session = if self.uses_zookeeper() {
+            ZOOKEEPER_SESSION
+        } else {
+            BROKER_SESSION
+        };
+        let session_ms = values(self.controller_settings(), session).max();
+        let confirmed_session_ms = session_ms.filter(|_| !self.has_unread_controllers());
+        let lag_ms = values(&self.brokers, REPLICA_LAG).max();
+        if !self.uses_zookeeper() {
+            let timeouts = values(
+                self.controller_settings(),
+                "controller.quorum.fetch.timeout.ms",
+            );
+            self.controller_failover_ms = timeouts.max().unwrap_or(0);
+        }
+        let options = &self.options;
+        // Without replicas nothing fails over, so there is no timer to outlast.
+        let keeps_options = configured_by_us || options.replication_factor == 1;
+        let mut resolve = |option: Key,
+                           name,
+                           requested: Duration,
+                           reported: Option<u64>,
+                           guess_ms| {
+            match reported {
+                Some(ms) if ms != requested.ms && self.spec.given().contains(option) => {
+                    Err(format!(
+                        "{option} {requested} conflicts with the cluster, which has {name}={ms}; remove the option, or change the cluster's configuration"
+                    ))
+                }
+                Some(ms) => Ok(Duration { ms }),
+                None => {
+                    self.assumed.insert(option);
+                    let keeps = keeps_options || self.spec.is_set(option);
+                    Ok(if keeps {
+                        requested
+                    } else {
+                        Duration { ms: guess_ms }
+                    })
+                }
+            }
+        };
+        let guess_ms = session_ms.unwrap_or(0).max(DEFAULT_SESSION_MS);
+        let session = resolve(
+            Key::BrokerSessionTimeout,
+            session,
+            options.session_timeout,
+            confirmed_session_ms,
+            guess_ms,
+        )?;
+        let lag = resolve(
+            Key::ReplicaLagTimeMax,
+            REPLICA_LAG,
+            options.replica_lag_time_max,
+            lag_ms,
+            DEFAULT_REPLICA_LAG_MS,
+        )?;
+        self.options.session_timeout = session;
+        self.options.replica_lag_time_max = lag;
+        self.options
+            .size_limits(self.controller_failover_ms, |key| self.spec.is_set(key));
+        Ok(())
+    }
+
+    /// Takes the topic settings that no option sets from the cluster's defaults, the weakest if nodes
+    /// differ. They are then set on the topic, so that they hold whichever node leads.
+    pub(crate) fn inherit_topic_defaults(&mut self) -> Result<(), String> {
+        if self.options.cluster_defaults {
+            self.inherit_topic_size();
+        }
+        if !self.spec.is_set(Key::UncleanElections) {
+            let is_on = values(self.controller_settings(), UNCLEAN_ELECTIONS).any(|on: bool| on);
+            self.options.unclean_elections = is_on;
+        }
+        if !self.spec.is_set(Key::MinInsync) {
+            self.options.min_insync = values(&self.brokers, MIN_INSYNC).min();
+        }
+        let options = &self.options;
+        let (min_insync, factor) = (options.min_insync(), options.replication_factor);
+        if min_insync > factor && options.acks == Acks::All {
+            return Err(format!(
+                "the cluster's {MIN_INSYNC}={min_insync} cannot be met with replication factor {factor}; add --min-insync {factor}"
+            ));
+        }
+        Ok(())
+    }
+
+    fn inherit_topic_size(&mut self) {
+        let options = &mut self.options;
+        for (option, name, value) in [
+            (Key::Partitions, "num.partitions", &mut options.partitions),
+            (
+                Key::ReplicationFactor,
+                "default.replication.factor",
+                &mut options.replication_factor,
+            ),
+        ] {
+            if !self.spec.given().contains(option) {
+                *value = values(&self.brokers, name).min().unwrap_or(*value);
+            }
+        }
+    }
+
+    /// Returns the replication factor with which the brokers create `__consumer_offsets`.
+    pub fn offsets_replication_factor(&self) -> Option<u16> {
+        values(&self.brokers, "offsets.topic.replication.factor").min()
+    }
+
+    /// Adopts the settings that the topic has after its creation.
+    pub(crate) fn adopt_topic(&mut self) {
+        let options = &mut self.options;
+        match values(&self.topic, MIN_INSYNC).next() {
+            Some(count) => options.min_insync = Some(count),
+            None => _ = self.assumed.insert(Key::MinInsync),
+        }
+        match values(&self.topic, UNCLEAN_ELECTIONS).next() {
+            Some(on) => options.unclean_elections = on,
+            None => _ = self.assumed.insert(Key::UncleanElections),
+        }
+        match values::<String>(&self.topic, TOPIC_FLUSH).next() {
+            Some(interval) => options.flush = FlushPolicy::from_interval(&interval),
+            None => _ = self.assumed.insert(Key::Flush),
+        }
+    }
+
+    /// Returns whether eligible leader replicas (KIP-966) are enabled, or `None` if the cluster
+    /// reports no features.
+    pub(crate) fn reported_elr(&self) -> Option<bool> {
+        let level = self.features.get("eligible.leader.replicas.version");
+        (!self.features.is_empty()).then(|| level.is_some_and(|level| *level > 0))
+    }
+
+    pub(crate) fn check_broker_config(&mut self) -> Result<(), String> {
+        let given = &self.options.broker_config;
+        if self.brokers.is_empty() && !given.is_empty() {
+            self.assumed.insert(Key::BrokerConfig);
+        }
+        check_names(
+            Key::BrokerConfig,
+            given,
+            &self.brokers,
+            self.options.allow_unknown_config,
+        )
+    }
+
+    pub(crate) fn check_topic_config(&mut self) -> Result<(), String> {
+        let given = &self.options.topic_config;
+        if self.topic.is_empty() && !given.is_empty() {
+            self.assumed.insert(Key::TopicConfig);
+        }
+        check_names(
+            Key::TopicConfig,
+            given,
+            &self.topic,
+            self.options.allow_unknown_config,
+        )
+    }
+}
+
+fn check_names(
+    option: Key,
+    given: &BrokerConfig,
+    reported: &[ConfigEntry],
+    allows_unknown: bool,
+) -> Result<(), String> {
+    let known = || {
+        reported
+            .iter()
+            .filter(|entry| entry.recognized)
+            .map(|entry| entry.name.as_str())
+    };
+    let unknown = given
+        .iter()
+        .filter(|(name, _)| !known().any(|known| known == *name));
+    let unknown: Vec<String> = unknown
+        .map(|(name, _)| format!("{name}{}", suggestion(name, known())))
+        .collect();
+    if unknown.is_empty() || reported.is_empty() || allows_unknown {
+        return Ok(());
+    }
+    Err(format!(
+        "{option}: the cluster does not recognize {}; for a plugin's setting, add --set allow-unknown-config=true",
+        unknown.join(", ")
+    ))
+}

@@ -1,0 +1,132 @@
+//! Tests of how reported settings replace or contradict the options.
+
+use super::*;
+
+const KRAFT_DEFAULTS: &str = "process.roles=broker,controller broker.session.timeout.ms=9000 \
+    zookeeper.session.timeout.ms=18000 replica.lag.time.max.ms=30000 \
+    controller.quorum.fetch.timeout.ms=2000 min.insync.replicas=1";
+
+fn entries(pairs: &str) -> Vec<ConfigEntry> {
+    let entry = |pair: &str| {
+        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+        let recognized = !value.is_empty();
+        ConfigEntry {
+            name: name.to_owned(),
+            value: recognized.then(|| value.to_owned()),
+            recognized,
+            source: plimsoll_workloads::clients::ConfigSource::Broker,
+        }
+    };
+    pairs.split_whitespace().map(entry).collect()
+}
+
+fn adopted(options: &str, brokers: &str, controllers: &str) -> Result<Effective<'static>, String> {
+    let given = format!("system=kafka {options}").parse().unwrap();
+    let spec = Box::leak(Box::new(
+        crate::resolve(&given).map_err(|error| error.to_string())?,
+    ));
+    let mut effective =
+        Effective::new(spec, 1, &crate::capabilities(spec.options()), false).unwrap();
+    (effective.brokers, effective.controllers) = (entries(brokers), entries(controllers));
+    effective.check_broker_config()?;
+    effective.adopt_timers(false)?;
+    effective.inherit_topic_defaults()?;
+    Ok(effective)
+}
+
+fn session_timeout(options: &str, brokers: &str, controllers: &str) -> String {
+    let effective = adopted(options, brokers, controllers).unwrap();
+    effective.display(Key::BrokerSessionTimeout, effective.options.session_timeout)
+}
+
+#[test]
+fn default_timers_lengthen_the_run_unless_a_limit_is_given() {
+    let limit = |options| {
+        adopted(options, KRAFT_DEFAULTS, "")
+            .unwrap()
+            .options
+            .time_limit
+            .ms
+    };
+    assert_eq!(limit(""), 132_000);
+    assert_eq!(limit("fault-plane=replication"), 360_000);
+    assert_eq!(limit("time-limit=20"), 20_000);
+    assert_eq!(limit("faults=none"), 30_000);
+}
+
+#[test]
+fn the_session_timeout_comes_from_the_nodes_that_enforce_it() {
+    assert_eq!(session_timeout("", KRAFT_DEFAULTS, ""), "9s");
+    let zookeeper = KRAFT_DEFAULTS.replace("process.roles=", "zookeeper.connect=");
+    assert_eq!(session_timeout("", &zookeeper, ""), "18s");
+    let brokers = KRAFT_DEFAULTS.replace(",controller", "");
+    assert_eq!(
+        session_timeout("", &brokers, "broker.session.timeout.ms=20000"),
+        "20s"
+    );
+    assert_eq!(session_timeout("", &brokers, ""), "9s (assumed)");
+}
+
+#[test]
+fn an_unreadable_timer_is_marked_as_assumed() {
+    assert_eq!(session_timeout("", "", ""), "9s (assumed)");
+    assert_eq!(
+        session_timeout("broker-session-timeout=4s", "", ""),
+        "4s (assumed)"
+    );
+}
+
+#[test]
+fn the_topic_inherits_the_cluster_defaults_unless_an_option_overrides_them() {
+    let brokers = format!("{KRAFT_DEFAULTS} unclean.leader.election.enable=true");
+    let settings = |options| {
+        let options = adopted(options, &brokers, "").unwrap().options;
+        (options.min_insync(), options.unclean_elections)
+    };
+    assert_eq!(settings(""), (1, true));
+    assert_eq!(settings("min-insync=3 unclean-elections=false"), (3, false));
+    assert_eq!(settings("topic-config=min.insync.replicas=2"), (2, true));
+}
+
+#[test]
+fn a_broker_setting_is_reported_as_the_equivalent_option() {
+    let options = "broker-config=unclean.leader.election.enable=TRUE,replica.lag.time.max.ms=7000";
+    let options = adopted(options, "", "").unwrap().options;
+    assert!(options.unclean_elections);
+    assert_eq!(options.replica_lag_time_max.ms, 7000);
+}
+
+#[test]
+fn contradictions_are_usage_errors() {
+    for (options, message) in [
+        (
+            "broker-session-timeout=2s",
+            "has broker.session.timeout.ms=9000",
+        ),
+        (
+            "min-insync=2 topic-config=min.insync.replicas=3",
+            "conflicts with --min-insync=2",
+        ),
+        (
+            "unclean-elections=false broker-config=unclean.leader.election.enable=true",
+            "conflicts with --unclean-elections=false",
+        ),
+    ] {
+        let error = adopted(options, KRAFT_DEFAULTS, "").unwrap_err();
+        assert!(error.contains(message), "{error}");
+    }
+    let consistent = "broker-session-timeout=9s broker-config=broker.session.timeout.ms=9000";
+    assert!(adopted(consistent, KRAFT_DEFAULTS, "").is_ok());
+}
+
+#[test]
+fn an_unrecognized_setting_is_rejected_unless_allowed() {
+    let brokers = format!("{KRAFT_DEFAULTS} min.insync.replica");
+    let typo = "broker-config=min.insync.replica=3";
+    let error = adopted(typo, &brokers, "").unwrap_err();
+    assert!(
+        error.contains("did you mean min.insync.replicas?"),
+        "{error}"
+    );
+    assert!(adopted(&format!("{typo} allow-unknown-config"), &brokers, "").is_ok());
+}

@@ -1,0 +1,115 @@
+//! The run's topic: the settings that it is created with, its records and its cleanup policy.
+
+use std::num::NonZeroU32;
+
+use plimsoll_checkers::history::Cleanup;
+use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_spec::options::config_names::{
+    BROKER_FLUSH, MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS,
+};
+use plimsoll_spec::options::{FlushPolicy, Key};
+use plimsoll_workloads::clients::{NewTopic, RecordFormat};
+
+use super::{Effective, values};
+
+/// A generous bound on the bytes that a batch header, a key and record headers add to a value.
+const RECORD_OVERHEAD_MAX: u64 = 1024;
+
+impl Effective<'_> {
+    /// Returns the topic to create. `--topic-config` overrides the derived settings.
+    pub fn topic(&self) -> NewTopic {
+        let options = &self.options;
+        let inherited = values::<u64>(&self.brokers, BROKER_FLUSH)
+            .max()
+            .map(|it| it.to_string());
+        let matches_option = |messages: &String| {
+            !self.spec.is_set(Key::Flush) || FlushPolicy::from_interval(messages) == options.flush
+        };
+        let flush = inherited
+            .filter(matches_option)
+            .unwrap_or_else(|| options.flush.interval().to_owned());
+        let configs = [
+            (Key::MinInsync, MIN_INSYNC, options.min_insync().to_string()),
+            (
+                Key::UncleanElections,
+                UNCLEAN_ELECTIONS,
+                options.unclean_elections.to_string(),
+            ),
+            (Key::Flush, TOPIC_FLUSH, flush),
+        ];
+        let given = options.topic_config.clone().pairs();
+        NewTopic {
+            name: options.topic.clone(),
+            partitions: i32::from(options.partitions),
+            replication_factor: i16::try_from(options.replication_factor).unwrap_or(i16::MAX),
+            configs: configs
+                .into_iter()
+                // On a shared cluster, the topic follows the defaults like any other.
+                .filter(|(key, ..)| !self.is_shared || self.spec.is_set(*key))
+                .map(|(_, name, value)| (name.to_owned(), value))
+                .chain(options.mode.topic_settings())
+                .filter(|(name, _)| given.iter().all(|(other, _)| other != name))
+                .chain(given.iter().cloned())
+                .collect(),
+        }
+    }
+
+    /// Returns the size, keys and compression of the records.
+    pub fn record_format(&self) -> RecordFormat {
+        RecordFormat {
+            size: self.options.record_size,
+            keys: self.options.keys.and_then(NonZeroU32::new),
+            compression: self.options.compression,
+        }
+    }
+
+    /// Returns the retention and compaction limits of a Kafka topic.
+    ///
+    /// A setting that could not be read permits removal, so that it causes no false positive.
+    pub fn cleanup(&self) -> Cleanup {
+        let format = self.record_format();
+        let may = |policy| self.has_cleanup_policy(policy) != Some(false);
+        let limit = |name| {
+            let value = self
+                .cleanup_setting(name)
+                .and_then(|value| value.parse::<i64>().ok());
+            // Negative means unlimited.
+            u64::try_from(value.unwrap_or(0))
+                .ok()
+                .filter(|_| may("delete"))
+        };
+        // Compression can expand a value a little.
+        let record_bytes_max = u64::from(format.size.unwrap_or(0)) * 5 / 4 + RECORD_OVERHEAD_MAX;
+        let clocks_are_accurate = !self.faults().any(FaultKind::affects_clock);
+        Cleanup {
+            retention_ms: limit("retention.ms").map(|ms| if clocks_are_accurate { ms } else { 0 }),
+            retention_records: limit("retention.bytes").map(|bytes| bytes / record_bytes_max),
+            compacted_keys: format.keys.filter(|_| may("compact")),
+        }
+    }
+
+    /// Returns whether `cleanup.policy` includes `policy`, or `None` if it is unknown.
+    pub(crate) fn has_cleanup_policy(&self, policy: &str) -> Option<bool> {
+        let policies = self.cleanup_setting("cleanup.policy")?;
+        Some(policies.split(',').any(|name| name.trim() == policy))
+    }
+
+    /// Returns `cleanup.policy` or a retention limit.
+    fn cleanup_setting(&self, name: &str) -> Option<&str> {
+        let reported = self.topic.iter().find(|entry| entry.name == name);
+        let given = self
+            .options
+            .topic_config
+            .iter()
+            .filter(|(given, _)| *given == name);
+        // The simulator reports nothing, so use the built-in broker's defaults.
+        let simulated = self.has_virtual_time.then_some(match name {
+            "cleanup.policy" => "delete",
+            _ => "-1",
+        });
+        reported
+            .and_then(|entry| entry.value.as_deref())
+            .or(given.last().map(|(_, value)| value))
+            .or(simulated)
+    }
+}

@@ -1,0 +1,150 @@
+//! The nodes of a cluster, and how clients reach them.
+
+use std::collections::BTreeMap;
+
+use plimsoll_engine::runner::real::Monitor;
+use plimsoll_engine::system::{Instances, Layout};
+use plimsoll_spec::Capabilities;
+use plimsoll_systems::{Protocol, Proxy, State};
+use plimsoll_workloads::clients::BrokerMetadata;
+use plimsoll_workloads::transport::{
+    KafkaClient, KnownNodes, RemoteCluster, Security, admin_monitor, broker_name, kafka_monitor,
+};
+use serde_json::{Value, json};
+
+use crate::system::ResolvedSystem;
+
+/// The subdirectory of a run that holds the instances' logs.
+pub const INSTANCE_LOG_DIR: &str = "instances";
+
+/// What a [`Cluster`](crate::Cluster) says about itself.
+pub struct ClusterInfo {
+    /// The system's name and version. It is final once the cluster has started.
+    pub title: String,
+    /// The kind of network, as displayed in reports.
+    pub network: &'static str,
+    /// The system that the nodes run.
+    pub system: ResolvedSystem,
+    /// The nodes, with the addresses that the harness uses.
+    pub layout: Layout,
+    /// The faults, operations and options that the cluster supports.
+    pub capabilities: Capabilities,
+    /// The client instances, which the workload starts.
+    pub instances: Instances,
+    /// The proxy for request faults, once it has started.
+    pub proxy: Option<Proxy>,
+    /// The prefix of Kafka's variables in each compose service that takes its settings from them.
+    pub services: BTreeMap<String, String>,
+    /// Set if the brokers are found through their metadata instead of the layout.
+    pub(crate) remote: Option<RemoteCluster>,
+}
+
+impl ClusterInfo {
+    pub(crate) fn new(
+        system: ResolvedSystem,
+        layout: Layout,
+        network: &'static str,
+        capabilities: Capabilities,
+    ) -> Self {
+        Self {
+            title: String::new(),
+            network,
+            system,
+            layout,
+            capabilities,
+            instances: Instances::default(),
+            proxy: None,
+            services: BTreeMap::new(),
+            remote: None,
+        }
+    }
+
+    /// Returns whether the nodes speak the Kafka protocol.
+    pub fn speaks_kafka(&self) -> bool {
+        self.system.description.speaks == Protocol::Kafka && self.system.custom.is_none()
+    }
+
+    /// Returns the port for client requests.
+    pub fn client_port(&self) -> u16 {
+        self.system.description.ports.client
+    }
+
+    /// Returns a Kafka client for `topic` that bypasses the proxy.
+    pub fn kafka_client(&self, topic: &str) -> KafkaClient {
+        match &self.remote {
+            Some(remote) => KafkaClient::remote(remote, topic),
+            None => KafkaClient::new(&self.layout, self.client_port(), topic),
+        }
+    }
+
+    /// Returns a monitor of the replicas of `topic`, if the nodes speak the Kafka protocol.
+    pub fn monitor(&self, topic: &str) -> Option<Monitor> {
+        let description = &self.system.description;
+        self.speaks_kafka().then(|| {
+            match (&self.remote, description.state, description.ports.admin) {
+                (Some(remote), ..) => remote.monitor(topic),
+                (_, State::Admin, Some(port)) => {
+                    admin_monitor(self.layout.at_port(port).map(|(_, addr)| addr).collect())
+                }
+                _ => kafka_monitor(self.kafka_client(topic)),
+            }
+        })
+    }
+
+    /// Returns `bootstrap.servers` for the clients under test. It lists every broker, so that a
+    /// library outlives any one of them.
+    pub fn bootstrap_servers(&self) -> String {
+        match &self.proxy {
+            Some(proxy) => brokers(proxy.layout(), proxy.port()),
+            None => self.direct_bootstrap_servers(),
+        }
+    }
+
+    /// Like [`Self::bootstrap_servers`], but bypasses the proxy.
+    pub fn direct_bootstrap_servers(&self) -> String {
+        let Some(remote) = &self.remote else {
+            return brokers(&self.layout, self.client_port());
+        };
+        let brokers = remote.brokers().iter().map(address);
+        Vec::from_iter(brokers.chain([remote.bootstrap().to_string()])).join(",")
+    }
+
+    /// Returns the TLS and SASL settings that clients need.
+    pub fn security(&self) -> Security {
+        let remote = self.remote.as_ref();
+        remote.map(|it| it.context().security).unwrap_or_default()
+    }
+
+    /// Identifies a cluster that outlives the run, for the history's header.
+    pub fn identity(&self) -> Option<Value> {
+        let remote = self.remote.as_ref()?;
+        let broker = |it: &BrokerMetadata| json!({ "node": broker_name(it.id), "id": it.id, "address": address(it) });
+        let brokers = Vec::from_iter(remote.brokers().iter().map(broker));
+        let security = self.security().to_string();
+        Some(json!({ "cluster_id": remote.id(), "security": security, "brokers": brokers }))
+    }
+
+    /// Returns each broker's client address and each dedicated controller's listener address.
+    pub(crate) fn admin_addresses(&self) -> KnownNodes {
+        if let Some(remote) = &self.remote {
+            return remote.context().nodes;
+        }
+        let ports = self.system.description.ports;
+        KnownNodes::new(self.layout.nodes.iter().map(|node| {
+            let port = ports.controller.filter(|_| !node.is_broker);
+            (node.id, node.socket(port.unwrap_or(ports.client)))
+        }))
+    }
+}
+
+fn brokers(layout: &Layout, port: u16) -> String {
+    let brokers = layout.nodes.iter().filter(|node| node.is_broker);
+    Vec::from_iter(brokers.map(|node| node.socket(port).to_string())).join(",")
+}
+
+fn address(broker: &BrokerMetadata) -> String {
+    match broker.host.contains(':') {
+        true => format!("[{}]:{}", broker.host, broker.port),
+        false => format!("{}:{}", broker.host, broker.port),
+    }
+}

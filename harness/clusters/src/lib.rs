@@ -1,0 +1,34 @@
+//! The clusters that a run can test: local processes, compose containers, an existing cluster and the
+//! simulator.
+//!
+//! Only this crate knows which kind a run has. Others use [`Cluster`] and its
+//! [`Capabilities`](plimsoll_spec::Capabilities).
+
+#[macro_use]
+extern crate plimsoll_report;
+
+mod cluster;
+mod command_config;
+mod containers;
+pub mod descriptors;
+mod effective;
+pub mod evidence;
+mod existing;
+mod info;
+mod live;
+pub mod mirror;
+mod preflight;
+mod processes;
+mod select;
+mod simulator;
+mod system;
+#[cfg(test)]
+mod tests;
+
+pub use cluster::{BoundWorkload, Cluster, Execution, OpenRequest, Opened};
+pub use effective::{Effective, random_seed};
+pub use existing::{WATCH_OPTIONS, guard_heals, heal};
+pub use info::{ClusterInfo, INSTANCE_LOG_DIR};
+pub use select::{capabilities, open, resolve};
+pub use simulator::{Observer, Simulator};
+pub use system::ResolvedSystem;

@@ -1,0 +1,124 @@
+//! Runs sessions on real nodes. Every cluster except the simulator uses it.
+
+use anyhow::Context;
+use plimsoll_engine::runner::RunOutcome;
+use plimsoll_engine::runner::real::{self, ClientNetwork};
+use plimsoll_engine::session::{Driver, Side};
+use plimsoll_engine::system::{Layout, NodeSet, RunningNodes};
+use plimsoll_engine::usage::UsageError;
+use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_nemesis::inject::{CompositeNemesis, Nemesis};
+use plimsoll_nemesis::lab::{Lab, UNPINNED_NETNS, pinned_netns};
+use plimsoll_systems::Proxy;
+
+use crate::cluster::Execution;
+use crate::effective::Effective;
+use crate::info::ClusterInfo;
+use crate::preflight::preflight;
+
+/// Real nodes, and the nemeses of the current test. Dropping it stops the nodes that it started.
+#[derive(Default)]
+pub(crate) struct LiveNodes {
+    running: Option<RunningNodes>,
+    pub nemeses: Vec<Box<dyn Nemesis>>,
+}
+
+impl LiveNodes {
+    pub fn is_started(&self) -> bool {
+        self.running.is_some()
+    }
+
+    pub fn start(&mut self, nodes: &NodeSet) -> anyhow::Result<()> {
+        self.running = Some(
+            nodes
+                .start_all()
+                .map_err(|error| match error.is::<UsageError>() {
+                    true => error,
+                    false => error.context("starting the nodes"),
+                })?,
+        );
+        Ok(())
+    }
+
+    fn nodes(&self) -> anyhow::Result<&NodeSet> {
+        Ok(self
+            .running
+            .as_ref()
+            .context("the cluster has not been started")?
+            .nodes())
+    }
+
+    /// Creates the topics, reads the configuration, and starts the proxy if a fault needs it.
+    pub fn prepare(
+        &mut self,
+        info: &mut ClusterInfo,
+        effective: &mut Effective<'_>,
+        lab: Option<&Lab>,
+    ) -> anyhow::Result<()> {
+        if info.speaks_kafka() && effective.options.workload.uses_topics() {
+            preflight(info, effective, self.nodes()?)?;
+        }
+        if effective.faults().any(FaultKind::affects_requests) {
+            let nodes = info.layout.names();
+            let namespaces = lab.into_iter().flat_map(Lab::namespaces);
+            let clients = Vec::from_iter(
+                namespaces.filter(|netns| nodes.iter().all(|it| it != netns.name())),
+            );
+            let proxy = Proxy::start(&info.layout, info.client_port(), &clients)
+                .context("starting the proxy for request faults")?;
+            self.nemeses.insert(0, proxy.nemesis());
+            info.proxy = Some(proxy);
+        }
+        Ok(())
+    }
+
+    pub fn execute(
+        &mut self,
+        layout: &Layout,
+        lab: Option<&Lab>,
+        execution: Execution<'_>,
+    ) -> anyhow::Result<RunOutcome> {
+        let Execution {
+            workload,
+            mut nemeses,
+            ..
+        } = execution;
+        nemeses.append(&mut self.nemeses);
+        let network = lab.map(|lab| client_network(workload.session.as_ref(), layout, lab));
+        Ok(real::run(real::Run {
+            session: workload.session,
+            nodes: self.nodes()?,
+            nemesis: Box::new(CompositeNemesis::new(nemeses)),
+            transport: workload.transport,
+            monitor: workload.monitor,
+            network: network.transpose()?.unwrap_or_default(),
+            recorder: execution.recorder,
+            live: execution.live,
+            start: execution.start,
+            watcher: execution.watcher,
+        })?)
+    }
+}
+
+/// Returns the network namespaces of the session's clients.
+fn client_network(
+    session: &dyn Driver,
+    layout: &Layout,
+    lab: &Lab,
+) -> anyhow::Result<ClientNetwork> {
+    let netns = |side| match side {
+        Side::Everywhere => lab.netns(UNPINNED_NETNS).cloned(),
+        Side::With(index) => {
+            let node = layout.nodes.get(index).map_or("", |node| &node.name);
+            lab.netns(&pinned_netns(node)).cloned()
+        }
+    };
+    Ok(ClientNetwork {
+        clients: session
+            .client_sides()
+            .into_iter()
+            .map(netns)
+            .collect::<Result<_, _>>()?,
+        unpinned: Some(netns(Side::Everywhere)?),
+    })
+}

@@ -1,0 +1,136 @@
+//! Describes a local Kafka cluster that is configured like a live one, for `audit --like-topic`.
+//!
+//! The live cluster receives only ApiVersions, Metadata and DescribeConfigs requests.
+
+mod live;
+mod settings;
+#[cfg(test)]
+mod tests;
+mod topology;
+mod version;
+
+use std::fmt;
+
+use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_report::numbers::counted;
+
+use self::live::LiveCluster;
+use plimsoll_spec::options::{Key, Overrides, Setting};
+
+/// The options that select the live cluster. The runs on the copy must not have them.
+const CONNECTION_OPTIONS: [Key; 2] = [Key::BootstrapServer, Key::CommandConfig];
+
+/// A local cluster that stands in for a live one.
+#[derive(Debug)]
+pub struct Mirror {
+    /// The test options that start the copy, including those that the user gave.
+    pub options: Overrides,
+    /// The ways in which the copy differs.
+    pub not_mirrored: Vec<Difference>,
+    /// A sentence about the live cluster and its topic.
+    pub source: String,
+}
+
+/// Something that the copy does not share with the live cluster.
+#[derive(Debug)]
+pub struct Difference {
+    /// The names of settings, or a subject such as `hardware`.
+    pub setting: String,
+    /// What the copy has instead, or why.
+    pub reason: String,
+}
+
+impl fmt::Display for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.setting, self.reason)
+    }
+}
+
+/// Reads the cluster of `--bootstrap-server` in `given`, and its `topic`. The other options in
+/// `given` take precedence over what is read.
+///
+/// # Errors
+/// If the cluster cannot be reached or described, is not Apache Kafka, or has no such topic.
+pub fn read(given: &Overrides, topic: &str) -> anyhow::Result<Mirror> {
+    if given.contains(Key::Simulate) {
+        return Err(
+            usage_error("--simulate does not apply to the audit of a copy; remove it").into(),
+        );
+    }
+    let options = given.options();
+    if given.contains(Key::System) && !options.system.may_be_kafka() {
+        return Err(
+            usage_error("the copy runs Kafka; use --system kafka:VERSION or omit it").into(),
+        );
+    }
+    let bootstrap = options.bootstrap_server.as_ref();
+    let bootstrap =
+        bootstrap.ok_or_else(|| usage_error("--like-topic requires --bootstrap-server"))?;
+    let live = LiveCluster::read(bootstrap, options.command_config.as_deref(), topic)?;
+    Ok(Mirror::of(&live, given)?)
+}
+
+impl Mirror {
+    fn of(live: &LiveCluster, given: &Overrides) -> Result<Mirror, UsageError> {
+        let mut mirror = Mirror {
+            options: given.clone().without(&CONNECTION_OPTIONS),
+            not_mirrored: Vec::new(),
+            source: format!(
+                "The audit ran on a local copy of cluster {} ({}), with a topic like {} ({}, replication factor {}). The live cluster was only read.",
+                live.name,
+                counted(live.broker_count() as u64, "broker"),
+                live.topic,
+                counted(live.partitions.len() as u64, "partition"),
+                live.replication_factor(),
+            ),
+        };
+        version::mirror(live, &mut mirror)?;
+        topology::mirror(live, &mut mirror);
+        settings::mirror(live, &mut mirror);
+        mirror.differs(
+            "security",
+            format!(
+                "the copy has no TLS, SASL, ACLs or quotas; the live listener is {}",
+                live.security
+            ),
+        );
+        mirror.differs(
+            "hardware and load",
+            "all nodes share this machine and hold little data, so recovery can take longer on the live cluster",
+        );
+        mirror.differs(
+            "clients",
+            "brokers do not know the settings of your clients; give them with --client and --client-config",
+        );
+        Ok(mirror)
+    }
+
+    /// Sets an option to the live cluster's value, unless the user has chosen another one.
+    fn set(&mut self, live: Setting) {
+        match self.options.get(live.key()) {
+            None => self.options.set(live),
+            Some(given) if *given == live => {}
+            Some(given) => self.differs(
+                live.key().to_string(),
+                format!("given as {} instead of {}", given.text(), live.text()),
+            ),
+        }
+    }
+
+    fn differs(&mut self, setting: impl Into<String>, reason: impl Into<String>) {
+        self.not_mirrored.push(Difference {
+            setting: setting.into(),
+            reason: reason.into(),
+        });
+    }
+
+    /// Returns the source and the differences as lines for a report.
+    pub fn notes(&self) -> Vec<String> {
+        let differences = self.not_mirrored.iter();
+        let differences = differences.map(|difference| format!("Not mirrored: {difference}."));
+        [self.source.clone()]
+            .into_iter()
+            .chain(differences)
+            .collect()
+    }
+}

@@ -1,0 +1,194 @@
+//! Chooses the broker and topic settings to copy.
+//!
+//! Only settings from known families are copied, so that the copy never loads a plugin, uses a path
+//! or contacts a service of the live cluster. Every other setting that is set is listed by name.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_systems::BrokerConfig;
+use plimsoll_workloads::clients::{ConfigEntry, ConfigSource};
+
+use super::Mirror;
+use super::live::{LiveCluster, OFFSETS_TOPIC, fewest_replicas};
+use plimsoll_spec::options::config_names::{MIN_INSYNC, UNCLEAN_ELECTIONS};
+use plimsoll_spec::options::{Setting, equivalent_option};
+
+const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
+
+/// Settings that the bundled descriptions change, so they are copied even if they have their default.
+pub const TUNED: &str = "\
+    broker.session.timeout.ms broker.heartbeat.interval.ms initial.broker.registration.timeout.ms
+    zookeeper.session.timeout.ms zookeeper.connection.timeout.ms controller.socket.timeout.ms
+    replica.lag.time.max.ms replica.fetch.wait.max.ms replica.fetch.backoff.ms
+    replica.socket.timeout.ms min.insync.replicas unclean.leader.election.enable
+    group.initial.rebalance.delay.ms group.consumer.session.timeout.ms
+    group.consumer.min.session.timeout.ms group.consumer.heartbeat.interval.ms
+    group.consumer.min.heartbeat.interval.ms offsets.topic.replication.factor
+    transaction.state.log.replication.factor transaction.state.log.min.isr
+    transaction.abort.timed.out.transaction.cleanup.interval.ms log.retention.check.interval.ms
+    log.cleaner.backoff.ms";
+
+/// Prefixes of the broker settings that are copied, unless a [`REASONS`] entry matches.
+const FAMILIES: &str = "\
+    auto.leader. broker.heartbeat. broker.session. compression. connections.max.idle. controlled.
+    controller.quorum. controller.socket. fetch.max. group. initial.broker. leader.imbalance. log.
+    message.max. metadata.log.max. metadata.max. min.insync. num.recovery. num.replica. offsets.
+    producer.id. replica. request.timeout. socket.request.max. transaction unclean.
+    zookeeper.connection.timeout. zookeeper.session.";
+
+/// Settings that name the nodes or size the cluster. The copy has its own, and that is no difference.
+const OWN: &str = "\
+    broker.id node.id broker.rack process.roles controller.quorum.voters zookeeper.connect
+    controller.quorum.bootstrap.servers num.partitions default.replication.factor
+    inter.broker.protocol.version";
+
+/// Parts of names, and why such settings are not copied. The first match applies.
+pub const REASONS: [(&str, &str); 7] = [
+    (
+        "ssl. sasl. security. authorizer. super.users principal. allow.everyone reauth delegation.",
+        "security settings",
+    ),
+    ("listener", "the copy has its own listeners"),
+    ("remote. local.retention.", "the copy has no tiered storage"),
+    (
+        "class reporters providers assignors",
+        "plugins are not installed in the copy",
+    ),
+    (
+        ".dir .threads dedupe.buffer topic.num.partitions log.num.partitions preallocate",
+        "the copy is sized for one machine",
+    ),
+    ("throttled", "the copy has no replication throttles"),
+    ("auto.create.", "the audit creates its topics itself"),
+];
+
+type Settings<'a> = BTreeMap<&'a str, String>;
+/// The names of the settings that are not copied, by reason.
+type Omitted<'a> = BTreeMap<&'static str, BTreeSet<&'a str>>;
+
+pub fn mirror(live: &LiveCluster, mirror: &mut Mirror) {
+    let mut omitted = Omitted::new();
+    let entries = live.brokers.values().flatten();
+    let entries = entries.filter(|entry| is_relevant(entry, live));
+    let is_known = |name: &str| FAMILIES.split_whitespace().any(|it| name.starts_with(it));
+    let mut brokers = select(entries, is_known, &mut omitted);
+    resolve_disagreements(live, &mut brokers, mirror);
+    mirror_offsets_topic(live, &mut brokers, mirror);
+    let entries = live.topic_settings.iter();
+    let entries = entries.filter(|entry| entry.source == ConfigSource::Topic);
+    let is_known = |name: &str| !name.starts_with("confluent.");
+    let topic = select(entries, is_known, &mut omitted);
+    let given = mirror.options.options();
+    apply(Setting::BrokerConfig, given.broker_config, brokers, mirror);
+    apply(Setting::TopicConfig, given.topic_config, topic, mirror);
+    for (reason, names) in omitted {
+        mirror.differs(summarize(&names), reason);
+    }
+}
+
+fn is_relevant(entry: &ConfigEntry, live: &LiveCluster) -> bool {
+    let is_in = |list: &str| list.split_whitespace().any(|name| name == entry.name);
+    // Kafka 3 reports the session timeouts of both modes, and only one applies.
+    let other_mode = match live.uses_zookeeper() {
+        true => "broker.",
+        false => "zookeeper.",
+    };
+    let is_set = entry.source != ConfigSource::Default;
+    let is_tuned = is_in(TUNED) && entry.value.is_some();
+    (is_set || is_tuned) && !is_in(OWN) && !entry.name.starts_with(other_mode)
+}
+
+fn select<'a>(
+    entries: impl Iterator<Item = &'a ConfigEntry>,
+    is_known: impl Fn(&str) -> bool,
+    omitted: &mut Omitted<'a>,
+) -> Settings<'a> {
+    let mut settings = Settings::new();
+    for entry in entries {
+        let name = entry.name.as_str();
+        let matches = |parts: &str| parts.split_whitespace().any(|part| name.contains(part));
+        let listed = REASONS.iter().find(|(parts, _)| matches(parts));
+        // A line break or bracket could add a setting of its own to `server.properties`.
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-+, ".contains(c);
+        let reason = match (listed, &entry.value) {
+            (Some((_, reason)), _) => reason,
+            (None, None) => "the cluster reports no value, as for a sensitive setting",
+            (None, Some(value))
+                if is_known(name) && name.chars().chain(value.chars()).all(is_plain) =>
+            {
+                settings.entry(name).or_insert_with(|| value.clone());
+                continue;
+            }
+            _ => "not known to affect replication or failover",
+        };
+        omitted.entry(reason).or_default().insert(name);
+    }
+    settings
+}
+
+/// Where brokers disagree, takes the value that is less safe, or else that of the first which sets it.
+fn resolve_disagreements(live: &LiveCluster, settings: &mut Settings<'_>, mirror: &mut Mirror) {
+    for (name, value) in settings {
+        let values = BTreeSet::from_iter(live.values(name));
+        if values.len() < 2 {
+            continue;
+        }
+        let weakest = match *name {
+            MIN_INSYNC => values.iter().min_by_key(|it| it.parse::<u16>().ok()),
+            UNCLEAN_ELECTIONS => values.get("true"),
+            _ => None,
+        };
+        *value = weakest.map_or(value.as_str(), |it| it).to_owned();
+        let values = Vec::from_iter(values).join(", ");
+        let reason = format!("the brokers disagree ({values}), and the copy has {value}");
+        mirror.differs(*name, reason);
+    }
+}
+
+/// The setting applies only when the topic is created, so the topic itself is what counts.
+fn mirror_offsets_topic(live: &LiveCluster, settings: &mut Settings<'_>, mirror: &mut Mirror) {
+    let reason = match fewest_replicas(&live.offsets_partitions) {
+        Some(factor) => {
+            settings.insert(OFFSETS_REPLICAS, factor.to_string());
+            format!(
+                "the copy has its actual replication factor ({factor}), but not its {} partitions or its topic settings",
+                live.offsets_partitions.len()
+            )
+        }
+        None => format!(
+            "it does not exist, or may not be described. The copy follows {OFFSETS_REPLICAS}, which an existing topic need not match"
+        ),
+    };
+    mirror.differs(OFFSETS_TOPIC, reason);
+}
+
+/// Adds `settings` to those that the user gave in `config`, unless an option replaces them.
+fn apply(
+    option: fn(BrokerConfig) -> Setting,
+    mut config: BrokerConfig,
+    settings: Settings<'_>,
+    mirror: &mut Mirror,
+) {
+    let key = option(BrokerConfig::default()).key();
+    for (name, value) in settings {
+        let is_given = config.iter().any(|(other, _)| other == name);
+        let equivalent = equivalent_option(name).filter(|it| mirror.options.contains(*it));
+        match equivalent.or(is_given.then_some(key)) {
+            Some(key) => mirror.differs(format!("{name}={value}"), format!("{key} replaces it")),
+            None => config = config.with(name, &value),
+        }
+    }
+    if !config.is_empty() {
+        mirror.options.set(option(config));
+    }
+}
+
+/// Lists names, with those of one listener or of `ssl` and `sasl` as a wildcard.
+fn summarize(names: &BTreeSet<&str>) -> String {
+    let shorten = |name: &&str| {
+        let families = ["listener.name.", "ssl.", "sasl."];
+        let family = families.iter().find(|family| name.starts_with(**family));
+        family.map_or_else(|| (*name).to_owned(), |family| format!("{family}*"))
+    };
+    Vec::from_iter(BTreeSet::from_iter(names.iter().map(shorten))).join(", ")
+}

@@ -1,0 +1,117 @@
+//! Sizes the copy: brokers, controllers, racks and partitions, scaled down to fit one machine.
+
+use std::collections::BTreeSet;
+
+use plimsoll_workloads::clients::PartitionMetadata;
+
+use super::Mirror;
+use super::live::{LiveCluster, fewest_replicas};
+use plimsoll_spec::options::Setting;
+
+/// The copy has this many brokers unless the replicas need more, or the live cluster has fewer.
+const BROKERS: usize = 3;
+const CONTROLLERS_MAX: usize = 3;
+const PARTITIONS_MAX: usize = 12;
+
+pub fn mirror(live: &LiveCluster, mirror: &mut Mirror) {
+    let factor = live.replication_factor();
+    let brokers = live.broker_count();
+    let nodes = brokers.min(BROKERS.max(factor).max(internal_replicas(live)));
+    scale(mirror, Setting::Nodes, "brokers", brokers, nodes);
+    let partitions = live.partitions.len();
+    let copied = partitions.min(PARTITIONS_MAX);
+    scale(
+        mirror,
+        Setting::Partitions,
+        "partitions",
+        partitions,
+        copied,
+    );
+    mirror.set(Setting::ReplicationFactor(small(factor)));
+    if live.partitions.iter().any(|it| it.replicas.len() > factor) {
+        let reason =
+            format!("it differs between partitions, and the copy has the lowest, {factor}");
+        mirror.differs("replication factor", reason);
+    }
+    let offline = live.replica_hosts.iter();
+    for id in offline.filter(|id| !live.brokers.contains_key(id)) {
+        let reason = "it is offline, so its settings and rack are unknown";
+        mirror.differs(format!("broker {id}"), reason);
+    }
+    racks(live, nodes, mirror);
+    controllers(live, nodes, mirror);
+}
+
+fn scale(mirror: &mut Mirror, option: fn(u16) -> Setting, what: &str, live: usize, copy: usize) {
+    let setting = option(small(copy));
+    if copy < live && !mirror.options.contains(setting.key()) {
+        mirror.differs(what, format!("the copy has {copy} instead of {live}"));
+    }
+    mirror.set(setting);
+}
+
+fn small(count: usize) -> u16 {
+    u16::try_from(count).unwrap_or(u16::MAX)
+}
+
+fn internal_replicas(live: &LiveCluster) -> usize {
+    let setting = |name| live.value(name).and_then(|value| value.parse().ok());
+    let offsets = fewest_replicas(&live.offsets_partitions);
+    let offsets = offsets.or_else(|| setting("offsets.topic.replication.factor"));
+    let transactions = setting("transaction.state.log.replication.factor");
+    offsets.max(transactions).unwrap_or(1)
+}
+
+fn racks(live: &LiveCluster, nodes: usize, mirror: &mut Mirror) {
+    let racks = BTreeSet::from_iter(live.racks.values()).len();
+    if racks == 0 {
+        return;
+    }
+    scale(mirror, Setting::Racks, "racks", racks, racks.min(nodes));
+    let is_clustered = |partition: &&PartitionMetadata| {
+        let used = partition.replicas.iter().map(|id| live.racks.get(id));
+        let used: Option<BTreeSet<_>> = used.collect();
+        used.is_some_and(|used| used.len() < racks.min(partition.replicas.len()))
+    };
+    let clustered = live.partitions.iter().filter(is_clustered).count();
+    if clustered > 0 {
+        let reason = format!(
+            "{clustered} of the {} live partitions use fewer racks than they could. The copy spreads its replicas, so it can survive a rack outage that they would not",
+            live.partitions.len()
+        );
+        mirror.differs("replica placement", reason);
+    }
+}
+
+fn controllers(live: &LiveCluster, nodes: usize, mirror: &mut Mirror) {
+    let count = |name| live.value(name).map(|list| list.split(',').count());
+    let mut roles = live.values("process.roles");
+    if roles.any(|roles| roles.contains("controller")) {
+        mirror.set(Setting::Controllers(0));
+        let roles = live.values("process.roles");
+        let combined = roles.filter(|roles| roles.contains("controller")).count();
+        let voters = count("controller.quorum.voters").unwrap_or(combined);
+        if voters != nodes {
+            let reason = format!("the copy has {nodes}, on its brokers, instead of {voters}");
+            mirror.differs("controllers", reason);
+        }
+        return;
+    }
+    let (what, listed) = match live.uses_zookeeper() {
+        true => ("ZooKeeper servers", count("zookeeper.connect")),
+        false => (
+            "dedicated controllers",
+            count("controller.quorum.voters").or(count("controller.quorum.bootstrap.servers")),
+        ),
+    };
+    let copied = listed.unwrap_or(CONTROLLERS_MAX).min(CONTROLLERS_MAX);
+    mirror.set(Setting::Controllers(small(copied)));
+    let listed = listed.map_or("none".to_owned(), |count| count.to_string());
+    let mut reason = format!(
+        "the brokers list {listed}, and the copy has {copied}. Their own settings cannot be read"
+    );
+    if !live.uses_zookeeper() {
+        reason += ", so the copy assumes the brokers' broker.session.timeout.ms, quorum timeouts and unclean.leader.election.enable";
+    }
+    mirror.differs(what, reason);
+}

@@ -1,0 +1,84 @@
+//! Infers the Kafka release, which the protocol does not report, and mirrors the feature levels.
+
+use plimsoll_engine::usage::{UsageError, usage_error};
+
+use super::Mirror;
+use super::live::LiveCluster;
+use plimsoll_spec::options::{Key, Setting};
+
+/// The highest `metadata.version` of each release series, and the release that stands in for it.
+const RELEASES: [(i16, &str); 12] = [
+    (7, "3.3.2"),
+    (8, "3.4.1"),
+    (11, "3.5.2"),
+    (14, "3.6.2"),
+    (19, "3.7.2"),
+    (20, "3.8.1"),
+    (21, "3.9.2"),
+    (25, "4.0.1"),
+    (27, "4.1.1"),
+    (29, "4.2.0"),
+    (30, "4.3.0"),
+    (33, "4.4.0"),
+];
+const ELR: &str = "eligible.leader.replicas.version";
+const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
+
+pub fn mirror(live: &LiveCluster, mirror: &mut Mirror) -> Result<(), UsageError> {
+    match (
+        infer(live),
+        mirror.options.get(Key::System).map(Setting::text),
+    ) {
+        (_, Some(given)) => mirror.differs("version", format!("given as --system {given}")),
+        (Some((system, evidence)), None) => {
+            let reason = format!(
+                "the copy runs {system}, inferred from {evidence}. The patch release and the vendor are unknown; --system selects another"
+            );
+            mirror.set(Key::System.parse(&system).map_err(UsageError)?);
+            mirror.differs("version", reason);
+        }
+        (None, None) => {
+            return Err(usage_error(
+                "cannot infer the cluster's version, so it may not be Apache Kafka; to audit its settings on Kafka, add --system kafka:VERSION",
+            ));
+        }
+    }
+    if live.uses_zookeeper() {
+        return Ok(());
+    }
+    mirror.set(Setting::Elr(
+        live.features.get(ELR).is_some_and(|level| *level > 0),
+    ));
+    let features = live.features.iter().filter(|(name, _)| *name != ELR);
+    let features = Vec::from_iter(features.map(|(name, level)| format!("{name}={level}")));
+    if !features.is_empty() {
+        let levels = features.join(", ");
+        let reason =
+            format!("except for ELR, the copy has its defaults, and the live cluster has {levels}");
+        mirror.differs("feature levels", reason);
+    }
+    Ok(())
+}
+
+/// Returns a value for `--system`, and what it is based on. During an upgrade it is the older version.
+fn infer(live: &LiveCluster) -> Option<(String, String)> {
+    if live.uses_zookeeper() {
+        let protocol = live.values(PROTOCOL_VERSION).min()?;
+        let mut numbers = protocol.split(['.', '-']).map(str::parse::<u8>);
+        let series = format!("{}.{}.", numbers.next()?.ok()?, numbers.next()?.ok()?);
+        let known = RELEASES.iter().find(|(_, it)| it.starts_with(&series));
+        // Every series from 1.1 to 3.2 has a first patch release.
+        let release = known.map_or(series + "1", |(_, it)| (*it).to_owned());
+        let evidence = format!("{PROTOCOL_VERSION}={protocol}");
+        return Some((format!("kafka-zookeeper:{release}"), evidence));
+    }
+    let level = *live.software_levels.first()?;
+    let (highest, release) = RELEASES.iter().rfind(|(highest, _)| *highest <= level)?;
+    let caveat = match (live.software_levels.len(), level > *highest) {
+        (2.., _) => " on the oldest of its brokers",
+        (_, true) => ", which is newer than that release",
+        _ => "",
+    };
+    let evidence = format!("the highest supported metadata.version ({level}){caveat}");
+    Some((format!("kafka:{release}"), evidence))
+}

@@ -1,0 +1,114 @@
+//! Reads the cluster's configuration after the nodes start and before the workload does.
+
+mod topics;
+
+use std::time::{Duration, Instant};
+
+use plimsoll_engine::system::NodeSet;
+use plimsoll_engine::usage::UsageError;
+use plimsoll_spec::options::{Format, Key, Setting};
+use plimsoll_systems::SystemChoice;
+use plimsoll_workloads::clients::ConfigResource;
+use plimsoll_workloads::transport::{Admin, AdminError};
+
+use crate::effective::Effective;
+use crate::info::ClusterInfo;
+
+/// Waits for the brokers, creates the topic, and records what they report in `effective`.
+///
+/// # Errors
+/// A usage error if the cluster rejects or contradicts an option; otherwise an [`AdminError`].
+pub fn preflight(
+    info: &ClusterInfo,
+    effective: &mut Effective<'_>,
+    nodes: &NodeSet,
+) -> anyhow::Result<()> {
+    let start_limit = Duration::from_millis(info.system.description.start_limit.ms);
+    let (addresses, topic) = (info.admin_addresses(), &effective.options.topic);
+    let mut admin = Admin::new(nodes, addresses, info.layout.names(), topic, start_limit)?
+        .with_security(info.security());
+    let brokers = info
+        .layout
+        .nodes
+        .iter()
+        .filter(|node| node.is_broker && !node.is_spare);
+    let ids = brokers
+        .enumerate()
+        .map(|(index, node)| admin.await_broker(index, node.id));
+    let ids = ids.collect::<Result<Vec<_>, _>>()?;
+
+    let start = Instant::now();
+    read_nodes(info, effective, &mut admin, &ids)?;
+    let reading_nodes = start.elapsed();
+    adopt_nodes(info, effective).map_err(UsageError)?;
+    let is_shared = info.capabilities.is_shared;
+    topics::create_all(effective, &mut admin, ids.len(), is_shared)?;
+
+    let start = Instant::now();
+    effective.topic_created = true;
+    effective.topic = admin.describe(0, ConfigResource::Topic)?;
+    if is_shared {
+        topics::adopt_replication_factor(effective, &mut admin)?;
+    }
+    effective.check_topic_config().map_err(UsageError)?;
+    effective.adopt_topic();
+    if effective.has_cleanup_policy("compact") == Some(true) {
+        effective.options.require_keys()?;
+    }
+    effective.config_read = Some(reading_nodes + start.elapsed());
+    announce(effective);
+    Ok(())
+}
+
+fn read_nodes(
+    info: &ClusterInfo,
+    effective: &mut Effective<'_>,
+    admin: &mut Admin<'_>,
+    broker_ids: &[i32],
+) -> Result<(), AdminError> {
+    for (index, id) in broker_ids.iter().enumerate() {
+        effective
+            .brokers
+            .extend(admin.describe(index, ConfigResource::Broker(*id))?);
+    }
+    effective.features = admin.features()?;
+    // Only KRaft controllers speak the Kafka protocol.
+    if effective.features.contains_key("metadata.version") && !effective.uses_zookeeper() {
+        let nodes = info.layout.nodes.iter().enumerate();
+        for (index, node) in nodes.filter(|(_, node)| !node.is_broker) {
+            effective
+                .controllers
+                .extend(admin.describe(index, ConfigResource::Broker(node.id))?);
+        }
+    }
+    Ok(())
+}
+
+fn adopt_nodes(info: &ClusterInfo, effective: &mut Effective<'_>) -> Result<(), String> {
+    let configured_by_us =
+        !info.capabilities.is_discovered && info.system.description.uses("session_timeout_ms");
+    effective.check_broker_config()?;
+    effective.adopt_timers(configured_by_us)?;
+    effective.elr = effective.reported_elr().unwrap_or(effective.elr);
+    match info.capabilities.is_shared {
+        // The replication factor is known only once the topic exists.
+        true => Ok(()),
+        false => effective.inherit_topic_defaults(),
+    }
+}
+
+/// Prints the cluster's settings, since they determine how long the run takes.
+fn announce(effective: &Effective<'_>) {
+    let options = &effective.options;
+    if options.format != Format::Human || options.system == SystemChoice::Builtin {
+        return;
+    }
+    say!(
+        "Cluster: session timeout {}, replica lag {}, min.insync.replicas {}, unclean elections {}. Time limit: {}.",
+        effective.display(Key::BrokerSessionTimeout, options.session_timeout),
+        effective.display(Key::ReplicaLagTimeMax, options.replica_lag_time_max),
+        effective.display(Key::MinInsync, options.min_insync()),
+        effective.display(Key::UncleanElections, options.unclean_elections),
+        Setting::TimeLimit(options.time_limit).text(),
+    );
+}

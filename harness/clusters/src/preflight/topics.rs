@@ -1,0 +1,136 @@
+//! Creates the run's topics.
+
+use anyhow::{Result, bail};
+use plimsoll_engine::usage::usage_error;
+use plimsoll_spec::options::Key;
+use plimsoll_spec::options::config_names::{TOPIC_SETTINGS, suggestion};
+use plimsoll_systems::BrokerConfig;
+use plimsoll_workloads::clients::{ConfigResource, NewTopic};
+use plimsoll_workloads::transport::{Admin, AdminError};
+
+use crate::effective::{Effective, values};
+
+/// Creates the topics, and leaves the run's main topic selected in `admin`.
+pub(super) fn create_all(
+    effective: &mut Effective<'_>,
+    admin: &mut Admin<'_>,
+    brokers: usize,
+    is_shared: bool,
+) -> Result<()> {
+    if !effective.options.workload.is_pipeline() {
+        let mut topic = effective.topic();
+        if is_shared && !effective.spec.is_set(Key::ReplicationFactor) {
+            topic.replication_factor = default_replication_factor(effective);
+        }
+        return create(effective, admin, &topic, brokers);
+    }
+    if let Some(name) = effective.options.output_topic() {
+        let output = NewTopic {
+            name,
+            ..effective.topic()
+        };
+        effective.output = Some(create_or_adopt(effective, admin, output, brokers)?);
+    }
+    let input = create_or_adopt(effective, admin, effective.topic(), brokers)?;
+    for (option, value, actual) in [
+        (
+            Key::Partitions,
+            &mut effective.options.partitions,
+            u16::try_from(input.partitions)?,
+        ),
+        (
+            Key::ReplicationFactor,
+            &mut effective.options.replication_factor,
+            u16::try_from(input.replication_factor)?,
+        ),
+    ] {
+        if std::mem::replace(value, actual) != actual && effective.spec.given().contains(option) {
+            bail!(usage_error(&format!(
+                "{option} conflicts with the existing topic {}, which has {actual}; remove the option",
+                input.name
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the brokers' `default.replication.factor`, or -1 to let the controller choose (KIP-464).
+fn default_replication_factor(effective: &Effective<'_>) -> i16 {
+    let reported = values(&effective.brokers, "default.replication.factor").min();
+    // A dedicated controller may be the only node that has the setting. A cluster without feature
+    // levels may be too old for -1.
+    let is_reliable = |factor: &i16| *factor > 1 || effective.features.is_empty();
+    reported.filter(is_reliable).unwrap_or(-1)
+}
+
+/// Adopts the replication factor that an existing cluster gave the topic, and the defaults that
+/// must fit it.
+pub(super) fn adopt_replication_factor(
+    effective: &mut Effective<'_>,
+    admin: &mut Admin<'_>,
+) -> Result<()> {
+    let replicas = admin
+        .await_partitions()?
+        .into_iter()
+        .map(|it| it.replicas.len());
+    effective.options.replication_factor = u16::try_from(replicas.min().unwrap_or(0))?;
+    let inherited = effective.inherit_topic_defaults();
+    inherited
+        .map_err(|reason| usage_error(&format!("{reason}, or raise --replication-factor")).into())
+}
+
+/// Accepts an existing topic, because a compose file often creates those of its application.
+fn create_or_adopt(
+    effective: &Effective<'_>,
+    admin: &mut Admin<'_>,
+    mut topic: NewTopic,
+    brokers: usize,
+) -> Result<NewTopic> {
+    admin.select_topic(&topic.name);
+    let existing = admin.partitions()?;
+    match existing.first() {
+        None => create(effective, admin, &topic, brokers)?,
+        Some(first) => {
+            say!(
+                "using the existing topic {} with its own settings",
+                topic.name
+            );
+            topic.partitions = i32::try_from(existing.len())?;
+            topic.replication_factor = i16::try_from(first.replicas.len())?;
+        }
+    }
+    let settings = admin.describe(0, ConfigResource::Topic)?;
+    if values(&settings, "cleanup.policy").any(|policy: String| policy.contains("compact")) {
+        bail!(usage_error(&format!(
+            "topic {} is compacted, so removed records would look lost; use cleanup.policy=delete",
+            topic.name
+        )));
+    }
+    Ok(topic)
+}
+
+fn create(
+    effective: &Effective<'_>,
+    admin: &mut Admin<'_>,
+    topic: &NewTopic,
+    brokers: usize,
+) -> Result<()> {
+    match admin.create_topic(topic, brokers) {
+        Err(AdminError::InvalidOptions(reason)) => {
+            bail!(usage_error(&explain_rejection(
+                &reason,
+                &effective.options.topic_config
+            )))
+        }
+        other => Ok(other?),
+    }
+}
+
+/// Adds a suggestion to the cluster's reason for rejecting the topic.
+fn explain_rejection(reason: &str, given: &BrokerConfig) -> String {
+    let named = given.iter().filter(|(name, _)| reason.contains(name));
+    let suggestions: String = named
+        .map(|(name, _)| suggestion(name, TOPIC_SETTINGS))
+        .collect();
+    format!("{reason}{suggestions}")
+}

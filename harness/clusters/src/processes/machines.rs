@@ -1,0 +1,84 @@
+//! Prepares what storage faults, clock faults and maintenance operations need on local nodes.
+
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use plimsoll_engine::run_dir::RunDir;
+use plimsoll_engine::usage::{UsageError, unsupported};
+use plimsoll_nemesis::disk;
+use plimsoll_nemesis::faults::{FaultKind, OperationKind};
+use plimsoll_nemesis::inject::Nemesis;
+use plimsoll_spec::RunSpec;
+use plimsoll_systems::{DEFAULT_VERSION, Kafka, Maintenance, MaintenanceTool};
+
+use crate::effective::Effective;
+use crate::info::ClusterInfo;
+use crate::system::ResolvedSystem;
+
+/// The subdirectory of a run that holds the output of admin commands.
+const LOG_DIR: &str = "operations";
+
+/// Checks that the system and this machine support the run's faults, and downloads the version to
+/// upgrade to. Call this before entering a lab, which has no external network.
+pub fn prepare(spec: &RunSpec, system: &mut ResolvedSystem) -> anyhow::Result<()> {
+    let (options, faults) = (spec.options(), spec.faults());
+    if let Some(name) = faults.find(FaultKind::affects_storage) {
+        let advice = match &system.custom {
+            Some(custom)
+                if faults
+                    .layout(options)
+                    .nodes
+                    .iter()
+                    .all(|node| custom.data_dir(node).is_some()) =>
+            {
+                None
+            }
+            Some(_) => Some("implement `System::data_dir`"),
+            None if system.description.uses("data") => None,
+            None => Some("its description must keep the data in {data}"),
+        };
+        if let Some(advice) = advice {
+            return Err(unsupported(format!(
+                "{name} needs the data directory of each node, and this system declares none; {advice}"
+            )));
+        }
+    }
+    if let Some(name) = faults.find(FaultKind::needs_fuse) {
+        disk::check_support().with_context(|| format!("the {name} fault needs FUSE"))?;
+    }
+    let Some(kafka) = system
+        .kafka
+        .as_ref()
+        .filter(|_| faults.any(FaultKind::is_operation))
+    else {
+        return Ok(());
+    };
+    system.maintenance = Some(MaintenanceTool::compile(kafka)?);
+    if faults.contains(FaultKind::Operation(OperationKind::Upgrade)) {
+        let version = options.upgrade_to.as_deref().unwrap_or(DEFAULT_VERSION);
+        ensure!(
+            version != kafka.version,
+            UsageError(format!(
+                "the cluster already starts on Kafka {version}; use an older --system kafka:VERSION or another `upgrade-to`"
+            ))
+        );
+        system.upgrade = Some(Kafka::find(None, version)?);
+    }
+    Ok(())
+}
+
+/// Returns the nemesis for maintenance operations, if the scenario has any.
+pub fn maintenance(
+    info: &ClusterInfo,
+    effective: &Effective<'_>,
+    dir: &RunDir,
+) -> Option<Box<dyn Nemesis>> {
+    Some(Box::new(Maintenance::new(
+        info.system.maintenance.clone()?,
+        &info.layout,
+        info.client_port(),
+        &effective.options.topic,
+        dir.path().join(LOG_DIR),
+        Duration::from_millis(info.system.description.start_limit.ms),
+    )))
+}

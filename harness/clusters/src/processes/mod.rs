@@ -1,0 +1,241 @@
+//! Nodes that are child processes, in the lab or on the host's loopback.
+
+mod lab;
+mod machines;
+
+use std::any::Any;
+use std::fs;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use anyhow::Context;
+use plimsoll_engine::run_dir::RunDir;
+use plimsoll_engine::runner::RunOutcome;
+use plimsoll_engine::system::{Instances, MachineSetup, NodeSet, System};
+use plimsoll_nemesis::faults::{FaultKind, Plane, RequestAction};
+use plimsoll_nemesis::lab::{Lab, LabError, Stage, stage};
+use plimsoll_spec::options::{Isolation, Key, Options, Setting};
+use plimsoll_spec::{Capabilities, RunSpec};
+use plimsoll_systems::{ClusterSettings, SystemChoice};
+
+use crate::cluster::{Cluster, Execution, OpenRequest, Opened};
+use crate::effective::{Effective, disk_config};
+use crate::evidence;
+use crate::info::{ClusterInfo, INSTANCE_LOG_DIR};
+use crate::live::LiveNodes;
+
+/// The options that configure the lab.
+const LAB_OPTIONS: [Key; 3] = [Key::Fabric, Key::Firewall, Key::AppForward];
+
+/// Fields are dropped in this order, so the lab outlives everything inside it.
+struct Processes {
+    live: LiveNodes,
+    forwarding: Option<Box<dyn Any>>,
+    system: Option<Arc<dyn System>>,
+    is_reused: bool,
+    /// The nodes' files, if they outlive the first test, whose directory is sealed when it ends.
+    shared_dir: Option<PathBuf>,
+    info: ClusterInfo,
+    lab: Option<Lab>,
+}
+
+pub fn capabilities(options: &Options) -> Capabilities {
+    let mut cluster = Capabilities::new("local processes");
+    cluster.isolates_instances = matches!(options.fault_plane.plane(), Plane::All | Plane::Client);
+    if options.system == SystemChoice::Custom {
+        cluster
+            .defaults
+            .set(Setting::ReplicationFactor(options.nodes));
+    }
+    if options.isolation == Isolation::None {
+        refuse_without_lab(
+            &mut cluster,
+            "it requires the lab; set `isolation` to namespaces",
+        );
+    }
+    cluster
+}
+
+fn refuse_without_lab(cluster: &mut Capabilities, reason: &'static str) {
+    cluster.refuse_options(&LAB_OPTIONS, reason);
+    // The proxy identifies the client to kill by its network namespace.
+    let needs_lab = |kind: FaultKind| {
+        kind.affects_links() || kind == FaultKind::Request(RequestAction::KillClient)
+    };
+    cluster.refuse_faults(needs_lab, reason);
+}
+
+/// Enters the lab, or falls back to the host's loopback if the test can do without namespaces.
+pub fn open(mut request: OpenRequest<'_>) -> anyhow::Result<Opened> {
+    let (spec, options) = (request.spec, request.spec.options());
+    machines::prepare(spec, &mut request.system)?;
+    let mut capabilities = capabilities(options);
+    let entered = match stage() {
+        _ if options.isolation == Isolation::None => Ok(None),
+        Stage::Runner => lab::build(spec).map(Some).map_err(anyhow::Error::from),
+        _ => match (request.relaunch)() {
+            Ok(exit) => return Ok(Opened::Finished(exit)),
+            Err(error) => Err(error),
+        },
+    };
+    let lab = entered.or_else(|error| fall_back(spec, &mut capabilities, error).map(|()| None))?;
+    let layout = spec.faults().layout(options);
+    let (layout, network) = match &lab {
+        Some(lab) => (layout.in_lab(lab)?, lab.fabric().name()),
+        None => {
+            let layout = layout.on_loopback(&request.system.description.ports);
+            (layout.map_err(anyhow::Error::msg)?, "host loopback")
+        }
+    };
+    Ok(Opened::Cluster(Box::new(Processes {
+        live: LiveNodes::default(),
+        forwarding: None,
+        system: None,
+        is_reused: request.is_reused,
+        shared_dir: None,
+        info: ClusterInfo::new(request.system, layout, network, capabilities),
+        lab,
+    })))
+}
+
+/// Removes what needs the lab from `cluster`. Returns `error` if the test asks for any of it.
+fn fall_back(
+    spec: &RunSpec,
+    cluster: &mut Capabilities,
+    error: anyhow::Error,
+) -> anyhow::Result<()> {
+    refuse_without_lab(cluster, "they require the lab");
+    let is_configured = LAB_OPTIONS
+        .iter()
+        .chain([&Key::Isolation])
+        .any(|key| spec.is_set(*key));
+    match error
+        .downcast_ref::<LabError>()
+        .filter(|it| it.failed_step().is_some())
+    {
+        Some(cause) if !is_configured && cluster.restrict(spec).is_ok() => {
+            say!(
+                "plimsoll: cannot create the lab, so this run uses kill and pause only: {} (run \
+                 `plimsoll doctor` for advice)",
+                cause.brief()
+            );
+            Ok(())
+        }
+        _ => Err(error),
+    }
+}
+
+impl Processes {
+    fn create_nodes(&mut self, effective: &Effective<'_>, dir: &RunDir) -> anyhow::Result<NodeSet> {
+        let (info, options, lab) = (&mut self.info, &effective.options, self.lab.as_ref());
+        if let Some(count) = options.instance_count() {
+            info.instances = Instances::new(count, lab, &dir.path().join(INSTANCE_LOG_DIR))?;
+        }
+        let namespaces = Vec::from_iter(info.instances.iter().filter_map(|it| it.netns()));
+        self.forwarding = Some(Box::new(options.app_forward.listen_in(&namespaces)?));
+        self.shared_dir = self.is_reused.then(|| dir.path().with_extension("cluster"));
+        let nodes_dir = self.shared_dir.clone().unwrap_or_else(|| dir.nodes());
+        let absolute = std::path::absolute(&nodes_dir)?;
+        info.layout = info.layout.clone().in_dir(&absolute);
+        let settings = cluster_settings(effective, &info.system.version);
+        let system = self
+            .system
+            .insert(info.system.instantiate(&info.layout, &settings, absolute));
+        info.title = system.describe();
+        let machines = MachineSetup {
+            disk: disk_config(effective.spec, &info.capabilities, effective.seed),
+            has_clock: effective.faults().any(FaultKind::affects_clock),
+        };
+        let nodes = NodeSet::new(system, &info.layout, lab, &nodes_dir)?;
+        Ok(nodes
+            .with_instances(info.instances.clone())
+            .with_machines(machines))
+    }
+
+    fn copy_logs(&self, dir: &RunDir) -> anyhow::Result<()> {
+        self.info.layout.nodes.iter().try_for_each(|node| {
+            let copy = dir.nodes().join(&node.name);
+            fs::create_dir_all(&copy)
+                .and_then(|()| fs::copy(node.dir.join("broker.log"), copy.join("broker.log")))
+                .map(drop)
+                .with_context(|| format!("saving the log of {}", node.name))
+        })
+    }
+}
+
+impl Cluster for Processes {
+    fn info(&self) -> &ClusterInfo {
+        &self.info
+    }
+
+    fn start(&mut self, effective: &mut Effective<'_>, dir: &RunDir) -> anyhow::Result<()> {
+        self.live.nemeses = Vec::from_iter(machines::maintenance(&self.info, effective, dir));
+        self.live
+            .nemeses
+            .extend(lab::nemeses(&self.info, effective, self.lab.as_ref())?);
+        if !self.live.is_started() {
+            let nodes = self.create_nodes(effective, dir)?;
+            self.live.start(&nodes)?;
+        }
+        self.live
+            .prepare(&mut self.info, effective, self.lab.as_ref())
+    }
+
+    fn execute(
+        &mut self,
+        _: &Effective<'_>,
+        execution: Execution<'_>,
+    ) -> anyhow::Result<RunOutcome> {
+        let mut outcome = self
+            .live
+            .execute(&self.info.layout, self.lab.as_ref(), execution)?;
+        if let Some(lab) = &self.lab {
+            lab::check_switch(lab, &mut outcome);
+        }
+        Ok(outcome)
+    }
+
+    fn save_evidence(&mut self, effective: &Effective<'_>, dir: &RunDir) -> anyhow::Result<()> {
+        match self.is_reused {
+            true => self.copy_logs(dir)?,
+            // The disks of stopped nodes do not change while they are read.
+            false => self.live = LiveNodes::default(),
+        }
+        let (options, nodes) = (&effective.options, &self.info.layout.nodes);
+        let read =
+            |system| evidence::read(system, nodes, &options.topic, options.partitions.into());
+        let disks = self.system.as_deref().and_then(read);
+        disks.map_or(Ok(()), |it| {
+            it.store(dir.path()).context("saving the disk evidence")
+        })
+    }
+
+    fn stop(&mut self) -> anyhow::Result<()> {
+        self.live = LiveNodes::default();
+        if let Some(dir) = self.shared_dir.take() {
+            // A leftover directory only wastes space.
+            let _ = fs::remove_dir_all(dir);
+        }
+        Ok(())
+    }
+}
+
+/// Returns the settings that the nodes are started with.
+fn cluster_settings(effective: &Effective<'_>, version: &str) -> ClusterSettings {
+    let options = &effective.options;
+    ClusterSettings {
+        replica_lag_time_max_ms: options.replica_lag_time_max.ms,
+        replica_lag_max_messages: options.replica_lag_max_messages,
+        session_timeout_ms: options.session_timeout.ms,
+        flush: options.flush.name().to_owned(),
+        flush_messages: options.flush.interval().to_owned(),
+        unclean_elections: options.unclean_elections,
+        min_insync: options.min_insync(),
+        replication_factor: options.replication_factor,
+        broker_config: options.broker_config.lines(),
+        elr: effective.elr,
+        bug: options.bug.clone(),
+        seed: effective.seed,
+        version: version.to_owned(),
+    }
+}

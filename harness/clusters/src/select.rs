@@ -1,0 +1,115 @@
+//! Chooses the kind of cluster that the options ask for.
+
+use anyhow::bail;
+use plimsoll_engine::runner::HarnessError;
+use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_spec::options::{Key, Options, Overrides};
+use plimsoll_spec::{Capabilities, RunSpec};
+use plimsoll_systems::SystemChoice;
+
+use crate::cluster::{OpenRequest, Opened};
+use crate::simulator::{self, Simulator};
+use crate::{containers, descriptors, existing, processes};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Processes,
+    Containers,
+    Existing,
+    Simulator,
+}
+
+/// The options that only some kinds of cluster have.
+const EXCLUSIVE: [(&[Key], &[Kind], &str); 4] = [
+    (
+        &[Key::KeepTopic, Key::FaultCommands, Key::DryRun],
+        &[Kind::Existing],
+        "it requires `plimsoll watch`",
+    ),
+    (
+        &[Key::CommandConfig],
+        &[Kind::Existing, Kind::Containers],
+        "it requires `plimsoll watch` or --system compose:FILE",
+    ),
+    (
+        &[Key::ComposeOverride, Key::AppService],
+        &[Kind::Containers],
+        "it requires --system compose:FILE",
+    ),
+    (
+        &[Key::TriggeredFaults],
+        &[Kind::Simulator],
+        "it requires --simulate",
+    ),
+];
+
+impl Kind {
+    fn of(options: &Options) -> Kind {
+        match options.system {
+            _ if options.bootstrap_server.is_some() => Kind::Existing,
+            _ if options.simulate => Kind::Simulator,
+            SystemChoice::External => Kind::Existing,
+            SystemChoice::Compose(_) => Kind::Containers,
+            _ => Kind::Processes,
+        }
+    }
+}
+
+/// Returns what the cluster that `options` select supports, as far as that is known before it exists.
+pub fn capabilities(options: &Options) -> Capabilities {
+    let kind = Kind::of(options);
+    let mut cluster = match kind {
+        Kind::Processes => processes::capabilities(options),
+        Kind::Containers => containers::capabilities(options),
+        Kind::Existing => existing::capabilities(options),
+        Kind::Simulator => simulator::capabilities(options),
+    };
+    for (keys, _, reason) in EXCLUSIVE
+        .iter()
+        .filter(|(_, kinds, _)| !kinds.contains(&kind))
+    {
+        cluster.refuse_options(keys, reason);
+    }
+    if kind != Kind::Containers {
+        cluster.refuse_faults(
+            |kind| kind == FaultKind::Recreate,
+            "it replaces a container, so it requires --system compose:FILE; for other systems use wipe",
+        );
+    }
+    if !matches!(options.system, SystemChoice::Kafka(_)) {
+        cluster.refuse_faults(
+            FaultKind::is_operation,
+            "operations require Apache Kafka in KRaft mode; use --system kafka",
+        );
+    }
+    cluster
+}
+
+/// Resolves the user's options, and checks them against the cluster that they select.
+///
+/// # Errors
+/// See [`plimsoll_spec::resolve`].
+pub fn resolve(given: &Overrides) -> anyhow::Result<RunSpec> {
+    plimsoll_spec::resolve(given, capabilities)
+}
+
+/// Creates the cluster of a test, or connects to it.
+///
+/// # Errors
+/// A usage error if the cluster cannot run the test, or else a harness failure.
+pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
+    let options = request.spec.options();
+    let kind = Kind::of(options);
+    if let Some(reason) = descriptors::too_few(options).filter(|_| kind != Kind::Simulator) {
+        bail!(HarnessError(reason));
+    }
+    match kind {
+        Kind::Processes => processes::open(request),
+        Kind::Containers => containers::open(request),
+        Kind::Existing => existing::open(request),
+        Kind::Simulator => Ok(Opened::Cluster(Box::new(Simulator::new(
+            request.spec,
+            request.system,
+        )))),
+    }
+}

@@ -1,0 +1,279 @@
+//! The built-in broker in virtual time, with the same settings as its real processes.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use anyhow::{Context, anyhow};
+use plimsoll_broker::core::config::NodeConfig;
+use plimsoll_broker::server::{BrokerArgs, Flush, Role};
+use plimsoll_broker::simulation::{self, Latency, Timing};
+use plimsoll_engine::run_dir::RunDir;
+use plimsoll_engine::runner::real::stop::StopFlags;
+use plimsoll_engine::runner::simulated::{self, Coverage, Journal};
+use plimsoll_engine::runner::{HarnessError, LiveChecker, RunOutcome};
+use plimsoll_engine::session::{Placement, Side};
+use plimsoll_engine::system::NodeSpec;
+use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_spec::options::{FlushPolicy, Key, Options};
+use plimsoll_spec::{Capabilities, RunSpec};
+
+use crate::cluster::{BoundWorkload, Cluster, Execution};
+use crate::effective::Effective;
+use crate::evidence;
+use crate::info::ClusterInfo;
+use crate::system::ResolvedSystem;
+
+/// Separates the cluster's random stream from the others derived from the same seed.
+const STREAM_CLUSTER: u64 = 0x0063_6c75_7374_6572;
+const US: u64 = 1_000;
+
+/// A simulated cluster. As a [`Cluster`] it records a run. [`Self::simulate`] runs one without files.
+pub struct Simulator {
+    info: ClusterInfo,
+    /// The nodes after the last run, with their disks.
+    finished: Option<simulation::Cluster>,
+}
+
+/// Cancellation and optional instrumentation for a simulation.
+pub struct Observer<'a> {
+    /// Setting this flag cancels the run.
+    pub canceled: &'a AtomicBool,
+    /// Setting this flag makes the run heal its faults and do the final read.
+    pub stopped: Option<&'a AtomicBool>,
+    /// If set, stops the run at its first violation.
+    pub live: Option<LiveChecker>,
+    /// Collects the cluster states that the run reaches.
+    pub coverage: Option<&'a mut Coverage>,
+}
+
+impl<'a> Observer<'a> {
+    /// Creates an observer that can only cancel the run.
+    pub fn until(canceled: &'a AtomicBool) -> Self {
+        Self {
+            canceled,
+            stopped: None,
+            live: None,
+            coverage: None,
+        }
+    }
+}
+
+pub fn capabilities(options: &Options) -> Capabilities {
+    let mut cluster = Capabilities::new("the simulator");
+    cluster.has_virtual_time = true;
+    cluster.needs_fuse = |_| false;
+    cluster.refuse_options(
+        &[Key::System, Key::Client],
+        "only the built-in broker and the raw client can be simulated; remove --simulate",
+    );
+    cluster.refuse_options(
+        &[
+            Key::Isolation,
+            Key::Fabric,
+            Key::Firewall,
+            Key::WritebackAge,
+            Key::TornWrites,
+        ],
+        "it configures real processes; remove it or --simulate",
+    );
+    if !options.workload.is_log() && options.workload.data_type().is_none() {
+        cluster.refuse_options(
+            &[Key::Workload],
+            "this workload runs real clients; remove --simulate",
+        );
+    }
+    if options
+        .topic_config
+        .iter()
+        .any(|(name, value)| name == "compression.type" && value != "producer")
+    {
+        cluster.refuse_options(
+            &[Key::TopicConfig],
+            "it does not recompress; use --compression instead of compression.type",
+        );
+    }
+    cluster.refuse_faults(
+        FaultKind::affects_requests,
+        "request faults cannot be simulated; remove --simulate",
+    );
+    cluster.refuse_faults(
+        FaultKind::is_custom,
+        "custom faults cannot be simulated; remove --simulate",
+    );
+    cluster
+}
+
+impl Simulator {
+    /// Describes the nodes of `spec`, which must run the built-in broker.
+    pub fn new(spec: &RunSpec, system: ResolvedSystem) -> Self {
+        let layout = spec.faults().layout(spec.options()).in_virtual_time();
+        let info = ClusterInfo {
+            title: format!("built-in broker {}, simulated", system.version),
+            ..ClusterInfo::new(system, layout, "simulated", capabilities(spec.options()))
+        };
+        Self {
+            info,
+            finished: None,
+        }
+    }
+
+    /// Returns the simulated nodes, which are not started yet.
+    ///
+    /// # Errors
+    /// If the broker rejects its settings.
+    pub fn nodes(&self, effective: &Effective<'_>) -> anyhow::Result<simulation::Cluster> {
+        let configs = self
+            .info
+            .layout
+            .nodes
+            .iter()
+            .map(|node| self.config(node, effective));
+        let configs = configs.collect::<anyhow::Result<Vec<_>>>()?;
+        Ok(simulation::Cluster::new(
+            effective.seed ^ STREAM_CLUSTER,
+            timing(),
+            configs,
+        ))
+    }
+
+    /// Runs `workload` on new nodes, and records its operations in `journal`.
+    ///
+    /// # Errors
+    /// If the workload cannot be simulated, or the broker rejects its settings.
+    pub fn simulate(
+        &self,
+        effective: &Effective<'_>,
+        workload: BoundWorkload,
+        journal: &mut dyn Journal,
+        observer: Observer<'_>,
+    ) -> anyhow::Result<simulated::RunOutcome> {
+        let nodes = &self.info.layout.nodes;
+        let side = |side| match side {
+            Side::With(node) if node < nodes.len() => simulation::Side::Node(nodes[node].id),
+            _ => simulation::Side::External,
+        };
+        Ok(simulated::run(simulated::Run {
+            sides: workload
+                .session
+                .client_sides()
+                .into_iter()
+                .map(side)
+                .collect(),
+            session: workload.session,
+            cluster: self.nodes(effective)?,
+            nodes: nodes
+                .iter()
+                .map(|node| (node.name.clone(), node.id))
+                .collect(),
+            codec: workload
+                .codec
+                .context("this workload cannot be simulated")?,
+            pinned_clients: effective.options.client_placement != Placement::Everywhere,
+            journal,
+            live: observer.live,
+            dropped: observer.canceled,
+            stop: observer.stopped,
+            coverage: observer.coverage,
+        }))
+    }
+
+    /// Mirrors the command in `systems/builtin.toml`.
+    fn config(&self, node: &NodeSpec, effective: &Effective<'_>) -> anyhow::Result<NodeConfig> {
+        let (options, ports) = (&effective.options, self.info.system.description.ports);
+        let address = |node: &NodeSpec, port: Option<u16>| Some(node.socket(port?).to_string());
+        let controllers = self.info.layout.nodes.iter().filter(|it| it.is_controller);
+        let voters = controllers
+            .filter_map(|it| Some(format!("{}@{}", it.id, address(it, ports.controller)?)));
+        let roles = [
+            node.is_broker.then_some(Role::Broker),
+            node.is_controller.then_some(Role::Controller),
+        ];
+        let bugs = options.bug.iter().flat_map(|names| names.split(','));
+        let args = BrokerArgs {
+            node_id: Some(node.id),
+            listen: address(node, Some(ports.client)),
+            replication_listen: address(node, ports.replication),
+            controller_listen: address(node, ports.controller),
+            controllers: Some(Vec::from_iter(voters).join(",")),
+            roles: roles.into_iter().flatten().collect(),
+            data_dir: Some(node.dir.clone()),
+            replica_lag_time_max: Some(Duration::from_millis(options.replica_lag_time_max.ms)),
+            replica_lag_max_messages: options.replica_lag_max_messages.map(i64::from),
+            session_timeout: Some(Duration::from_millis(options.session_timeout.ms)),
+            flush: (options.flush == FlushPolicy::Batch).then_some(Flush::Batch),
+            min_insync: Some(options.min_insync().into()),
+            unclean_elections: Some(options.unclean_elections),
+            elr: Some(effective.elr),
+            bug: bugs
+                .map(str::parse)
+                .collect::<Result<_, _>>()
+                .map_err(anyhow::Error::msg)?,
+            ..BrokerArgs::default()
+        };
+        Ok(args
+            .resolve()
+            .map_err(|error| anyhow!("node {}: {error}", node.name))?
+            .node)
+    }
+}
+
+impl Cluster for Simulator {
+    fn info(&self) -> &ClusterInfo {
+        &self.info
+    }
+
+    fn start(&mut self, _: &mut Effective<'_>, _: &RunDir) -> anyhow::Result<()> {
+        Ok(())
+    }
+
+    fn execute(
+        &mut self,
+        effective: &Effective<'_>,
+        execution: Execution<'_>,
+    ) -> anyhow::Result<RunOutcome> {
+        let Execution {
+            workload,
+            mut recorder,
+            live,
+            ..
+        } = execution;
+        let signals = StopFlags::listen().context("installing signal handlers")?;
+        let observer = Observer {
+            stopped: Some(&signals.early),
+            live,
+            ..Observer::until(&signals.at_once)
+        };
+        let result = self.simulate(effective, workload, &mut recorder, observer)?;
+        let aborted = signals.at_once.load(Ordering::Relaxed);
+        self.finished = (!aborted && effective.options.workload.is_log()).then_some(result.cluster);
+        Ok(RunOutcome {
+            session: result.session,
+            recorder,
+            stopped: result.violation.is_some() || signals.early.load(Ordering::Relaxed),
+            aborted,
+            violation: result.violation,
+            failure: result.failure.filter(|_| !aborted).map(HarnessError),
+        })
+    }
+
+    fn save_evidence(&mut self, effective: &Effective<'_>, dir: &RunDir) -> anyhow::Result<()> {
+        let Some(finished) = self.finished.take() else {
+            return Ok(());
+        };
+        let disks =
+            evidence::read_simulated(&finished, &self.info.layout.nodes, &effective.options.topic);
+        disks.store(dir.path()).context("saving the disk evidence")
+    }
+}
+
+/// Returns network and disk latencies similar to those of a lab on an idle machine.
+fn timing() -> Timing {
+    Timing {
+        latency: Latency {
+            usual: 50 * US..300 * US,
+            slow: Some((1_000, 1_000 * US..20_000 * US)),
+        },
+        disk: 10 * US..60 * US,
+        disk_synced: 200 * US..2_000 * US,
+    }
+}

@@ -1,0 +1,153 @@
+//! Loads the description of the system under test and locates its dependencies, such as Java and
+//! Kafka's JAR files.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use anyhow::bail;
+use plimsoll_engine::enter::own_exe;
+use plimsoll_engine::system::{Layout, System};
+use plimsoll_engine::usage::usage_error;
+use plimsoll_systems::client_library::AdapterProgram;
+use plimsoll_systems::{
+    ClusterSettings, Dependencies, Description, Kafka, MaintenanceTool, SystemChoice, TomlSystem,
+    has_kraft, has_zookeeper,
+};
+
+use plimsoll_spec::options::FlushPolicy;
+use plimsoll_spec::options::Options;
+
+/// A system whose dependencies have been located.
+#[derive(Clone)]
+pub struct ResolvedSystem {
+    /// The system's description.
+    pub description: Description,
+    /// Values for the placeholders in the description.
+    values: BTreeMap<String, String>,
+    /// The system's version. Empty if it is unknown.
+    pub version: String,
+    /// Whether eligible leader replicas are enabled (KIP-966).
+    pub elr: bool,
+    /// The installation that the nodes start with, if the system is Apache Kafka.
+    pub(crate) kafka: Option<Kafka>,
+    /// The installation that upgraded nodes use.
+    pub upgrade: Option<Kafka>,
+    /// The admin program, if the run has maintenance operations.
+    pub(crate) maintenance: Option<MaintenanceTool>,
+    /// The client library, or `None` for the built-in client.
+    pub library: Option<AdapterProgram>,
+    /// Replaces the commands of the description.
+    pub(crate) custom: Option<Arc<dyn System>>,
+}
+
+/// Verifies that the Kafka distribution supports the requested mode, KRaft or ZooKeeper.
+fn check_metadata_mode(system: &SystemChoice, kafka: &Kafka) -> anyhow::Result<()> {
+    let version = &kafka.version;
+    match system {
+        SystemChoice::Kafka(_) if !has_kraft(kafka.minor()) => {
+            bail!("Kafka {version} requires ZooKeeper; use --system kafka-zookeeper")
+        }
+        SystemChoice::KafkaZookeeper(_) if !has_zookeeper(kafka.minor()) => {
+            bail!("Kafka {version} does not support ZooKeeper; use --system kafka")
+        }
+        _ => Ok(()),
+    }
+}
+
+impl ResolvedSystem {
+    /// Loads the system's description and locates or downloads its dependencies. Call this before
+    /// entering a lab, which has no external network.
+    ///
+    /// # Errors
+    /// If the description is invalid, a dependency is missing, or the Kafka version does not support
+    /// the options.
+    pub fn find(options: &Options, custom: Option<Arc<dyn System>>) -> anyhow::Result<Self> {
+        let mut description = Description::load(&options.system)?;
+        let custom = custom.filter(|_| options.system == SystemChoice::Custom);
+        if let Some(custom) = &custom {
+            description.ports = custom.ports();
+            description.start_limit.ms = 60_000;
+        } else if options.system == SystemChoice::Custom {
+            bail!(usage_error(
+                "this program has no system of its own; choose another --system"
+            ));
+        }
+        let reads_flush = ["flush", "flush_batch"]
+            .iter()
+            .any(|name| description.uses(name));
+        if description.speaks.store().is_some()
+            && options.flush == FlushPolicy::Batch
+            && !reads_flush
+        {
+            bail!(usage_error(
+                "--flush does not apply to this store; use its own setting, as in --system redis:fsync=always (see docs/reference/systems.md)"
+            ));
+        }
+        let exe = own_exe()?.display().to_string();
+        let mut values = BTreeMap::from([("plimsoll".to_owned(), exe)]);
+        let mut version = match options.system {
+            SystemChoice::Builtin => env!("CARGO_PKG_VERSION").to_owned(),
+            _ => String::new(),
+        };
+        // Only Kafka has a default that depends on the version.
+        let mut elr = options.elr.unwrap_or(false);
+        let mut installation = None;
+        if description.needs_kafka {
+            let kafka = Kafka::find(
+                options.kafka_home.as_deref(),
+                options.system.kafka_version(),
+            )?;
+            check_metadata_mode(&options.system, &kafka)?;
+            values.extend(kafka.values());
+            elr = options.elr.unwrap_or(kafka.elr_by_default());
+            if kafka.has_elr() {
+                values.insert("elr_version".to_owned(), u8::from(elr).to_string());
+            } else if elr {
+                bail!(
+                    "Kafka {} does not support eligible leader replicas; omit --elr",
+                    kafka.version
+                );
+            }
+            version.clone_from(&kafka.version);
+            installation = Some(kafka);
+        }
+        let dependencies = Dependencies::find(&description)?;
+        values.extend(dependencies.values);
+        version = dependencies.version.unwrap_or(version);
+        let home = options.kafka_home.as_deref();
+        let library = AdapterProgram::find(&options.client, home, options.system.kafka_version())?;
+        Ok(ResolvedSystem {
+            kafka: installation,
+            upgrade: None,
+            maintenance: None,
+            library,
+            custom,
+            description,
+            values,
+            version,
+            elr,
+        })
+    }
+
+    /// Returns the system that starts the nodes of `layout`, whose files are in `dir`.
+    pub fn instantiate(
+        &self,
+        layout: &Layout,
+        settings: &ClusterSettings,
+        dir: PathBuf,
+    ) -> Arc<dyn System> {
+        self.custom.clone().unwrap_or_else(|| {
+            let system = TomlSystem::new(
+                self.description.clone(),
+                layout,
+                settings,
+                dir,
+                self.values.clone(),
+            );
+            Arc::new(
+                system.with_upgrade(self.upgrade.as_ref().map(Kafka::values).unwrap_or_default()),
+            )
+        })
+    }
+}

@@ -1,0 +1,329 @@
+//! Tests of how options resolve against each kind of cluster.
+
+use plimsoll_broker::core::metadata::Mode;
+use plimsoll_engine::session::UNTIL_STOPPED_MS;
+use plimsoll_engine::usage::{Unsupported, UsageError};
+use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::{Key, Options};
+use plimsoll_spec::scenario::{BUILT_IN, INCIDENTS};
+
+fn parse(line: &str) -> anyhow::Result<RunSpec> {
+    crate::resolve(&line.parse()?)
+}
+
+#[track_caller]
+fn assert_refused(prefix: &str, cases: &[(&str, &str)]) {
+    for (line, hint) in cases {
+        let error = parse(&format!("{prefix} {line}")).expect_err(line);
+        assert!(
+            error.is::<UsageError>() && error.to_string().contains(hint),
+            "{line}: {error}"
+        );
+    }
+}
+
+#[test]
+fn the_user_overrides_the_scenario_which_overrides_the_system() {
+    let spec = parse("nodes=4 scenario=slow-but-alive system=kafka-zookeeper").unwrap();
+    let options = spec.options();
+    assert_eq!(
+        (
+            options.nodes,
+            options.partitions,
+            options.session_timeout.ms
+        ),
+        (4, 1, 6000)
+    );
+    assert!(spec.is_set(Key::Partitions) && !spec.given().contains(Key::Partitions));
+    let spec = parse("scenario=laggard-joins-isr").unwrap();
+    assert_eq!(spec.options().session_timeout.ms, 3000);
+}
+
+#[test]
+fn a_spec_crosses_a_process_boundary_unchanged() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "acks=1\nlinger.ms=7\nbasic.auth.user.info=hunter2").unwrap();
+    let client = format!(
+        "client=java acks=all allow-unknown-config client-config={}",
+        file.path().display()
+    );
+    let scenarios = BUILT_IN
+        .iter()
+        .chain(INCIDENTS)
+        .map(|(name, _)| format!("scenario={name}"));
+    let mut lines = Vec::from_iter(scenarios.filter(|line| parse(line).is_ok()));
+    assert!(lines.len() > 35, "{lines:?}");
+    lines.extend([
+        &client,
+        "app=cat ordered app-forward=5432,1:db:2 output-id=regex:(a+) faults=kill,rescale",
+        "system=redis:fsync=always faults=delay=100ms/20ms,packet rate=0.5",
+        "workload=set mode=quorum:W=1,sloppy simulate triggered-faults seed=18446744073709551615",
+        "system=kafka:3.9.2 workload=group commit=async faults=hold-request=Produce/EndTxn",
+        "bootstrap-server=[::1]:1,a:2 topic-config=cleanup.policy=[compact,delete] record-size=1KiB",
+        "system=compose:x.yml faults=none",
+    ].map(str::to_owned));
+    for line in lines {
+        let spec = parse(&line).expect(&line);
+        let text = serde_json::to_string(&spec).unwrap();
+        let read: RunSpec = serde_json::from_str(&text).expect(&line);
+        assert_eq!(
+            format!("{:?}", read.options()),
+            format!("{:?}", spec.options())
+        );
+        assert_eq!(
+            format!("{:?}", read.scenario()),
+            format!("{:?}", spec.scenario())
+        );
+        assert!(!text.contains("hunter2"));
+    }
+}
+
+#[test]
+fn only_a_request_that_the_cluster_cannot_serve_is_unsupported() {
+    for (line, is_unsupported) in [
+        ("scenario=audit-rack-outage", true),
+        ("simulate workload=group", true),
+        ("system=compose:x.yml faults=clock-jump", true),
+        ("acks=1 idempotent", false),
+        ("scenario=nowhere.toml", false),
+    ] {
+        assert_eq!(
+            parse(line).unwrap_err().is::<Unsupported>(),
+            is_unsupported,
+            "{line}"
+        );
+    }
+}
+
+#[test]
+fn an_application_or_a_store_implies_its_workload() {
+    for (line, workload) in [
+        ("app=cat", "app"),
+        ("system=etcd", "register"),
+        ("system=etcd workload=set", "set"),
+    ] {
+        assert_eq!(parse(line).unwrap().options().workload.name(), workload);
+    }
+}
+
+#[test]
+fn every_run_has_a_timeout_that_outlasts_its_limits() {
+    let seconds = |line| parse(line).unwrap().timeout().as_secs();
+    assert_eq!(
+        (seconds("time-limit=9s"), seconds("run-timeout=5s")),
+        (9 + 20 + 30 + 120, 5)
+    );
+}
+
+#[test]
+fn an_unknown_option_in_a_scenario_names_the_file_and_line() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "title='t'\n[test]\nack=1").unwrap();
+    let path = file.path().display();
+    assert_eq!(
+        parse(&format!("scenario={path}")).unwrap_err().to_string(),
+        format!("scenario {path}: line 3: unknown option `ack` (did you mean acks?)")
+    );
+}
+
+#[test]
+fn an_existing_cluster_gets_no_faults_and_refuses_what_needs_control() {
+    let spec = parse("bootstrap-server=kafka:9092").unwrap();
+    assert!(!spec.faults().any(|_| true));
+    assert_eq!(spec.options().time_limit.ms, UNTIL_STOPPED_MS);
+    assert_refused(
+        "bootstrap-server=a:1",
+        &[
+            ("system=kafka", "--system does not apply"),
+            ("simulate", "--simulate does not apply"),
+            (
+                "scenario=rolling-restart",
+                "does not apply to an existing cluster",
+            ),
+            ("broker-config=a=b", "--broker-config does not apply"),
+            ("workload=group", "--workload does not apply"),
+            ("faults=kill", "remove --faults"),
+            ("dry-run", "requires --fault-commands"),
+        ],
+    );
+    assert_refused(
+        "",
+        &[
+            ("keep-topic", "plimsoll watch"),
+            ("time-limit=none", "plimsoll watch"),
+        ],
+    );
+}
+
+#[test]
+fn a_fault_that_could_not_work_is_refused_with_the_reason() {
+    assert_refused(
+        "",
+        &[
+            ("faults=recreate", "compose:FILE"),
+            ("fault-target=rack", "--racks N"),
+            ("racks=4", "exceeds --nodes"),
+            ("system=compose:x.yml racks=3", "--racks does not apply"),
+            ("system=compose:x.yml faults=clock-jump", "host's clock"),
+            ("scenario=replace-broker system=builtin", "--system kafka"),
+            ("upgrade-to=4.1.0", "upgrade step"),
+            ("torn-writes", "power"),
+            ("faults=power torn-writes simulate", "real processes"),
+            ("workload=group faults=power fault-target=app", "instances"),
+        ],
+    );
+}
+
+#[test]
+fn the_file_system_is_mounted_only_for_faults_that_need_it() {
+    for (line, is_mounted) in [
+        ("faults=power", true),
+        ("faults=kill,wipe,clock", false),
+        ("faults=wipe system=compose:x.yml", true),
+        ("faults=power simulate", false),
+        ("scenario=last-isr-loses-power", false),
+        ("scenario=last-isr-loses-power system=kafka", true),
+    ] {
+        let spec = parse(line).expect(line);
+        assert_eq!(
+            crate::capabilities(spec.options()).uses_fuse(&spec.faults()),
+            is_mounted,
+            "{line}"
+        );
+    }
+}
+
+#[test]
+fn nats_commits_with_a_raft_majority_and_refuses_kafka_options() {
+    let line = "system=nats nodes=5 replication-factor=5 acks=all idempotent flush=batch";
+    let options: Options = parse(line).unwrap().options().clone();
+    assert_eq!((options.mode.mode, options.min_insync()), (Mode::Raft, 3));
+    parse("system=nats scenario=whole-cluster-restart").expect("a scenario for any log");
+    let refused = "acks=1 min-insync=1 unclean-elections broker-session-timeout=2s client=java broker-config=a=b \
+        topic-config=retention.ms=1 workload=group workload=register faults=drop-response";
+    assert_refused(
+        "system=nats",
+        &Vec::from_iter(refused.split(' ').map(|line| (line, "nats"))),
+    );
+}
+
+#[test]
+fn pipeline_workloads_refuse_what_they_would_ignore() {
+    for (line, expected) in [
+        ("input=orders", "--input requires --workload app"),
+        ("workload=group output=done", "--output requires"),
+        ("workload=group simulate", "remove --simulate"),
+        (
+            "workload=group concurrency=4",
+            "`concurrency` does not apply",
+        ),
+        ("workload=group input=a topic=b", "remove `topic`"),
+        (
+            "workload=group topic-config=retention.ms=1",
+            "remove retention",
+        ),
+        ("workload=txn", "--system kafka"),
+        ("workload=txn system=kafka output=input", "different topics"),
+    ] {
+        let error = parse(line).expect_err(line).to_string();
+        assert!(error.contains(expected), "{line}: {error}");
+    }
+}
+
+#[test]
+fn the_defaults_are_acks_all_and_two_in_sync() {
+    let options = parse("").expect("no options are needed").options().clone();
+    assert_eq!(
+        (options.acks.wire(), options.min_insync(), options.nodes),
+        (-1, 2, 3)
+    );
+    assert_eq!(
+        (options.session_timeout.ms, options.replica_lag_time_max.ms),
+        (1500, 2000)
+    );
+    assert_eq!(options.time_limit.ms, 30_000);
+}
+
+#[test]
+fn user_options_override_the_scenario() {
+    let name = "scenario=followers-cut-leader-lost";
+    assert_eq!(parse(name).expect("known").options().min_insync, Some(1));
+    let given = parse(&format!("{name} min-insync=2")).expect("known");
+    assert_eq!(
+        (given.options().min_insync, given.options().partitions),
+        (Some(2), 1)
+    );
+}
+
+#[test]
+fn unclean_elections_may_be_a_flag_or_have_a_value() {
+    assert!(
+        parse("unclean-elections")
+            .expect("a flag")
+            .options()
+            .unclean_elections
+    );
+    assert!(
+        !parse("unclean-elections=false")
+            .expect("a value")
+            .options()
+            .unclean_elections
+    );
+}
+
+#[test]
+fn errors_suggest_a_fix() {
+    for (line, hint) in [
+        ("replication-factor=4", "larger than available brokers: 3"),
+        ("min-insync=3 replication-factor=2", "lower --min-insync"),
+        (
+            "isolation=none faults=partition",
+            "`isolation` to namespaces",
+        ),
+        ("acks=1 idempotent", "--acks all"),
+        ("acks=0 strict", "remove --strict"),
+        ("client=java idempotent retries=0", "remove --retries"),
+        ("client=java settle-limit=5", "20 s or more"),
+        ("client=samara", "exec:COMMAND"),
+        ("time-limit=0", "--time-limit"),
+        ("faults=earthquake", "kill, pause, partition"),
+        ("scenario=nowhere.toml", "bundled scenarios"),
+        ("system=nowhere.toml", "nowhere.toml"),
+        ("system=kafka:0.10.2", "1.1.0 or later"),
+        ("lost-nodes=2", "raise --nodes"),
+        ("nodes=5 lost-nodes=2", "lower --min-insync"),
+        (
+            "isolation=none firewall=iptables",
+            "`firewall` does not apply",
+        ),
+        (
+            "workload=set topic-config=retention.ms=300",
+            "only to --workload log",
+        ),
+        (
+            "simulate topic-config=compression.type=zstd",
+            "use --compression",
+        ),
+        ("topic-config=retension.ms=1", "did you mean retention.ms?"),
+        (
+            "system=kafka broker-config=ssl.key.password=x",
+            "looks like a secret",
+        ),
+        (
+            "acks=all client=exec:x client-config=topic.request.required.acks=0",
+            "--acks",
+        ),
+        ("topic=a/b", "letters"),
+        ("system=redis:fsync=always workload=log", "key-value store"),
+        ("broker-config=a=1", "docs/reference/broker.md"),
+        ("system=kafka broker-config=a", "not NAME=VALUE"),
+        ("scenario=laggard-joins-isr simulate", "remove --simulate"),
+        (
+            "scenario=laggard-joins-early replication-factor=2",
+            "targets follower-2",
+        ),
+    ] {
+        let error = parse(line).expect_err(line).to_string();
+        assert!(error.contains(hint), "{line}: {error}");
+    }
+}

@@ -1,0 +1,161 @@
+//! Runs a job in a child process, which never outlives the calling thread or its timeout.
+
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader};
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use anyhow::Context;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use plimsoll_engine::enter::own_exe;
+use plimsoll_engine::system::die_with_parent;
+use plimsoll_spec::RunSpec;
+
+use crate::job::{JOB_COMMAND, Job, TemporaryFile};
+use crate::result::RunResult;
+use crate::wait::reap;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// A job that is ready to start. Its files are removed on drop.
+pub struct Child {
+    timeouts: Vec<Duration>,
+    job: TemporaryFile,
+    results: TemporaryFile,
+    log: TemporaryFile,
+}
+
+impl Child {
+    /// Writes the job's file into the results directory of its first test.
+    ///
+    /// # Errors
+    /// If that directory is not writable.
+    pub fn new(mut job: Job) -> anyhow::Result<Self> {
+        let results = job.new_file(".results", "jsonl")?;
+        File::create(&results.0).with_context(|| format!("creating {}", results.0.display()))?;
+        job.results = Some(results.0.clone());
+        Ok(Self {
+            timeouts: job.tests.iter().map(RunSpec::timeout).collect(),
+            job: job.write()?,
+            results,
+            log: job.new_file("child", "log")?,
+        })
+    }
+
+    /// Returns the path of the job file.
+    pub fn job_file(&self) -> &Path {
+        &self.job.0
+    }
+
+    /// Returns the path of a file for the child's messages. It is kept if the child hangs or crashes.
+    pub fn log_file(&self) -> &Path {
+        &self.log.0
+    }
+
+    /// Returns the command that runs the job with this program, and logs its messages.
+    ///
+    /// # Errors
+    /// If the executable cannot be located or the log cannot be created.
+    pub fn command(&self) -> anyhow::Result<Command> {
+        let mut command = Command::new(own_exe()?);
+        command.arg(JOB_COMMAND).arg(self.job_file());
+        command
+            .stdout(Stdio::null())
+            .stderr(File::create(self.log_file())?);
+        Ok(command)
+    }
+
+    /// Runs `command`, and calls `on_result` as each test ends. There is at least one result, but later
+    /// tests are left out if the cluster did not recover. Each test has its own timeout.
+    ///
+    /// Returns the peak resident set size of the run's largest process, in KiB.
+    ///
+    /// # Errors
+    /// If the child cannot be started or observed.
+    pub fn run(
+        &self,
+        mut command: Command,
+        interrupted: &AtomicBool,
+        on_result: &mut dyn FnMut(RunResult),
+    ) -> anyhow::Result<u64> {
+        let mut results = Results {
+            file: BufReader::new(File::open(&self.results.0)?),
+            line: Vec::new(),
+        };
+        // A separate process group keeps the terminal's Ctrl-C from reaching the child.
+        die_with_parent(command.stdin(Stdio::null()).process_group(0));
+        let child = command.spawn().context("starting a child run")?;
+        let pid = Pid::from_raw(i32::try_from(child.id())?);
+        let (mut since, mut count, mut has_failed) = (Instant::now(), 0, false);
+        let (problem, max_rss_kib) = loop {
+            let exited = reap(pid, false)?;
+            while let Some(result) = results.next() {
+                has_failed = !matches!(result, RunResult::Finished(_));
+                on_result(result);
+                (since, count) = (Instant::now(), count + 1);
+            }
+            let timeout = self.timeouts[count.min(self.timeouts.len() - 1)];
+            let problem = match exited {
+                // The exit codes of a verdict are 0, 1 and 2.
+                Some((status, kib))
+                    if has_failed || count > 0 && matches!(status.code(), Some(0..=2)) =>
+                {
+                    return Ok(kib);
+                }
+                Some((status, kib)) => {
+                    break (format!("the run ended without a result ({status})"), kib);
+                }
+                None if since.elapsed() > timeout => {
+                    format!("timed out after {}", humantime::format_duration(timeout))
+                }
+                None if interrupted.load(Ordering::Relaxed) => "interrupted".to_owned(),
+                None => {
+                    std::thread::sleep(POLL_INTERVAL);
+                    continue;
+                }
+            };
+            // This also ends the child's lab. The pid cannot be reused until the child is reaped.
+            kill(pid, Signal::SIGKILL)?;
+            break (problem, reap(pid, true)?.map_or(0, |(_, kib)| kib));
+        };
+        let log = (!interrupted.load(Ordering::Relaxed)).then(|| self.keep_log());
+        on_result(RunResult::Failed(
+            problem + &log.flatten().unwrap_or_default(),
+        ));
+        Ok(max_rss_kib)
+    }
+
+    /// Returns the end of a sentence that names the log, unless it is empty.
+    fn keep_log(&self) -> Option<String> {
+        let kept = self.log_file().with_extension("failed.log");
+        (fs::metadata(self.log_file()).ok()?.len() > 0).then_some(())?;
+        fs::copy(self.log_file(), &kept).ok()?;
+        Some(format!(
+            "; its output is in {}",
+            kept.file_name()?.display()
+        ))
+    }
+}
+
+/// The result file, while the child appends to it.
+struct Results {
+    file: BufReader<File>,
+    line: Vec<u8>,
+}
+
+impl Results {
+    /// Returns the next complete line's result.
+    fn next(&mut self) -> Option<RunResult> {
+        self.file.read_until(b'\n', &mut self.line).ok()?;
+        let line = self
+            .line
+            .ends_with(b"\n")
+            .then(|| std::mem::take(&mut self.line))?;
+        let unreadable = |error| RunResult::Failed(format!("cannot parse the result: {error}"));
+        Some(serde_json::from_slice(&line).unwrap_or_else(unreadable))
+    }
+}

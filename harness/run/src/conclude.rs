@@ -1,0 +1,195 @@
+//! Finishes a run: reads the history back from the journal, checks it and writes the reports.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::path::Path;
+
+use anyhow::Context;
+use plimsoll_checkers::history::History;
+use plimsoll_checkers::{AnyVerdict, Checker, Validity, Verdict};
+use plimsoll_engine::exit::Exit;
+use plimsoll_engine::journal::read_history;
+use plimsoll_engine::runner::RunOutcome;
+use plimsoll_engine::runner::real::stop;
+use plimsoll_report::evidence::DiskEvidence;
+use plimsoll_report::say;
+use plimsoll_report::{RunMeta, RunReport, Screen};
+
+use crate::context::Run;
+use crate::measure::ScenarioMeasures;
+use crate::report_settings::settings;
+use crate::resolved::ClusterFacts;
+use crate::result::{Finished, RunResult};
+use crate::streamed::check_if_large;
+use plimsoll_spec::options::Format;
+
+/// Closes the journal, checks the history, writes the reports and returns the exit code. The
+/// `custom` checkers run after those of the workload. The result is also appended to `results`.
+pub fn conclude(
+    run: Run<'_>,
+    mut result: RunOutcome,
+    custom: Vec<Box<dyn Checker>>,
+    results: Option<&Path>,
+) -> anyhow::Result<Exit> {
+    let closed = result.recorder.close().context("closing the journal");
+    if let Some(failure) = result.failure {
+        return Err(failure.into());
+    }
+    closed?;
+    let dir = run.record.dir.path().display().to_string();
+    if result.aborted {
+        return Ok(stop::report_abort(&dir));
+    }
+    // If the handlers cannot be installed, the check still runs to completion.
+    let _handlers = stop::handle_signals_during_check(result.stopped, dir);
+    let can_stream = run.cluster.capabilities.is_shared && custom.is_empty();
+    if can_stream && let Some((history, verdict)) = check_if_large(&run.record.dir.journal()) {
+        return publish(run, &history, verdict.into(), results);
+    }
+    let history = read_history(&run.record.dir.journal())?;
+    let checkers = Vec::from_iter(result.session.checkers().into_iter().chain(custom));
+    let mut verdict = plimsoll_checkers::check_all(&checkers, &history)?;
+    verdict.set_seed(Some(run.effective.seed));
+    let AnyVerdict::Log(mut verdict) = verdict else {
+        return publish(run, &history, verdict, results);
+    };
+    let at = (result.violation.as_ref()).map(|violation| describe_stop(violation, &verdict));
+    if let Some((stopped, at)) = verdict.stopped.as_mut().zip(at) {
+        stopped.push_str(&at);
+    }
+    if let (Some(0), Some(reason)) = (verdict.totals.acked, &mut verdict.reason)
+        && let Some(error) = most_common_send_error(&history)
+    {
+        reason.push_str(&format!("; the most common send error was: {error}"));
+    }
+    publish(run, &history, verdict.into(), results)
+}
+
+/// Writes the reports, seals the run directory and prints the verdict.
+fn publish(
+    run: Run<'_>,
+    history: &History,
+    verdict: AnyVerdict,
+    results: Option<&Path>,
+) -> anyhow::Result<Exit> {
+    let mut report = RunReport::new(history, verdict, meta(run, history)?);
+    report.write(run.record.dir.path())?;
+    let verdict = report.verdict();
+    run.record
+        .dir
+        .compress_journal()
+        .context("compressing the journal")?;
+    if verdict.valid() == Validity::Valid {
+        run.record
+            .dir
+            .remove_node_data(&run.cluster.system.description.data);
+        if verdict.anomaly_counts().is_empty() {
+            DiskEvidence::remove(run.record.dir.path());
+        }
+    }
+    run.record
+        .dir
+        .seal()
+        .context("writing the run's manifest")?;
+    if let Some(file) = results {
+        RunResult::Finished(finished(run, history, &report)?).append_to(file)?;
+    }
+    match run.options.format {
+        Format::Json => {
+            let json = report.json();
+            writeln!(std::io::stdout(), "{json}").context("writing the verdict to stdout")?;
+        }
+        Format::Human => {
+            say::raw(report.terminal(Screen::stderr()).trim_end());
+        }
+    }
+    Ok(Exit::from_validity(verdict.valid()))
+}
+
+fn finished(
+    run: Run<'_>,
+    history: &History,
+    report: &RunReport<'_>,
+) -> anyhow::Result<Box<Finished>> {
+    let has_steps = run.spec.scenario().is_some_and(|it| !it.steps.is_empty());
+    Ok(Box::new(Finished {
+        verdict: serde_json::from_str(&report.json())?,
+        dir: run.record.dir.path().to_owned(),
+        system: run.cluster.title.clone(),
+        facts: ClusterFacts::new(run),
+        settings: settings(run).into_iter().collect(),
+        services: run.cluster.services.clone(),
+        scenario: has_steps.then(|| {
+            ScenarioMeasures::new(
+                history,
+                report.verdict().totals(),
+                run.options.workload.is_log(),
+            )
+        }),
+    }))
+}
+
+fn most_common_send_error(history: &History) -> Option<&str> {
+    let mut counts = BTreeMap::new();
+    let sends = history.ops().iter().filter(|op| op.f == "send");
+    for error in sends.filter_map(|op| op.error.as_deref()) {
+        *counts.entry(error).or_insert(0u64) += 1;
+    }
+    let most = counts.into_iter().max_by_key(|(_, count)| *count);
+    most.map(|(error, _)| error)
+}
+
+/// Describes why `--stop-on-violation` stopped the run. The full checker may classify the anomaly
+/// differently from the live one: a lost write can first look like an ordering violation.
+fn describe_stop(suspicion: &str, verdict: &Verdict) -> String {
+    let anomaly = suspicion.split(' ').next().unwrap_or_default();
+    if verdict.violations.contains(&anomaly) {
+        return format!(", at a violation: {suspicion}");
+    }
+    let conclusion = match verdict.violations.is_empty() {
+        true => "the full check found no violation".to_owned(),
+        false => format!(
+            "the full check classified it as {}",
+            verdict.violations.join(", ")
+        ),
+    };
+    format!(", at a suspected {suspicion}; {conclusion}")
+}
+
+pub fn meta(run: Run<'_>, history: &History) -> anyhow::Result<RunMeta> {
+    let dir = run.record.dir.path().display().to_string();
+    Ok(RunMeta {
+        disks: DiskEvidence::load(run.record.dir.path())?,
+        run: Some(dir.clone()),
+        ..RunMeta::from_history(history, &dir)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_checkers::{check, evaluate, formats};
+
+    use super::*;
+
+    fn verdict(name: &str) -> Verdict {
+        let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../../checkers/tests/golden");
+        let text = std::fs::read(format!("{dir}/{name}.jsonl")).expect("a golden history");
+        let history = formats::read(&text[..]).expect("a history");
+        let guarantees = history.header().expect("a header").guarantees.clone();
+        evaluate(check(&history), &guarantees)
+    }
+
+    #[test]
+    fn only_a_confirmed_anomaly_is_called_a_violation() {
+        let lost = verdict("lost-write-invalid");
+        assert_eq!(
+            describe_stop("realtime-order in log-0 at offset 490", &lost),
+            ", at a suspected realtime-order in log-0 at offset 490; \
+             the full check classified it as lost-write"
+        );
+        let at = describe_stop("lost-write in log-0 at offset 1", &lost);
+        assert_eq!(at, ", at a violation: lost-write in log-0 at offset 1");
+        let valid = verdict("lost-write-valid");
+        assert!(describe_stop("x in log-0", &valid).ends_with("found no violation"));
+    }
+}

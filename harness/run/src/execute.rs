@@ -1,0 +1,213 @@
+//! The one path from a spec to a verdict.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::time::Instant;
+
+use anyhow::{Context, anyhow};
+use plimsoll_clusters::{
+    Cluster, Effective, Execution, OpenRequest, Opened, ResolvedSystem, capabilities, open,
+    random_seed,
+};
+use plimsoll_engine::enter::launch;
+use plimsoll_engine::exit::Exit;
+use plimsoll_engine::journal::Recorder;
+use plimsoll_engine::run_dir::RunDir;
+use plimsoll_engine::runner::{LiveChecker, RunOutcome};
+use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_nemesis::lab::{Stage, stage};
+use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::Key;
+use plimsoll_systems::{Description, Protocol};
+
+use crate::components::{Components, WorkloadFactory};
+use crate::conclude::conclude;
+use crate::context::{Run, RunRecord};
+use crate::failure::{panic_message, report_failure};
+use crate::header::{header, write_test_files};
+use crate::job::{JOB_COMMAND, Job};
+use crate::progress::Progress;
+use crate::result::RunResult;
+use crate::workloads::library;
+
+/// Runs one test, prints its report and returns the exit code of its verdict.
+///
+/// # Errors
+/// A usage error if the cluster contradicts an option. Any other error is a harness failure or an
+/// interruption.
+pub fn run(spec: &RunSpec, components: Components) -> anyhow::Result<Exit> {
+    let job = Job::new(vec![spec.clone()]);
+    execute(&job, components, &|| {
+        let file = job.write()?;
+        launch(
+            &[JOB_COMMAND.into(), file.0.clone().into()],
+            &spec.options().app_forward,
+        )
+    })
+}
+
+/// Runs the `job` that this process was started for, and returns the exit code of its last test.
+///
+/// # Errors
+/// The same as [`run`]. The error is also the job's last result.
+pub fn run_job_file(file: &Path, job: &Job, components: Components) -> anyhow::Result<Exit> {
+    if stage() == Stage::Runner {
+        // No further process reads it, and a killed launcher would leave it behind.
+        let _ = std::fs::remove_file(file);
+    }
+    let args = Vec::from_iter(std::env::args_os().skip(1));
+    let relaunch = || launch(&args, &job.first()?.options().app_forward);
+    let result = catch_unwind(AssertUnwindSafe(|| execute(job, components, &relaunch)))
+        .unwrap_or_else(|panic| Err(anyhow!("the harness panicked: {}", panic_message(&*panic))));
+    if let (Err(error), Some(results)) = (&result, &job.results) {
+        RunResult::from_error(error).append_to(results)?;
+    }
+    result
+}
+
+/// Returns whether `next` can run on the cluster that was started for `first`.
+pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
+    let (options, cluster) = (first.options(), capabilities(first.options()));
+    let shared = |spec: &RunSpec| spec.given().clone().without(&[Key::Scenario, Key::Seed]);
+    let changes_cluster = |kind: FaultKind| {
+        kind.affects_clock()
+            || kind.is_impairment()
+            || kind.is_operation()
+            || kind.affects_requests()
+    };
+    // Only this workload can start again under a new name, and needs no client instances.
+    options.workload.is_log()
+        && !cluster.has_virtual_time
+        && Description::load(&options.system).is_ok_and(|it| it.speaks == Protocol::Kafka)
+        && shared(first) == shared(next)
+        && cluster.uses_fuse(&first.faults()) == cluster.uses_fuse(&next.faults())
+        && !first.faults().any(changes_cluster)
+        && !next.faults().any(changes_cluster)
+}
+
+fn execute(
+    job: &Job,
+    components: Components,
+    relaunch: &dyn Fn() -> anyhow::Result<Exit>,
+) -> anyhow::Result<Exit> {
+    let spec = job.first()?;
+    components.check(spec)?;
+    let system = ResolvedSystem::find(spec.options(), components.system.clone())?;
+    let is_reused = job.tests.len() > 1;
+    let cluster = match open(OpenRequest {
+        spec,
+        system,
+        is_reused,
+        relaunch,
+    })? {
+        Opened::Cluster(cluster) => cluster,
+        Opened::Finished(exit) => return Ok(exit),
+    };
+    let mut executor = Executor {
+        job,
+        components,
+        cluster,
+    };
+    let mut result = Ok(Exit::Valid);
+    for (spec, number) in job.tests.iter().zip(1..) {
+        // Only a valid verdict shows that every replica has recovered.
+        if matches!(result, Ok(Exit::Valid)) {
+            result = executor.run_test(spec, number);
+        }
+    }
+    let stopped = executor.cluster.stop();
+    result.and_then(|exit| stopped.map(|()| exit))
+}
+
+struct Executor<'a> {
+    job: &'a Job,
+    components: Components,
+    cluster: Box<dyn Cluster>,
+}
+
+impl Executor<'_> {
+    /// Runs the job's test with this `number`, which starts at 1.
+    fn run_test(&mut self, spec: &RunSpec, number: usize) -> anyhow::Result<Exit> {
+        let (info, seed) = (
+            self.cluster.info(),
+            spec.options().seed.unwrap_or_else(random_seed),
+        );
+        let mut effective = Effective::new(spec, seed, &info.capabilities, info.system.elr)?;
+        library::adopt(&mut effective, &info.system)?;
+        self.cluster.adapt(&mut effective)?;
+        if number > 1 {
+            effective.options.topic += &number.to_string();
+        }
+        let workload = self.components.take_workload(&effective, info)?;
+        let record = self.create_record(spec, seed)?;
+        write_test_files(Run::new(&effective, info, &record))?;
+
+        let outcome = self.record_history(&mut effective, &record, workload);
+        let saved = self.cluster.save_evidence(&effective, &record.dir);
+        // The check can take long, so nothing should still be running.
+        let stopped = (number == self.job.tests.len()).then(|| self.cluster.stop());
+
+        let run = Run::new(&effective, self.cluster.info(), &record);
+        let concluded = outcome.and_then(|outcome| {
+            // The cause of a failed run matters more than its missing evidence.
+            if outcome.failure.is_none() && !outcome.aborted {
+                saved?;
+            }
+            let checkers = std::mem::take(&mut self.components.checkers);
+            conclude(run, outcome, checkers, self.job.results.as_deref())
+        });
+        let exit = concluded.map_err(|error| report_failure(run, error))?;
+        stopped.transpose().map(|_| exit)
+    }
+
+    fn create_record(&self, spec: &RunSpec, seed: u64) -> anyhow::Result<RunRecord> {
+        let (out, name) = (
+            &spec.options().out,
+            self.components
+                .name
+                .unwrap_or(spec.options().workload.name()),
+        );
+        let (dir, started_utc) = RunDir::create(out, name, seed)
+            .with_context(|| format!("creating the run directory in {}", out.display()))?;
+        let replay = self
+            .job
+            .replay
+            .clone()
+            .unwrap_or_else(|| spec.given().replay_command(seed));
+        Ok(RunRecord {
+            dir,
+            started_utc,
+            name,
+            replay,
+        })
+    }
+
+    fn record_history(
+        &mut self,
+        effective: &mut Effective<'_>,
+        record: &RunRecord,
+        workload: WorkloadFactory,
+    ) -> anyhow::Result<RunOutcome> {
+        let start = Instant::now();
+        self.cluster.start(effective, &record.dir)?;
+        let run = Run::new(effective, self.cluster.info(), record);
+        // The cluster has now reported its configuration.
+        write_test_files(run)?;
+        let workload = workload(run)?;
+        let header = header(run, workload.session.as_ref());
+        let recorder =
+            Recorder::create(&record.dir.journal(), &header).context("opening the journal")?;
+        let execution = Execution {
+            workload,
+            recorder,
+            live: run
+                .options
+                .stop_on_violation
+                .then(|| LiveChecker::new(&header)),
+            nemeses: std::mem::take(&mut self.components.nemeses),
+            start,
+            watcher: &mut Progress::new(effective),
+        };
+        self.cluster.execute(effective, execution)
+    }
+}

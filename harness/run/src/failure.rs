@@ -1,0 +1,68 @@
+//! Reports a harness failure. The verdict is unknown and contains the cause, but no findings.
+
+use anyhow::Context;
+use plimsoll_checkers::history::History;
+use plimsoll_checkers::{check, evaluate};
+use plimsoll_engine::exit::{error_chain, is_interruption};
+use plimsoll_engine::journal::read_history;
+use plimsoll_engine::usage::UsageError;
+use plimsoll_report::RunReport;
+
+use crate::conclude::meta;
+use crate::context::Run;
+use crate::guarantees::guarantees;
+use crate::report_settings::{settings, settings_changed};
+
+/// Writes a report for the failed run, prints its path and returns `error` with added context.
+/// Usage errors and interruptions get no report.
+pub fn report_failure(run: Run<'_>, error: anyhow::Error) -> anyhow::Error {
+    if error.is::<UsageError>() || is_interruption(&error) {
+        return error;
+    }
+    let dir = run.record.dir.path().display();
+    let location = match report(run, &error_chain(&error)) {
+        Ok(()) => format!("{dir}/report.html"),
+        // Keep the original error. The run directory may still contain useful logs.
+        Err(_) => dir.to_string(),
+    };
+    say!("Report:  {location}");
+    error.context("the harness failed")
+}
+
+fn report(run: Run<'_>, reason: &str) -> anyhow::Result<()> {
+    let journal = run.record.dir.journal();
+    let has_journal = journal.exists();
+    let history = match has_journal {
+        true => read_history(&journal)?,
+        false => History::new(None, Vec::new())?,
+    };
+    let mut findings = check(&history);
+    findings
+        .harness_failure
+        .get_or_insert_with(|| reason.to_owned());
+    let mut verdict = evaluate(findings, &guarantees(run));
+    verdict.seed = Some(run.effective.seed);
+    let mut meta = meta(run, &history)?;
+    if history.header().is_none() {
+        // The run failed before the history's header was written.
+        meta.system.clear();
+        meta.replay = Some(run.record.replay.clone());
+        meta.settings = settings(run);
+        meta.changed = settings_changed(run);
+    }
+    RunReport::new(&history, verdict.into(), meta).write(run.record.dir.path())?;
+    if has_journal {
+        run.record
+            .dir
+            .compress_journal()
+            .context("compressing the journal")?;
+    }
+    run.record.dir.seal().context("writing the run's manifest")
+}
+
+/// Returns the message of a caught panic.
+pub fn panic_message(panic: &dyn std::any::Any) -> &str {
+    let text = panic.downcast_ref::<String>().map(String::as_str);
+    text.or(panic.downcast_ref::<&str>().copied())
+        .unwrap_or("no message")
+}

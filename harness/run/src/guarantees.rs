@@ -1,0 +1,63 @@
+//! Derives the guarantees of a log from the settings in force.
+
+use plimsoll_broker::core::metadata::Mode;
+use plimsoll_checkers::guarantees::{Acks, FaultClasses, Flush, Guarantees, Replication, Settings};
+use plimsoll_spec::options::{self, FlushPolicy};
+
+use crate::context::Run;
+
+/// Returns the guarantees of a log with these settings under the planned faults.
+pub fn guarantees(run: Run<'_>) -> Guarantees {
+    let options = run.options;
+    let settings = Settings {
+        acks: match options.acks {
+            options::Acks::None => Acks::None,
+            options::Acks::Leader => Acks::Leader,
+            options::Acks::All => Acks::All,
+        },
+        min_insync: options.min_insync(),
+        replication_factor: options.replication_factor,
+        unclean_elections: options.unclean_elections,
+        flush: match options.flush {
+            FlushPolicy::Never => Flush::Never,
+            FlushPolicy::Batch => Flush::Batch,
+        },
+        elr: run.effective.elr,
+        idempotent: options.idempotent,
+        retries: run.effective.retries(),
+        max_in_flight: run
+            .effective
+            .library_max_in_flight
+            .or(options.client_config.max_in_flight()),
+        mode: match options.mode.mode {
+            Mode::PrimarySync => Replication::PrimarySync,
+            Mode::PrimaryAsync => Replication::PrimaryAsync,
+            Mode::Raft => Replication::Raft,
+            Mode::Isr | Mode::Quorum => Replication::Isr,
+        },
+    };
+    let destroys_data = |synced| {
+        run.effective
+            .faults()
+            .any(|kind| kind.loses_records(synced))
+    };
+    let disk = destroys_data(options.flush == FlushPolicy::Batch);
+    // The client settings of a pipeline belong to its subject, not to the feeder.
+    let settings = match options.workload.is_pipeline() {
+        true => Settings {
+            acks: Acks::All,
+            idempotent: false,
+            retries: 0,
+            ..settings
+        },
+        false => settings,
+    };
+    let classes = FaultClasses {
+        process: run.effective.faults().any(|_| true)
+            || options.lost_nodes > 0
+            || run.cluster.capabilities.is_shared,
+        disk,
+        only_unsynced: disk && !destroys_data(true),
+    };
+    Guarantees::resolve(&settings, classes, options.strict)
+}

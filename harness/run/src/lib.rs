@@ -1,0 +1,36 @@
+//! Runs a [`RunSpec`](plimsoll_spec::RunSpec): opens its cluster, executes the workload under faults,
+//! checks the history and writes the reports.
+//!
+//! A [`Job`] runs in the calling process or in a [`Child`]. The [`simulated`] module runs a spec in
+//! memory, for searches.
+
+#[macro_use]
+extern crate plimsoll_report;
+
+mod child;
+mod components;
+mod conclude;
+mod context;
+mod execute;
+mod failure;
+mod guarantees;
+mod header;
+mod job;
+mod measure;
+mod progress;
+mod report_settings;
+mod resolved;
+mod result;
+mod schedule;
+pub mod simulated;
+mod streamed;
+mod wait;
+mod workloads;
+
+pub use child::Child;
+pub use components::{Components, LogTarget};
+pub use execute::{can_share_cluster, run, run_job_file};
+pub use job::{JOB_COMMAND, Job};
+pub use measure::ScenarioMeasures;
+pub use resolved::{ClusterFacts, ResolvedRun};
+pub use result::{Finished, RunResult};

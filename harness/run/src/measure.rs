@@ -1,0 +1,124 @@
+//! The measurements of a run that depend on the steps of its scenario.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers::history::{History, Op, OpType, Process};
+use plimsoll_checkers::{Latency, Totals, quantile, stalled_ns};
+use plimsoll_engine::session::Phase;
+use plimsoll_nemesis::schedule::script::Condition;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+const MS: u64 = 1_000_000;
+/// The part of the reference incident's warm-up that counts. A JVM is slow at first.
+const LATENCY_WINDOW_NS: u64 = 3000 * MS;
+
+/// What a scenario's faults cost. `None` means not measured.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ScenarioMeasures {
+    /// The latency of writes shortly before the first fault.
+    pub healthy_latency_ms: Latency,
+    /// How long consumers made no progress, on the worst partition.
+    pub consumer_downtime_ms: Option<u64>,
+    /// How long a step waited in vain for writes to resume during a fault.
+    pub writes_stalled_ms: Option<u64>,
+    /// The same for consumers.
+    pub consumers_stalled_ms: Option<u64>,
+    /// The time from the first fault until the cluster had recovered.
+    pub incident_ms: u64,
+}
+
+impl ScenarioMeasures {
+    pub(crate) fn new(history: &History, totals: &Totals, is_log: bool) -> Self {
+        Self {
+            healthy_latency_ms: healthy_latency(history),
+            consumer_downtime_ms: match is_log {
+                true => delivery_downtime_ms(history),
+                false => totals.reads_unavailable_ms,
+            },
+            writes_stalled_ms: stalled_ms(history, &Condition::Writes),
+            consumers_stalled_ms: stalled_ms(history, &Condition::Consumed),
+            incident_ms: incident_ms(history),
+        }
+    }
+}
+
+fn nemesis_ops<'h>(history: &'h History, name: &'h str) -> impl Iterator<Item = (&'h Op, Value)> {
+    let ops = history.ops().iter();
+    ops.filter(move |op| op.process == Process::Nemesis && op.f == name)
+        .map(|op| (op, op.value.to_json().into_owned()))
+}
+
+/// Returns the longest wait for `condition` that timed out during a fault. A timeout before the
+/// first fault shows that the subject never meets it, as with an application that does not commit.
+fn stalled_ms(history: &History, condition: &Condition) -> Option<u64> {
+    let (goal, mut has_fault, mut longest) = (condition.to_string(), false, None);
+    for (_, step) in nemesis_ops(history, "step") {
+        has_fault |= step.get("inject").is_some();
+        if step["waited_for"] == goal && step.get("timed_out").is_some() {
+            has_fault.then_some(())?;
+            longest = longest.max(step["waited_ms"].as_u64());
+        }
+    }
+    longest
+}
+
+fn first_fault_ns(history: &History) -> Option<u64> {
+    let (op, _) = nemesis_ops(history, "step").find(|(_, step)| step.get("inject").is_some())?;
+    Some(op.time)
+}
+
+fn phase_ns(history: &History, phase: Phase) -> Option<u64> {
+    let start = nemesis_ops(history, "phase").find(|(_, value)| value["name"] == phase.name());
+    Some(start.map(|(op, _)| op).or(history.ops().last())?.time)
+}
+
+/// Returns the time from the first fault until the cluster had recovered.
+fn incident_ms(history: &History) -> u64 {
+    let span = first_fault_ns(history).zip(phase_ns(history, Phase::FinalRead));
+    span.map_or(0, |(start_ns, end_ns)| end_ns.saturating_sub(start_ns) / MS)
+}
+
+/// Returns how long the consumers of a log received no new record, on the worst partition.
+///
+/// Successful fetches would not show that: they include empty ones from followers, which an
+/// ordinary consumer does not read from.
+fn delivery_downtime_ms(history: &History) -> Option<u64> {
+    let (start_ns, end_ns) = (first_fault_ns(history)?, phase_ns(history, Phase::Heal)?);
+    let mut partitions: BTreeMap<&str, (BTreeSet<i64>, Vec<u64>)> = BTreeMap::new();
+    let ops = history.ops().iter();
+    for op in ops.filter(|op| op.kind == OpType::Ok && op.time < end_ns) {
+        for (key, records) in op.value.polled().into_iter().flatten() {
+            let (seen, times_ns) = partitions.entry(key).or_default();
+            let known = seen.len();
+            seen.extend(records.iter().map(|(_, value)| value));
+            times_ns.extend((seen.len() > known).then_some(op.time));
+        }
+    }
+    let stalls = partitions
+        .values()
+        .filter_map(|(_, times_ns)| stalled_ns(times_ns, start_ns, end_ns));
+    stalls.max().map(|ns| ns / MS)
+}
+
+/// Returns the latency of the writes that were acknowledged shortly before the first fault.
+fn healthy_latency(history: &History) -> Latency {
+    let end_ns = first_fault_ns(history).unwrap_or(0);
+    let window = end_ns.saturating_sub(LATENCY_WINDOW_NS)..end_ns;
+    let mut latencies_ns = Vec::new();
+    for operation in history.operations().filter(|it| it.is_ok()) {
+        let invocation = operation.invocation;
+        let is_write = matches!(&*invocation.f, "send" | "write" | "cas" | "add");
+        let end = operation
+            .completion
+            .filter(|end| is_write && window.contains(&end.time));
+        latencies_ns.extend(end.map(|end| end.time.saturating_sub(invocation.time)));
+    }
+    latencies_ns.sort_unstable();
+    let at = |q| quantile(&latencies_ns, q).map(|ns| ns as f64 / MS as f64);
+    Latency {
+        p50: at(0.5),
+        p99: at(0.99),
+        max: at(1.0),
+    }
+}

@@ -1,0 +1,200 @@
+//! Formats the settings of a run for its report.
+
+use plimsoll_nemesis::faults::Plane;
+use plimsoll_spec::options::{Key, Options, Setting};
+use plimsoll_spec::scenario::Scenario;
+use plimsoll_systems::SystemChoice;
+use plimsoll_workloads::WorkloadChoice;
+
+use crate::context::Run;
+
+/// The label of each option that a report may list, in display order.
+const ROWS: [(&str, Key); 46] = [
+    ("nodes", Key::Nodes),
+    ("controllers", Key::Controllers),
+    ("mode", Key::Mode),
+    ("partitions", Key::Partitions),
+    ("replication factor", Key::ReplicationFactor),
+    ("acks", Key::Acks),
+    ("min.insync.replicas", Key::MinInsync),
+    ("unclean elections", Key::UncleanElections),
+    ("flush", Key::Flush),
+    ("replica.lag.time.max", Key::ReplicaLagTimeMax),
+    ("replica.lag.max.messages", Key::ReplicaLagMaxMessages),
+    ("session timeout", Key::BrokerSessionTimeout),
+    ("broker config", Key::BrokerConfig),
+    ("topic config", Key::TopicConfig),
+    ("client", Key::Client),
+    ("retries", Key::Retries),
+    ("idempotent", Key::Idempotent),
+    ("client config", Key::ClientConfig),
+    ("record size", Key::RecordSize),
+    ("keys", Key::Keys),
+    ("compression", Key::Compression),
+    ("eligible leader replicas", Key::Elr),
+    ("workload", Key::Workload),
+    ("reads", Key::Reads),
+    ("clients", Key::ClientPlacement),
+    ("concurrency", Key::Concurrency),
+    ("rate", Key::Rate),
+    ("faults", Key::Faults),
+    ("fault interval", Key::FaultInterval),
+    ("lost nodes", Key::LostNodes),
+    ("time limit", Key::TimeLimit),
+    ("bug", Key::Bug),
+    ("input", Key::Input),
+    ("app", Key::App),
+    ("expect", Key::Expect),
+    ("ordered", Key::Ordered),
+    ("record template", Key::RecordTemplate),
+    ("output id", Key::OutputId),
+    ("output command", Key::OutputCommand),
+    ("output", Key::Output),
+    ("commit", Key::Commit),
+    ("rebalance", Key::Rebalance),
+    ("static membership", Key::StaticMembership),
+    ("churn", Key::Churn),
+    ("txn faults", Key::TxnFaults),
+    ("after abort", Key::AfterAbort),
+];
+/// The settings that a shared cluster does not report, or does not have.
+#[rustfmt::skip]
+const UNKNOWN_IF_SHARED: [Key; 8] = [
+    Key::Controllers, Key::Mode, Key::ReplicaLagMaxMessages, Key::BrokerConfig, Key::Reads,
+    Key::ClientPlacement, Key::LostNodes, Key::Bug,
+];
+
+/// Returns the label and value of each setting, in display order.
+pub fn settings(run: Run<'_>) -> Vec<(String, String)> {
+    let shown = ROWS
+        .iter()
+        .filter_map(|(label, key)| Some((*label, current(run, *key)?)));
+    let last = [
+        ("network", run.cluster.network.to_owned()),
+        ("seed", run.effective.seed.to_string()),
+    ];
+    let rows = shown.chain(machine_rows(run)).chain(last);
+    rows.map(|(label, value)| (label.to_owned(), value))
+        .collect()
+}
+
+/// Returns the labels of the settings that differ from their defaults.
+pub fn settings_changed(run: Run<'_>) -> Vec<String> {
+    let defaults = Options::default();
+    let is_changed = |key: Key| match current(run, key) {
+        // The fault interval is irrelevant without random faults.
+        Some(text) if key == Key::FaultInterval && text == "none" => false,
+        Some(text) => value(run, &defaults, None, key) != Some(text),
+        None => false,
+    };
+    let changed = ROWS
+        .iter()
+        .filter(|(_, key)| is_changed(*key))
+        .map(|(label, _)| *label);
+    changed
+        .chain(machine_rows(run).map(|(label, _)| label))
+        .map(str::to_owned)
+        .collect()
+}
+
+fn current(run: Run<'_>, key: Key) -> Option<String> {
+    let applies = match run.options.system {
+        _ if key == Key::Workload => true,
+        SystemChoice::Custom => key.info().is_generic,
+        _ if run.cluster.capabilities.is_shared => !UNKNOWN_IF_SHARED.contains(&key),
+        _ => !run
+            .cluster
+            .system
+            .description
+            .unsupported
+            .contains_key(key.name()),
+    };
+    let text = value(run, run.options, run.spec.scenario(), key).filter(|_| applies)?;
+    Some(run.effective.display(key, text))
+}
+
+/// Returns the text of an option, or `None` if the workload does not have it.
+fn value(run: Run<'_>, options: &Options, scenario: Option<&Scenario>, key: Key) -> Option<String> {
+    let text = options.get(key).as_ref().map(Setting::text);
+    let or = |default: &str| text.clone().unwrap_or_else(|| default.to_owned());
+    Some(match key {
+        _ if !options.applies_to_workload(key) => return None,
+        Key::Controllers if options.controllers == 0 => "combined".to_owned(),
+        Key::MinInsync => options.min_insync().to_string(),
+        Key::ReplicaLagMaxMessages => or("off"),
+        Key::BrokerConfig => options.broker_config.to_string(),
+        Key::TopicConfig => options.topic_config.to_string(),
+        Key::ClientConfig => options.client_config.to_string(),
+        Key::Client => run
+            .cluster
+            .system
+            .library
+            .as_ref()
+            .map(|it| it.title.clone())
+            .or(text)?,
+        Key::Retries if options.client.is_library() => or("library default"),
+        Key::Retries => or("0"),
+        Key::RecordSize => text.map_or("minimal".to_owned(), |size| format!("{size} bytes")),
+        Key::Keys | Key::Bug => text
+            .filter(|it| it != "0")
+            .unwrap_or_else(|| "none".to_owned()),
+        Key::Elr => if run.effective.elr { "on" } else { "off" }.to_owned(),
+        Key::Workload if options.workload == WorkloadChoice::Custom => run.record.name.to_owned(),
+        Key::Rate => format!("{} ops/s", options.rate),
+        Key::Faults => scenario.map_or_else(
+            || faults(options),
+            |it| format!("from scenario {}", it.name),
+        ),
+        Key::FaultInterval if scenario.is_some() || options.faults.kinds.is_empty() => {
+            "none".to_owned()
+        }
+        Key::Input => options.topic.clone(),
+        Key::Output => options.output_topic()?,
+        _ => text?,
+    })
+}
+
+fn faults(options: &Options) -> String {
+    if options.faults.kinds.is_empty() {
+        return "none".to_owned();
+    }
+    let plane = match options.fault_plane.plane() {
+        Plane::All => String::new(),
+        plane => format!(", {} traffic only", plane.name()),
+    };
+    let trigger = if options.triggered_faults {
+        ", triggered by cluster events"
+    } else {
+        ""
+    };
+    format!(
+        "{} (target: {}{plane}){trigger}",
+        options.faults.join(", "),
+        options.fault_target.role()
+    )
+}
+
+/// Returns the rows for racks, storage and an upgrade, as far as the run has them.
+fn machine_rows(run: Run<'_>) -> impl Iterator<Item = (&'static str, String)> {
+    let nodes = run.cluster.layout.nodes.iter();
+    let racks = nodes.filter_map(|node| Some(format!("{} in {}", node.name, node.rack.as_ref()?)));
+    let racks = Some(Vec::from_iter(racks).join(", ")).filter(|racks| !racks.is_empty());
+    let torn = if run.options.torn_writes {
+        ", torn writes"
+    } else {
+        ""
+    };
+    let storage = format!("FUSE, writeback after {}{torn}", run.options.writeback_age);
+    let uses_fuse = run.cluster.capabilities.uses_fuse(&run.effective.faults());
+    let upgrade = run.cluster.system.upgrade.as_ref();
+    let rows = [
+        ("racks", racks),
+        ("storage", uses_fuse.then_some(storage)),
+        (
+            "upgrade to",
+            upgrade.map(|kafka| format!("Kafka {}", kafka.version)),
+        ),
+    ];
+    rows.into_iter()
+        .filter_map(|(label, value)| Some((label, value?)))
+}

@@ -1,0 +1,91 @@
+//! Values derived from the cluster's configuration. The options alone do not determine them, so
+//! `test.json` records them for `shrink`.
+
+use plimsoll_nemesis::schedule::PlannedFault;
+use serde::{Deserialize, Serialize};
+
+use crate::context::Run;
+use crate::schedule::schedule;
+use plimsoll_spec::options::{Acks, FlushPolicy};
+
+/// Bounds the size of `test.json` when the time limit is very long.
+const FAULTS_MAX: usize = 10_000;
+
+/// The effective parameters of a run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ResolvedRun {
+    /// Duration of the workload in milliseconds.
+    pub time_limit_ms: u64,
+    /// The settings that decide what a fault costs.
+    pub cluster: ClusterFacts,
+    /// The planned faults; `None` if there are too many to list.
+    pub faults: Option<Vec<PlannedFault>>,
+}
+
+/// The effective settings of a run's cluster, topic and producer.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterFacts {
+    /// Number of brokers.
+    pub brokers: u16,
+    /// Number of dedicated controllers.
+    pub controllers: u16,
+    /// Number of replicas per partition.
+    pub replication_factor: u16,
+    /// The topic's `min.insync.replicas`.
+    pub min_insync: u16,
+    /// Whether the producer waits for all in-sync replicas.
+    pub acks_all: bool,
+    /// Whether the producer is idempotent.
+    pub idempotent: bool,
+    /// The topic's `unclean.leader.election.enable`.
+    pub unclean_elections: bool,
+    /// Whether each batch is synced before it is acknowledged.
+    pub syncs_batches: bool,
+    /// Whether eligible leader replicas are enabled (KIP-966).
+    pub elr: bool,
+    /// Whether ZooKeeper stores the cluster's metadata.
+    pub uses_zookeeper: bool,
+    /// The time after which a silent broker is fenced, in milliseconds.
+    pub session_timeout_ms: u64,
+    /// `offsets.topic.replication.factor`, if the brokers report it.
+    pub offsets_replication_factor: Option<u16>,
+}
+
+impl ClusterFacts {
+    pub(crate) fn new(run: Run<'_>) -> Self {
+        let options = run.options;
+        Self {
+            brokers: options.nodes,
+            controllers: options.controllers,
+            replication_factor: options.replication_factor,
+            min_insync: options.min_insync(),
+            acks_all: options.acks == Acks::All || options.workload.is_pipeline(),
+            idempotent: options.idempotent,
+            unclean_elections: options.unclean_elections,
+            syncs_batches: options.flush == FlushPolicy::Batch,
+            elr: run.effective.elr,
+            uses_zookeeper: run.effective.uses_zookeeper(),
+            session_timeout_ms: options.session_timeout.ms,
+            offsets_replication_factor: run.effective.offsets_replication_factor(),
+        }
+    }
+}
+
+impl ResolvedRun {
+    pub(crate) fn new(run: Run<'_>) -> Self {
+        let options = run.options;
+        let mut schedule = schedule(run);
+        let next = || {
+            schedule
+                .next_fault()
+                .or_else(|| Some(schedule.next_instance_fault()?.planned))
+        };
+        let mut faults: Vec<PlannedFault> = std::iter::from_fn(next).take(FAULTS_MAX).collect();
+        faults.sort_by_key(|planned| planned.at_ms);
+        Self {
+            time_limit_ms: options.time_limit.ms,
+            cluster: ClusterFacts::new(run),
+            faults: (faults.len() < FAULTS_MAX).then_some(faults),
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! What a child run returns to its parent.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use plimsoll_checkers::StoredVerdict;
+use plimsoll_engine::exit::error_chain;
+use plimsoll_engine::usage::{Unsupported, UsageError};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::measure::ScenarioMeasures;
+use crate::resolved::ClusterFacts;
+
+/// How one test ended.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RunResult {
+    /// The test has a verdict.
+    Finished(Box<Finished>),
+    /// The cluster does not support the test's faults or workload, for this reason.
+    Unsupported(String),
+    /// The options are invalid, or the cluster contradicts them.
+    Usage(String),
+    /// The harness failed, or the child timed out or crashed.
+    Failed(String),
+}
+
+/// The results of a test that has a verdict.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Finished {
+    /// The contents of `verdict.json`.
+    pub verdict: serde_json::Value,
+    /// The run directory.
+    pub dir: PathBuf,
+    /// The system's name and version.
+    pub system: String,
+    /// The settings that were in force.
+    pub facts: ClusterFacts,
+    /// The settings that the run's report lists.
+    pub settings: BTreeMap<String, String>,
+    /// The prefix of Kafka's variables in each compose service that has any.
+    pub services: BTreeMap<String, String>,
+    /// Present if a scenario with steps ran.
+    pub scenario: Option<ScenarioMeasures>,
+}
+
+impl Finished {
+    /// Returns the verdict. `T` is the workload detail that the caller needs.
+    ///
+    /// # Errors
+    /// If the verdict does not have that detail.
+    pub fn verdict<T: Serialize + DeserializeOwned>(&self) -> Result<StoredVerdict<T>, String> {
+        StoredVerdict::deserialize(&self.verdict)
+            .map_err(|error| format!("cannot parse the verdict: {error}"))
+    }
+}
+
+impl RunResult {
+    /// Classifies the error of a test.
+    pub fn from_error(error: &anyhow::Error) -> Self {
+        let reason = error_chain(error);
+        if error.is::<Unsupported>() {
+            Self::Unsupported(reason)
+        } else if error.is::<UsageError>() {
+            Self::Usage(reason)
+        } else {
+            Self::Failed(reason)
+        }
+    }
+
+    /// Returns the results of a finished test.
+    ///
+    /// # Errors
+    /// The reason that there is no verdict.
+    pub fn finished(self) -> Result<Box<Finished>, String> {
+        match self {
+            Self::Finished(finished) => Ok(finished),
+            Self::Unsupported(reason) | Self::Usage(reason) | Self::Failed(reason) => Err(reason),
+        }
+    }
+
+    pub(crate) fn append_to(&self, file: &Path) -> anyhow::Result<()> {
+        let line = serde_json::to_string(self)? + "\n";
+        let opened = File::options().append(true).open(file);
+        opened
+            .and_then(|mut it| it.write_all(line.as_bytes()))
+            .with_context(|| format!("writing {}", file.display()))
+    }
+}

@@ -1,0 +1,240 @@
+//! Simulates runs in memory, for searches that would otherwise spend their time on files.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::AtomicBool;
+
+use anyhow::Context;
+use plimsoll_checkers::history::{Header, History, Op};
+use plimsoll_checkers::stores::{StoreOptions, StoreVerdict, check_store};
+use plimsoll_checkers::stream::LogStream;
+use plimsoll_checkers::{Detail, Totals, Validity, Verdict, check, evaluate};
+use plimsoll_clusters::{BoundWorkload, Cluster, Effective, Observer, ResolvedSystem, Simulator};
+use plimsoll_engine::journal::Digest;
+use plimsoll_engine::run_dir::RunDir;
+use plimsoll_engine::runner::HarnessError;
+use plimsoll_engine::runner::simulated::Journal;
+use plimsoll_nemesis::schedule::PlannedFault;
+use plimsoll_spec::RunSpec;
+
+use crate::context::{Run, RunRecord};
+use crate::failure::panic_message;
+use crate::guarantees::guarantees;
+use crate::header::header;
+use crate::schedule::schedule;
+use crate::workloads;
+
+/// The result of a simulation whose history is discarded.
+pub struct RunSummary {
+    /// Counts of acknowledged, lost and unverified writes.
+    pub totals: Totals,
+    /// Duration in nanoseconds of virtual time.
+    pub duration_ns: u64,
+    /// The verdict or harness failure.
+    pub outcome: Outcome,
+    /// A hash of the history, if one was requested.
+    pub digest: Option<u64>,
+}
+
+/// The verdict of a simulation, or the reason that it has none.
+pub enum Outcome {
+    /// No guarantee was violated.
+    Valid,
+    /// The run has violations with these anomaly names.
+    Invalid(Vec<&'static str>),
+    /// The run is inconclusive for this reason.
+    Unknown(String),
+    /// The harness failed or a broker panicked. In a simulation, this indicates a bug.
+    Failed(String),
+}
+
+/// One seed of a spec, ready to be simulated any number of times.
+pub struct Simulation<'a> {
+    simulator: Simulator,
+    effective: Effective<'a>,
+    record: RunRecord,
+}
+
+impl<'a> Simulation<'a> {
+    /// Prepares a simulation of `spec` with `seed`.
+    ///
+    /// # Errors
+    /// If the simulator does not support its faults.
+    pub fn new(spec: &'a RunSpec, system: &ResolvedSystem, seed: u64) -> anyhow::Result<Self> {
+        let simulator = Simulator::new(spec, system.clone());
+        let effective = Effective::new(spec, seed, &simulator.info().capabilities, system.elr)?;
+        let record = RunRecord {
+            dir: RunDir::placeholder(),
+            started_utc: String::new(),
+            name: spec.options().workload.name(),
+            replay: spec.given().replay_command(seed),
+        };
+        Ok(Self {
+            simulator,
+            effective,
+            record,
+        })
+    }
+
+    fn view(&self) -> Run<'_> {
+        Run::new(&self.effective, self.simulator.info(), &self.record)
+    }
+
+    /// Returns the faults that the run would inject.
+    pub fn fault_schedule(&self) -> Vec<PlannedFault> {
+        let mut schedule = schedule(self.view());
+        std::iter::from_fn(|| schedule.next_fault()).collect()
+    }
+
+    /// Returns the nodes, which are not started yet, for a caller that drives them itself.
+    ///
+    /// # Errors
+    /// If the broker rejects its settings.
+    pub fn nodes(&self) -> anyhow::Result<plimsoll_broker::simulation::Cluster> {
+        self.simulator.nodes(&self.effective)
+    }
+
+    /// Simulates the log workload, and returns its history and verdict.
+    ///
+    /// # Errors
+    /// A [`HarnessError`] if the run fails. Others if it cannot be set up or its history is malformed.
+    pub fn run_log(&self, canceled: &AtomicBool) -> anyhow::Result<(History, Verdict)> {
+        let (history, _) = self.record_history(Observer::until(canceled), &mut None)?;
+        let verdict = evaluate(check(&history), &guarantees(self.view()));
+        Ok((history, verdict))
+    }
+
+    /// Simulates a key-value workload, and returns its verdict.
+    ///
+    /// # Errors
+    /// The same as [`Self::run_log`].
+    pub fn run_key_value(&self, canceled: &AtomicBool) -> anyhow::Result<StoreVerdict> {
+        let (history, _) = self.record_history(Observer::until(canceled), &mut None)?;
+        Ok(check_store(&history, &StoreOptions::default())?)
+    }
+
+    /// Simulates and checks any workload. A panic or a harness failure becomes [`Outcome::Failed`].
+    ///
+    /// # Errors
+    /// If the run cannot be set up or its history is malformed.
+    pub fn summarize(
+        &self,
+        observer: Observer<'_>,
+        wants_digest: bool,
+    ) -> anyhow::Result<RunSummary> {
+        let mut digest = wants_digest.then(Digest::default);
+        let check = AssertUnwindSafe(|| match self.effective.options.workload.is_log() {
+            true => self.check_log(observer, &mut digest),
+            false => self.check_key_value(observer, &mut digest),
+        });
+        let failed = |reason| ((Outcome::Failed(reason), Totals::default()), 0);
+        let ((outcome, totals), duration_ns) = match catch_unwind(check) {
+            Ok(Ok(checked)) => checked,
+            Ok(Err(error)) => failed(error.downcast::<HarnessError>()?.0),
+            Err(panic) => failed(format!("it panicked: {}", panic_message(&*panic))),
+        };
+        Ok(RunSummary {
+            totals,
+            duration_ns,
+            outcome,
+            digest: digest.map(|it| it.with_seed(self.effective.seed)),
+        })
+    }
+
+    /// Checks the operations as they occur, and returns the run's duration with the result.
+    fn check_log(
+        &self,
+        observer: Observer<'_>,
+        digest: &mut Option<Digest>,
+    ) -> anyhow::Result<((Outcome, Totals), u64)> {
+        let (canceled, (workload, header)) = (observer.canceled, self.workload()?);
+        let mut journal = StreamingJournal {
+            stream: LogStream::new(Some(header)),
+            next_index: 0,
+            malformed: None,
+            digest: digest.take(),
+        };
+        let result = self
+            .simulator
+            .simulate(&self.effective, workload, &mut journal, observer)?;
+        *digest = journal.digest;
+        if let Some(reason) = result.failure.or(journal.malformed) {
+            return Err(HarnessError(reason).into());
+        }
+        let verdict = match journal.stream.finish().findings() {
+            Ok(findings) => evaluate(findings, &guarantees(self.view())),
+            // The streaming checker suspects an anomaly. Repeat the run for the full checker.
+            Err(_) => self.run_log(canceled)?.1,
+        };
+        Ok((summarize_verdict(verdict), result.lasted_ns))
+    }
+
+    /// Keeps the history in memory, because key-value workloads have no streaming checker.
+    fn check_key_value(
+        &self,
+        observer: Observer<'_>,
+        digest: &mut Option<Digest>,
+    ) -> anyhow::Result<((Outcome, Totals), u64)> {
+        let (history, duration_ns) = self.record_history(observer, digest)?;
+        Ok((
+            summarize_verdict(check_store(&history, &StoreOptions::default())?),
+            duration_ns,
+        ))
+    }
+
+    fn workload(&self) -> anyhow::Result<(BoundWorkload, Header)> {
+        let workload = workloads::bundled(self.view())?;
+        let header = header(self.view(), workload.session.as_ref());
+        Ok((workload, header))
+    }
+
+    /// Returns the history and the run's duration in nanoseconds.
+    fn record_history(
+        &self,
+        observer: Observer<'_>,
+        digest: &mut Option<Digest>,
+    ) -> anyhow::Result<(History, u64)> {
+        let ((workload, header), mut ops) = (self.workload()?, Vec::new());
+        let result = self
+            .simulator
+            .simulate(&self.effective, workload, &mut ops, observer)?;
+        if let Some(digest) = digest {
+            ops.iter().for_each(|op| digest.add(op));
+        }
+        if let Some(reason) = result.failure {
+            return Err(HarnessError(reason).into());
+        }
+        let history =
+            History::new(Some(header), ops).context("validating the simulated history")?;
+        Ok((history, result.lasted_ns))
+    }
+}
+
+/// A journal that feeds the streaming checker instead of a file.
+struct StreamingJournal {
+    stream: LogStream,
+    next_index: u64,
+    malformed: Option<String>,
+    digest: Option<Digest>,
+}
+
+impl Journal for StreamingJournal {
+    fn record(&mut self, op: &mut Op, now_ns: u64) {
+        (op.index, op.time) = (self.next_index, now_ns);
+        self.next_index += 1;
+        if let Some(digest) = &mut self.digest {
+            digest.add(op);
+        }
+        if self.malformed.is_none() {
+            self.malformed = self.stream.push(op).err().map(|error| error.to_string());
+        }
+    }
+}
+
+fn summarize_verdict<D: Detail<Name = &'static str>>(verdict: Verdict<D>) -> (Outcome, Totals) {
+    let outcome = match verdict.valid {
+        Validity::Valid => Outcome::Valid,
+        Validity::Invalid => Outcome::Invalid(verdict.violations),
+        Validity::Unknown => Outcome::Unknown(verdict.reason.unwrap_or_default()),
+    };
+    (outcome, verdict.totals)
+}

@@ -1,0 +1,94 @@
+//! Connects a workload to its client, its nodes and its fault schedule.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use plimsoll_clusters::BoundWorkload;
+use plimsoll_engine::runner::real::{ClientPool, role_monitor};
+use plimsoll_engine::session::{ClientPlan, Session, SessionSettings, plan_clients};
+use plimsoll_engine::tasks::{self, AsyncWorkload};
+use plimsoll_engine::{Client, Workload};
+use plimsoll_workloads::WorkloadChoice;
+
+use crate::context::Run;
+use crate::schedule::{schedule, settle_limit_ms};
+
+/// Binds a workload that sends requests. Systems other than Kafka are monitored through `client`.
+pub fn bind<W, C>(run: Run<'_>, workload: W, client: C) -> BoundWorkload
+where
+    W: Workload,
+    C: Client<Request = W::Request, Response = W::Response>,
+{
+    let (client, nodes, topic) = (
+        Arc::new(client),
+        &run.cluster.layout.nodes,
+        &run.options.topic,
+    );
+    let monitor = run.cluster.monitor(topic).unwrap_or_else(|| {
+        let brokers = nodes.iter().filter(|node| node.is_broker).cloned();
+        role_monitor(
+            Arc::clone(&client),
+            brokers.collect(),
+            run.cluster.client_port(),
+            topic.clone(),
+        )
+    });
+    BoundWorkload {
+        session: Box::new(Session::new(workload, session_settings(run), schedule(run))),
+        transport: Box::new(ClientPool::new(client, nodes.clone())),
+        monitor,
+        codec: None,
+    }
+}
+
+/// Binds a workload of tasks. Without a client to query roles, only Kafka nodes are monitored.
+pub fn bind_async(
+    run: Run<'_>,
+    workload: Rc<dyn AsyncWorkload>,
+    settings: SessionSettings,
+) -> BoundWorkload {
+    let (session, transport) = tasks::bind(workload, settings, schedule(run));
+    let monitor = run.cluster.monitor(&run.options.topic);
+    BoundWorkload {
+        session,
+        transport,
+        monitor: monitor.unwrap_or_else(|| Box::new(|_| {})),
+        codec: None,
+    }
+}
+
+/// Returns the settings that every workload shares.
+pub fn session_settings(run: Run<'_>) -> SessionSettings {
+    let options = run.options;
+    SessionSettings {
+        seed: run.effective.seed,
+        topic: options.topic.clone(),
+        partitions: if options.workload.uses_topics() {
+            i32::from(options.partitions)
+        } else {
+            1
+        },
+        nodes: run.cluster.layout.node_infos(),
+        clients: clients(run),
+        rate: options.rate,
+        time_limit_ms: options.time_limit.ms,
+        setup_limit_ms: run.cluster.system.description.start_limit.ms,
+        settle_limit_ms: settle_limit_ms(run),
+    }
+}
+
+pub fn clients(run: Run<'_>) -> Vec<ClientPlan> {
+    let options = run.options;
+    let mut clients = plan_clients(
+        usize::from(options.concurrency),
+        options.client_placement,
+        usize::from(options.nodes),
+    );
+    // A custom workload has no producers and consumers.
+    if matches!(options.workload, WorkloadChoice::Custom) {
+        for (client, number) in clients.iter_mut().zip(1..) {
+            client.name = format!("client-{number}");
+        }
+    }
+    clients
+}

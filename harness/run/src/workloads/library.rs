@@ -1,0 +1,131 @@
+//! Configures a client library, and adopts the defaults that it reports.
+
+use anyhow::Context;
+use plimsoll_clusters::{Effective, ResolvedSystem};
+use plimsoll_engine::session::{ClientPlan, Role};
+use plimsoll_engine::usage::unsupported;
+use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::{
+    Acks, Key, MAX_IN_FLIGHT, Options, producer_config, report_limit, security_settings,
+};
+use plimsoll_systems::client_library::AdapterProgram;
+use plimsoll_workloads::clients::library::{Hello, PROTOCOL};
+use plimsoll_workloads::group::GroupConfig;
+use plimsoll_workloads::transport::LibraryPlan;
+use plimsoll_workloads::{PipelineKind, WorkloadChoice};
+
+use crate::context::Run;
+
+/// A placeholder for `bootstrap.servers`, which libraries require.
+const NO_BROKER: &str = "127.0.0.1:1";
+
+/// Checks the options against a bundled library, and records the defaults that it reports.
+pub fn adopt(effective: &mut Effective<'_>, system: &ResolvedSystem) -> anyhow::Result<()> {
+    let options = &effective.options;
+    match (
+        options.workload,
+        options.client.bundled().and(system.library.as_ref()),
+    ) {
+        (WorkloadChoice::Log, Some(program)) => adopt_defaults(effective, program),
+        (WorkloadChoice::Pipeline(PipelineKind::Group), Some(program)) => {
+            check_consumer(options, program)
+        }
+        _ => Ok(()),
+    }
+}
+
+fn check_consumer(options: &Options, program: &AdapterProgram) -> anyhow::Result<()> {
+    let group = group_config(options);
+    let mut consumer = group.consumer_defaults("app-1");
+    consumer.extend(group.overrides.clone());
+    consumer.insert("bootstrap.servers".to_owned(), NO_BROKER.to_string());
+    let hello = Hello {
+        plimsoll_producer: PROTOCOL,
+        consumer,
+        ..Hello::default()
+    };
+    let ready = program.describe(&hello, &options.client_config.secrets())?;
+    ready.require(&group.features()).map_err(unsupported)
+}
+
+/// Guarantees must follow the library's defaults rather than those of the raw client.
+fn adopt_defaults(effective: &mut Effective<'_>, program: &AdapterProgram) -> anyhow::Result<()> {
+    let options = &mut effective.options;
+    let ready = program.describe(
+        &chosen_settings(effective.spec),
+        &options.client_config.secrets(),
+    )?;
+    let reported = |name: &str| {
+        ready
+            .settings
+            .get(name)
+            .with_context(|| format!("{} did not report {name}", ready.name))
+    };
+    options.acks = Acks::parse_with_alias(reported("acks")?).map_err(anyhow::Error::msg)?;
+    options.idempotent = reported("enable.idempotence")?.parse()?;
+    effective.library_retries = Some(reported("retries")?.parse()?);
+    let max_in_flight = ready.settings.get(MAX_IN_FLIGHT);
+    effective.library_max_in_flight = max_in_flight.and_then(|limit| limit.parse().ok());
+    Ok(plimsoll_spec::conflict(options)?)
+}
+
+/// Returns a handshake that omits `acks` and `enable.idempotence` unless the user chose them.
+fn chosen_settings(spec: &RunSpec) -> Hello {
+    let options = spec.options();
+    let mut settings = producer_config(options, NO_BROKER);
+    for (option, name) in [(Key::Acks, "acks"), (Key::Idempotent, "enable.idempotence")] {
+        let is_chosen = spec.is_set(option) || options.client_config.settings().contains_key(name);
+        // Idempotence implies acks=all.
+        if !is_chosen && !options.idempotent {
+            settings.remove(name);
+        }
+    }
+    Hello {
+        plimsoll_producer: PROTOCOL,
+        config: settings,
+        ..Hello::default()
+    }
+}
+
+pub fn group_config(options: &Options) -> GroupConfig {
+    GroupConfig {
+        // The topic is new, so this group has no offsets from an earlier run.
+        id: format!("plimsoll-{}", options.topic),
+        commit: options.commit,
+        rebalance: options.rebalance,
+        static_membership: options.static_membership,
+        churn: options.churn,
+        churn_interval_ms: options.fault_interval.ms * u64::from(options.app_instances),
+        overrides: options.client_config.consumer_settings(),
+    }
+}
+
+/// Returns how to run the client library for `clients`, or `None` for the raw client.
+pub fn library_plan(run: Run<'_>, clients: &[ClientPlan]) -> Option<LibraryPlan> {
+    let library = run.cluster.system.library.as_ref()?;
+    let options = run.options;
+    let workers = clients.iter().enumerate();
+    let producers = workers.filter(|(_, client)| client.role == Role::Producer);
+    let mut config = producer_config(options, &run.cluster.bootstrap_servers());
+    let security = run.cluster.security();
+    // A library that cannot use these settings was refused before the run began.
+    config.extend(security_settings(&options.client, &security).unwrap_or_default());
+    let mut secrets = security.secrets();
+    secrets.extend(options.client_config.secrets());
+    Some(LibraryPlan {
+        command: library.command.clone(),
+        hello: Hello {
+            plimsoll_producer: PROTOCOL,
+            topic: options.topic.clone(),
+            config,
+            ..Hello::default()
+        },
+        format: run.effective.record_format(),
+        report_limit: report_limit(options),
+        cancel_after_ms: options.client_config.cancel_after_ms(),
+        secrets,
+        one_attempt: run.effective.retries() == 0,
+        logs: run.record.dir.path().join("clients"),
+        clients: producers.map(|(client, _)| client).collect(),
+    })
+}

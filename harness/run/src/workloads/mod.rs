@@ -1,0 +1,73 @@
+//! Builds the bundled workloads together with their clients.
+
+mod binding;
+mod key_value;
+pub mod library;
+mod pipeline;
+
+use plimsoll_clusters::BoundWorkload;
+use plimsoll_systems::State;
+use plimsoll_workloads::WorkloadChoice;
+use plimsoll_workloads::log::{LogConfig, LogWorkload, SendMode, SendPolicy};
+use plimsoll_workloads::simulated::KafkaCodec;
+use plimsoll_workloads::transport::{KafkaClient, LogTransport};
+
+pub use self::binding::{bind, bind_async, clients, session_settings};
+use crate::context::Run;
+
+/// Builds the workload that `--workload` selects.
+pub fn bundled(run: Run<'_>) -> anyhow::Result<BoundWorkload> {
+    let codec = KafkaCodec::new(&run.options.topic).map_err(anyhow::Error::msg)?;
+    match run.options.workload {
+        WorkloadChoice::Log => Ok(kafka_log(run, codec)),
+        WorkloadChoice::Pipeline(kind) => pipeline::workload(run, kind),
+        WorkloadChoice::KeyValue(kind) => Ok(key_value::workload(run, kind, codec)),
+        WorkloadChoice::Custom => anyhow::bail!("a custom workload is not bundled"),
+    }
+}
+
+/// Returns the log workload, which runs on any client for its requests.
+pub fn log(run: Run<'_>) -> LogWorkload {
+    let workload = LogWorkload::new(log_config(run), &session_settings(run));
+    match run.cluster.capabilities.is_shared {
+        true => workload.on_external_cluster(),
+        false => workload,
+    }
+}
+
+fn kafka_log(run: Run<'_>, codec: KafkaCodec) -> BoundWorkload {
+    let (topic, clients) = (&run.options.topic, clients(run));
+    let client = run.cluster.kafka_client(topic);
+    let mut transport = LogTransport::new(client.clone(), library::library_plan(run, &clients));
+    if let Some(proxy) = &run.cluster.proxy {
+        let proxied = KafkaClient::new(proxy.layout(), proxy.port(), topic);
+        transport = transport.with_workers(proxied, clients.len());
+    }
+    BoundWorkload {
+        transport: Box::new(transport),
+        codec: Some(Box::new(codec)),
+        ..bind(run, log(run), client)
+    }
+}
+
+fn log_config(run: Run<'_>) -> LogConfig {
+    let options = run.options;
+    LogConfig {
+        topic: run.effective.topic(),
+        topic_exists: run.effective.topic_created,
+        starts_settled: run.cluster.system.description.state == State::Protocol,
+        send: SendPolicy {
+            mode: match run.cluster.system.library {
+                None => SendMode::Direct,
+                Some(_) => SendMode::Library {
+                    may_resend: run.effective.retries() > 0,
+                },
+            },
+            acks: options.acks.wire(),
+            retries: run.effective.retries(),
+            idempotent: options.idempotent,
+            request_timeout_ms: options.client_config.request_timeout_ms(),
+            format: run.effective.record_format(),
+        },
+    }
+}

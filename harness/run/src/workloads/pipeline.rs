@@ -1,0 +1,75 @@
+//! Builds the `app`, `group` and `txn` workloads.
+
+use std::rc::Rc;
+
+use anyhow::Context;
+use plimsoll_clusters::BoundWorkload;
+use plimsoll_workloads::PipelineKind;
+use plimsoll_workloads::app::App;
+use plimsoll_workloads::group::GroupSubject;
+use plimsoll_workloads::member::{MemberConfig, Supervisor};
+use plimsoll_workloads::pipeline::{PipelineConfig, PipelineWorkload, Subject};
+use plimsoll_workloads::txn::{TxnConfig, TxnSubject};
+
+use super::binding::{bind_async, session_settings};
+use super::library::{group_config, library_plan};
+use crate::context::Run;
+
+/// Setup has its own limits with specific errors, so the session's limit is only a backstop.
+const SETUP_MARGIN_MS: u64 = 600_000;
+
+pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkload> {
+    let mut settings = session_settings(run);
+    let config = PipelineConfig {
+        kind,
+        input: run.effective.topic(),
+        output: run.effective.output.clone(),
+        bootstrap: run.cluster.bootstrap_servers(),
+        format: run.effective.record_format(),
+        start_limit_ms: settings.setup_limit_ms,
+    };
+    settings.setup_limit_ms += settings.settle_limit_ms + SETUP_MARGIN_MS;
+    let subject: Rc<dyn Subject> = match kind {
+        PipelineKind::App => Rc::new(App::new(run.options.app_config())),
+        PipelineKind::Group => Rc::new(GroupSubject {
+            config: group_config(run.options),
+            supervisor: members(run)?,
+        }),
+        PipelineKind::Txn => Rc::new(transactions(run)?),
+    };
+    let workload = PipelineWorkload {
+        config: Rc::new(config),
+        subject,
+        instances: run.cluster.instances.clone(),
+        client: run.cluster.kafka_client(&run.options.topic),
+    };
+    Ok(bind_async(run, Rc::new(workload), settings))
+}
+
+fn transactions(run: Run<'_>) -> anyhow::Result<TxnSubject> {
+    let options = run.options;
+    let config = TxnConfig {
+        id: format!("plimsoll-{}", options.topic),
+        faults: options.txn_faults,
+        after_abort: options.after_abort,
+        direct_bootstrap: run.cluster.direct_bootstrap_servers(),
+        producer: options.client_config.producer_settings(),
+        consumer: options.client_config.consumer_settings(),
+    };
+    let library = library_plan(run, &[]).context("this workload requires a client library")?;
+    Ok(TxnSubject::new(config, members(run)?, library))
+}
+
+/// Returns a supervisor that runs the adapter of `--client` in each instance.
+fn members(run: Run<'_>) -> anyhow::Result<Supervisor> {
+    let library = run.cluster.system.library.as_ref();
+    let command = library.and_then(|library| library.command.split_first());
+    let (program, args) = command.context("this workload requires a client library")?;
+    let settings = &run.options.client_config;
+    Ok(Supervisor::new(MemberConfig {
+        program: program.clone(),
+        args: args.to_vec(),
+        producer: settings.producer_settings(),
+        consumer: settings.consumer_settings(),
+    }))
+}

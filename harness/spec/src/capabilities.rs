@@ -1,0 +1,91 @@
+//! What a cluster supports. Other crates consult this instead of asking which kind it is.
+
+use plimsoll_engine::usage::unsupported;
+use plimsoll_nemesis::faults::FaultKind;
+
+use crate::options::{Key, Options, Overrides};
+use crate::planned_faults::PlannedFaults;
+use crate::run_spec::RunSpec;
+
+type FaultFilter = fn(FaultKind) -> bool;
+
+/// The faults, operations and options that a cluster supports, and the properties that decide how a
+/// run treats it.
+#[derive(Clone, Debug)]
+pub struct Capabilities {
+    /// The cluster as messages name it, such as `a compose cluster`.
+    pub name: &'static str,
+    /// Replaces the declared defaults of options.
+    pub defaults: Overrides,
+    /// Whether the nodes and their settings are discovered rather than chosen.
+    pub is_discovered: bool,
+    /// Whether the cluster has other users, so that it also changes without an injected fault.
+    pub is_shared: bool,
+    /// Whether the run takes place in virtual time, and so must be deterministic.
+    pub has_virtual_time: bool,
+    /// Whether network faults can separate a client instance from the brokers.
+    pub isolates_instances: bool,
+    /// Selects the faults for which the nodes' data must be on the fault-injecting file system.
+    pub needs_fuse: FaultFilter,
+    refused_faults: Vec<(FaultFilter, String)>,
+    pub(crate) refused_options: Vec<(Key, &'static str)>,
+}
+
+impl Capabilities {
+    /// Returns the capabilities of a cluster that supports everything.
+    pub fn new(name: &'static str) -> Self {
+        Self {
+            name,
+            defaults: Overrides::default(),
+            is_discovered: false,
+            is_shared: false,
+            has_virtual_time: false,
+            isolates_instances: true,
+            needs_fuse: FaultKind::needs_fuse,
+            refused_faults: Vec::new(),
+            refused_options: Vec::new(),
+        }
+    }
+
+    /// Declares that the selected faults or operations do not work. `reason` should say what to do.
+    pub fn refuse_faults(&mut self, filter: FaultFilter, reason: impl Into<String>) {
+        self.refused_faults.push((filter, reason.into()));
+    }
+
+    /// Declares that these options must keep their defaults.
+    pub fn refuse_options(&mut self, keys: &[Key], reason: &'static str) {
+        self.refused_options
+            .extend(keys.iter().map(|key| (*key, reason)));
+    }
+
+    /// Returns whether the nodes' data is on the fault-injecting file system in a run with `faults`.
+    pub fn uses_fuse(&self, faults: &PlannedFaults) -> bool {
+        faults.any(self.needs_fuse)
+    }
+
+    /// Returns the options of `spec` without the default faults that the cluster does not support,
+    /// and a sentence about each omission.
+    ///
+    /// # Errors
+    /// [`Unsupported`](plimsoll_engine::usage::Unsupported) if such a fault was requested.
+    pub fn restrict(&self, spec: &RunSpec) -> anyhow::Result<(Options, Vec<String>)> {
+        let (mut options, mut notes) = (spec.options().clone(), Vec::new());
+        let is_requested = spec.scenario().is_some() || spec.is_set(Key::Faults);
+        for (filter, reason) in &self.refused_faults {
+            if options.lost_nodes > 0 && filter(FaultKind::Kill) {
+                return Err(unsupported(format!(
+                    "cannot kill a node for good: {reason}"
+                )));
+            }
+            match PlannedFaults::new(&options, spec.scenario()).find(filter) {
+                Some(name) if is_requested => {
+                    return Err(unsupported(format!("cannot inject {name}: {reason}")));
+                }
+                Some(name) => notes.push(format!("this run has no {name} faults: {reason}")),
+                None => {}
+            }
+            options.faults.kinds.retain(|kind| !filter(*kind));
+        }
+        Ok((options, notes))
+    }
+}

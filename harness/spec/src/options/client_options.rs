@@ -1,0 +1,173 @@
+//! Validates client settings and merges them into the options that the guarantees are derived from.
+
+use std::cmp::Ordering;
+
+use plimsoll_systems::client_library::{ClientChoice, Library};
+use plimsoll_workloads::WorkloadChoice;
+
+use super::choices::Acks;
+use super::client_config::ClientConfig;
+use super::client_config::names::{self, MAX_IN_FLIGHT};
+use super::config_names::suggestion;
+use super::declarations::{Key, Options};
+use super::overrides::Overrides;
+
+/// Settings that also have an option: (setting, option).
+const OPTIONS: [(&str, Key); 4] = [
+    ("acks", Key::Acks),
+    ("enable.idempotence", Key::Idempotent),
+    ("retries", Key::Retries),
+    ("compression.type", Key::Compression),
+];
+/// Brokers remember the last five batches of each producer.
+const IDEMPOTENT_IN_FLIGHT_MAX: u32 = 5;
+
+impl Options {
+    /// Loads `--client-config` and applies it to the equivalent options.
+    ///
+    /// An option that is `given` by the user ranks above one that is only `explicit`.
+    ///
+    /// # Errors
+    /// If a setting is unknown or invalid, or contradicts an option of the same precedence.
+    pub(crate) fn apply_client_config(
+        &mut self,
+        given: &Overrides,
+        explicit: &Overrides,
+    ) -> Result<(), String> {
+        let precedence = |key| (given.contains(key), explicit.contains(key));
+        self.client_config.load()?;
+        self.check_client_names()?;
+        for (name, option) in OPTIONS {
+            let Some(value) = self.client_config.settings.get(name).cloned() else {
+                continue;
+            };
+            let rank = precedence(option).cmp(&precedence(Key::ClientConfig));
+            // As in Kafka's tools, an option overrides a file.
+            if rank == Ordering::Greater || rank.is_eq() && self.client_config.is_from_file {
+                self.client_config.settings.remove(name);
+                continue;
+            }
+            let changed = self.set_option(option, &value.to_lowercase());
+            let changed = changed.map_err(|expected| format!("{name} must be {expected}"))?;
+            if changed && rank == Ordering::Equal {
+                return Err(format!(
+                    "{name}={value} conflicts with {option}; remove one of them"
+                ));
+            }
+        }
+        self.client_config.check_numbers()?;
+        self.check_client_limits()
+    }
+
+    /// Returns whether the option changed, or what its value should have been.
+    fn set_option(&mut self, option: Key, value: &str) -> Result<bool, &'static str> {
+        fn set<T: Copy + PartialEq>(slot: &mut T, value: Option<T>) -> Option<bool> {
+            value.map(|value| std::mem::replace(slot, value) != value)
+        }
+        match option {
+            Key::Acks => {
+                set(&mut self.acks, Acks::parse_with_alias(value).ok()).ok_or("0, 1, -1 or all")
+            }
+            Key::Idempotent => set(&mut self.idempotent, value.parse().ok()).ok_or("true or false"),
+            Key::Retries => set(&mut self.retries, value.parse().ok().map(Some)).ok_or("0 or more"),
+            _ => set(&mut self.compression, value.parse().ok())
+                .ok_or("none, gzip, snappy, lz4 or zstd"),
+        }
+    }
+
+    fn check_client_names(&self) -> Result<(), String> {
+        let config = &self.client_config;
+        let mut given = config.settings.keys().chain(&config.ignored);
+        if let Some(name) = given.find(|name| !config.is_from_file && names::is_secret(name)) {
+            return Err(format!(
+                "{name} looks like a secret, and reports include the command line; put it in a .properties file"
+            ));
+        }
+        for name in config.settings.keys() {
+            self.check_applies_to_workload(name)?;
+        }
+        // The raw client has no plugins, so it would ignore an unknown setting.
+        if self.allow_unknown_config && self.client.is_library() {
+            return Ok(());
+        }
+        let is_unused =
+            |name| self.workload == WorkloadChoice::Log && names::is_consumer_only(name);
+        let is_unknown = |name: &&String| names::known(&self.client).all(|known| known != *name);
+        let mut used = config.settings.keys().filter(|name| !is_unused(name));
+        let unknown = used.find(is_unknown);
+        unknown.map_or(Ok(()), |name| Err(unknown_setting(name, &self.client)))
+    }
+
+    fn check_applies_to_workload(&self, name: &str) -> Result<(), String> {
+        let is_log = self.workload == WorkloadChoice::Log;
+        let reason = match name {
+            "transactional.id" if is_log => "the log workload does not use transactions",
+            // One file often configures both kinds of client.
+            _ if is_log && names::is_consumer_only(name) && !self.client_config.is_from_file => {
+                "the log workload uses only the library's producer"
+            }
+            "transactional.id" | "group.id" | "group.instance.id" => {
+                "plimsoll chooses the IDs of its clients"
+            }
+            names::CANCEL_AFTER if !is_log => "only the log workload cancels sends",
+            _ => return Ok(()),
+        };
+        Err(format!("{reason}; remove {name}"))
+    }
+
+    fn check_client_limits(&self) -> Result<(), String> {
+        let config = &self.client_config;
+        let in_flight = config.max_in_flight().unwrap_or(1);
+        if in_flight > 1 && !self.client.is_library() {
+            return Err(format!(
+                "the raw client has one request in flight; use --client java for {MAX_IN_FLIGHT}={in_flight}"
+            ));
+        }
+        if self.idempotent && in_flight > IDEMPOTENT_IN_FLIGHT_MAX {
+            return Err(format!(
+                "idempotence requires {MAX_IN_FLIGHT} of {IDEMPOTENT_IN_FLIGHT_MAX} or less"
+            ));
+        }
+        let attempt_ms = config.request_timeout_ms() + config.linger_ms();
+        if self.client.bundled() == Some(Library::Java) && config.delivery_timeout_ms() < attempt_ms
+        {
+            return Err(format!(
+                "delivery.timeout.ms must be at least linger.ms + request.timeout.ms ({attempt_ms})"
+            ));
+        }
+        Ok(())
+    }
+}
+
+impl ClientConfig {
+    /// Checks the numbers that the harness itself relies on. The library checks the others.
+    fn check_numbers(&self) -> Result<(), String> {
+        for name in [MAX_IN_FLIGHT, "request.timeout.ms", "delivery.timeout.ms"] {
+            let is_positive = |value: &String| value.parse().is_ok_and(|number: i32| number > 0);
+            if !self.settings.get(name).is_none_or(is_positive) {
+                return Err(format!("{name} must be a number from 1 to {}", i32::MAX));
+            }
+        }
+        for name in ["linger.ms", "max.block.ms", names::CANCEL_AFTER] {
+            if self.settings.contains_key(name) && self.millis(name).is_none() {
+                return Err(format!("{name} must be a number of milliseconds"));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn unknown_setting(name: &str, client: &ClientChoice) -> String {
+    let suggestion = match names::is_standard(name) {
+        true => String::new(),
+        false => suggestion(name, names::known(client)),
+    };
+    let advice = match client {
+        ClientChoice::Raw => "other settings need a client library, such as --client java",
+        ClientChoice::Library(Library::FranzGo | Library::Sarama | Library::KafkaJs, _) => {
+            "docs/reference/clients.md lists its settings"
+        }
+        _ => "for a plugin's setting, add --set allow-unknown-config=true",
+    };
+    format!("--client {client} does not recognize {name}{suggestion}; {advice}")
+}

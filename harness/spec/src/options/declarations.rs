@@ -1,0 +1,374 @@
+//! Declares every test option.
+
+use std::fmt;
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use plimsoll_checkers::history::member::{CommitMode, RebalanceProtocol};
+use plimsoll_checkers::pipeline::Delivery;
+use plimsoll_engine::duration::{Duration, parse_duration};
+use plimsoll_engine::forward::Forwards;
+use plimsoll_engine::session::Placement;
+
+use plimsoll_systems::client_library::ClientChoice;
+use plimsoll_systems::{BrokerConfig, SystemChoice};
+use plimsoll_workloads::WorkloadChoice;
+use plimsoll_workloads::app::{OutputId, RecordTemplate};
+use plimsoll_workloads::clients::Compression;
+use plimsoll_workloads::clients::registers::Reads;
+use plimsoll_workloads::group::Churn;
+use plimsoll_workloads::transport::Bootstrap;
+use plimsoll_workloads::txn::{AfterAbort, TxnFaults};
+use serde::{Deserialize, Serialize};
+
+use super::choices::{Acks, FabricChoice, Firewall, FlushPolicy, Format, Isolation};
+use super::client_config::ClientConfig;
+use super::config_names::suggestion;
+use super::faults::{FaultPlane, FaultSet, Target, parse_faults};
+use super::metadata::{OptionInfo, declare_options, switch, value};
+use super::mode::ModeChoice;
+use super::parse::{self, boolean, number};
+use super::value::OptionValue;
+
+declare_options! {
+    "Cluster" {
+        /// System under test, such as builtin, kafka or compose:FILE.yml. Also accepts
+        /// kafka:VERSION, kafka-zookeeper:VERSION, nats, nats:VERSION, a system description
+        /// FILE.toml, or a bundled key-value store such as etcd, redis, zookeeper, cassandra or postgresql
+        System system: SystemChoice = "builtin" => "system", SystemChoice::parse, value("SYSTEM").common();
+        /// Number of nodes. Dedicated controllers are not counted
+        Nodes nodes: u16 = "3" => "nodes", number::<u16>(1..=50), value("N").common().generic();
+        /// Number of dedicated controllers. With 0, the brokers are also controllers
+        Controllers controllers: u16 = "0" => "controllers", number::<u16>(0..=9), value("N");
+        /// Spread the nodes over this many racks, named r1, r2 and so on. Sets broker.rack
+        Racks racks: u16 => "racks", number::<u16>(1..=50), value("N").generic();
+        /// Run nodes in rootless namespaces (the lab), or as plain processes, which support no
+        /// network faults
+        Isolation isolation: Isolation = "namespaces"
+            => "isolation", Isolation::from_str,
+            value("KIND").one_of(Isolation::NAMES).generic().tuning();
+        /// Lab network: a kernel bridge or a user-space switch. The switch needs no external
+        /// program or kernel module
+        Fabric fabric: FabricChoice = "auto"
+            => "fabric", FabricChoice::from_str, value("KIND").one_of(FabricChoice::NAMES).generic().tuning();
+        /// Use this unpacked Kafka distribution instead of downloading one with Maven
+        KafkaHome kafka_home: PathBuf => "kafka-home", parse::path, value("DIR").tuning();
+        /// Kafka version that a scenario's upgrade steps install. Defaults to that of --system kafka
+        UpgradeTo upgrade_to: String => "upgrade-to", parse::kafka_version, value("VERSION").tuning();
+        /// Compose files to apply on top of the one in --system, as with `docker compose -f`
+        ComposeOverride compose_override: String => "compose-override", parse::command, value("FILE,...");
+        /// Enable known bugs in the built-in broker. `plimsoll zoo` lists them
+        Bug bug: String => "bug", parse::bugs, value("NAME,...");
+    }
+    "Existing cluster" {
+        /// Brokers of the running cluster
+        BootstrapServer bootstrap_server: Bootstrap
+            => "bootstrap-server", Bootstrap::parse, value("HOST:PORT,...").common();
+        /// Client properties with the TLS and SASL settings of the cluster, as in Kafka's tools
+        CommandConfig command_config: PathBuf => "command-config", parse::path, value("FILE");
+        /// Keep the run's topic instead of deleting it
+        KeepTopic keep_topic: bool = "false" => "keep-topic", boolean, switch();
+        /// Inject faults into the existing cluster by running the commands in this TOML file
+        FaultCommands fault_commands: PathBuf => "fault-commands", parse::path, value("FILE");
+        /// Check --fault-commands against the cluster and print the commands, but change nothing
+        DryRun dry_run: bool = "false" => "dry-run", boolean, switch();
+    }
+    "Replication" {
+        /// The producer's acks setting
+        Acks acks: Acks = "all"
+            => "acks", Acks::parse_with_alias, value("ACKS").one_of(Acks::NAMES).common();
+        /// The topic's min.insync.replicas. Defaults to the cluster's setting, or to 2 in a cluster
+        /// that plimsoll configures
+        MinInsync min_insync: u16 => "min-insync", number(1..=u16::MAX), value("N").common();
+        /// Number of replicas per partition
+        ReplicationFactor replication_factor: u16 = "3"
+            => "replication-factor", number(1..=u16::MAX), value("N").common();
+        /// Replication mode of the built-in broker: isr, primary-sync, primary-async, raft,
+        /// raft:lease or quorum. Quorum mode requires a key-value workload and takes parameters, as
+        /// in quorum:W=2,R=2,sloppy,last-write-wins
+        Mode mode: ModeChoice = "isr" => "mode", ModeChoice::parse, value("MODE");
+        /// Number of topic partitions
+        Partitions partitions: u16 = "4" => "partitions", number::<u16>(1..=1000), value("N");
+        /// Default to the brokers' default.replication.factor and num.partitions
+        ClusterDefaults cluster_defaults: bool = "false" => "cluster-defaults", boolean, switch().tuning();
+        /// Name of the topic, which must not exist yet
+        Topic topic: String = "log" => "topic", parse::topic, value("NAME").tuning();
+        /// Allow out-of-sync replicas to become leader. Sets unclean.leader.election.enable
+        UncleanElections unclean_elections: bool = "false" => "unclean-elections", boolean, switch().common();
+        /// Sync each batch to disk before acknowledging it, or leave syncing to the OS
+        Flush flush: FlushPolicy = "never"
+            => "flush", FlushPolicy::from_str, value("POLICY").one_of(FlushPolicy::NAMES);
+        /// replica.lag.time.max.ms for a cluster that plimsoll configures
+        ReplicaLagTimeMax replica_lag_time_max: Duration = "2s"
+            => "replica-lag-time-max", parse_duration, value("TIME").tuning();
+        /// replica.lag.max.messages, which Kafka removed in 0.9. Built-in broker only
+        ReplicaLagMaxMessages replica_lag_max_messages: u32
+            => "replica-lag-max-messages", number(1..=u32::MAX), value("N").tuning();
+        /// broker.session.timeout.ms for a cluster that plimsoll configures. For other systems, the
+        /// time that they take to detect a failed node
+        BrokerSessionTimeout session_timeout: Duration = "1500ms"
+            => "broker-session-timeout", parse_duration, value("TIME").generic().tuning();
+        /// Additional broker settings, as `NAME=VALUE,NAME=[A,B]`
+        BrokerConfig broker_config: BrokerConfig = "" => "broker-config", BrokerConfig::parse, value("PAIRS");
+        /// Topic settings, such as `retention.ms=4000,cleanup.policy=[compact,delete]`
+        TopicConfig topic_config: BrokerConfig = "" => "topic-config", BrokerConfig::parse, value("PAIRS");
+        /// Accept unrecognized broker, topic and client settings, such as those of plugins
+        AllowUnknownConfig allow_unknown_config: bool = "false"
+            => "allow-unknown-config", boolean, switch().tuning();
+        /// Enable eligible leader replicas (KIP-966). For Kafka, the default depends on the version
+        Elr elr: bool => "elr", boolean, switch();
+    }
+    "Workload" {
+        /// Workload: log, app, group, txn, register, set or counter. They test a replicated log,
+        /// your application, consumer groups, transactions, and (the last three) a key-value store.
+        /// It defaults to app with --app, and to register on a key-value store
+        Workload workload: WorkloadChoice = "log"
+            => "workload", WorkloadChoice::parse, value("NAME").common();
+        /// Topic that the app, group and txn workloads feed. Defaults to `input`
+        Input input: String => "input", parse::topic, value("TOPIC");
+        /// Topic that the application or the transactions write. Defaults to `output`
+        Output output: String => "output", parse::topic, value("TOPIC");
+        /// Consistency of key-value reads. Local reads may be stale
+        Reads reads: Reads = "newest"
+            => "reads", Reads::from_str, value("LEVEL").one_of(Reads::NAMES).tuning();
+        /// Operations per second. For app, group and txn: input records per second, by default 200
+        Rate rate: f64 = "500" => "rate", number::<f64>(0.1..=1e6), value("OPS").common().generic();
+        /// Number of clients, each with at most one operation in flight
+        Concurrency concurrency: u16 = "24"
+            => "concurrency", number::<u16>(2..=2000), value("N").generic().tuning();
+        /// Client placement. During a network partition, clients reach all nodes (everywhere), stay
+        /// on one node's side (pinned), or are split between the two (mixed)
+        ClientPlacement client_placement: Placement = "mixed"
+            => "client-placement", Placement::from_str, value("PLACEMENT").one_of(Placement::NAMES).generic().tuning();
+        /// Client: raw, java, confluent-kafka, franz-go, sarama, kafkajs or exec:COMMAND. A library
+        /// takes an optional :VERSION and uses its own defaults for acks, idempotence and retries
+        Client client: ClientChoice = "raw" => "client", ClientChoice::parse, value("CLIENT");
+        /// Maximum retries per record. Defaults to 0, or to the client library's default
+        Retries retries: u32 => "retries", number::<u32>(0..=1000), value("N");
+        /// Enable the idempotent producer (KIP-98). On NATS, records get a Nats-Msg-Id
+        Idempotent idempotent: bool = "false" => "idempotent", boolean, switch();
+        /// Producer and consumer settings, as NAME=VALUE pairs or a .properties file
+        ClientConfig client_config: ClientConfig = ""
+            => "client-config", ClientConfig::parse, value("PAIRS|FILE");
+        /// Size of each record value, such as 500 or 16KiB. By default it holds only a number
+        RecordSize record_size: u32 => "record-size", parse::record_size, value("BYTES").tuning();
+        /// Number of distinct record keys. Defaults to 0 (null keys), or 100 on a compacted topic
+        /// and for an application. With --ordered, the default is two per partition
+        Keys keys: u32 => "keys", number(0..=u32::MAX), value("N").tuning();
+        /// The producer's compression.type
+        Compression compression: Compression = "none"
+            => "compression", Compression::from_str, value("CODEC").one_of(Compression::NAMES);
+    }
+    "Application" {
+        /// Shell command that starts the application. The brokers' addresses are in
+        /// KAFKA_BOOTSTRAP_SERVERS and replace {bootstrap}
+        App app: String => "app", parse::command, value("COMMAND").common();
+        /// Delivery guarantee that the application must keep
+        Expect expect: Delivery = "at-least-once"
+            => "expect", Delivery::from_str, value("DELIVERY").one_of(Delivery::NAMES).common();
+        /// Also require the outputs of each key to be in input order
+        Ordered ordered: bool = "false" => "ordered", boolean, switch();
+        /// Value of each input record. A unique number replaces {id}, as in {"order":{id}}
+        RecordTemplate record_template: RecordTemplate = "{id}"
+            => "record-template", RecordTemplate::from_str, value("TEXT");
+        /// Where an output has its id: value, key, header:NAME, json:POINTER or regex:PATTERN
+        OutputId output_id: OutputId = "value" => "output-id", OutputId::from_str, value("SOURCE");
+        /// Shell command that prints one line per output, for a sink other than a topic
+        OutputCommand output_command: String => "output-command", parse::command, value("COMMAND");
+    }
+    "Instances" {
+        /// Number of application instances or group members
+        AppInstances app_instances: u16 = "2" => "app-instances", number::<u16>(1..=50), value("N");
+        /// Host ports that the application and --output-command can reach on localhost, such as
+        /// 5432. PORT:HOST:PORT forwards to another host or port
+        AppForward app_forward: Forwards = "" => "app-forward", parse::forwards, value("PORT,...");
+        /// Test this service of the compose file as the application, instead of --app
+        AppService app_service: String => "app-service", parse::topic, value("NAME");
+    }
+    "Consumer group" {
+        /// When members commit: before or after processing, after it without waiting (async), or
+        /// with enable.auto.commit
+        Commit commit: CommitMode = "after"
+            => "commit", parse::variant::<CommitMode>, value("WHEN").one_of(&["before", "after", "async", "auto"]);
+        /// Rebalance protocol: eager, cooperative (KIP-429) or consumer (KIP-848, requires Kafka 4)
+        Rebalance rebalance: RebalanceProtocol = "eager" => "rebalance", parse::variant::<RebalanceProtocol>,
+            value("PROTOCOL").one_of(&["eager", "cooperative", "consumer"]);
+        /// Give each member a group.instance.id (KIP-345)
+        StaticMembership static_membership: bool = "false" => "static-membership", boolean, switch().tuning();
+        /// Whether members also leave, rejoin and stall, about once per fault interval. In a
+        /// scenario it defaults to none
+        Churn churn: Churn = "all" => "churn", Churn::from_str, value("KIND").one_of(Churn::NAMES).tuning();
+    }
+    "Transactions" {
+        /// Whether members also abort transactions, let them time out, and get fenced by a second
+        /// producer
+        TxnFaults txn_faults: TxnFaults = "all"
+            => "txn-faults", TxnFaults::from_str, value("KIND").one_of(TxnFaults::NAMES).tuning();
+        /// Whether a member that aborted seeks to the committed offsets, restarts with a new
+        /// transactional.id, or keeps polling (unsafe with most libraries)
+        AfterAbort after_abort: AfterAbort = "rewind"
+            => "after-abort", AfterAbort::from_str, value("ACTION").one_of(AfterAbort::NAMES).tuning();
+    }
+    "Faults" {
+        /// Faults to inject, or none. The group `process` has kill and pause, and `network` has partition
+        /// and the `packet` group: delay, packet-loss, reorder, duplicate, corrupt, bandwidth and flapping. Packet faults
+        /// accept a strength, as in delay=100ms/20ms,packet-loss=5%. The `storage` group has power, wipe,
+        /// io-error, disk-full, slow-disk and bit-flip, `clock` has clock-drift and clock-jump, and
+        /// `machine` has both. Compose clusters add recreate. The app, group and txn workloads add rescale.
+        /// The `request` group has drop-response, error-response, hold-request and
+        /// reset-connection. These and kill-client accept APIs, as in hold-request=Produce/EndTxn
+        Faults faults: FaultSet = "kill,pause,partition"
+            => "faults", parse_faults, value("KIND,...").common().generic();
+        /// Mean time between faults. The default is raised to the failover time if that is longer
+        FaultInterval fault_interval: Duration = "5s"
+            => "fault-interval", parse_duration, value("TIME").generic();
+        /// Nodes that faults target. With the app, group and txn workloads, random includes the
+        /// instances and app selects only them
+        FaultTarget fault_target: Target = "random" => "fault-target", Target::from_str,
+            value("ROLE").one_of(Target::NAMES).common().generic();
+        /// Traffic that network faults affect
+        FaultPlane fault_plane: FaultPlane = "all"
+            => "fault-plane", FaultPlane::from_str, value("PLANE").one_of(FaultPlane::NAMES).tuning();
+        /// Age at which unsynced writes reach the disk, and so survive a power loss. The default is
+        /// that of Linux
+        WritebackAge writeback_age: Duration = "30s"
+            => "writeback-age", parse_duration, value("TIME").generic().tuning();
+        /// Let a random part of the unsynced writes survive a power loss
+        TornWrites torn_writes: bool = "false" => "torn-writes", boolean, switch().generic().tuning();
+        /// Trigger faults right after appends, ISR changes, elections and truncations, and let them
+        /// overlap. Requires --simulate
+        TriggeredFaults triggered_faults: bool = "false" => "triggered-faults", boolean, switch().tuning();
+        /// Number of nodes to kill permanently during the run
+        LostNodes lost_nodes: u16 = "0" => "lost-nodes", number::<u16>(0..=10), value("N").tuning();
+        /// Firewall for network partitions. By default the fabric determines the method
+        Firewall firewall: Firewall
+            => "firewall", Firewall::from_str, value("TOOL").one_of(Firewall::NAMES).generic().tuning();
+        /// Run a bundled scenario or a TOML file instead of random faults
+        Scenario scenario: PathBuf => "scenario", parse::path, value("NAME|FILE").generic();
+    }
+    "Run" {
+        /// Duration of the workload. The default is 60s for app, group and txn, and is raised to 12
+        /// failover times if that is longer
+        TimeLimit time_limit: Duration = "30s"
+            => "time-limit", parse::time_limit, value("TIME").common().generic();
+        /// Time allowed for recovery after the faults are healed. Defaults to 30s (90s for Kafka),
+        /// or more if the cluster has long timeouts. For app, group and txn it defaults to 90s, and
+        /// also limits how long the clients may make no progress
+        SettleLimit settle_limit: Duration
+            => "settle-limit", parse_duration, value("TIME").generic().tuning();
+        /// Seed for the workload and faults. By default a random seed is chosen and printed
+        Seed seed: u64 => "seed", number(0..=u64::MAX), value("N").common().generic();
+        /// Simulate the built-in broker in virtual time. A seed then reproduces the run exactly
+        Simulate simulate: bool = "false" => "simulate", boolean, switch().common();
+        /// Treat every lost acknowledged record as a violation, even if the settings permit it
+        Strict strict: bool = "false" => "strict", boolean, switch();
+        /// Stop at the first violation. A single run then checks its history while it runs
+        StopOnViolation stop_on_violation: bool = "false" => "stop-on-violation", boolean, switch().generic();
+        /// Wall-clock time after which a run of an audit, soak or other campaign is killed. By
+        /// default it is derived from the run's time limits
+        RunTimeout run_timeout: Duration => "run-timeout", parse_duration, value("TIME").generic().tuning();
+        /// Directory for results
+        Out out: PathBuf = "results" => "out", parse::path, value("DIR").common().generic();
+        /// Output format. The human summary goes to stderr and JSON goes to stdout
+        Format format: Format = "human"
+            => "format", Format::from_str, value("FORMAT").one_of(Format::NAMES).common().generic();
+    }
+}
+
+impl Key {
+    /// Returns the name without dashes, which is also the key in TOML files.
+    pub fn name(self) -> &'static str {
+        self.info().name
+    }
+}
+
+impl FromStr for Key {
+    type Err = String;
+
+    fn from_str(name: &str) -> Result<Self, String> {
+        let key = Key::ALL.iter().find(|key| key.name() == name);
+        key.copied().ok_or_else(|| {
+            let hint = suggestion(name, Key::ALL.iter().map(|key| key.name()));
+            format!("unknown option `{name}`{hint}")
+        })
+    }
+}
+
+/// Names the option in a message: `--acks`, or `` `fabric` `` for one without a flag.
+impl fmt::Display for Key {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.info().has_flag {
+            true => write!(f, "--{}", self.name()),
+            false => write!(f, "`{}`", self.name()),
+        }
+    }
+}
+
+impl Setting {
+    /// Parses the name and the value of an option that a user wrote.
+    ///
+    /// # Errors
+    /// If the name is unknown or the value is invalid. The message suggests a similar name.
+    pub fn parse(name: &str, text: &str) -> Result<Self, String> {
+        let parsed = name.parse::<Key>()?.parse(text);
+        parsed.map_err(|reason| format!("invalid value '{text}' for `{name}`: {reason}"))
+    }
+}
+
+/// Parses `NAME=VALUE`. A bare name means `NAME=true`.
+impl FromStr for Setting {
+    type Err = String;
+
+    fn from_str(pair: &str) -> Result<Self, String> {
+        let (name, text) = pair.split_once('=').unwrap_or((pair, "true"));
+        Self::parse(name, text)
+    }
+}
+
+/// Formats the setting as `NAME=VALUE`.
+impl fmt::Display for Setting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}={}", self.key().name(), self.text())
+    }
+}
+
+impl PartialEq for Setting {
+    fn eq(&self, other: &Self) -> bool {
+        self.key() == other.key() && self.text() == other.text()
+    }
+}
+
+impl Serialize for Setting {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Setting {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer)?
+            .parse()
+            .map_err(serde::de::Error::custom)
+    }
+}
+
+impl Serialize for Options {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(Key::ALL.iter().filter_map(|key| self.get(*key)))
+    }
+}
+
+impl<'de> Deserialize<'de> for Options {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Vec::deserialize(deserializer).map(Self::from_iter)
+    }
+}
+
+/// Applies settings to the declared defaults.
+impl FromIterator<Setting> for Options {
+    fn from_iter<I: IntoIterator<Item = Setting>>(settings: I) -> Self {
+        let mut options = Self::default();
+        settings.into_iter().for_each(|it| options.set(it));
+        options
+    }
+}

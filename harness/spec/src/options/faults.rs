@@ -1,0 +1,216 @@
+//! Parses the options that select random faults.
+
+use plimsoll_engine::choice_enum;
+use plimsoll_nemesis::faults::{
+    FaultKind, Impairment, Plane, RequestAction, RequestFault, TargetRole, TargetSelector,
+};
+
+/// The fault kinds that a random schedule chooses from.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct FaultSet {
+    /// The enabled kinds, in the order given.
+    pub kinds: Vec<FaultKind>,
+    /// Explicit strengths of packet faults.
+    pub impairments: Vec<Impairment>,
+    /// The request faults whose APIs were given explicitly.
+    pub requests: Vec<RequestFault>,
+}
+
+impl FaultSet {
+    fn add(&mut self, kinds: impl IntoIterator<Item = FaultKind>) {
+        for kind in kinds {
+            if !self.kinds.contains(&kind) {
+                self.kinds.push(kind);
+            }
+        }
+    }
+
+    /// Sets the strength of a packet fault, or the APIs of a request fault.
+    fn configure(&mut self, kind: FaultKind, value: &str) -> Result<(), String> {
+        if let FaultKind::Request(action) = kind {
+            let mut fault = RequestFault::once(action, TargetSelector::default());
+            fault.apis = value.split('/').map(str::parse).collect::<Result<_, _>>()?;
+            fault.validate()?;
+            self.requests.retain(|known| known.action != action);
+            self.requests.push(fault);
+        } else {
+            self.impairments.retain(|known| known.kind() != kind);
+            self.impairments.push(Impairment::parse(kind, value)?);
+        }
+        Ok(())
+    }
+
+    /// Formats the set in the syntax of `--faults`, with `separator` between the kinds.
+    pub fn join(&self, separator: &str) -> String {
+        if self.kinds.is_empty() {
+            return "none".to_owned();
+        }
+        let item = |kind: &FaultKind| {
+            let mut requests = self.requests.iter();
+            if let Some(fault) = requests.find(|it| FaultKind::Request(it.action) == *kind) {
+                return format!("{}={}", kind.name(), fault.api_list());
+            }
+            let mut impairments = self.impairments.iter();
+            match impairments.find(|impairment| impairment.kind() == *kind) {
+                Some(impairment) => format!("{}={impairment}", kind.name()),
+                None => kind.name().to_owned(),
+            }
+        };
+        self.kinds
+            .iter()
+            .map(item)
+            .collect::<Vec<_>>()
+            .join(separator)
+    }
+}
+
+/// Parses a list such as `kill,delay=50ms`, which may include the groups `process`, `network`,
+/// `packet`, `request`, `storage`, `clock` and `machine`. `none` is the empty set.
+pub fn parse_faults(text: &str) -> Result<FaultSet, String> {
+    let mut set = FaultSet::default();
+    if text == "none" {
+        return Ok(set);
+    }
+    for item in text.split(',').map(str::trim) {
+        let (name, strength) = match item.split_once('=') {
+            Some((name, strength)) => (name, Some(strength)),
+            None => (item, None),
+        };
+        match name {
+            "process" => set.add([FaultKind::Kill, FaultKind::Pause]),
+            "network" => set.add(
+                FaultKind::PROCESS_AND_NETWORK
+                    .into_iter()
+                    .filter(|k| k.affects_links()),
+            ),
+            "packet" => set.add(
+                FaultKind::PROCESS_AND_NETWORK
+                    .into_iter()
+                    .filter(|k| k.is_impairment()),
+            ),
+            "request" => set.add(
+                RequestAction::ALL
+                    .into_iter()
+                    .filter(|it| *it != RequestAction::KillClient)
+                    .map(FaultKind::Request),
+            ),
+            "machine" => set.add(FaultKind::MACHINE),
+            "storage" => set.add(
+                FaultKind::MACHINE
+                    .into_iter()
+                    .filter(|k| k.affects_storage()),
+            ),
+            "clock" => set.add(FaultKind::MACHINE.into_iter().filter(|k| k.affects_clock())),
+            _ => set.add([parse_kind(name)?]),
+        }
+        if let Some(strength) = strength {
+            set.configure(parse_kind(name)?, strength)?;
+        }
+    }
+    Ok(set)
+}
+
+fn parse_kind(name: &str) -> Result<FaultKind, String> {
+    name.parse().map_err(|error| {
+        format!(
+            "{error}; or one of the groups process, network, packet, request, storage, clock, machine and none"
+        )
+    })
+}
+
+choice_enum! {
+    /// The nodes that random faults target.
+    Target {
+        /// Any node or client instance.
+        Random = "random",
+        /// The leader of a partition.
+        Leader = "leader",
+        /// The active controller.
+        Controller = "controller",
+        /// All followers of a partition.
+        Followers = "followers",
+        /// Every node.
+        All = "all",
+        /// Any broker.
+        Broker = "broker",
+        /// All nodes of one rack.
+        Rack = "rack",
+        /// The coordinator of the consumer group under test.
+        Coordinator = "coordinator",
+        /// Any client instance.
+        App = "app",
+    }
+}
+
+impl Target {
+    /// Converts to the nemesis's target role.
+    pub fn role(self) -> TargetRole {
+        match self {
+            Target::Random => TargetRole::Random,
+            Target::Leader => TargetRole::Leader,
+            Target::Controller => TargetRole::Controller,
+            Target::Followers => TargetRole::Followers,
+            Target::All => TargetRole::All,
+            Target::Broker => TargetRole::Broker,
+            Target::Rack => TargetRole::Rack,
+            Target::Coordinator => TargetRole::Coordinator,
+            Target::App => TargetRole::App,
+        }
+    }
+}
+
+choice_enum! {
+    /// The traffic that network faults affect.
+    FaultPlane {
+        /// All traffic.
+        All = "all",
+        /// Traffic between replicas.
+        Replication = "replication",
+        /// Traffic to and from controllers.
+        Controller = "controller",
+        /// Traffic between clients and brokers.
+        Client = "client",
+    }
+}
+
+impl FaultPlane {
+    /// Converts to the nemesis's traffic plane.
+    pub fn plane(self) -> Plane {
+        match self {
+            FaultPlane::All => Plane::All,
+            FaultPlane::Replication => Plane::Replication,
+            FaultPlane::Controller => Plane::Controller,
+            FaultPlane::Client => Plane::Client,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parses_kinds_strengths_and_groups() {
+        let set = parse_faults("kill, delay=100ms/20ms,loss").expect("valid faults");
+        assert_eq!(set.join(", "), "kill, delay=100ms/20ms, loss");
+        assert_eq!(parse_faults("packet").expect("a group").kinds.len(), 7);
+        assert_eq!(
+            parse_faults("process,network").expect("a group").kinds,
+            FaultKind::PROCESS_AND_NETWORK
+        );
+        let simulated = parse_faults("machine,kill").expect("a group").kinds;
+        assert_eq!(simulated.len(), FaultKind::MACHINE.len() + 1);
+        let requests = "hold-request=Produce/EndTxn, drop-response";
+        assert_eq!(parse_faults(requests).unwrap().join(", "), requests);
+        for invalid in [
+            "error-response=Metadata",
+            "kill=9",
+            "loss=0%",
+            "packet=5%",
+            "",
+            "loss,",
+        ] {
+            assert!(parse_faults(invalid).is_err(), "{invalid}");
+        }
+    }
+}

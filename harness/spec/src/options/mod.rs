@@ -1,0 +1,36 @@
+//! Test options: their declarations, values and files.
+//!
+//! [`Options`] has a typed value for every option. A [`Key`] identifies an option, a [`Setting`] is
+//! one option with its value, and [`Overrides`] are the settings from one source, such as the
+//! command line or a scenario file.
+
+mod choices;
+pub(crate) mod client_config;
+mod client_options;
+pub mod config_names;
+mod declarations;
+mod derived;
+mod equivalents;
+mod faults;
+mod file;
+mod matrix;
+mod metadata;
+mod mode;
+mod overrides;
+mod parse;
+mod producer;
+mod value;
+
+pub use choices::{Acks, FabricChoice, Firewall, FlushPolicy, Format, Isolation};
+pub use client_config::names::{MAX_IN_FLIGHT, is_consumer_only, is_producer_only};
+pub use client_config::{ClientConfig, REQUEST_TIMEOUT_MS, properties};
+pub use declarations::{Key, Options, Setting};
+pub use derived::{PIPELINE_SETTLE_LIMIT_MS, SETTLE_LIMIT_FACTOR, TIME_LIMIT_FACTOR};
+pub use equivalents::equivalent_option;
+pub use faults::FaultSet;
+pub use file::{CONFIG_FILE, OptionTable, line_at, option_text};
+pub use matrix::Matrix;
+pub use metadata::OptionInfo;
+pub use mode::ModeChoice;
+pub use overrides::{Overrides, PER_RUN_OPTIONS, shell_quote};
+pub use producer::{producer_config, report_limit, security_settings};

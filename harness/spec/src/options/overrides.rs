@@ -1,0 +1,171 @@
+//! The options that one source sets, such as the command line or a scenario file.
+
+use std::str::FromStr;
+
+use plimsoll_engine::usage::UsageError;
+use plimsoll_systems::SystemChoice;
+use plimsoll_workloads::WorkloadChoice;
+use serde::{Deserialize, Serialize};
+
+use super::declarations::{Key, Options, Setting};
+use crate::invocation::Invocation;
+
+/// Options that a campaign chooses for each of its runs.
+pub const PER_RUN_OPTIONS: [Key; 3] = [Key::Seed, Key::Out, Key::Format];
+
+/// Settings in the order given, with at most one for each option.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Overrides(Vec<Setting>);
+
+impl Overrides {
+    /// Returns the setting of an option.
+    pub fn get(&self, key: Key) -> Option<&Setting> {
+        self.iter().find(|it| it.key() == key)
+    }
+
+    /// Returns whether the option is set.
+    pub fn contains(&self, key: Key) -> bool {
+        self.get(key).is_some()
+    }
+
+    /// Returns the first of `keys` that is set.
+    pub fn first_of(&self, keys: &[Key]) -> Option<Key> {
+        keys.iter().copied().find(|key| self.contains(*key))
+    }
+
+    /// Iterates over the settings.
+    pub fn iter(&self) -> impl Iterator<Item = &Setting> {
+        self.0.iter()
+    }
+
+    /// Sets an option. An option that is already set keeps its position.
+    pub fn set(&mut self, setting: Setting) {
+        match self.0.iter_mut().find(|it| it.key() == setting.key()) {
+            Some(existing) => *existing = setting,
+            None => self.0.push(setting),
+        }
+    }
+
+    /// Returns these overrides with one option added or replaced.
+    #[must_use]
+    pub fn with(mut self, setting: Setting) -> Self {
+        self.set(setting);
+        self
+    }
+
+    /// Returns these overrides with all of `others` added or replaced.
+    #[must_use]
+    pub fn with_all(self, others: &Overrides) -> Self {
+        others.iter().cloned().fold(self, Self::with)
+    }
+
+    /// Returns these overrides without the options in `keys`.
+    #[must_use]
+    pub fn without(mut self, keys: &[Key]) -> Self {
+        self.0.retain(|it| !keys.contains(&it.key()));
+        self
+    }
+
+    /// Returns the declared defaults with these settings, without a scenario or any validation.
+    pub fn options(&self) -> Options {
+        self.iter().cloned().collect()
+    }
+
+    /// Returns the shell command that a report suggests for running `subcommand` with these options.
+    pub fn command_line(&self, subcommand: &str) -> String {
+        let program = Invocation::current().program;
+        format!("{program} {subcommand}{}", flags(self.iter()))
+    }
+
+    /// Returns the command that repeats a run, without its output options.
+    pub fn replay_command(&self, seed: u64) -> String {
+        let overrides = self.clone().without(&PER_RUN_OPTIONS);
+        overrides
+            .with(Setting::Seed(seed))
+            .command_line(self.subcommand())
+    }
+
+    /// Returns the subcommand that runs one test with these options.
+    pub fn subcommand(&self) -> &'static str {
+        if self.contains(Key::BootstrapServer) {
+            "watch"
+        } else {
+            "test"
+        }
+    }
+
+    /// Returns the settings as flags, each after a space, for display.
+    pub fn flags(&self) -> String {
+        flags(self.iter())
+    }
+}
+
+impl Setting {
+    /// Returns whether the setting selects a part that the running program supplies itself.
+    pub fn is_custom(&self) -> bool {
+        matches!(
+            self,
+            Self::System(SystemChoice::Custom) | Self::Workload(WorkloadChoice::Custom)
+        )
+    }
+}
+
+pub(super) fn flags<'a>(settings: impl Iterator<Item = &'a Setting>) -> String {
+    let flag = |setting: &Setting| {
+        let (key, text) = (setting.key(), setting.text());
+        match key.info() {
+            info if !info.has_flag => format!(" --set {}", shell_quote(&setting.to_string())),
+            info if info.is_boolean() && text == "true" => format!(" {key}"),
+            info if info.is_boolean() || text.starts_with('-') => {
+                format!(" {key}={}", shell_quote(&text))
+            }
+            _ => format!(" {key} {}", shell_quote(&text)),
+        }
+    };
+    settings.filter(|it| !it.is_custom()).map(flag).collect()
+}
+
+/// The last setting of a repeated option wins.
+impl FromIterator<Setting> for Overrides {
+    fn from_iter<I: IntoIterator<Item = Setting>>(settings: I) -> Self {
+        settings.into_iter().fold(Self::default(), Self::with)
+    }
+}
+
+/// Parses `NAME=VALUE` settings that are separated by whitespace, for tests and benchmarks.
+impl FromStr for Overrides {
+    type Err = UsageError;
+
+    fn from_str(text: &str) -> Result<Self, UsageError> {
+        text.split_whitespace()
+            .map(|it| it.parse().map_err(UsageError))
+            .collect()
+    }
+}
+
+/// Quotes an argument for a POSIX shell, if necessary.
+pub fn shell_quote(arg: &str) -> String {
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || "-_=./,:@".contains(c);
+    if !arg.is_empty() && arg.chars().all(is_safe) {
+        return arg.to_owned();
+    }
+    format!("'{}'", arg.replace('\'', "'\\''"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_replay_command_is_quoted_and_omits_output_options() {
+        let given: Overrides = "seed=3 out=x format=json strict elr=false keys=2"
+            .parse()
+            .unwrap();
+        assert_eq!(
+            given
+                .with(Setting::Scenario("my file's".into()))
+                .replay_command(7),
+            "plimsoll test --strict --elr=false --set keys=2 --scenario 'my file'\\''s' --seed 7"
+        );
+    }
+}

@@ -1,0 +1,111 @@
+//! Parsers for simple option values. An error describes what was expected.
+
+use std::fmt::Display;
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use plimsoll_broker::core::bugs::Bug;
+use plimsoll_engine::duration::{Duration, parse_duration};
+use plimsoll_engine::forward::Forwards;
+use plimsoll_engine::session::UNTIL_STOPPED_MS;
+
+/// The smallest record value, in bytes, that can hold the record's number.
+const SIZE_MIN: u32 = 10;
+const SIZE_MAX: u32 = 4 << 20;
+
+/// Returns a parser for numbers in `range`.
+pub(super) fn number<T: FromStr + PartialOrd + Display>(
+    range: RangeInclusive<T>,
+) -> impl Fn(&str) -> Result<T, String> {
+    move |text| {
+        let number = text.parse().ok().filter(|number| range.contains(number));
+        number.ok_or_else(|| {
+            format!(
+                "expected a number from {} to {}",
+                range.start(),
+                range.end()
+            )
+        })
+    }
+}
+
+/// Parses the name that an enum's variant has in a history.
+pub(super) fn variant<T: serde::de::DeserializeOwned>(text: &str) -> Result<T, String> {
+    serde_json::from_value(text.into()).map_err(|error| error.to_string())
+}
+
+pub(super) fn boolean(text: &str) -> Result<bool, String> {
+    text.parse()
+        .map_err(|_| "expected true or false".to_owned())
+}
+
+pub(super) fn path(text: &str) -> Result<PathBuf, String> {
+    match text {
+        "" => Err("expected a path".to_owned()),
+        _ => Ok(text.into()),
+    }
+}
+
+pub(super) fn kafka_version(text: &str) -> Result<String, String> {
+    plimsoll_systems::check_version(text).map(|_| text.to_owned())
+}
+
+pub(super) fn command(text: &str) -> Result<String, String> {
+    match text.trim() {
+        "" => Err("expected a shell command".to_owned()),
+        _ => Ok(text.to_owned()),
+    }
+}
+
+/// Parses a Kafka topic name that is short enough for a partition's directory name.
+pub(super) fn topic(text: &str) -> Result<String, String> {
+    let is_legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+    let is_valid = (1..=200).contains(&text.len()) && text.chars().all(is_legal);
+    match is_valid && text != "." && text != ".." {
+        true => Ok(text.to_owned()),
+        false => Err("expected 1 to 200 letters, digits, '.', '_' or '-'".to_owned()),
+    }
+}
+
+/// Parses comma-separated bug names. Some bugs have an effect only in combination.
+pub(super) fn bugs(text: &str) -> Result<String, String> {
+    let names = text
+        .split(',')
+        .map(|name| Bug::from_str(name).map(|bug| bug.name()));
+    Ok(names.collect::<Result<Vec<_>, _>>()?.join(","))
+}
+
+/// Parses a size in bytes, with an optional unit.
+pub(super) fn record_size(text: &str) -> Result<u32, String> {
+    let digits = text.trim_end_matches(char::is_alphabetic);
+    let factor = match text[digits.len()..].to_lowercase().as_str() {
+        "" | "b" => Some(1),
+        "kb" => Some(1000),
+        "k" | "kib" => Some(1 << 10),
+        "mb" => Some(1_000_000),
+        "m" | "mib" => Some(1 << 20),
+        _ => None,
+    };
+    factor
+        .and_then(|factor| digits.trim().parse::<u32>().ok()?.checked_mul(factor))
+        .filter(|size| (SIZE_MIN..=SIZE_MAX).contains(size))
+        .ok_or_else(|| format!("expected {SIZE_MIN} bytes to 4MiB, such as 500 or 16KiB"))
+}
+
+/// Parses a duration, or `none` for a run that only a signal ends.
+pub(super) fn time_limit(text: &str) -> Result<Duration, String> {
+    match text {
+        "none" => Ok(Duration {
+            ms: UNTIL_STOPPED_MS,
+        }),
+        _ => parse_duration(text),
+    }
+}
+
+pub(super) fn forwards(text: &str) -> Result<Forwards, String> {
+    match text {
+        "" => Ok(Forwards::default()),
+        _ => Forwards::parse(text),
+    }
+}

@@ -1,0 +1,44 @@
+//! Formats option values in the syntax that their parsers accept.
+
+use std::path::PathBuf;
+
+use plimsoll_checkers::history::member::{CommitMode, RebalanceProtocol};
+use plimsoll_engine::duration::Duration;
+use plimsoll_engine::session::UNTIL_STOPPED_MS;
+use plimsoll_systems::BrokerConfig;
+use plimsoll_workloads::{app, clients, group, txn};
+
+use super::{choices, faults, mode};
+
+/// A value that an option can have.
+pub(super) trait OptionValue {
+    fn text(&self) -> String;
+}
+
+macro_rules! option_values {
+    ($($($type:ty),+ => $format:expr;)+) => {$($(
+        impl OptionValue for $type {
+            fn text(&self) -> String {
+                let format: fn(&Self) -> String = $format;
+                format(self)
+            }
+        }
+    )+)+};
+}
+
+option_values! {
+    bool, u16, u32, u64, f64, String, mode::ModeChoice, faults::Target, faults::FaultPlane,
+    choices::Acks, choices::FabricChoice, choices::Firewall, choices::FlushPolicy, choices::Format,
+    choices::Isolation, app::OutputId, app::RecordTemplate, clients::Compression,
+    clients::registers::Reads, group::Churn, txn::AfterAbort, txn::TxnFaults,
+    plimsoll_checkers::pipeline::Delivery, plimsoll_engine::forward::Forwards,
+    plimsoll_engine::session::Placement, plimsoll_systems::SystemChoice,
+    plimsoll_systems::client_library::ClientChoice, plimsoll_workloads::WorkloadChoice,
+    plimsoll_workloads::transport::Bootstrap => |it| it.to_string();
+    CommitMode, RebalanceProtocol => |it| format!("{it:?}").to_lowercase();
+    PathBuf => |it| it.display().to_string();
+    BrokerConfig => BrokerConfig::to_pairs;
+    super::client_config::ClientConfig => |it| it.source().to_owned();
+    faults::FaultSet => |it| it.join(",");
+    Duration => |it| if it.ms == UNTIL_STOPPED_MS { "none".to_owned() } else { it.to_string() };
+}

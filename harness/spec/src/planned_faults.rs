@@ -1,0 +1,48 @@
+//! The faults that a run may inject, whether they are random or scripted.
+
+use plimsoll_engine::system::Layout;
+use plimsoll_nemesis::faults::{FaultKind, OperationKind, TargetRole};
+
+use crate::options::Options;
+use crate::scenario::Scenario;
+
+/// The kind and target of each fault and operation.
+#[derive(Clone, Debug)]
+pub struct PlannedFaults(pub(crate) Vec<(FaultKind, TargetRole)>);
+
+impl PlannedFaults {
+    /// Lists the faults of `scenario`, or else the random ones of `options`.
+    pub fn new(options: &Options, scenario: Option<&Scenario>) -> Self {
+        let random = |kind: &FaultKind| (*kind, options.fault_target.role());
+        Self(match scenario {
+            Some(scenario) => scenario.fault_targets(),
+            None => options.faults.kinds.iter().map(random).collect(),
+        })
+    }
+
+    /// Returns the name of the first kind that satisfies `predicate`.
+    pub fn find(&self, predicate: impl Fn(FaultKind) -> bool) -> Option<&'static str> {
+        let mut kinds = self.0.iter().map(|(kind, _)| *kind);
+        kinds.find(|kind| predicate(*kind)).map(FaultKind::name)
+    }
+
+    /// Returns whether any kind satisfies `predicate`.
+    pub fn any(&self, predicate: impl Fn(FaultKind) -> bool) -> bool {
+        self.find(predicate).is_some()
+    }
+
+    /// Returns whether `kind` is one of the kinds.
+    pub fn contains(&self, kind: FaultKind) -> bool {
+        self.any(|other| other == kind)
+    }
+
+    /// Returns the nodes to start, without addresses. Each broker that a scenario adds has a spare.
+    pub fn layout(&self, options: &Options) -> Layout {
+        let add = FaultKind::Operation(OperationKind::AddBroker);
+        let added = self.0.iter().filter(|(kind, _)| *kind == add);
+        let spares = u16::try_from(added.take(50).count()).unwrap_or(0);
+        Layout::new(options.nodes + spares, options.controllers)
+            .with_spares(spares)
+            .in_racks(options.racks)
+    }
+}

@@ -1,0 +1,235 @@
+//! Detects invalid combinations of options. Each message says how to fix the conflict.
+
+use plimsoll_broker::core::metadata::Mode;
+use plimsoll_engine::duration::Duration;
+use plimsoll_systems::SystemChoice;
+use plimsoll_systems::client_library::Library;
+use plimsoll_workloads::clients::Compression;
+use plimsoll_workloads::clients::registers::Reads;
+use plimsoll_workloads::{DataType, WorkloadChoice};
+
+use crate::options::ModeChoice;
+use crate::options::Options;
+use crate::options::client_config::DELIVERY_TIMEOUT_MS;
+use crate::options::client_config::names::is_secret;
+use crate::options::{Acks, FabricChoice, Firewall, Key};
+
+/// The error message for `--strict` with `acks=0`.
+pub const STRICT_REQUIRES_ACKS: &str = "--strict checks for lost acknowledged records, but acks=0 \
+    acknowledges none; use acks=1 or all, or remove --strict (the report still counts missing records)";
+
+/// Numbers such as `delegation.token.max.lifetime.ms` and provider references (KIP-297) reveal nothing.
+fn is_literal_secret(name: &str, value: &str) -> bool {
+    is_secret(name) && !name.ends_with(".ms") && !value.starts_with("${")
+}
+
+impl Options {
+    /// Returns a message for the first conflict between these options, if there is one.
+    pub(super) fn conflict(&self) -> Option<String> {
+        let (nodes, factor) = (self.nodes, self.replication_factor);
+        if factor > nodes {
+            return Some(format!(
+                "Replication factor: {factor} larger than available brokers: {nodes}; \
+                 raise --nodes or lower --replication-factor"
+            ));
+        }
+        if self.min_insync() > factor {
+            return Some(format!(
+                "--min-insync {} exceeds --replication-factor {factor}; \
+                 lower --min-insync or raise --replication-factor",
+                self.min_insync()
+            ));
+        }
+        if self.idempotent && self.acks != Acks::All {
+            return Some("--idempotent requires --acks all, as in Kafka".to_owned());
+        }
+        if self.strict && self.acks == Acks::None {
+            return Some(STRICT_REQUIRES_ACKS.to_owned());
+        }
+        let mut settings = self.broker_config.iter().chain(self.topic_config.iter());
+        if let Some((name, _)) = settings.find(|(name, value)| is_literal_secret(name, value)) {
+            return Some(format!(
+                "{name} looks like a secret, and reports include the command line; set it in a compose file or system description, or use a config provider"
+            ));
+        }
+        self.workload_conflict()
+            .or_else(|| self.mode_conflict())
+            .or_else(|| self.system_conflict())
+            .or_else(|| self.client_conflict())
+            .or_else(|| self.duration_conflict())
+            .or_else(|| self.fault_conflict())
+    }
+
+    fn workload_conflict(&self) -> Option<String> {
+        if let Some(kind) = self.workload.pipeline() {
+            return self
+                .pipeline_conflict(kind)
+                .or_else(|| self.member_conflict())
+                .or_else(|| self.txn_conflict());
+        }
+        if self.workload == WorkloadChoice::Log {
+            return (self.reads == Reads::Local)
+                .then(|| "`reads` requires --workload register, set or counter".to_owned());
+        }
+        if !self.client_config.is_empty()
+            || self.record_size.is_some()
+            || self.keys.is_some()
+            || self.compression != Compression::None
+        {
+            return Some("--client-config, `record-size`, `keys` and --compression apply only to --workload log".to_owned());
+        }
+        let removes_records =
+            |name: &str| name.starts_with("retention.") || name == "cleanup.policy";
+        if let Some((name, _)) = self
+            .topic_config
+            .iter()
+            .find(|(name, _)| removes_records(name))
+        {
+            return Some(format!(
+                "--topic-config {name} would delete the store's data; it applies only to --workload log"
+            ));
+        }
+        if self.acks != Acks::All || self.idempotent || self.retries.is_some() {
+            return Some(
+                "--acks, --idempotent and --retries apply only to --workload log; \
+                 use --mode to choose how a key-value store acknowledges writes"
+                    .to_owned(),
+            );
+        }
+        let has_cas = self.mode.mode != Mode::Quorum && !self.system.is_store("cassandra");
+        (self.workload.data_type() == Some(DataType::Counter) && !has_cas).then(|| {
+            "--workload counter requires compare-and-set, which this store does not support; \
+             use --workload set"
+                .to_owned()
+        })
+    }
+
+    fn mode_conflict(&self) -> Option<String> {
+        if self.stop_on_violation && self.workload != WorkloadChoice::Log {
+            return Some("--stop-on-violation applies only to --workload log".to_owned());
+        }
+        let (mode, factor) = (&self.mode, self.replication_factor);
+        if mode.mode != Mode::Quorum {
+            return None;
+        }
+        if self.workload == WorkloadChoice::Log {
+            return Some(
+                "--mode quorum does not order writes into a log; add --workload register, set or counter"
+                    .to_owned(),
+            );
+        }
+        (mode.writes.max(mode.reads) > factor).then(|| {
+            format!(
+                "--mode {mode} needs more replicas than --replication-factor {factor}; lower W or R"
+            )
+        })
+    }
+
+    fn system_conflict(&self) -> Option<String> {
+        let may_be_builtin = matches!(self.system, SystemChoice::Builtin | SystemChoice::File(_));
+        for key in [Key::Bug, Key::ReplicaLagMaxMessages] {
+            if self.get(key).is_some() && !may_be_builtin {
+                return Some(format!(
+                    "{key} applies only to the built-in broker; remove --system"
+                ));
+            }
+        }
+        let is_store = matches!(self.system, SystemChoice::Store(..));
+        if is_store && self.workload == WorkloadChoice::Log {
+            return Some(
+                "this system is a key-value store; add --workload register, set or counter"
+                    .to_owned(),
+            );
+        }
+        if self.mode != ModeChoice::default()
+            && !is_store
+            && !matches!(
+                self.system,
+                SystemChoice::Builtin | SystemChoice::Nats(_) | SystemChoice::File(_)
+            )
+        {
+            return Some("--mode applies only to the built-in broker; remove --system".to_owned());
+        }
+        let may_be_kafka = self.system.may_be_kafka();
+        let needs_libs = self.client.bundled() == Some(Library::Java);
+        if self.kafka_home.is_some() && !needs_libs && !may_be_kafka {
+            return Some("`kafka-home` requires --system kafka or --client java".to_owned());
+        }
+        if self.elr.is_some() && !may_be_kafka && self.system != SystemChoice::Builtin {
+            return Some("--elr applies only to the built-in broker and Kafka".to_owned());
+        }
+        None
+    }
+
+    fn client_conflict(&self) -> Option<String> {
+        if !self.client.is_library() {
+            return None;
+        }
+        if self.idempotent && self.retries == Some(0) {
+            return Some(format!(
+                "--idempotent with --client {} requires retries; remove --retries 0",
+                self.client
+            ));
+        }
+        let min_ms = 2 * DELIVERY_TIMEOUT_MS + self.client_config.extra_attempt_ms();
+        match self.settle_limit {
+            Some(limit) if limit.ms < min_ms => Some(format!(
+                "--client {} may buffer a record for {} s, so `settle-limit` must be {} s or more",
+                self.client,
+                self.client_config.delivery_timeout_ms() / 1000,
+                min_ms.div_ceil(1000)
+            )),
+            _ => None,
+        }
+    }
+
+    fn duration_conflict(&self) -> Option<String> {
+        let minimums = [
+            (Key::ReplicaLagTimeMax, self.replica_lag_time_max, 100),
+            (Key::BrokerSessionTimeout, self.session_timeout, 100),
+            (Key::FaultInterval, self.fault_interval, 100),
+            (Key::TimeLimit, self.time_limit, 100),
+            (
+                Key::SettleLimit,
+                self.settle_limit.unwrap_or(Duration { ms: 2000 }),
+                // Settling requires two identical observations one second apart.
+                2000,
+            ),
+        ];
+        let (name, _, min_ms) = minimums
+            .into_iter()
+            .find(|(_, value, min_ms)| value.ms < *min_ms)?;
+        Some(format!(
+            "{name} must be {min_ms} ms or more; a number without a unit is seconds"
+        ))
+    }
+
+    fn fault_conflict(&self) -> Option<String> {
+        if self.lost_nodes > 0 && 2 * self.lost_nodes >= self.nodes {
+            return Some(format!(
+                "`lost-nodes` {} leaves no majority of {} nodes; raise --nodes",
+                self.lost_nodes, self.nodes
+            ));
+        }
+        let left = self.replication_factor.saturating_sub(self.lost_nodes);
+        if left < self.min_insync() {
+            return Some(format!(
+                "`lost-nodes` {} may leave {left} of {} replicas, too few for --min-insync {}; \
+                 raise --replication-factor or lower --min-insync",
+                self.lost_nodes,
+                self.replication_factor,
+                self.min_insync()
+            ));
+        }
+        if let Some(racks) = self.racks.filter(|racks| *racks > self.nodes) {
+            return Some(format!(
+                "--racks {racks} exceeds --nodes {}; raise --nodes or lower --racks",
+                self.nodes
+            ));
+        }
+        if self.firewall == Some(Firewall::Nft) && self.fabric == FabricChoice::Switch {
+            return Some("the nft firewall requires the bridge; set `fabric` to bridge".to_owned());
+        }
+        None
+    }
+}

@@ -1,0 +1,89 @@
+//! The defaults and conflicts of the workloads whose members the harness drives.
+
+use plimsoll_checkers::history::member::RebalanceProtocol;
+use plimsoll_systems::SystemChoice;
+use plimsoll_systems::client_library::{ClientChoice, Library};
+use plimsoll_workloads::PipelineKind;
+use plimsoll_workloads::group::Churn;
+
+use crate::options::is_producer_only;
+use crate::options::{Key, Options, Overrides};
+
+impl Options {
+    fn has_members(&self) -> bool {
+        matches!(
+            self.workload.pipeline(),
+            Some(PipelineKind::Group | PipelineKind::Txn)
+        )
+    }
+
+    /// Chooses a client library, which is Java only if the brokers already need a JVM.
+    pub(super) fn apply_member_defaults(&mut self, explicit: &Overrides) {
+        if self.has_members() && !explicit.contains(Key::Client) {
+            let library = match self.system {
+                SystemChoice::Kafka(_) | SystemChoice::KafkaZookeeper(_) => Library::Java,
+                _ => Library::ConfluentKafka,
+            };
+            self.client = ClientChoice::Library(library, None);
+        }
+        if self.scenario.is_some() && !explicit.contains(Key::Churn) {
+            self.churn = Churn::None;
+        }
+    }
+
+    pub(super) fn member_conflict(&self) -> Option<String> {
+        if self.has_members() && !self.client.is_library() {
+            return Some(format!(
+                "--workload {} requires a client library; remove --client raw",
+                self.workload
+            ));
+        }
+        if self.workload.pipeline() != Some(PipelineKind::Group) {
+            return None;
+        }
+        let is_classic_only = matches!(
+            self.system,
+            SystemChoice::Builtin | SystemChoice::KafkaZookeeper(_)
+        );
+        if self.rebalance == RebalanceProtocol::Consumer && is_classic_only {
+            return Some(
+                "--rebalance consumer (KIP-848) requires Kafka 4.0 or later; use --system kafka"
+                    .to_owned(),
+            );
+        }
+        self.client_config
+            .settings()
+            .iter()
+            .find_map(|(name, value)| {
+                let advice = self.group_setting_conflict(name, value)?;
+                Some(format!(
+                    "--workload group does not accept this value of {name}; {advice}"
+                ))
+            })
+    }
+
+    /// The checker relies on these settings, so they must agree with the options.
+    fn group_setting_conflict(&self, name: &str, value: &str) -> Option<&'static str> {
+        let is_cooperative = self.rebalance == RebalanceProtocol::Cooperative;
+        Some(match name {
+            "enable.auto.commit" => "use --commit",
+            "group.protocol" => "use --rebalance",
+            "auto.offset.reset" if value != "earliest" => "members must read every record",
+            "session.timeout.ms" | "heartbeat.interval.ms" | "partition.assignment.strategy"
+                if self.rebalance == RebalanceProtocol::Consumer =>
+            {
+                "with KIP-848 the broker sets it"
+            }
+            "partition.assignment.strategy"
+                if value.to_lowercase().contains("cooperative") != is_cooperative =>
+            {
+                "it must match --rebalance"
+            }
+            // One file often configures both kinds of client.
+            _ if is_producer_only(name) && !self.client_config.is_from_file => {
+                "members have no producer"
+            }
+            _ => return None,
+        })
+    }
+}

@@ -1,0 +1,219 @@
+//! Merges the sources of option values, from the highest precedence to the lowest.
+
+use plimsoll_broker::core::metadata::Mode;
+use plimsoll_broker::core::metadata::configs::KEYS;
+use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
+use plimsoll_systems::{Description, Protocol, SystemChoice};
+use plimsoll_workloads::WorkloadChoice;
+
+use crate::capabilities::Capabilities;
+use crate::options::config_names::suggestion;
+use crate::options::{FlushPolicy, Key, Options, Overrides, Setting, equivalent_option};
+use crate::scenario::{self, Scenario};
+
+/// Scenario options that a discovered cluster determines. The steps adapt to the cluster instead.
+const DISCOVERED: [Key; 5] = [
+    Key::Racks,
+    Key::Nodes,
+    Key::Controllers,
+    Key::BrokerSessionTimeout,
+    Key::ReplicaLagTimeMax,
+];
+/// Scenarios set these so that Kafka reaches a state. Their faults also work without them.
+const OPTIONAL_IN_SCENARIOS: [Key; 5] = [
+    Key::MinInsync,
+    Key::BrokerSessionTimeout,
+    Key::ReplicaLagTimeMax,
+    Key::WritebackAge,
+    Key::TornWrites,
+];
+
+/// The result of merging the sources so far.
+pub(super) struct Layers<'a> {
+    pub options: Options,
+    pub explicit: Overrides,
+    given: &'a Overrides,
+    /// The replacements of declared defaults.
+    defaults: Overrides,
+}
+
+impl<'a> Layers<'a> {
+    pub fn new(given: &'a Overrides) -> Self {
+        Self {
+            options: given.options(),
+            explicit: given.clone(),
+            given,
+            defaults: Overrides::default(),
+        }
+    }
+
+    /// Loads the scenario, if there is one, and applies its options.
+    pub fn add_scenario(&mut self, cluster: &Capabilities) -> Result<Option<Scenario>, UsageError> {
+        let Some(path) = &self.options.scenario else {
+            return Ok(None);
+        };
+        let mut scenario = scenario::find(path)?;
+        scenario.adjust_expectation(self.given);
+        if cluster.is_discovered && !scenario.steps.is_empty() {
+            scenario.options = scenario.options.without(&DISCOVERED);
+        }
+        // A scenario's `simulate` is the default only for the built-in broker and workloads.
+        if self.options.system != SystemChoice::Builtin
+            || self.options.workload == WorkloadChoice::Custom
+        {
+            scenario.options = scenario.options.without(&[Key::Simulate]);
+        }
+        self.add(&scenario.options);
+        Ok(Some(scenario))
+    }
+
+    /// Chooses the workload that the other options imply, unless one is set.
+    pub fn imply_workload(&mut self, description: &Description) {
+        let implied = self.options.implied_workload(description.speaks);
+        self.add(&implied.map(Setting::Workload).into_iter().collect());
+    }
+
+    /// Refuses the first option that `subject` does not support, unless it has its default value.
+    pub fn refuse(&self, subject: &str, refused: &[(Key, &str)]) -> anyhow::Result<()> {
+        let defaults = self.defaults.options();
+        let is_changed = |key: Key| {
+            let source = match OPTIONAL_IN_SCENARIOS.contains(&key) {
+                true => self.given,
+                false => &self.explicit,
+            };
+            source
+                .get(key)
+                .is_some_and(|it| defaults.get(key).as_ref() != Some(it))
+        };
+        match refused.iter().find(|(key, _)| is_changed(*key)) {
+            Some((key, reason)) => Err(unsupported(format!(
+                "{key} does not apply to {subject}: {reason}"
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Applies the restrictions and the options of the system description.
+    pub fn add_system(&mut self, description: &Description) -> anyhow::Result<()> {
+        let system = self.options.system.to_string();
+        let invalid = |reason| UsageError(format!("the description of {system}: {reason}"));
+        let refused = description
+            .unsupported
+            .iter()
+            .map(|(name, reason)| Ok((name.parse()?, reason.as_str())));
+        let refused: Vec<_> = refused.collect::<Result<_, _>>().map_err(invalid)?;
+        self.refuse(&system, &refused)?;
+        let options = description
+            .options
+            .iter()
+            .map(|(name, text)| Setting::parse(name, text));
+        self.add(&options.collect::<Result<_, _>>().map_err(invalid)?);
+        // Only the built-in broker has a Raft mode with a minimum of its own.
+        if self.options.mode.mode == Mode::Raft && description.speaks != Protocol::Kafka {
+            self.options.min_insync = Some(self.options.replication_factor / 2 + 1);
+        }
+        Ok(())
+    }
+
+    /// Replaces declared defaults.
+    pub fn add_defaults(&mut self, defaults: &Overrides) {
+        let unset = defaults
+            .iter()
+            .filter(|it| !self.explicit.contains(it.key()));
+        unset.for_each(|it| self.options.set(it.clone()));
+        self.defaults = std::mem::take(&mut self.defaults).with_all(defaults);
+    }
+
+    /// Validates the broker, topic and client settings, and applies the options that they imply.
+    pub fn add_kafka_settings(&mut self, description: &Description) -> Result<(), UsageError> {
+        for setting in implied_options(&self.options, self.given)?.iter() {
+            self.set(setting);
+        }
+        check_topic_config(&self.options)?;
+        self.options
+            .apply_client_config(self.given, &self.explicit)
+            .map_err(|reason| UsageError(format!("--client-config: {reason}")))?;
+        if is_compacted(&self.options) {
+            self.options.require_keys()?;
+        }
+        check_broker_config(&self.options, description)
+    }
+
+    /// Applies the options in `layer` that no earlier source has set.
+    fn add(&mut self, layer: &Overrides) {
+        for setting in layer.iter() {
+            if !self.explicit.contains(setting.key()) {
+                self.set(setting);
+            }
+        }
+    }
+
+    fn set(&mut self, setting: &Setting) {
+        self.explicit.set(setting.clone());
+        self.options.set(setting.clone());
+    }
+}
+
+/// Returns the options that `--broker-config` and `--topic-config` imply. A topic setting overrides
+/// the broker's default, as in Kafka. Neither may contradict an option that is `given`.
+fn implied_options(options: &Options, given: &Overrides) -> Result<Overrides, UsageError> {
+    let mut implied = Overrides::default();
+    for (source, config) in [
+        (Key::BrokerConfig, &options.broker_config),
+        (Key::TopicConfig, &options.topic_config),
+    ] {
+        for (name, text) in config.iter() {
+            let Some(key) = equivalent_option(name) else {
+                continue;
+            };
+            let setting = key.parse(&match key {
+                Key::BrokerSessionTimeout | Key::ReplicaLagTimeMax => format!("{text}ms"),
+                Key::Flush => FlushPolicy::from_interval(text).to_string(),
+                _ => text.to_lowercase(),
+            });
+            let setting = setting
+                .map_err(|reason| UsageError(format!("{source} {name}={text}: {reason}")))?;
+            if let Some(other) = given.get(key).filter(|other| **other != setting) {
+                return Err(UsageError(format!(
+                    "{source} {name}={text} conflicts with {key}={}; remove one of them",
+                    other.text()
+                )));
+            }
+            implied.set(setting);
+        }
+    }
+    Ok(implied)
+}
+
+fn is_compacted(options: &Options) -> bool {
+    let settings = options.topic_config.iter();
+    let cleanup = settings
+        .filter(|(name, _)| *name == "cleanup.policy")
+        .last();
+    cleanup.is_some_and(|(_, list)| list.split(',').any(|policy| policy.trim() == "compact"))
+}
+
+/// Checks the built-in broker's topic settings here, because a simulated run has no preflight step.
+fn check_topic_config(options: &Options) -> Result<(), UsageError> {
+    let known = || KEYS.iter().map(|key| key.name);
+    let mut names = options.topic_config.iter().map(|(name, _)| name);
+    match names.find(|name| !known().any(|known| known == *name)) {
+        Some(name) if options.system == SystemChoice::Builtin => Err(UsageError(format!(
+            "--topic-config: the built-in broker does not support {name}{}; docs/reference/broker.md lists its settings",
+            suggestion(name, known())
+        ))),
+        _ => Ok(()),
+    }
+}
+
+fn check_broker_config(options: &Options, description: &Description) -> Result<(), UsageError> {
+    if options.broker_config.is_empty() || description.uses("broker_config") {
+        return Ok(());
+    }
+    Err(usage_error(match options.system {
+        SystemChoice::Builtin => {
+            "--broker-config applies only to third-party brokers; see docs/reference/broker.md"
+        }
+        _ => "--broker-config requires a {broker_config} placeholder in the system description",
+    }))
+}

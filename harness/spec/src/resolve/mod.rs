@@ -1,0 +1,150 @@
+//! Resolves options into a validated [`RunSpec`].
+//!
+//! In order of precedence, a value comes from the user, the scenario, the system description, the
+//! cluster's defaults, or the option's declaration.
+
+mod app;
+mod conflicts;
+mod faults;
+mod group;
+mod layers;
+mod pipeline;
+mod txn;
+
+use std::time::Duration;
+
+use plimsoll_engine::session::UNTIL_STOPPED_MS;
+use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_systems::{Description, Protocol, SystemChoice};
+use plimsoll_workloads::WorkloadChoice;
+
+pub use self::conflicts::STRICT_REQUIRES_ACKS;
+pub use self::faults::check_nodes;
+use self::layers::Layers;
+use crate::capabilities::Capabilities;
+use crate::options::{
+    Key, Options, Overrides, PIPELINE_SETTLE_LIMIT_MS, SETTLE_LIMIT_FACTOR, Setting,
+};
+use crate::run_spec::RunSpec;
+use crate::scenario::{INCIDENTS, leaderless};
+
+/// A pipeline may use one settle limit each for startup, recovery and two topic reads, and four for
+/// the drain.
+const PIPELINE_SETTLE_LIMITS: u64 = 8;
+/// Time for setup, the final read and checking.
+const ALLOWANCE: Duration = Duration::from_secs(120);
+/// Time for downloads, and for limits that grow once a cluster has reported its timers.
+const THIRD_PARTY_ALLOWANCE: Duration = Duration::from_secs(20 * 60);
+
+/// Resolves the options that the user has `given`. `capabilities` describes the cluster that a set of
+/// options selects.
+///
+/// # Errors
+/// A [`UsageError`] if options conflict or a file that they name is unusable. It is also
+/// [`Unsupported`](plimsoll_engine::usage::Unsupported) if the cluster cannot do what is asked.
+pub fn resolve(
+    given: &Overrides,
+    capabilities: fn(&Options) -> Capabilities,
+) -> anyhow::Result<RunSpec> {
+    let mut layers = Layers::new(given);
+    let mut scenario = layers.add_scenario(&capabilities(&layers.options))?;
+    layers.add_defaults(&capabilities(&layers.options).defaults);
+    let description =
+        Description::load(&layers.options.system).map_err(|error| UsageError(error.0))?;
+    layers.imply_workload(&description);
+    let mut cluster = capabilities(&layers.options);
+    layers.refuse(cluster.name, &cluster.refused_options)?;
+    layers.add_system(&description)?;
+    if description.speaks != Protocol::Kafka {
+        cluster.refuse_faults(
+            FaultKind::affects_requests,
+            format!(
+                "{} does not speak the Kafka protocol",
+                layers.options.system
+            ),
+        );
+    }
+    if let Some(reason) = layers.options.inapplicable_option(given) {
+        return Err(UsageError(reason).into());
+    }
+    if layers.options.workload == WorkloadChoice::Custom {
+        layers.add_defaults(&Overrides::default().with(Setting::Partitions(1)));
+    }
+    layers.options.apply_member_defaults(&layers.explicit);
+    layers.add_kafka_settings(&description)?;
+    layers.options.apply_pipeline_defaults(&layers.explicit);
+    let Layers {
+        mut options,
+        explicit,
+        ..
+    } = layers;
+    if let Some(scenario) = &mut scenario
+        && INCIDENTS.iter().any(|(name, _)| *name == scenario.name)
+        && !options.has_leaders(&description)
+    {
+        leaderless::adapt(&mut scenario.steps);
+    }
+    // Until the nodes are discovered, assume that there are enough.
+    if cluster.is_discovered && !explicit.contains(Key::Nodes) {
+        options.nodes = options.replication_factor.max(2 * options.lost_nodes + 1);
+    }
+    let mut spec = RunSpec {
+        options,
+        scenario,
+        given: given.clone(),
+        explicit,
+        timeout: Duration::ZERO,
+    };
+    validate(&spec, &cluster)?;
+    (spec.options, _) = cluster.restrict(&spec)?;
+    spec.options
+        .size_limits(0, |key| spec.explicit.contains(key));
+    spec.timeout = timeout(&spec.options, &description);
+    Ok(spec)
+}
+
+/// Checks that options do not contradict each other.
+///
+/// # Errors
+/// A message that says how to fix the first conflict.
+pub fn conflict(options: &Options) -> Result<(), UsageError> {
+    options.conflict().map(UsageError).map_or(Ok(()), Err)
+}
+
+fn validate(spec: &RunSpec, cluster: &Capabilities) -> anyhow::Result<()> {
+    let options = spec.options();
+    conflict(options)?;
+    if options.time_limit.ms == UNTIL_STOPPED_MS && !cluster.is_shared {
+        return Err(usage_error(
+            "only `plimsoll watch` runs without a time limit; set --time-limit",
+        )
+        .into());
+    }
+    if let Some(reason) = faults::conflict(spec) {
+        return Err(UsageError(reason).into());
+    }
+    let layout = (!cluster.is_discovered).then(|| spec.faults().layout(options));
+    check_nodes(options, spec.scenario(), layout.as_ref())
+}
+
+fn timeout(options: &Options, description: &Description) -> Duration {
+    if let Some(timeout) = options.run_timeout {
+        return Duration::from_millis(timeout.ms);
+    }
+    let recovery_ms = options.session_timeout.ms + options.replica_lag_time_max.ms;
+    let default_ms = description
+        .settle_limit
+        .ms
+        .max(SETTLE_LIMIT_FACTOR * recovery_ms);
+    let mut settle_ms = options.settle_limit.map_or(default_ms, |limit| limit.ms);
+    if options.workload.is_pipeline() {
+        settle_ms = settle_ms.max(PIPELINE_SETTLE_LIMIT_MS) * PIPELINE_SETTLE_LIMITS;
+    }
+    let limits =
+        Duration::from_millis(options.time_limit.ms + settle_ms + description.start_limit.ms);
+    match options.system == SystemChoice::Builtin && !options.client.is_library() {
+        true => limits + ALLOWANCE,
+        false => limits + ALLOWANCE + THIRD_PARTY_ALLOWANCE,
+    }
+}

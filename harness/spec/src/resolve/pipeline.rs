@@ -1,0 +1,170 @@
+//! The defaults and conflicts of the `app`, `group` and `txn` workloads.
+
+use plimsoll_broker::core::metadata::Mode;
+use plimsoll_nemesis::faults::{FaultKind, TargetRole};
+use plimsoll_systems::SystemChoice;
+use plimsoll_workloads::PipelineKind::{self, App, Group, Txn};
+use plimsoll_workloads::WorkloadChoice;
+
+use crate::options::{Key, Options, Overrides};
+
+/// Options that only some workloads accept.
+const APPLIES_TO: [(&[Key], &[PipelineKind]); 5] = [
+    (
+        &[
+            Key::Commit,
+            Key::Rebalance,
+            Key::StaticMembership,
+            Key::Churn,
+        ],
+        &[Group],
+    ),
+    (
+        &[
+            Key::App,
+            Key::AppService,
+            Key::Expect,
+            Key::Ordered,
+            Key::RecordTemplate,
+            Key::OutputId,
+            Key::OutputCommand,
+        ],
+        &[App],
+    ),
+    (&[Key::TxnFaults, Key::AfterAbort], &[Txn]),
+    (
+        &[Key::Input, Key::AppInstances, Key::AppForward],
+        &[App, Group, Txn],
+    ),
+    (&[Key::Output], &[App, Txn]),
+];
+/// Options of the log and key-value clients. The input is written with `acks=all` and no retries.
+const NOT_FOR_PIPELINES: [Key; 6] = [
+    Key::Acks,
+    Key::Retries,
+    Key::Idempotent,
+    Key::Concurrency,
+    Key::ClientPlacement,
+    Key::Reads,
+];
+const NOT_FOR_APPLICATIONS: [Key; 3] = [Key::Client, Key::ClientConfig, Key::RecordSize];
+
+const DEFAULT_INPUT: &str = "input";
+/// Records per second. An application does more work per record than a broker.
+const DEFAULT_RATE: f64 = 200.0;
+/// Stream processors drop records with null keys from joins and aggregations.
+const DEFAULT_KEYS: u32 = 100;
+/// Fits one round of instance faults if rebalances take about 6 s.
+const TIME_LIMIT_MS: u64 = 60_000;
+/// Lets the group recover between faults on brokers.
+const FAULT_INTERVAL_MS: u64 = 10_000;
+
+impl Options {
+    /// Returns the topic that the subject of a pipeline workload writes, if any.
+    pub fn output_topic(&self) -> Option<String> {
+        let default = match self.workload.pipeline()? {
+            Group => return None,
+            App if self.output_command.is_some() => return None,
+            // A cluster that outlives the run needs new names for both topics.
+            Txn if self.topic != DEFAULT_INPUT => format!("{}-output", self.topic),
+            App | Txn => "output".to_owned(),
+        };
+        Some(self.output.clone().unwrap_or(default))
+    }
+
+    /// Applies the defaults of a pipeline workload, and makes its input the run's topic.
+    pub(super) fn apply_pipeline_defaults(&mut self, explicit: &Overrides) {
+        let Some(kind) = self.workload.pipeline() else {
+            return;
+        };
+        if !explicit.contains(Key::Topic) {
+            self.topic = self.input.as_deref().unwrap_or(DEFAULT_INPUT).to_owned();
+        }
+        if !explicit.contains(Key::Rate) {
+            self.rate = DEFAULT_RATE;
+        }
+        if kind == App {
+            let partitions = u32::from(self.partitions);
+            // Only records that are processed at about the same time can overtake each other.
+            self.keys.get_or_insert(match self.ordered {
+                true => 2 * partitions,
+                false => DEFAULT_KEYS.max(partitions),
+            });
+        }
+        if self.scenario.is_some() {
+            return;
+        }
+        let hits_instances = matches!(
+            self.fault_target.role(),
+            TargetRole::App | TargetRole::Random
+        );
+        if hits_instances && !explicit.contains(Key::Faults) {
+            self.faults.kinds.push(FaultKind::RESCALE);
+        }
+        if !explicit.contains(Key::TimeLimit) {
+            self.time_limit.ms = TIME_LIMIT_MS;
+        }
+        if !explicit.contains(Key::FaultInterval) {
+            self.fault_interval.ms = FAULT_INTERVAL_MS;
+        }
+    }
+
+    /// Returns whether the workload uses an option.
+    pub fn applies_to_workload(&self, key: Key) -> bool {
+        let kind = self.workload.pipeline();
+        match APPLIES_TO.iter().find(|(keys, _)| keys.contains(&key)) {
+            Some((_, kinds)) => kind.is_some_and(|kind| kinds.contains(&kind)),
+            None if NOT_FOR_PIPELINES.contains(&key) => kind.is_none(),
+            None => kind != Some(App) || !NOT_FOR_APPLICATIONS.contains(&key),
+        }
+    }
+
+    /// Returns a message if the workload would ignore one of the `given` options.
+    pub(super) fn inapplicable_option(&self, given: &Overrides) -> Option<String> {
+        let key = given
+            .iter()
+            .map(|it| it.key())
+            .find(|key| !self.applies_to_workload(*key))?;
+        let Some((_, kinds)) = APPLIES_TO.iter().find(|(keys, _)| keys.contains(&key)) else {
+            return Some(format!(
+                "{key} does not apply to --workload {}; remove it",
+                self.workload
+            ));
+        };
+        let names = kinds
+            .iter()
+            .map(|kind| WorkloadChoice::Pipeline(*kind).name());
+        Some(format!(
+            "{key} requires --workload {}",
+            Vec::from_iter(names).join(" or ")
+        ))
+    }
+
+    pub(super) fn pipeline_conflict(&self, kind: PipelineKind) -> Option<String> {
+        let removes_records = |(name, value): (&str, &str)| {
+            name.starts_with("retention.") || name == "cleanup.policy" && value != "delete"
+        };
+        let problem = if matches!(self.system, SystemChoice::Store(..)) {
+            "requires a Kafka-compatible system; use --system builtin or kafka"
+        } else if self.mode.mode == Mode::Quorum {
+            "requires a log; remove --mode quorum"
+        } else if kind == Txn && self.system == SystemChoice::Builtin {
+            "requires transactions, which the built-in broker does not support; add --system kafka"
+        } else if self
+            .input
+            .as_ref()
+            .is_some_and(|input| *input != self.topic)
+        {
+            "has one input topic; remove `topic`"
+        } else if self.output_topic().as_ref() == Some(&self.topic) {
+            "requires different topics for --input and --output"
+        } else if self.topic_config.iter().any(removes_records) {
+            "compares complete topics; remove retention and compaction from --topic-config"
+        } else if kind == App {
+            self.app_conflict()?
+        } else {
+            return None;
+        };
+        Some(format!("--workload {} {problem}", self.workload))
+    }
+}

@@ -1,0 +1,85 @@
+//! The resolved description of one run.
+
+use std::time::Duration;
+
+use plimsoll_nemesis::schedule::PlannedFault;
+use serde::{Deserialize, Serialize};
+
+use crate::options::{Key, Options, Overrides};
+use crate::planned_faults::PlannedFaults;
+use crate::scenario::Scenario;
+
+/// What a run is asked to do. It is validated, and never changes after [`resolve`](crate::resolve).
+///
+/// The serialized form names the `client-config` file instead of quoting it, because it may hold
+/// secrets. Deserializing reads that file again.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub struct RunSpec {
+    pub(crate) options: Options,
+    pub(crate) scenario: Option<Scenario>,
+    pub(crate) given: Overrides,
+    /// The given options, plus those from the scenario, the system description and Kafka settings.
+    pub(crate) explicit: Overrides,
+    pub(crate) timeout: Duration,
+}
+
+impl RunSpec {
+    /// Returns the requested value of every option.
+    pub fn options(&self) -> &Options {
+        &self.options
+    }
+
+    /// Returns the scenario that replaces random faults, if any.
+    pub fn scenario(&self) -> Option<&Scenario> {
+        self.scenario.as_ref()
+    }
+
+    /// Returns the options that the user set, with flags, a config file or the `Test` builder.
+    pub fn given(&self) -> &Overrides {
+        &self.given
+    }
+
+    /// Returns whether any source set the option, so that no default may replace it.
+    pub fn is_set(&self, key: Key) -> bool {
+        self.explicit.contains(key)
+    }
+
+    /// Returns the faults that are requested.
+    pub fn faults(&self) -> PlannedFaults {
+        PlannedFaults::new(&self.options, self.scenario())
+    }
+
+    /// Returns the wall-clock time after which the run counts as hung.
+    pub fn timeout(&self) -> Duration {
+        self.timeout
+    }
+
+    /// Returns a run with the same options, and `faults` instead of random ones.
+    #[must_use]
+    pub fn with_faults(&self, faults: Vec<PlannedFault>) -> Self {
+        Self {
+            scenario: Some(Scenario {
+                faults,
+                ..Scenario::default()
+            }),
+            ..self.clone()
+        }
+    }
+}
+
+impl Serialize for RunSpec {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for RunSpec {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut spec = Self::deserialize(deserializer)?;
+        let loaded = spec
+            .options
+            .apply_client_config(&spec.given, &spec.explicit);
+        loaded.map(|()| spec).map_err(serde::de::Error::custom)
+    }
+}

@@ -1,0 +1,223 @@
+//! Checks before a run that every fault in a scenario is possible. A scenario that skips a fault
+//! does not test what it describes.
+
+use std::collections::BTreeSet;
+
+use plimsoll_engine::session::key;
+use plimsoll_nemesis::faults::{TargetRole, TargetSelector};
+use plimsoll_nemesis::schedule::script::{Action, NodeGroup, Step, flatten};
+
+use super::file::Scenario;
+
+/// The nodes, partitions and time that a scenario can refer to.
+#[derive(Clone, Debug)]
+pub struct RunBounds {
+    /// Node names, or `None` if they are unknown until the cluster starts.
+    pub nodes: Option<Vec<String>>,
+    /// The names of the client instances.
+    pub instances: Vec<String>,
+    /// Partition names, such as `log-0`.
+    pub partitions: BTreeSet<String>,
+    /// Number of replicas per partition.
+    pub replication_factor: u16,
+    /// Duration of the workload in milliseconds.
+    pub time_limit_ms: u64,
+}
+
+impl Scenario {
+    /// Returns a copy in which partition numbers are replaced with names that include `topic`.
+    #[must_use]
+    pub fn on_topic(&self, topic: &str) -> Scenario {
+        let mut named = self.clone();
+        for planned in &mut named.faults {
+            name_partition(&mut planned.fault.selector_mut().partition, topic);
+        }
+        name_partitions(&mut named.steps, topic);
+        named
+    }
+
+    /// Returns a message for the first fault or step that is outside `bounds`.
+    pub fn bounds_error(&self, bounds: &RunBounds) -> Option<String> {
+        let faults = self.faults.iter();
+        faults
+            .map(|planned| {
+                (
+                    planned.id,
+                    timing_error(planned.at_ms, bounds)
+                        .or(target_error(planned.fault.selector(), bounds)),
+                )
+            })
+            .find_map(|(id, reason)| {
+                Some(format!("scenario {}: fault {id} {}", self.name, reason?))
+            })
+            .or_else(|| self.step_error(bounds.clone()))
+    }
+
+    fn step_error(&self, mut bounds: RunBounds) -> Option<String> {
+        for step in flatten(&self.steps) {
+            if let Some(reason) = selectors(&step.action)
+                .iter()
+                .find_map(|selector| target_error(selector, &bounds))
+                .or_else(|| replica_error(&step.action, &bounds))
+            {
+                return Some(format!(
+                    "scenario {}: step {} {reason}",
+                    self.name, step.number
+                ));
+            }
+            match (&step.action, &mut bounds.nodes) {
+                (Action::Assign(roles), Some(nodes)) => nodes.extend(roles.keys().cloned()),
+                (Action::ForEach(NodeGroup::All, _), Some(nodes)) => {
+                    nodes.push(NodeGroup::All.variable().to_owned())
+                }
+                _ => {}
+            }
+        }
+        None
+    }
+}
+
+/// Returns the nodes and partitions that a step refers to.
+fn selectors(action: &Action) -> Vec<TargetSelector> {
+    match action {
+        Action::Inject { fault, .. } => vec![fault.selector().clone()],
+        Action::Assign(roles) => roles.values().cloned().collect(),
+        Action::Operate { operation, .. } => {
+            let replicas = operation
+                .replicas
+                .iter()
+                .map(|role| TargetSelector::new(role.clone(), 0));
+            replicas.chain([operation.selector.clone()]).collect()
+        }
+        Action::Wait(wait) => vec![TargetSelector {
+            role: wait.condition.target().cloned().unwrap_or_default(),
+            partition: wait.partition.clone(),
+            ..TargetSelector::default()
+        }],
+        Action::Heal(_) | Action::Sleep(_) | Action::ForEach(..) => Vec::new(),
+    }
+}
+
+fn name_partitions(steps: &mut [Step], topic: &str) {
+    for step in steps {
+        match &mut step.action {
+            Action::Inject { fault, .. } => {
+                name_partition(&mut fault.selector_mut().partition, topic)
+            }
+            Action::Assign(roles) => roles
+                .values_mut()
+                .for_each(|selector| name_partition(&mut selector.partition, topic)),
+            Action::Wait(wait) => name_partition(&mut wait.partition, topic),
+            Action::Operate { operation, .. } => {
+                name_partition(&mut operation.selector.partition, topic)
+            }
+            Action::ForEach(_, body) => name_partitions(body, topic),
+            Action::Heal(_) | Action::Sleep(_) => {}
+        }
+    }
+}
+
+fn name_partition(partition: &mut Option<String>, topic: &str) {
+    if let Some(number) = partition.as_ref().and_then(|name| name.parse().ok()) {
+        *partition = Some(key(topic, number));
+    }
+}
+
+/// The guarantees and the final read assume that the replication factor does not change.
+fn replica_error(action: &Action, bounds: &RunBounds) -> Option<String> {
+    let Action::Operate { operation, .. } = action else {
+        return None;
+    };
+    let (count, factor) = (operation.replicas.len(), bounds.replication_factor);
+    (count > 0 && count != usize::from(factor))
+        .then(|| format!("lists {count} replicas, but the replication factor is {factor}"))
+}
+
+fn timing_error(at_ms: u64, bounds: &RunBounds) -> Option<String> {
+    (at_ms >= bounds.time_limit_ms).then(|| {
+        format!(
+            "starts at {} ms, but the workload ends at {} ms; raise --time-limit",
+            at_ms, bounds.time_limit_ms
+        )
+    })
+}
+
+fn target_error(selector: &TargetSelector, bounds: &RunBounds) -> Option<String> {
+    let TargetSelector {
+        role, partition, ..
+    } = selector;
+    if let Some(partition) = partition
+        .as_ref()
+        .filter(|name| !bounds.partitions.contains(*name))
+    {
+        let known: Vec<&str> = bounds.partitions.iter().map(String::as_str).collect();
+        return Some(format!(
+            "targets the unknown partition {partition}; use one of {}",
+            known.join(", ")
+        ));
+    }
+    match (role, &bounds.nodes) {
+        (TargetRole::Node(name), Some(nodes))
+            if !nodes.contains(name) && !bounds.instances.contains(name) =>
+        {
+            Some(format!(
+                "targets the unknown node {name}; use {}, or one of the roles random, leader, \
+             controller, followers, follower-N, all, broker, rack, rack:NAME, coordinator, app",
+                [&nodes[..], &bounds.instances].concat().join(", ")
+            ))
+        }
+        (TargetRole::App | TargetRole::Coordinator, _) if bounds.instances.is_empty() => Some(
+            format!("targets {role}, which requires --workload app, group or txn"),
+        ),
+        (TargetRole::Follower(nth), _) if *nth >= usize::from(bounds.replication_factor) => {
+            Some(format!(
+                "targets follower-{nth}, but a partition has only {} replicas including its leader",
+                bounds.replication_factor
+            ))
+        }
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn bounds_error(fault: &str) -> Option<String> {
+        let text = format!("title='t'\n[[fault]]\nlasts=1\nkind='pause'\n{fault}\n");
+        let bounds = RunBounds {
+            instances: Vec::new(),
+            nodes: Some(vec!["n1".to_owned(), "n2".to_owned()]),
+            partitions: ["log-0".to_owned(), "log-1".to_owned()].into(),
+            replication_factor: 2,
+            time_limit_ms: 5000,
+        };
+        let scenario = Scenario::parse("mine", &text).expect("it parses");
+        scenario.on_topic("log").bounds_error(&bounds)
+    }
+
+    #[test]
+    fn impossible_faults_are_reported_before_the_run() {
+        for (fault, hint) in [
+            ("at=1\ntarget='n7'", "n1, n2"),
+            ("at=1\ntarget='leeder'", "roles random, leader"),
+            ("at=1\npartition='log-2'", "log-0, log-1"),
+            ("at=1\npartition=2", "log-0, log-1"),
+            ("at=1\ntarget='follower-2'", "2 replicas"),
+            ("at=5\ntarget='leader'", "raise --time-limit"),
+        ] {
+            let reason = bounds_error(fault).expect(fault);
+            assert!(
+                reason.contains("fault 1") && reason.contains(hint),
+                "{fault}: {reason}"
+            );
+        }
+        for valid in [
+            "at=4.9\ntarget='n2'\npartition='log-1'",
+            "at=0\ntarget='follower-1'",
+            "at=0\npartition=1",
+        ] {
+            assert_eq!(bounds_error(valid), None, "{valid}");
+        }
+    }
+}

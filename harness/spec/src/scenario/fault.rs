@@ -1,0 +1,236 @@
+//! The TOML form of a fault, shared by `[[fault]]` tables and `inject` steps.
+
+use plimsoll_engine::duration::{Duration, parse_duration};
+use plimsoll_nemesis::faults::{
+    Fault, FaultKind, GrudgeShape, Impairment, ImpairmentFault, Kill, KillMode, Partition, Plane,
+    RetriableError, TargetRole, TargetSelector, Trigger, TriggerEvent,
+};
+use plimsoll_nemesis::schedule::{FOREVER_MS, PlannedFault};
+use serde::{Deserialize, Serialize};
+
+use super::request::{apis_value, count_value, delay_value};
+use crate::options::option_text;
+
+#[derive(Deserialize, Serialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub(super) struct RawFault {
+    at: Option<toml::Value>,
+    lasts: Option<toml::Value>,
+    kind: FaultKind,
+    target: Option<String>,
+    /// A partition number, or a name such as `log-0`.
+    partition: Option<toml::Value>,
+    how: Option<KillMode>,
+    shape: Option<GrudgeShape>,
+    plane: Option<Plane>,
+    /// The strength of a packet fault, such as `100ms/20ms` or `5%`.
+    strength: Option<String>,
+    /// The event that triggers the fault in a simulated run.
+    when: Option<TriggerEvent>,
+    /// The delay after that event.
+    after: Option<toml::Value>,
+    /// Seeds the choices that the target and the shape leave open.
+    salt: Option<toml::Value>,
+    // The remaining fields apply only to request faults.
+    pub api: Option<toml::Value>,
+    pub committed: Option<bool>,
+    pub count: Option<toml::Value>,
+    pub chance: Option<String>,
+    pub error: Option<RetriableError>,
+    pub release_after: Option<toml::Value>,
+    pub delay: Option<toml::Value>,
+    pub timeout: Option<toml::Value>,
+}
+
+impl From<&PlannedFault> for RawFault {
+    fn from(planned: &PlannedFault) -> Self {
+        let duration = |ms| toml::Value::from(Duration { ms }.to_string());
+        let selector = planned.fault.selector();
+        let (shape, plane, strength) = match &planned.fault {
+            Fault::Partition(fault) => (Some(fault.shape), Some(fault.plane), None),
+            Fault::Impair(fault) => (
+                Some(fault.shape),
+                Some(fault.plane),
+                Some(fault.impairment.to_string()),
+            ),
+            _ => (None, None, None),
+        };
+        let after_ms = selector.trigger.map_or(0, |trigger| trigger.after_ms);
+        let request = match &planned.fault {
+            Fault::Request(fault) => Some(fault),
+            _ => None,
+        };
+        Self {
+            at: Some(duration(planned.at_ms)),
+            lasts: Some(if planned.is_forever() {
+                "forever".into()
+            } else {
+                duration(planned.lasts_ms)
+            }),
+            kind: planned.fault.kind(),
+            target: Some(selector.role.to_string()),
+            partition: selector.partition.as_deref().map(Into::into),
+            how: match &planned.fault {
+                Fault::Kill(kill) if kill.mode == KillMode::Term => Some(kill.mode),
+                _ => None,
+            },
+            shape,
+            plane,
+            strength,
+            when: selector.trigger.map(|trigger| trigger.event),
+            after: (after_ms > 0).then(|| duration(after_ms)),
+            salt: (selector.salt > 0).then(|| selector.salt.to_string().into()),
+            api: request
+                .filter(|it| !it.apis.is_empty())
+                .map(|it| apis_value(&it.apis)),
+            committed: request.and_then(|it| it.committed),
+            count: request.map(|it| count_value(it.count)),
+            chance: request.and_then(|it| it.chance).map(|it| it.to_string()),
+            error: request.and_then(|it| it.error),
+            release_after: request
+                .and_then(|it| it.release_after.as_deref())
+                .map(apis_value),
+            delay: request.and_then(|it| it.delay_ms).map(delay_value),
+            timeout: request.map(|it| duration(it.timeout_ms)),
+        }
+    }
+}
+
+/// Parses a duration into milliseconds.
+pub(super) fn time(value: &toml::Value) -> Result<u64, String> {
+    let text = option_text("at", value.clone())?;
+    parse_duration(&text).map(|d| d.ms)
+}
+
+/// Parses a salt. It may be a string, because TOML integers are less than 2^63.
+fn salt(value: toml::Value) -> Result<u64, String> {
+    let text = option_text("salt", value)?;
+    text.parse()
+        .map_err(|_| format!("`salt` must be a non-negative integer, found {text}"))
+}
+
+pub(super) fn partition(value: toml::Value) -> Result<String, String> {
+    match value {
+        toml::Value::String(name) => Ok(name),
+        toml::Value::Integer(number) => Ok(number.to_string()),
+        other => Err(format!(
+            "`partition` must be a number or a name, found {}",
+            other.type_str()
+        )),
+    }
+}
+
+/// Parses a role. Any other name refers to a node.
+pub(super) fn target(name: &str) -> TargetRole {
+    let nth_follower = || name.strip_prefix("follower-")?.parse().ok();
+    match name {
+        "random" => TargetRole::Random,
+        "leader" => TargetRole::Leader,
+        "controller" => TargetRole::Controller,
+        "followers" => TargetRole::Followers,
+        "all" => TargetRole::All,
+        "broker" => TargetRole::Broker,
+        "coordinator" => TargetRole::Coordinator,
+        "app" => TargetRole::App,
+        "rack" => TargetRole::Rack,
+        _ if name.starts_with("rack:") => TargetRole::NamedRack(name["rack:".len()..].to_owned()),
+        _ => match nth_follower() {
+            Some(nth @ 1..) => TargetRole::Follower(nth),
+            _ => TargetRole::Node(name.to_owned()),
+        },
+    }
+}
+
+fn selector(raw: &RawFault) -> Result<TargetSelector, String> {
+    let after_ms = raw.after.as_ref().map(time).transpose()?;
+    if after_ms.is_some() && raw.when.is_none() {
+        return Err("`after` requires a trigger event in `when`".to_owned());
+    }
+    Ok(TargetSelector {
+        role: raw.target.as_deref().map_or(TargetRole::Random, target),
+        // A fixed default makes a scenario choose the same partition in every run.
+        salt: raw.salt.clone().map_or(Ok(0), salt)?,
+        partition: raw.partition.clone().map(partition).transpose()?,
+        trigger: raw.when.map(|event| Trigger {
+            event,
+            after_ms: after_ms.unwrap_or(0),
+        }),
+    })
+}
+
+/// Validates a fault, ignoring its start time and duration.
+pub(super) fn fault(raw: RawFault) -> Result<Fault, String> {
+    let mut selector = selector(&raw)?;
+    let kind = raw.kind;
+    if kind == FaultKind::RESCALE {
+        if raw.target.is_some() && selector.role != TargetRole::App {
+            return Err("a rescale fault adds a new instance; remove `target`".to_owned());
+        }
+        selector.role = TargetRole::App;
+    }
+    let is_network_fault = kind == FaultKind::Partition || kind.is_impairment();
+    if raw.how.is_some() && kind != FaultKind::Kill {
+        return Err("`how` applies only to kill faults".to_owned());
+    }
+    if (raw.shape.is_some() || raw.plane.is_some()) && !is_network_fault {
+        return Err("`shape` and `plane` apply only to network faults".to_owned());
+    }
+    if raw.strength.is_some() && !kind.is_impairment() {
+        return Err(format!(
+            "`strength` does not apply to {} faults",
+            kind.name()
+        ));
+    }
+    if let Some(field) = raw.request_field().filter(|_| !kind.affects_requests()) {
+        return Err(format!("`{field}` applies only to request faults"));
+    }
+    let plane = raw.plane.unwrap_or_default();
+    Ok(match kind {
+        FaultKind::Kill => Fault::Kill(Kill {
+            selector,
+            mode: raw.how.unwrap_or_default(),
+        }),
+        FaultKind::Partition => {
+            let shape = raw.shape.ok_or("a network partition needs a `shape`")?;
+            Fault::Partition(Partition {
+                shape,
+                selector,
+                plane,
+            })
+        }
+        FaultKind::Request(action) => Fault::Request(raw.request_fault(action, selector)?.into()),
+        kind if !kind.is_impairment() => {
+            Fault::on_nodes(kind, selector).ok_or("this fault needs a `shape`")?
+        }
+        _ => {
+            let strength = raw
+                .strength
+                .as_deref()
+                .ok_or("a packet fault needs a `strength`")?;
+            Fault::Impair(ImpairmentFault {
+                shape: raw.shape.unwrap_or(GrudgeShape::IsolateOne),
+                selector,
+                plane,
+                impairment: Impairment::parse(kind, strength)?,
+            })
+        }
+    })
+}
+
+/// Validates a `[[fault]]` table.
+pub(super) fn planned(mut raw: RawFault, id: u64) -> Result<PlannedFault, String> {
+    let at_ms = time(&raw.at.take().ok_or("missing field `at`")?)?;
+    let lasts = raw.lasts.take().ok_or("missing field `lasts`")?;
+    let fault = fault(raw)?;
+    let lasts_ms = match lasts.as_str() {
+        Some("forever") if fault.kind() == FaultKind::Kill => FOREVER_MS,
+        Some("forever") => return Err("only a kill may last forever".to_owned()),
+        _ => time(&lasts)?,
+    };
+    Ok(PlannedFault {
+        id,
+        at_ms,
+        lasts_ms,
+        fault,
+    })
+}

@@ -1,0 +1,217 @@
+//! Parses scenario files. Unknown keys are errors, so that a typo cannot silently drop a fault.
+
+use std::collections::BTreeMap;
+
+use plimsoll_engine::duration::Duration;
+use plimsoll_engine::usage::UsageError;
+use plimsoll_nemesis::faults::{FaultKind, TargetRole};
+use plimsoll_nemesis::schedule::script::{Action, Script, Step, flatten};
+use plimsoll_nemesis::schedule::{PlannedFault, Schedule, Timers};
+use plimsoll_report::ExpectedLoss;
+use serde::{Deserialize, Serialize};
+
+use super::fault::{RawFault, planned};
+use crate::options::{Key, OptionTable, Overrides, Setting};
+
+/// The default time limit of a scenario with steps, which normally ends with its last step.
+const STEPS_TIME_LIMIT: Duration = Duration { ms: 30 * 60_000 };
+
+/// A scripted sequence of faults, with its options and expected outcome.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Scenario {
+    /// The name of a bundled scenario, or the path of its file.
+    pub name: String,
+    /// A one-line summary.
+    pub title: String,
+    /// Whether `shrink` generated the scenario.
+    pub minimized: bool,
+    /// A description of the expected outcome, shown in reports.
+    pub expect: String,
+    /// Whether acknowledged records should be lost, if that is known.
+    pub expect_loss: Option<ExpectedLoss>,
+    /// Exceptions to `expect_loss` for other option values.
+    pub expect_loss_with: Vec<(Setting, ExpectedLoss)>,
+    /// The options in the `[test]` table.
+    pub options: Overrides,
+    /// Faults at fixed times. Empty if there are steps.
+    pub faults: Vec<PlannedFault>,
+    /// Steps that run in order and can wait for conditions.
+    pub steps: Vec<Step>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+struct RawScenario {
+    title: String,
+    #[serde(default)]
+    minimized: bool,
+    #[serde(default)]
+    expect: String,
+    #[serde(default)]
+    expect_loss: Option<ExpectedLoss>,
+    #[serde(default)]
+    expect_loss_with: BTreeMap<String, ExpectedLoss>,
+    #[serde(default)]
+    test: OptionTable,
+    #[serde(default)]
+    fault: Vec<RawFault>,
+    #[serde(default)]
+    steps: Vec<toml::Table>,
+}
+
+impl Scenario {
+    /// Parses the TOML `text` of the scenario `name`.
+    ///
+    /// # Errors
+    /// If the TOML is malformed, or a key, option, fault or step is invalid.
+    pub fn parse(name: &str, text: &str) -> Result<Scenario, UsageError> {
+        let invalid = |reason: String| UsageError(format!("scenario {name}: {reason}"));
+        let raw: RawScenario = toml::from_str(text).map_err(|e| invalid(e.to_string()))?;
+        if !raw.steps.is_empty() && !raw.fault.is_empty() {
+            return Err(invalid(
+                "use either `steps` or [[fault]], not both".to_owned(),
+            ));
+        }
+        if raw.test.keys().any(|name| name.get_ref() == "steps") {
+            return Err(invalid(
+                "`steps` must come before the [test] table".to_owned(),
+            ));
+        }
+        let mut options = Overrides::from_table(raw.test, text).map_err(invalid)?;
+        if options.contains(Key::Scenario) {
+            return Err(invalid(
+                "a scenario cannot set the `scenario` option".to_owned(),
+            ));
+        }
+        if !raw.steps.is_empty() && !options.contains(Key::TimeLimit) {
+            options.set(Setting::TimeLimit(STEPS_TIME_LIMIT));
+        }
+        let faults = raw
+            .fault
+            .into_iter()
+            .zip(1..)
+            .map(|(fault, id)| planned(fault, id).map_err(|e| format!("fault {id}: {e}")))
+            .collect::<Result<_, String>>()
+            .map_err(invalid)?;
+        let conditions = raw.expect_loss_with.into_iter();
+        let expect_loss_with = conditions
+            .map(|(setting, loss)| Ok((setting.parse()?, loss)))
+            .collect::<Result<_, String>>()
+            .map_err(|reason| invalid(format!("expect-loss-with: {reason}")))?;
+        let (title, expect) = (raw.title, raw.expect);
+        Ok(Scenario {
+            name: name.to_owned(),
+            title,
+            minimized: raw.minimized,
+            expect,
+            expect_loss: raw.expect_loss,
+            expect_loss_with,
+            options,
+            faults,
+            steps: super::steps::parse(raw.steps).map_err(invalid)?,
+        })
+    }
+
+    /// Returns the fault schedule for a cluster whose nodes start within `start_limit_ms`.
+    pub fn schedule(&self, timers: Timers, start_limit_ms: u64) -> Schedule {
+        if self.steps.is_empty() {
+            return Schedule::fixed(self.faults.clone());
+        }
+        Schedule::scripted(Script {
+            steps: self.steps.clone(),
+            timers,
+            start_limit_ms,
+        })
+    }
+
+    /// Returns the kind and target of every fault and operation, in file order.
+    pub fn fault_targets(&self) -> Vec<(FaultKind, TargetRole)> {
+        let scripted = flatten(&self.steps)
+            .into_iter()
+            .filter_map(|step| match &step.action {
+                Action::Inject { fault, .. } => Some((fault.kind(), &fault.selector().role)),
+                Action::Operate { operation, .. } => Some((
+                    FaultKind::Operation(operation.kind),
+                    &operation.selector.role,
+                )),
+                _ => None,
+            });
+        let timed = self
+            .faults
+            .iter()
+            .map(|it| (it.fault.kind(), &it.fault.selector().role));
+        timed
+            .chain(scripted)
+            .map(|(kind, role)| (kind, role.clone()))
+            .collect()
+    }
+
+    /// Returns the kind of every fault and operation, in file order.
+    pub fn fault_kinds(&self) -> Vec<FaultKind> {
+        self.fault_targets()
+            .into_iter()
+            .map(|(kind, _)| kind)
+            .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_nemesis::faults::{Fault, GrudgeShape};
+
+    use super::*;
+
+    #[test]
+    fn a_misspelled_key_is_an_error_that_names_the_scenario() {
+        let text = "title='t'\n[[fault]]\nat=1\nlasts=2\nkind='kill'\ntarge='leader'\n";
+        let error = Scenario::parse("mine", text)
+            .expect_err("misspelled")
+            .to_string();
+        assert!(error.contains("mine") && error.contains("targe"), "{error}");
+    }
+
+    #[test]
+    fn only_a_kill_may_last_forever() {
+        let parse = |kind: &str| {
+            let text = format!("title='t'\n[[fault]]\nat=1\nlasts='forever'\nkind='{kind}'\n");
+            Scenario::parse("mine", &text)
+        };
+        assert!(parse("kill").expect("valid").faults[0].is_forever());
+        assert!(parse("pause").is_err());
+    }
+
+    #[test]
+    fn a_packet_fault_requires_a_strength_and_accepts_a_shape() {
+        let parse = |more: &str| {
+            let text = format!("title='t'\n[[fault]]\nat=1\nlasts=2\nkind='delay'\n{more}\n");
+            Scenario::parse("mine", &text)
+        };
+        let scenario = parse("strength='100ms/20ms'\nshape='one-way'").expect("valid");
+        let Fault::Impair(impair) = &scenario.faults[0].fault else {
+            panic!("{scenario:?}")
+        };
+        assert_eq!(impair.impairment.to_string(), "100ms/20ms");
+        assert_eq!(impair.shape, GrudgeShape::OneWay);
+        assert!(parse("").is_err() && parse("strength='5%'").is_err());
+    }
+
+    #[test]
+    fn a_follower_is_targeted_by_position() {
+        let text = "title='t'\n[[fault]]\nat=1\nlasts=2\nkind='pause'\ntarget='follower-2'\n";
+        let scenario = Scenario::parse("mine", text).expect("valid");
+        let Fault::Pause(pause) = &scenario.faults[0].fault else {
+            panic!("{scenario:?}")
+        };
+        assert_eq!(pause.selector.role, TargetRole::Follower(2));
+    }
+
+    #[test]
+    fn a_number_without_a_unit_is_seconds() {
+        let text = "title='t'\n[[fault]]\nat=1.5\nlasts='700ms'\nkind='pause'\n";
+        let scenario = Scenario::parse("mine", text).expect("valid");
+        assert_eq!(
+            (scenario.faults[0].at_ms, scenario.faults[0].lasts_ms),
+            (1500, 700)
+        );
+    }
+}

@@ -1,0 +1,175 @@
+//! Builds the command tree of a program: its subcommands, their test options and the grouped help.
+
+use clap::{Command, CommandFactory};
+use plimsoll_campaign::audit::FAULT_OPTIONS;
+use plimsoll_clusters::{WATCH_OPTIONS, capabilities};
+use plimsoll_run::Components;
+use plimsoll_spec::options::{Key, Overrides, Setting};
+use plimsoll_systems::SystemChoice;
+
+use super::args::add_options;
+use super::command::Cli;
+
+/// The subcommands in the order of the help.
+const GROUPS: [(&str, &[&str]); 5] = [
+    (
+        "Test a cluster or an application",
+        &["audit", "watch", "test", "compare", "soak", "scenario"],
+    ),
+    (
+        "Work with results",
+        &["check", "shrink", "status", "merge", "index", "convert"],
+    ),
+    (
+        "Study replication with the built-in broker",
+        &["cap", "explore", "zoo", "broker"],
+    ),
+    ("Repair", &["doctor", "heal"]),
+    ("Shell integration", &["completions", "man"]),
+];
+/// The subcommands that would ignore a program's own system, workload, checkers or faults.
+const BUNDLED_ONLY: [&str; 6] = ["audit", "watch", "shrink", "cap", "explore", "zoo"];
+const WATCH_ONLY: [Key; 4] = [
+    Key::BootstrapServer,
+    Key::KeepTopic,
+    Key::FaultCommands,
+    Key::DryRun,
+];
+/// Options that are irrelevant if every run is simulated.
+#[rustfmt::skip]
+const REAL_ONLY: [Key; 10] = [
+    Key::System, Key::Isolation, Key::Fabric, Key::Firewall, Key::KafkaHome, Key::Client,
+    Key::CommandConfig, Key::ComposeOverride, Key::Simulate, Key::RunTimeout,
+];
+
+/// A test program: the code that it adds, and the options that it sets.
+#[derive(Default)]
+pub struct Program {
+    pub components: Components,
+    pub defaults: Overrides,
+}
+
+impl Program {
+    /// Returns whether this is a named test, rather than the `plimsoll` command.
+    pub(super) fn is_named(&self) -> bool {
+        self.components.name.is_some()
+    }
+
+    /// Returns the test options that a subcommand takes.
+    pub(super) fn options_of(&self, command: &str) -> Vec<Key> {
+        let takes = |key: &Key| match command {
+            "watch" => WATCH_OPTIONS.contains(key),
+            "audit" if *key == Key::BootstrapServer => true,
+            _ if WATCH_ONLY.contains(key) => false,
+            "test" | "compare" | "soak" => true,
+            "scenario" => *key != Key::Scenario,
+            "audit" => !FAULT_OPTIONS.contains(key),
+            "explore" => !REAL_ONLY.contains(key),
+            "cap" if matches!(key, Key::Simulate | Key::Seed | Key::Fabric | Key::Firewall) => true,
+            "cap" | "shrink" => matches!(key, Key::Out | Key::Format | Key::RunTimeout),
+            _ => false,
+        };
+        let all = Key::ALL.iter().copied();
+        all.filter(|key| takes(key) && self.components.accepts(*key))
+            .collect()
+    }
+
+    /// Returns the command tree.
+    pub(super) fn command(&self) -> Command {
+        let mut root = Cli::command().mut_subcommands(|command| self.subcommand(command));
+        if let Some(name) = self.components.name {
+            root = root
+                .name(name)
+                .about("Without a command, the program runs `test`")
+                .after_help(None);
+        }
+        let template = help_template(&root);
+        root.help_template(template)
+    }
+
+    /// Returns whether the program has a subcommand.
+    pub(super) fn offers(&self, command: &str) -> bool {
+        !self.is_named() || !BUNDLED_ONLY.contains(&command)
+    }
+
+    fn subcommand(&self, mut command: Command) -> Command {
+        let name = command.get_name().to_owned();
+        if self.is_named() {
+            let others =
+                "Other commands, such as scenario, compare and soak, are listed by `help`.";
+            let is_hidden = command.is_hide_set() || !self.offers(&name);
+            command = command.hide(is_hidden).after_help(None);
+            command = if name == "test" {
+                command.after_help(others)
+            } else {
+                command
+            };
+        }
+        let defaults = match name.as_str() {
+            "watch" => {
+                capabilities(
+                    &[Setting::System(SystemChoice::External)]
+                        .into_iter()
+                        .collect(),
+                )
+                .defaults
+            }
+            "cap" => Overrides::default().with(Setting::Seed(1)),
+            _ => self.defaults.clone(),
+        };
+        match self.options_of(&name) {
+            keys if keys.is_empty() => command,
+            keys => add_options(command, &keys, &defaults),
+        }
+    }
+}
+
+/// Returns the `plimsoll` command tree for completions, manual pages and the reference.
+pub fn documented() -> Command {
+    let mut root = Program::default().command();
+    root.build();
+    root
+}
+
+/// clap lists subcommands under one heading only.
+fn help_template(root: &Command) -> String {
+    let mut text = "{about}\n\n{usage-heading} {usage}\n".to_owned();
+    let style = root.get_styles().get_header();
+    for (heading, names) in GROUPS {
+        let commands = names.iter().filter_map(|name| root.find_subcommand(name));
+        let row = |it: &Command| Some(format!("  {:<13}{}\n", it.get_name(), it.get_about()?));
+        let rows = String::from_iter(commands.filter(|it| !it.is_hide_set()).filter_map(row));
+        text += &format!("\n{style}{heading}:{style:#}\n{rows}");
+    }
+    text + &format!("\n{style}Options:{style:#}\n{{options}}{{after-help}}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_command_is_in_one_group() {
+        let root = Program::default().command();
+        for command in root.get_subcommands().filter(|it| !it.is_hide_set()) {
+            let groups = GROUPS
+                .iter()
+                .filter(|(_, names)| names.contains(&command.get_name()));
+            assert_eq!(groups.count(), 1, "{}", command.get_name());
+        }
+    }
+
+    #[test]
+    fn test_has_at_most_fifty_flags() {
+        let root = Program::default().command();
+        let count = root
+            .find_subcommand("test")
+            .unwrap()
+            .get_arguments()
+            .count();
+        assert!(
+            count <= 50,
+            "{count} flags; prefer a better default, or mark the option as tuning"
+        );
+    }
+}

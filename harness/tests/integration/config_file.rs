@@ -1,0 +1,139 @@
+//! `plimsoll.toml`, and the timeouts and results of the runs that a campaign starts.
+
+use std::fs;
+
+use serde_json::Value;
+
+use crate::binary::{assert_exit_code, stderr, stdout_json};
+use crate::sandbox::Sandbox;
+
+const SHORT: &str = "simulate = true\ntime-limit = '2s'\nrate = 20\n";
+
+fn with_config(text: &str) -> Sandbox {
+    let sandbox = Sandbox::new();
+    fs::write(sandbox.path().join("plimsoll.toml"), text).unwrap();
+    sandbox
+}
+
+fn read_json(sandbox: &Sandbox, file: &str) -> Value {
+    serde_json::from_slice(&fs::read(sandbox.path().join(file)).unwrap()).unwrap()
+}
+
+#[test]
+fn flags_override_the_file_and_the_run_directory_repeats_the_run() {
+    let sandbox = with_config(&format!(
+        "{SHORT}faults = 'none'\nacks = 1\nconcurrency = 4\n"
+    ));
+    let output = sandbox.run("test --acks all --out first");
+    assert_exit_code(&output, 0);
+    assert!(stderr(&output).contains("using plimsoll.toml: simulate, time-limit"));
+    let settings = &read_json(&sandbox, "first/latest/test.json")["settings"];
+    assert_eq!([&settings["acks"], &settings["concurrency"]], ["all", "4"]);
+
+    fs::write(sandbox.path().join("plimsoll.toml"), "not read").unwrap();
+    assert_exit_code(
+        &sandbox.run("test --config first/latest/plimsoll.toml --out second"),
+        0,
+    );
+    let history = |out: &str| fs::read(sandbox.path().join(out).join("latest/history.jsonl.zst"));
+    assert_eq!(history("first").unwrap(), history("second").unwrap());
+}
+
+#[test]
+fn every_command_that_runs_tests_reads_the_file() {
+    let sandbox = with_config("acks = 1\n\nmin-insinc = 2\n");
+    for command in [
+        "test",
+        "watch",
+        "audit",
+        "compare",
+        "soak",
+        "explore",
+        "cap",
+        "shrink x",
+        "scenario rolling-restart",
+    ] {
+        let output = sandbox.run(command);
+        assert_exit_code(&output, 64);
+        let expected =
+            "plimsoll.toml, line 3: unknown option `min-insinc` (did you mean min-insync?)";
+        assert!(
+            stderr(&output).contains(expected),
+            "{command}: {}",
+            stderr(&output)
+        );
+    }
+}
+
+#[test]
+fn a_command_says_which_options_of_the_file_it_ignores() {
+    let sandbox = with_config(&format!(
+        "{SHORT}faults = 'none'\nbootstrap-server = 'live:9092'\n"
+    ));
+    let output = sandbox.run("test");
+    assert_exit_code(&output, 0);
+    assert!(stderr(&output).contains("ignores these options of that file: bootstrap-server"));
+}
+
+#[test]
+fn a_flag_in_the_wrong_place_is_pointed_to_the_right_one() {
+    for (line, hint) in [
+        ("test --settle-limit 5", "--set settle-limit=VALUE"),
+        ("test --bootstrap-server a:1", "plimsoll watch"),
+        ("test --set bootstrap-server=a:1", "plimsoll watch"),
+        ("audit --faults kill", "does not apply to `audit`"),
+    ] {
+        let output = Sandbox::new().run(line);
+        assert_exit_code(&output, 64);
+        assert!(
+            stderr(&output).contains(hint),
+            "{line}: {}",
+            stderr(&output)
+        );
+    }
+}
+
+#[test]
+fn a_soak_needs_no_suite() {
+    let sandbox = with_config(&format!("{SHORT}faults = 'none'\n"));
+    assert_exit_code(&sandbox.run("soak --acks 1 --runs 2"), 0);
+    assert_exit_code(&sandbox.run("soak --resume results/latest --runs 3"), 0);
+    let log = fs::read_to_string(sandbox.results().join("latest/soak.jsonl")).unwrap();
+    assert_eq!(log.matches("--acks 1").count(), 3, "{log}");
+}
+
+#[test]
+fn a_hung_run_is_killed_in_every_campaign() {
+    let sandbox = with_config("run-timeout = '100ms'\n");
+    for line in [
+        "audit --incident broker-crash",
+        "compare --runs 1",
+        "cap --mode raft",
+        "soak --acks 1 --runs 1",
+    ] {
+        let output = sandbox.run(line);
+        assert!(
+            matches!(output.status.code(), Some(2 | 3)),
+            "{line}: {}",
+            stderr(&output)
+        );
+        assert!(
+            stderr(&output).contains("timed out after 100ms"),
+            "{line}: {}",
+            stderr(&output)
+        );
+    }
+}
+
+#[test]
+fn an_incident_with_a_usage_error_does_not_let_an_audit_pass() {
+    // The log workload ignores this setting, but the consumer group of one incident refuses it.
+    let line = "audit --client java --client-config auto.offset.reset=latest \
+        --incident coordinator-loss,rack-outage --nodes 4 --format json";
+    let output = Sandbox::new().run(line);
+    assert_exit_code(&output, 2);
+    let audit = stdout_json(&output);
+    let status = |name| &crate::audit::incident(&audit, name)["status"];
+    assert_eq!(status("rack-outage"), "not-applicable");
+    assert_eq!(status("coordinator-loss"), "inconclusive");
+}
