@@ -29,9 +29,9 @@ inputs:
     default: plimsoll-results
 
 outputs:
-  folder:
+  directory:
     description: The result directory, with summary.md, junit.xml and every failing run
-    value: ${{ steps.soak.outputs.folder }}
+    value: ${{ steps.soak.outputs.directory }}
 
 runs:
   using: composite

@@ -62,12 +62,12 @@ struct Request {
 /// Generates the run. Each client always has one operation in flight, which takes effect on
 /// completion.
 fn record(seconds: u64, split_brain: bool) -> (Header, Vec<u8>) {
-    let place = |client: u64| json!({"place": NODES[client as usize % 3]});
+    let place = |client: u64| json!({"location": NODES[client as usize % 3]});
     let clients: BTreeMap<String, Json> = (0..CLIENTS)
         .map(|at| (format!("c{at}"), place(at)))
         .collect();
     let header = json!({"plimsoll": 1, "model": "cas-register", "nodes": NODES, "clients": clients,
-        "store": {"mode": "raft", "promises": {"level": "linearizable"}}});
+        "store": {"mode": "raft", "guarantees": {"level": "linearizable"}}});
     let header: Header = serde_json::from_value(header).expect("a header");
     let mut recorder = Recorder {
         lines: Vec::new(),

@@ -8,10 +8,9 @@ use crate::exercised::FaultCoverage;
 use crate::facts::Facts;
 use crate::finding::FindingSink;
 use crate::history::{History, Process};
-use crate::level::Level;
 use crate::measures::{Measures, measure};
 use crate::run_status::{faults_incomplete, harness_failure, stopped};
-use crate::stream::LogStream;
+use crate::stream::{Accuracy, LogStream};
 
 /// Checks a log history for every anomaly.
 ///
@@ -29,10 +28,8 @@ fn check_streaming(history: &History) -> Option<Findings> {
         }
         stream.push(op).ok()?;
     }
-    let findings = stream.finish().findings().ok()?;
-    // Only the full checker can determine a consistency level below linearizable.
-    let level = &findings.consistency.level;
-    (*level != Level::Unknown || findings.consistency.refutable_reads == 0).then_some(findings)
+    let (findings, _) = stream.finish().conclude(Accuracy::Exact)?;
+    Some(findings)
 }
 
 /// Checks a log history without the streaming fast path.

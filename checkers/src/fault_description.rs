@@ -85,7 +85,7 @@ impl FaultDescription {
             "wipe" => ("disk loss", "lost its disk", Crash),
             "pause" => (name, "was paused", Freeze),
             "partition" => (name, "was partitioned from other nodes", Partition),
-            "loss" => ("packet loss", "had degraded links", Impair),
+            "packet-loss" | "loss" => ("packet loss", "had degraded links", Impair),
             "delay" | "reorder" | "duplicate" | "corrupt" | "bandwidth" | "flapping" => {
                 (name, "had degraded links", Impair)
             }

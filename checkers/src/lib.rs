@@ -50,13 +50,12 @@ pub use checker::{
     AnyVerdict, CheckError, Checker, KeyValueChecker, LogChecker, ModelChecker, check_all,
 };
 pub use consistency::Consistency;
-pub use facts::faults::FaultWindow;
+pub use facts::faults::{FAULT_MARGIN_NS, FaultWindow};
 pub use fault_description::{DataLoss, FaultDescription, FaultEffect};
 pub use finding::Finding;
 pub use measures::{
-    Availability, Downtime, FAULT_MARGIN_NS, FaultWindowMeasures, Lag, Latency,
-    LocationAvailability, LostRecord, Measures, RemovedRecords, UnseenCounts, realtime_lag,
-    stalled_ns, unseen_series,
+    Availability, Downtime, FaultWindowMeasures, Lag, Latency, LocationAvailability, LostRecord,
+    Measures, RemovedRecords, UnseenCounts, realtime_lag, stalled_ns, unseen_series,
 };
 pub use models::Anomaly;
 pub use run_status::{HARNESS_FAILED, NODE_EXIT, SCENARIO_INCOMPLETE};

@@ -5,7 +5,9 @@ use crate::facts::faults::nemesis_value;
 use crate::history::{History, Op, Process, Value};
 
 /// The `f` of the nemesis operation that records a harness failure.
-pub const HARNESS_FAILED: &str = "test-bed-failed";
+pub const HARNESS_FAILED: &str = "harness-failed";
+/// The same op in older histories.
+pub(crate) const OLD_HARNESS_FAILED: &str = "test-bed-failed";
 
 /// The `f` of the nemesis operation that records why a scenario did not reach its last step.
 pub const SCENARIO_INCOMPLETE: &str = "scenario-incomplete";
@@ -42,6 +44,7 @@ pub(crate) const UNRELIABLE_RUN: &str =
 /// Returns the cause of the harness failure, if the history records one.
 pub(crate) fn harness_failure(history: &History) -> Option<String> {
     recorded_reason(history, HARNESS_FAILED)
+        .or_else(|| recorded_reason(history, OLD_HARNESS_FAILED))
 }
 
 /// Explains why the planned faults were not completed, if they were not. Such a run is never valid.

@@ -33,7 +33,7 @@ pub struct EvaluatedFinding {
     /// Whether the settings permit it.
     pub permitted: bool,
     /// The reason that the finding is permitted, if it is.
-    #[serde(skip_serializing_if = "Option::is_none", rename = "because")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub permitted_because: Option<String>,
     /// The responsible component, with the evidence.
     #[serde(flatten)]
@@ -107,7 +107,7 @@ pub struct Verdict<D: Detail = LogDetail> {
     /// The command that repeats the run.
     pub replay: Option<String>,
     /// Every anomaly that was checked, if the checker has a fixed list.
-    #[serde(default, skip_serializing_if = "Vec::is_empty", rename = "looked_for")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty", alias = "looked_for")]
     pub checked_anomalies: Vec<AnomalySummary<D::Name>>,
 }
 
@@ -173,7 +173,6 @@ pub struct LogDetail {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unmeasured: Vec<&'static str>,
     /// The guarantees that the history was checked against.
-    #[serde(rename = "promise")]
     pub guarantees: Guarantees,
 }
 

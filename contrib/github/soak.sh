@@ -23,5 +23,5 @@ code=$?
 if [ -e "$out/latest/summary.md" ]; then
   cat "$out/latest/summary.md" >>"${GITHUB_STEP_SUMMARY:-/dev/null}"
 fi
-echo "folder=$out/latest" >>"${GITHUB_OUTPUT:-/dev/null}"
+echo "directory=$out/latest" >>"${GITHUB_OUTPUT:-/dev/null}"
 exit "$code"

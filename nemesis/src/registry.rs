@@ -161,6 +161,12 @@ mod tests {
     }
 
     #[test]
+    fn the_old_name_of_packet_loss_is_refused_with_the_new_one() {
+        let error = "loss".parse::<FaultKind>().unwrap_err();
+        assert!(error.to_string().contains("packet-loss"), "{error}");
+    }
+
+    #[test]
     fn rejects_conflicting_and_malformed_names() {
         for name in ["kill", "all", "observe", "", "a,b"] {
             assert!(register_kind(custom(name)).is_err(), "{name}");

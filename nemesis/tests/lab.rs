@@ -332,7 +332,12 @@ fn tcp_delivers_intact_data_over_impaired_links() {
         let mut targets = Targets::new();
         let listener = listen(n2, 9092);
         let sent: Vec<u8> = (0..400_000u32).map(|i| (i % 251) as u8).collect();
-        let faults = ["corrupt=5%", "duplicate=10%", "reorder=25%/2ms", "loss=2%"];
+        let faults = [
+            "corrupt=5%",
+            "duplicate=10%",
+            "reorder=25%/2ms",
+            "packet-loss=2%",
+        ];
         for (id, fault) in (1..).zip(faults) {
             let (name, strength) = fault.split_once('=').expect("a strength");
             let kind = name.parse::<FaultKind>();

@@ -447,7 +447,7 @@ impl Bug {
                        may be below the committed offset",
                 source: "KAFKA-7128",
                 anomalies: &["lost-write"],
-                explore_options: Some("--scenario laggard-joins-early"),
+                explore_options: Some("--scenario isr-expand-stale-watermark"),
                 seed: 1,
                 test_options: None,
                 undetected_reason: None,
@@ -631,7 +631,7 @@ impl Bug {
                 anomalies: &["lost-write"],
                 explore_options: Some("--faults kill,partition"),
                 seed: 30,
-                test_options: Some("--scenario laggard-before-last-isr"),
+                test_options: Some("--scenario last-isr-restarts-last"),
                 undetected_reason: None,
             },
             Bug::UnknownProducerAnySequence => BugInfo {

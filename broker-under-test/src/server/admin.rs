@@ -150,14 +150,15 @@ fn error_response(status: StatusCode, message: &str) -> HttpResponse {
     (status, Json(json!({ "error": message }))).into_response()
 }
 
-async fn health(State(admin): State<Admin>) -> HttpResponse {
-    match admin.call_core(AdminRequest::Health).await {
-        Ok(AdminResponse::Health(health)) => Json(health).into_response(),
-        Ok(_) => error_response(
-            StatusCode::INTERNAL_SERVER_ERROR,
-            "unexpected response type",
-        ),
-        Err(response) => response,
+fn unexpected_response() -> HttpResponse {
+    let status = StatusCode::INTERNAL_SERVER_ERROR;
+    error_response(status, "unexpected response type")
+}
+
+async fn health(State(admin): State<Admin>) -> Result<HttpResponse, HttpResponse> {
+    match admin.call_core(AdminRequest::Health).await? {
+        AdminResponse::Health(health) => Ok(Json(health).into_response()),
+        _ => Err(unexpected_response()),
     }
 }
 
@@ -169,18 +170,11 @@ async fn resources(State(admin): State<Admin>) -> Json<Resources> {
     ))
 }
 
-async fn replicas(State(admin): State<Admin>) -> HttpResponse {
-    let _reservation = match admin.reserve_response_memory().await {
-        Ok(reservation) => reservation,
-        Err(response) => return response,
-    };
-    match admin.call_core(AdminRequest::Replicas).await {
-        Ok(AdminResponse::Replicas(states)) => Json(states).into_response(),
-        Ok(_) => error_response(
-            StatusCode::INTERNAL_SERVER_ERROR,
-            "unexpected response type",
-        ),
-        Err(response) => response,
+async fn replicas(State(admin): State<Admin>) -> Result<HttpResponse, HttpResponse> {
+    let _reservation = admin.reserve_response_memory().await?;
+    match admin.call_core(AdminRequest::Replicas).await? {
+        AdminResponse::Replicas(states) => Ok(Json(states).into_response()),
+        _ => Err(unexpected_response()),
     }
 }
 
@@ -201,27 +195,23 @@ async fn records(
     State(admin): State<Admin>,
     Path((topic, partition)): Path<(String, i32)>,
     Query(query): Query<PageQuery>,
-) -> HttpResponse {
-    let _reservation = match admin.reserve_response_memory().await {
-        Ok(reservation) => reservation,
-        Err(response) => return response,
-    };
+) -> Result<HttpResponse, HttpResponse> {
+    let _reservation = admin.reserve_response_memory().await?;
     let request = AdminRequest::Records {
         tp: TopicPartition::new(&topic, partition),
         from: query.from,
         max_bytes: READ_BYTES_MAX,
     };
-    match admin.call_core(request).await {
-        Ok(AdminResponse::Records { batches, leo, hw }) => {
+    match admin.call_core(request).await? {
+        AdminResponse::Records { batches, leo, hw } => {
             let (records, next) = page(&batches, &query);
             let next = (next < leo).then_some(next);
-            Json(json!({ "records": records, "leo": leo, "hw": hw, "next": next })).into_response()
+            Ok(
+                Json(json!({ "records": records, "leo": leo, "hw": hw, "next": next }))
+                    .into_response(),
+            )
         }
-        Ok(_) => error_response(
-            StatusCode::INTERNAL_SERVER_ERROR,
-            "unexpected response type",
-        ),
-        Err(response) => response,
+        _ => Err(unexpected_response()),
     }
 }
 

@@ -336,11 +336,7 @@ impl<R: AsyncRead + Unpin, W: AsyncWrite + Unpin> Connection<R, W> {
     /// accounted for directly.
     async fn reserve_append_memory(&self, request: &mut ProduceRequest) -> Result<(), CloseReason> {
         let appends = &self.registry.limits().appends;
-        let size: usize = request
-            .partitions
-            .iter()
-            .map(|(_, batch)| batch.len())
-            .sum();
+        let size = request.batch_bytes();
         if size <= SMALL_BYTES && appends.free() > appends.limit() / 4 {
             return Ok(());
         }

@@ -105,11 +105,7 @@ impl ProduceValidator {
                 rejected: Vec::new(),
             };
         }
-        let size: usize = request
-            .partitions
-            .iter()
-            .map(|(_, batch)| batch.len())
-            .sum();
+        let size = request.batch_bytes();
         if size <= INLINE_BYTES_MAX {
             return validate(request, &policies);
         }

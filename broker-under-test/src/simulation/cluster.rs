@@ -102,11 +102,7 @@ impl Message {
             Message::Request {
                 body: Request::Client(ClientRequest::Produce(request)),
                 ..
-            } => request
-                .partitions
-                .iter()
-                .map(|(_, batch)| batch.len())
-                .sum(),
+            } => request.batch_bytes(),
             _ => 0,
         };
         OVERHEAD_BYTES + records as u64

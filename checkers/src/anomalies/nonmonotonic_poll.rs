@@ -27,28 +27,57 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
     }
     for step in steps(facts, partition) {
         if step.delta < 1 {
-            report(facts, partition, &step, sink);
+            report(
+                facts,
+                partition,
+                &step,
+                CHECK.anomaly,
+                Direction::Backward,
+                sink,
+            );
         }
     }
 }
 
-fn report(facts: &Facts<'_>, partition: &Partition<'_>, step: &Step, sink: &mut FindingSink) {
+/// The way in which a consumer's position jumped.
+pub(super) enum Direction {
+    Backward,
+    Forward,
+}
+
+/// Reports a jump between two polls.
+pub(super) fn report(
+    facts: &Facts<'_>,
+    partition: &Partition<'_>,
+    step: &PollTransition,
+    anomaly: &'static str,
+    direction: Direction,
+    sink: &mut FindingSink,
+) {
     let (before, after) = (facts.op(step.before), facts.op(step.after));
+    let (from, to) = (step.last.0, step.first.0);
+    let (is_jump, jump) = match direction {
+        Direction::Backward => (from >= to, format!("then went back to offset {to}")),
+        Direction::Forward => (
+            from < to,
+            format!("continued at offset {to}, skipping existing records"),
+        ),
+    };
     let proved = witness::reads_at(before, partition.key, step.last.0, step.last.1)
         && witness::reads_at(after, partition.key, step.first.0, step.first.1)
-        && step.last.0 >= step.first.0;
+        && is_jump;
     sink.add(
         proved,
         Finding {
-            anomaly: CHECK.anomaly,
+            anomaly,
             key: partition.key.to_owned(),
             offset: Some(step.first.0),
             values: vec![step.last.1, step.first.1],
             ops: vec![before.index, after.index],
             time_ns: after.time,
             sentence: format!(
-                "Process {} read {} up to offset {} and then went back to offset {}.",
-                after.process, partition.key, step.last.0, step.first.0,
+                "Process {} read {} up to offset {from} and {jump}.",
+                after.process, partition.key,
             ),
             scope: match facts.subscribes {
                 true => Scope::Subscribed,
@@ -60,7 +89,7 @@ fn report(facts: &Facts<'_>, partition: &Partition<'_>, step: &Step, sink: &mut 
 
 /// The transition from the last record of a process's successful poll to the first of its next
 /// poll.
-pub(super) struct Step {
+pub(super) struct PollTransition {
     pub before: u32,
     pub last: (i64, i64),
     pub after: u32,
@@ -70,7 +99,7 @@ pub(super) struct Step {
 }
 
 /// Returns the transitions between consecutive polls of each process.
-pub(super) fn steps(facts: &Facts<'_>, partition: &Partition<'_>) -> Vec<Step> {
+pub(super) fn steps(facts: &Facts<'_>, partition: &Partition<'_>) -> Vec<PollTransition> {
     let dense = partition.dense_indices();
     let index = |offset: i64| {
         let rank = partition.offsets.rank(offset);
@@ -88,7 +117,7 @@ pub(super) fn steps(facts: &Facts<'_>, partition: &Partition<'_>) -> Vec<Step> {
                     continue;
                 };
                 if let Some(&(before, record)) = last.get(&read.process) {
-                    steps.push(Step {
+                    steps.push(PollTransition {
                         before,
                         last: record,
                         after: read.completion,

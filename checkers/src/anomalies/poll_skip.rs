@@ -5,11 +5,10 @@
 //! in `jepsen.tests.kafka`. An `assign` or `subscribe` resets the partitions that it omits.
 
 use super::int_poll_skip::skipped;
-use super::nonmonotonic_poll::{Step, steps};
-use super::{AnomalyCheck, Detector, witness};
+use super::nonmonotonic_poll::{Direction, report, steps};
+use super::{AnomalyCheck, Detector};
 use crate::facts::{Facts, Partition};
-use crate::finding::{Finding, FindingSink};
-use crate::guarantees::Scope;
+use crate::finding::FindingSink;
 
 pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
     anomaly: "poll-skip",
@@ -24,33 +23,14 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
     }
     for step in steps(facts, partition) {
         if step.delta > 1 {
-            report(facts, partition, &step, sink);
+            report(
+                facts,
+                partition,
+                &step,
+                CHECK.anomaly,
+                Direction::Forward,
+                sink,
+            );
         }
     }
-}
-
-fn report(facts: &Facts<'_>, partition: &Partition<'_>, step: &Step, sink: &mut FindingSink) {
-    let (before, after) = (facts.op(step.before), facts.op(step.after));
-    let proved = witness::reads_at(before, partition.key, step.last.0, step.last.1)
-        && witness::reads_at(after, partition.key, step.first.0, step.first.1)
-        && step.last.0 < step.first.0;
-    sink.add(
-        proved,
-        Finding {
-            anomaly: CHECK.anomaly,
-            key: partition.key.to_owned(),
-            offset: Some(step.first.0),
-            values: vec![step.last.1, step.first.1],
-            ops: vec![before.index, after.index],
-            time_ns: after.time,
-            sentence: format!(
-                "Process {} read {} up to offset {} and continued at offset {}, skipping existing records.",
-                after.process, partition.key, step.last.0, step.first.0,
-            ),
-            scope: match facts.subscribes {
-                true => Scope::Subscribed,
-                false => Scope::Any,
-            },
-        },
-    );
 }

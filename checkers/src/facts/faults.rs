@@ -8,6 +8,12 @@ use serde_json::Value as Json;
 use crate::fault_description::FaultDescription;
 use crate::history::{History, Op, Process, Value};
 
+/// The margin within which a loss is associated with a nearby fault, in nanoseconds.
+///
+/// A fault's effects can extend beyond its recorded window. For example, a killed process stops
+/// before the harness reaps it.
+pub const FAULT_MARGIN_NS: u64 = 1_000_000_000;
+
 /// The interval from the injection of a fault until it was healed and its nodes served again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "StoredFaultWindow")]

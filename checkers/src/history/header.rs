@@ -14,7 +14,7 @@ pub struct Header {
     /// The format version, which must be 1.
     pub plimsoll: u32,
     /// The guarantees of the configuration under the injected fault classes.
-    #[serde(default = "Guarantees::unspecified", rename = "promise")]
+    #[serde(default = "Guarantees::unspecified", alias = "promise")]
     pub guarantees: Guarantees,
     /// Partitions by key (`topic-number`).
     #[serde(default)]
@@ -61,6 +61,12 @@ impl Header {
         self.extra
             .get("model")
             .is_some_and(|model| model == "pipeline")
+    }
+
+    /// Returns where `client` runs, if that is recorded. Older histories call the field `place`.
+    pub fn location_of(&self, client: &str) -> Option<&str> {
+        let fields = self.clients.get(client)?;
+        fields.get("location").or(fields.get("place"))?.as_str()
     }
 
     /// Returns the name of the producer instance that sends for `client`, if one is recorded.

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
-use serde_json::Value as Json;
 
 use super::outages::{OutageTracker, Spans};
 use crate::facts::records::Event;
@@ -18,7 +17,7 @@ pub struct Availability {
     /// Time during which no read succeeded.
     pub reads: Downtime,
     /// The same for each client location, if the header records more than one.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty", rename = "by_place")]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub by_location: BTreeMap<String, LocationAvailability>,
 }
 
@@ -82,10 +81,9 @@ impl Availability {
 
 /// Groups the header's clients by location. The result is empty unless there are several locations.
 pub(crate) fn clients_by_location(header: Option<&Header>) -> BTreeMap<&str, BTreeSet<&str>> {
-    let clients = header.map(|header| &header.clients);
     let mut by_location: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for (client, fields) in clients.into_iter().flatten() {
-        if let Some(location) = fields.get("place").and_then(Json::as_str) {
+    for client in header.into_iter().flat_map(|header| header.clients.keys()) {
+        if let Some(location) = header.and_then(|header| header.location_of(client)) {
             by_location.entry(location).or_default().insert(client);
         }
     }

@@ -3,8 +3,7 @@
 //! Other faults lose records that were acknowledged around the same time. A storage fault can destroy
 //! a record long after its acknowledgment, while an unrelated fault or none was active.
 
-use super::lost::FAULT_MARGIN_NS;
-use crate::facts::faults::FaultWindow;
+use crate::facts::faults::{FAULT_MARGIN_NS, FaultWindow};
 use crate::facts::records::{NEVER, Send};
 use crate::facts::{Facts, Partition};
 use crate::fault_description::DataLoss;

@@ -7,15 +7,9 @@ use serde::Serialize;
 use super::acknowledger::{Ack, LeaderTerms};
 use super::destroyed::DestructiveFaults;
 use crate::anomalies;
-use crate::facts::faults::FaultWindow;
+use crate::facts::faults::{FAULT_MARGIN_NS, FaultWindow};
 use crate::facts::records::Send;
 use crate::facts::{Facts, Partition};
-
-/// The margin within which a loss is associated with a nearby fault, in nanoseconds.
-///
-/// A fault's effects can extend beyond its recorded window. For example, a killed process stops
-/// before the harness reaps it.
-pub const FAULT_MARGIN_NS: u64 = 1_000_000_000;
 
 /// An acknowledged record that was lost.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -34,10 +28,8 @@ pub struct LostRecord {
     #[serde(default)]
     pub node_inferred: bool,
     /// The value that the final log has at that offset.
-    #[serde(rename = "instead")]
     pub replaced_by: Option<i64>,
     /// Whether the replacing record is the barrier.
-    #[serde(rename = "instead_is_barrier")]
     pub replaced_by_barrier: bool,
     /// The ids of the faults that were active at the time of the acknowledgment.
     pub faults: Vec<u64>,

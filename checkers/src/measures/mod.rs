@@ -19,7 +19,7 @@ pub(crate) use availability::{ReadWriteOutages, clients_by_location};
 pub use counts::RemovedRecords;
 pub use latency::Latency;
 pub(crate) use latency::LatencyHistogram;
-pub use lost::{FAULT_MARGIN_NS, LostRecord};
+pub use lost::LostRecord;
 pub(crate) use outages::OutageTracker;
 pub use realtime_lag::{Lag, realtime_lag};
 pub use stalls::stalled_ns;

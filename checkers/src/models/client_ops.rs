@@ -77,6 +77,11 @@ pub(super) fn ops(history: &History) -> impl Iterator<Item = (usize, &Op)> {
     all.filter(|(_, op)| op.process != Process::Nemesis)
 }
 
+/// Returns the clients' invocations with their positions.
+pub(super) fn invocations(history: &History) -> impl Iterator<Item = (usize, &Op)> {
+    ops(history).filter(|(_, op)| op.kind == OpType::Invoke)
+}
+
 /// Returns an op's value as JSON, or null if it has none.
 pub(super) fn value(op: &Op) -> Json {
     op.value.to_json().into_owned()

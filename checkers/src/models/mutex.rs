@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use super::client_ops::{key_of, require_known_ops};
+use super::client_ops::{invocations, key_of, require_known_ops};
 use super::subhistories::{OutcomeCounts, Subhistory, ValueSemantics, check_subhistories};
 use super::{Model, ModelOptions, ModelVerdict};
-use crate::history::{History, HistoryError, OpType, Process};
+use crate::history::{History, HistoryError, OpType};
 use crate::search::register::{NEVER, RegisterOp};
 
 const FREE: u32 = 0;
@@ -21,10 +21,7 @@ pub(super) fn check(
     require_known_ops(history, Model::Mutex)?;
     let mut outcomes = OutcomeCounts::default();
     let mut subhistories: BTreeMap<Option<String>, Subhistory> = BTreeMap::new();
-    for (position, op) in history.ops().iter().enumerate() {
-        if op.process == Process::Nemesis || op.kind != OpType::Invoke {
-            continue;
-        }
+    for (position, op) in invocations(history) {
         let (from, to) = match op.f.as_str() {
             "acquire" => (FREE, HELD),
             _ => (HELD, FREE),

@@ -114,7 +114,7 @@ impl Serialize for Anomaly {
         map.serialize_entry("evidence", &attribution.evidence)?;
         map.serialize_entry("permitted", &self.is_permitted())?;
         if let Some(reason) = &self.permitted_because {
-            map.serialize_entry("because", reason)?;
+            map.serialize_entry("permitted_because", reason)?;
         }
         for (name, value) in &self.details {
             map.serialize_entry(name, value)?;

@@ -16,7 +16,7 @@ pub struct Convergence {
     /// Milliseconds from the end of the last fault until the replicas agreed permanently.
     pub took_ms: Option<u64>,
     /// Whether they agreed in the first round, in which case `took_ms` is only an upper bound.
-    #[serde(rename = "at_first")]
+    #[serde(alias = "at_first")]
     pub agreed_immediately: bool,
     /// The number of rounds in which every replica was read.
     pub rounds: u64,

@@ -1,6 +1,6 @@
 //! The guarantees of a key-value store, and the findings that they permit.
 //!
-//! The header records them under `store.promises`. Durability and convergence default to
+//! The header records them under `store.guarantees`. Durability and convergence default to
 //! guaranteed, and the consistency level defaults to none.
 
 use serde::{Deserialize, Serialize};
@@ -79,7 +79,7 @@ impl Default for StoreGuarantees {
 pub(super) struct Store {
     #[serde(default)]
     pub mode: String,
-    #[serde(default, rename = "promises")]
+    #[serde(default, alias = "promises")]
     pub guarantees: StoreGuarantees,
     /// The kinds of data loss after which the guarantees no longer apply.
     #[serde(default)]
@@ -104,7 +104,7 @@ impl Store {
         };
         Self::deserialize(store).map_err(|error| {
             let reason = format!(
-                "invalid store in the header: {error}; expected a value like {{\"mode\":\"raft\",\"promises\":{{\"level\":\"linearizable\",\"keeps_acknowledged\":true,\"converges\":true}}}}"
+                "invalid store in the header: {error}; expected a value like {{\"mode\":\"raft\",\"guarantees\":{{\"level\":\"linearizable\",\"keeps_acknowledged\":true,\"converges\":true}}}}"
             );
             HistoryError::new(1, reason)
         })
@@ -172,6 +172,13 @@ mod tests {
         guarantees
             .permits(anomaly, Subject::Reads(subject), covered_reads)
             .is_some()
+    }
+
+    #[test]
+    fn reads_guarantees_under_their_old_name() {
+        let store = serde_json::json!({"promises": {"level": "linearizable"}});
+        let store = Store::deserialize(store).expect("a store");
+        assert_eq!(store.guarantees.level, GuaranteedLevel::Linearizable);
     }
 
     #[test]

@@ -73,6 +73,24 @@ struct Analysis {
     lost_adds: Option<u64>,
 }
 
+impl Analysis {
+    /// Records a `stale-read` finding and, if it is `verified`, the age of what the read returned.
+    fn add_stale_read(
+        &mut self,
+        access: u32,
+        level: ReadLevel,
+        age_ns: u64,
+        verified: bool,
+        describe: impl FnOnce() -> findings::Description,
+    ) {
+        if verified {
+            self.stale.push(StaleRead { access, age_ns });
+        }
+        let subject = findings::Subject::Reads(level);
+        self.findings.add("stale-read", subject, verified, describe);
+    }
+}
+
 /// Checks the history of a key-value store against the guarantees in its header.
 ///
 /// # Errors

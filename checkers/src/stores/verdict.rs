@@ -53,8 +53,8 @@ pub struct StoreDetail {
     pub model: Model,
     /// The replication mode, as named in the header.
     pub mode: String,
-    /// The guarantees that were checked.
-    #[serde(rename = "promises")]
+    /// The guarantees that were checked. The key `guarantees` holds a log's, which differ in shape.
+    #[serde(rename = "store_guarantees")]
     pub guarantees: StoreGuarantees,
     /// The first fault that could have destroyed acknowledged writes. It permits the lost writes
     /// and the read anomalies that follow it.

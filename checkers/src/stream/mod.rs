@@ -37,7 +37,7 @@ use std::collections::BTreeMap;
 
 pub use event::{Event, EventKind, FetchResponse};
 pub use reader::StreamReader;
-pub use result::{StreamResult, Suspicion};
+pub use result::{Accuracy, StreamResult, Suspicion};
 
 use self::client::{Activity, Client};
 use self::cluster::ClusterState;

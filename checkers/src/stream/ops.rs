@@ -5,6 +5,7 @@ use serde_json::Value as Json;
 use super::event::{Event, EventKind, FetchResponse};
 use super::{LogStream, NO_PARTITION, client_number};
 use crate::history::{Op, OpType, Process};
+use crate::run_status::{HARNESS_FAILED, OLD_HARNESS_FAILED};
 
 impl LogStream {
     /// Processes one operation. Unsupported operations, such as transactions, raise a suspicion.
@@ -116,7 +117,7 @@ impl LogStream {
         if crate::run_status::FailedRestart::from_op(op).is_some() {
             self.require_full_check("a node that did not restart");
         }
-        if op.f == crate::run_status::HARNESS_FAILED {
+        if op.f == HARNESS_FAILED || op.f == OLD_HARNESS_FAILED {
             self.require_full_check("a run in which the harness failed");
         }
         self.cluster.observe(op, &mut self.tally.acks);

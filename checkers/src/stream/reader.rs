@@ -23,7 +23,6 @@ pub struct StreamReader {
 struct Feed {
     stream: Option<LogStream>,
     records: Vec<(i64, i64)>,
-    ops: u64,
     nemesis_ops: NemesisOps,
 }
 
@@ -69,11 +68,6 @@ impl StreamReader {
         self.feed.stream.as_ref()
     }
 
-    /// Returns the number of events read so far. Invocations and completions count separately.
-    pub fn ops(&self) -> u64 {
-        self.feed.ops
-    }
-
     /// Ends the input and returns the result, dropping a torn last line.
     pub fn finish(mut self) -> StreamResult {
         let rest = self.lines.take_rest();
@@ -96,11 +90,9 @@ impl Feed {
             .stream
             .as_mut()
             .filter(|stream| stream.header.is_some())
+            && let Some(scanned) = scan::line(line, &mut self.records)
         {
-            self.ops += 1;
-            if let Some(scanned) = scan::line(line, &mut self.records) {
-                return feed(stream, &scanned, &self.records).map_err(at_line(number));
-            }
+            return feed(stream, &scanned, &self.records).map_err(at_line(number));
         }
         self.parse_slow(number, line)
     }
@@ -165,7 +157,7 @@ mod tests {
         let mut reader = StreamReader::new();
         let guarantees =
             serde_json::to_string(&crate::guarantees::Guarantees::unspecified()).unwrap();
-        let header = format!("{{\"plimsoll\":1,\"promise\":{guarantees}}}\n");
+        let header = format!("{{\"plimsoll\":1,\"guarantees\":{guarantees}}}\n");
         reader.push_bytes(header.as_bytes()).unwrap();
         let text = "x".repeat(bytes);
         let line = format!(

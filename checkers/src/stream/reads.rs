@@ -9,7 +9,7 @@ use super::offsets::Slot;
 use super::partition::{AckStatus, Partition};
 use super::replicas::{Cursor, FinalLog, Mismatch};
 use super::tally::Tally;
-use super::values::{State, Values};
+use super::values::{SendState, Values};
 use super::watermarks::{Contradiction, WatermarkSample};
 
 /// A successful read.
@@ -206,16 +206,16 @@ impl Partition {
         }
         let phantom = Escalation::Anomaly("phantom-read", offset, value);
         let (reached, submission) = match shared.values.state(value) {
-            State::Unsent => return Err(phantom),
-            State::Settled => return Err(Escalation::Anomaly("duplicate", offset, value)),
-            State::Open(process) => {
+            SendState::Unsent => return Err(phantom),
+            SendState::Settled => return Err(Escalation::Anomaly("duplicate", offset, value)),
+            SendState::Open(process) => {
                 let sender = shared.clients.get_mut(process as usize);
                 let sender = sender.filter(|sender| sender.partition == read.partition);
                 let sender = sender.ok_or(phantom)?;
                 sender.read_offset = offset;
                 (sender.floors.reached, sender.submission())
             }
-            State::AwaitingOffset => {
+            SendState::AwaitingOffset => {
                 let send = self.unlocated.remove(&value).ok_or(phantom)?;
                 shared
                     .tally

@@ -4,7 +4,8 @@ use crate::attribution::Provenance;
 use crate::check_result::Findings;
 use crate::consistency::Consistency;
 use crate::exercised::FaultCoverage;
-use crate::history::{Header, Op};
+use crate::history::{Header, History, Op};
+use crate::level::Level;
 use crate::measures::Measures;
 
 /// A possible anomaly, or another reason that the history needs a full check.
@@ -18,6 +19,15 @@ pub struct Suspicion {
     pub op: u64,
     /// A human-readable description.
     pub sentence: String,
+}
+
+/// What a caller needs from the streaming checker in order to skip the full one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Accuracy {
+    /// The verdict and the consistency level of the full checker.
+    Exact,
+    /// Only its verdict. A consistency level below linearizable is reported as unknown.
+    VerdictOnly,
 }
 
 /// The result of streaming a complete history.
@@ -40,6 +50,20 @@ pub struct StreamResult {
 }
 
 impl StreamResult {
+    /// Returns the findings, and a history of the retained nemesis operations for the report.
+    ///
+    /// `None` means that the caller must fall back to [`check_full`](crate::check_full).
+    pub fn conclude(mut self, accuracy: Accuracy) -> Option<(Findings, History)> {
+        let consistency = &self.consistency;
+        let lacks_level = consistency.level == Level::Unknown && consistency.refutable_reads > 0;
+        if lacks_level && accuracy == Accuracy::Exact {
+            return None;
+        }
+        let ops = self.nemesis_ops.take().unwrap_or_default();
+        let history = History::new(self.header.clone(), ops).ok()?;
+        Some((self.findings().ok()?, history))
+    }
+
     /// Converts the result to [`Findings`].
     ///
     /// # Errors

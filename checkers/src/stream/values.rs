@@ -26,7 +26,7 @@ enum Chunk {
 
 /// The state of one value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum State {
+pub(super) enum SendState {
     /// The value has not been sent.
     Unsent,
     /// This process is sending the value, and its offset is not known yet.
@@ -84,18 +84,18 @@ impl Values {
     }
 
     #[inline]
-    pub(super) fn state(&self, value: i64) -> State {
+    pub(super) fn state(&self, value: i64) -> SendState {
         let Some((chunk, at)) = Self::locate(value) else {
-            return State::Unsent;
+            return SendState::Unsent;
         };
         match self.chunks.get(chunk) {
-            None | Some(Chunk::Unused) => State::Unsent,
-            Some(Chunk::Settled) => State::Settled,
+            None | Some(Chunk::Unused) => SendState::Unsent,
+            Some(Chunk::Settled) => SendState::Settled,
             Some(Chunk::Open(states, _)) => match states[at] {
-                0 => State::Unsent,
-                state if state & (STORED | FAILED) != 0 => State::Settled,
-                AWAITING_OFFSET => State::AwaitingOffset,
-                state => State::Open(state - 1),
+                0 => SendState::Unsent,
+                state if state & (STORED | FAILED) != 0 => SendState::Settled,
+                AWAITING_OFFSET => SendState::AwaitingOffset,
+                state => SendState::Open(state - 1),
             },
         }
     }
@@ -146,21 +146,21 @@ mod tests {
     #[test]
     fn tracks_a_value_from_send_to_storage() {
         let mut values = Values::default();
-        assert_eq!(values.state(7), State::Unsent);
+        assert_eq!(values.state(7), SendState::Unsent);
         assert!(values.send(7, 3));
         assert!(!values.send(7, 4), "already sent");
         assert!(!values.send(-1, 0), "barriers are not tracked");
         assert!(!values.send(i64::MAX, 0), "out of range");
-        assert_eq!(values.state(7), State::Open(3));
+        assert_eq!(values.state(7), SendState::Open(3));
         values.await_offset(7);
-        assert_eq!(values.state(7), State::AwaitingOffset);
+        assert_eq!(values.state(7), SendState::AwaitingOffset);
         values.mark_stored(7);
-        assert_eq!(values.state(7), State::Settled);
+        assert_eq!(values.state(7), SendState::Settled);
         for value in 0..CHUNK as i64 {
             values.send(value, 0);
             values.mark_stored(value);
         }
         assert!(matches!(values.chunks[0], Chunk::Settled));
-        assert_eq!(values.state(9), State::Settled);
+        assert_eq!(values.state(9), SendState::Settled);
     }
 }

@@ -22,7 +22,7 @@ fn lost_at(acked_at: i64) -> Verdict {
         r#""process":3,"type":"ok","f":"poll","value":[["poll",{"log-0":[[0,1],[1,-4]]}]],"node":"n1","reads":{"log-0":{"from":0,"hw":2,"log_start":0,"replica":1,"incarnation":1,"leader_epoch":2,"final":true}}"#
             .to_owned(),
     ];
-    let mut text = r#"{"plimsoll":1,"promise":{"settings":{"acks":1,"min_insync":1,"replication_factor":1,"unclean_elections":false,"flush":"never"},"classes":{"process":true},"permitted":[]},"topics":{"log-0":{"replication_factor":1}},"system":"made up","seed":1}"#.to_owned();
+    let mut text = r#"{"plimsoll":1,"guarantees":{"settings":{"acks":1,"min_insync":1,"replication_factor":1,"unclean_elections":false,"flush":"never"},"classes":{"process":true},"permitted":[]},"topics":{"log-0":{"replication_factor":1}},"system":"made up","seed":1}"#.to_owned();
     for (index, line) in lines.iter().enumerate() {
         text.push_str(&format!(
             "\n{{\"index\":{index},\"time\":{}000000,{line}}}",

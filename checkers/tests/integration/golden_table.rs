@@ -33,7 +33,7 @@ fn guarantees(history: &str) -> String {
     if let Some(model) = header["model"].as_str() {
         return model.to_owned();
     }
-    let guarantees = &header["promise"];
+    let guarantees = &header["guarantees"];
     let settings = &guarantees["settings"];
     let text = |value: &Json| {
         value

@@ -96,7 +96,7 @@ fn reads_both_send_forms_and_numeric_keys() {
 fn a_header_survives_a_round_trip() {
     let guarantees = Guarantees::resolve(&settings(), FaultClasses::default(), false);
     let text = serde_json::json!({
-        "plimsoll": 1, "promise": guarantees, "system": "builtin", "seed": 7,
+        "plimsoll": 1, "guarantees": guarantees, "system": "builtin", "seed": 7,
         "topics": {"log-0": {"replication_factor": 3, "barrier": 5}}, "colour": "red",
     });
     let history = read(&format!("{text}\n{INVOKE}\n")).unwrap();
@@ -106,6 +106,19 @@ fn a_header_survives_a_round_trip() {
     let again: Header = serde_json::from_value(serde_json::to_value(header).unwrap()).unwrap();
     assert_eq!(&again, header);
     assert_eq!(again.extra["colour"], "red");
+}
+
+#[test]
+fn a_header_with_the_old_field_names_is_readable() {
+    let guarantees = Guarantees::resolve(&settings(), FaultClasses::default(), false);
+    let text = serde_json::json!({
+        "plimsoll": 1, "promise": guarantees, "clients": {"c0": {"place": "n1"}},
+    });
+    let history = read(&format!("{text}\n{INVOKE}\n")).unwrap();
+    let header = history.header().unwrap();
+    assert_eq!(header.guarantees, guarantees);
+    assert_eq!(header.location_of("c0"), Some("n1"));
+    assert!(header.extra.is_empty());
 }
 
 #[test]
@@ -229,7 +242,7 @@ fn only_third_party_processes_may_continue_after_info() {
     let next = r#"{"index":2,"time":3,"process":3,"type":"invoke","f":"send","value":[["send","log-0",18]]}"#;
     assert!(read(&format!("{INVOKE}\n{info}\n{next}\n")).is_ok());
     let guarantees = Guarantees::resolve(&settings(), FaultClasses::default(), false);
-    let header = serde_json::json!({"plimsoll": 1, "promise": guarantees});
+    let header = serde_json::json!({"plimsoll": 1, "guarantees": guarantees});
     let error = read_error(&format!("{header}\n{INVOKE}\n{info}\n{next}\n"));
     assert_eq!(error.line, 4);
 }

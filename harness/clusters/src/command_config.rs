@@ -3,9 +3,8 @@
 use std::path::Path;
 
 use plimsoll_engine::usage::UsageError;
+use plimsoll_systems::properties;
 use plimsoll_workloads::transport::{Bootstrap, ConnectionContext, RemoteCluster, Security};
-
-use plimsoll_spec::options::properties;
 
 /// Connects to an existing cluster with the settings in the file at `path`, or else in plaintext.
 ///

@@ -54,7 +54,7 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
                 .get(node)
                 .map_or_else(String::new, |n| n.name.clone()),
         };
-        let mut fields = json!({ "role": role, "place": location });
+        let mut fields = json!({ "role": role, "location": location });
         // Producers in the same network namespace share one instance of the client library.
         if client.role == Role::Producer && run.cluster.system.library.is_some() {
             fields["producer"] = json!(location);

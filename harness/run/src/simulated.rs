@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 use anyhow::Context;
 use plimsoll_checkers::history::{Header, History, Op};
 use plimsoll_checkers::stores::{StoreOptions, StoreVerdict, check_store};
-use plimsoll_checkers::stream::LogStream;
+use plimsoll_checkers::stream::{Accuracy, LogStream};
 use plimsoll_checkers::{Detail, Totals, Validity, Verdict, check, evaluate};
 use plimsoll_clusters::{BoundWorkload, Cluster, Effective, Observer, ResolvedSystem, Simulator};
 use plimsoll_engine::journal::Digest;
@@ -160,10 +160,9 @@ impl<'a> Simulation<'a> {
         if let Some(reason) = result.failure.or(journal.malformed) {
             return Err(HarnessError(reason).into());
         }
-        let verdict = match journal.stream.finish().findings() {
-            Ok(findings) => evaluate(findings, &guarantees(self.view())),
+        let verdict = match journal.stream.finish().conclude(Accuracy::VerdictOnly) { Some((findings, _)) => evaluate(findings, &guarantees(self.view())),
             // The streaming checker suspects an anomaly. Repeat the run for the full checker.
-            Err(_) => self.run_log(canceled)?.1,
+            None => self.run_log(canceled)?.1,
         };
         Ok((summarize_verdict(verdict), result.lasted_ns))
     }

@@ -6,7 +6,7 @@ use std::io::Read;
 use std::path::Path;
 
 use plimsoll_checkers::history::History;
-use plimsoll_checkers::stream::StreamReader;
+use plimsoll_checkers::stream::{Accuracy, StreamReader};
 use plimsoll_checkers::{Verdict, evaluate};
 use plimsoll_report::unmeasured_by_stream;
 
@@ -25,13 +25,13 @@ fn check(mut journal: impl Read) -> Option<(History, Verdict)> {
     while let length @ 1.. = journal.read(&mut chunk).ok()? {
         reader.push_bytes(&chunk[..length]).ok()?;
     }
-    let mut streamed = reader.finish();
+    let streamed = reader.finish();
     tracing::debug!(suspicions = ?streamed.suspicions, "streamed the journal");
-    let header = streamed.header.clone()?;
-    let ops = streamed.nemesis_ops.take()?;
-    let mut verdict = evaluate(streamed.findings().ok()?, &header.guarantees);
-    verdict.unmeasured = unmeasured_by_stream(&verdict, true);
-    Some((History::new(Some(header), ops).ok()?, verdict))
+    streamed.nemesis_ops.as_ref()?;
+let (findings, history) = streamed.conclude(Accuracy::VerdictOnly)?;
+let mut verdict = evaluate(findings, &history.header()?.guarantees);
+verdict.unmeasured = unmeasured_by_stream(&verdict, true);
+Some((history, verdict))
 }
 
 #[cfg(test)]

@@ -49,7 +49,7 @@ pub struct CheckArgs {
     pub initial: Option<serde_json::Value>,
     /// Read the guarantees from this JSON file instead of the history's header
     #[arg(long, value_name = "FILE")]
-    pub promise: Option<PathBuf>,
+    pub guarantees: Option<PathBuf>,
     /// Count every loss as a violation
     #[arg(long)]
     pub strict: bool,
@@ -97,7 +97,7 @@ impl CheckArgs {
         );
         let has_cas = matches!(model, Model::Register | Model::CasRegister);
         let misplaced = [
-            ("--promise", self.promise.is_some() && !is_log, "logs"),
+            ("--guarantees", self.guarantees.is_some() && !is_log, "logs"),
             ("--strict", self.strict && !is_log, "logs"),
             ("--stream", self.stream && !is_log, "logs"),
             (
@@ -128,7 +128,7 @@ impl CheckArgs {
     /// Rejects options that do not apply to a key-value history with guarantees in its header.
     pub(super) fn validate_for_key_value(&self) -> Result<(), CheckError> {
         let misplaced = [
-            ("--promise", self.promise.is_some()),
+            ("--guarantees", self.guarantees.is_some()),
             ("--stream", self.stream),
             ("--initial", self.initial.is_some()),
             ("--independent", self.independent == Some(true)),
@@ -144,7 +144,7 @@ impl CheckArgs {
 
     /// Returns the guarantees to check a log history against.
     pub(super) fn guarantees(&self, history: &History) -> Result<Guarantees, CheckError> {
-        let mut guarantees = match (&self.promise, history.header()) {
+        let mut guarantees = match (&self.guarantees, history.header()) {
             (Some(path), _) => read_guarantees(path)?,
             (None, Some(header)) => header.guarantees.clone(),
             (None, None) => Guarantees::unspecified(),
@@ -177,9 +177,9 @@ impl CheckArgs {
                 .map(|initial| format!("--initial '{initial}'")),
         );
         parts.extend(
-            self.promise
+            self.guarantees
                 .as_ref()
-                .map(|path| format!("--promise {}", path.display())),
+                .map(|path| format!("--guarantees {}", path.display())),
         );
         parts.extend(self.strict.then(|| "--strict".to_owned()));
         parts.extend(self.stream.then(|| "--stream".to_owned()));
@@ -192,11 +192,10 @@ fn read_guarantees(path: &Path) -> Result<Guarantees, CheckError> {
     let unreadable = CheckError::unreadable(path);
     let text = small_file::read(path).map_err(unreadable)?;
     let read = |text: &str| -> Result<Guarantees, serde_json::Error> {
-        let mut json: serde_json::Value = serde_json::from_str(text)?;
-        match json.get_mut("promise") {
-            Some(inner) => serde_json::from_value(inner.take()),
-            None => serde_json::from_value(json),
-        }
+        let json: serde_json::Value = serde_json::from_str(text)?;
+        // Older files call the field `promise`.
+        let embedded = json.get("guarantees").or(json.get("promise"));
+        serde_json::from_value(embedded.unwrap_or(&json).clone())
     };
     read(&text).map_err(|error| CheckError::InvalidGuarantees {
         path: path.to_owned(),

@@ -26,7 +26,7 @@ pub enum CheckError {
         /// The line and the reason.
         source: HistoryError,
     },
-    /// The `--promise` file is malformed.
+    /// The `--guarantees` file is malformed.
     #[error("{}: invalid guarantees: {reason}", path.display())]
     InvalidGuarantees {
         /// The file.

@@ -19,7 +19,7 @@ use super::error::CheckError;
 use super::load::{evidence_dir, load};
 use super::notes::InputNotes;
 use super::output::{CheckOutput, report, run_meta};
-use super::{fast_path, large};
+use super::streaming;
 
 /// Verifies the run directory, checks the history and renders the report.
 pub fn run(args: &CheckArgs, file: &Path, screen: Screen) -> Result<CheckOutput, CheckError> {
@@ -27,7 +27,10 @@ pub fn run(args: &CheckArgs, file: &Path, screen: Screen) -> Result<CheckOutput,
         reject_overwrite(file, page)?;
     }
     let missing = verify_run_dir(file)?;
-    let mut result = check_streaming_or_full(args, file, screen)?;
+    let mut result = match streaming::run(args, file, screen)? {
+        Some(result) => result,
+        None => check_in_memory(args, file, screen)?,
+    };
     if let (Some(first), Format::Human) = (missing.first(), args.format) {
         let (count, first) = (missing.len(), first.display());
         let note =
@@ -43,21 +46,6 @@ pub fn verify_run_dir(file: &Path) -> Result<Vec<PathBuf>, CheckError> {
     match file.as_os_str() == "-" {
         true => Ok(Vec::new()),
         false => Ok(run_dir::verify(file, evidence::FILE)?),
-    }
-}
-
-fn check_streaming_or_full(
-    args: &CheckArgs,
-    file: &Path,
-    screen: Screen,
-) -> Result<CheckOutput, CheckError> {
-    let streamed = match large::applies(args, file) {
-        true => large::run(args, file, screen)?,
-        false => fast_path::run(args, file, screen),
-    };
-    match streamed {
-        Some(result) => Ok(result),
-        None => check_in_memory(args, file, screen),
     }
 }
 

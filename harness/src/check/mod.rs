@@ -6,14 +6,13 @@
 mod args;
 mod batch;
 mod error;
-mod fast_path;
 mod file;
 mod inputs;
-mod large;
 mod load;
 mod notes;
 mod output;
 mod source;
+mod streaming;
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};

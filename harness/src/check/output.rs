@@ -59,7 +59,7 @@ pub(super) fn report(
 ) -> CheckOutput {
     let lacks_guarantees = matches!(verdict, AnyVerdict::Log(_))
         && history.header().is_none()
-        && args.promise.is_none();
+        && args.guarantees.is_none();
     let mut report = RunReport::new(history, verdict, meta);
     let written = args.html.as_ref().map(|path| report.write_html(path));
     CheckOutput {

@@ -21,7 +21,7 @@ fn args(file: &Path) -> CheckArgs {
         failed_cas: None,
         model: None,
         initial: None,
-        promise: None,
+        guarantees: None,
         strict: false,
         stream: false,
         format: Format::Json,
@@ -63,15 +63,18 @@ fn strict_counts_a_permitted_loss_as_a_violation() {
 #[test]
 fn a_guarantees_file_overrides_the_header() {
     let dir = tempfile::tempdir().expect("a directory");
-    let file = dir.path().join("promise.json");
+    let file = dir.path().join("guarantees.json");
     let header = std::fs::read_to_string(golden("lost-write-valid")).expect("a golden history");
     let header: serde_json::Value =
         serde_json::from_str(header.lines().next().expect("a header")).expect("JSON");
-    let guarantees = header["promise"].to_string();
-    std::fs::write(&file, guarantees).expect("a writable file");
+    let bare = &header["guarantees"];
+    let old_verdict = serde_json::json!({ "promise": bare });
     let mut args = args(&golden(PERMITTED));
-    args.promise = Some(file);
-    assert_eq!(validity_of(&args), Validity::Invalid);
+    args.guarantees = Some(file.clone());
+    for json in [bare, &header, &old_verdict] {
+        std::fs::write(&file, json.to_string()).expect("a writable file");
+        assert_eq!(validity_of(&args), Validity::Invalid);
+    }
 }
 
 #[test]
@@ -303,14 +306,16 @@ fn the_fast_path_produces_the_same_report_as_the_full_check() {
             format,
             ..args(&path)
         };
-        let streamed = fast_path::run(&args, &path, Screen::PLAIN).expect("the fast path applies");
+        let streamed = streaming::run(&args, &path, Screen::PLAIN).expect("a readable file");
+        let streamed = streamed.expect("the fast path applies");
         let full = file::check_in_memory(&args, &path, Screen::PLAIN).expect("a readable history");
         assert_eq!(streamed.output, full.output);
         assert_eq!(streamed.validity, Validity::Valid);
     }
     // A changed record is an anomaly, which requires the full checker.
     std::fs::write(&path, log.replacen("[0,1]", "[0,7]", 1)).expect("a writable file");
-    assert!(fast_path::run(&args(&path), &path, Screen::PLAIN).is_none());
+    let streamed = streaming::run(&args(&path), &path, Screen::PLAIN);
+    assert!(matches!(streamed, Ok(None)));
 }
 
 /// A kill with no client operations in its window, and an ISR of size one.
@@ -343,14 +348,14 @@ fn a_streaming_check_reports_faults_and_unmeasured_fields() {
     assert_eq!(streamed["fault_windows"], full["fault_windows"]);
     let report = &streamed["loss_report"];
     assert_eq!(report["smallest_isr"], 1);
-    assert_eq!(report["never_came"].as_array().map(Vec::len), Some(1));
-    for field in ["smallest_isr", "never_came", "what_happened", "questions"] {
+    assert_eq!(report["uninjected"].as_array().map(Vec::len), Some(1));
+    for field in ["smallest_isr", "uninjected", "narrative", "questions"] {
         assert_eq!(report[field], full["loss_report"][field], "{field}");
     }
 }
 
 /// A key-value history in which the replicas lost an acknowledged write.
-const STORE: &str = r#"{"plimsoll":1,"model":"cas-register","nodes":["n1"],"store":{"mode":"raft","promises":{"level":"linearizable"}}}
+const STORE: &str = r#"{"plimsoll":1,"model":"cas-register","nodes":["n1"],"store":{"mode":"raft","guarantees":{"level":"linearizable"}}}
 {"process":0,"type":"invoke","f":"write","key":"k7","value":1}
 {"process":0,"type":"ok","f":"write","key":"k7","value":1}
 {"process":0,"type":"invoke","f":"read","key":"k7","level":"newest","value":null}

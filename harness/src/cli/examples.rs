@@ -93,7 +93,7 @@ pub const SCENARIO: &str = "\
 Examples:
   plimsoll scenario --list
   plimsoll scenario isr-recovery
-  plimsoll scenario followers-cut-leader-lost --unclean-elections
+  plimsoll scenario isr-shrink-kill-leader --unclean-elections
   plimsoll scenario my-scenario.toml --seed 3";
 
 pub const CHECK: &str = "\

@@ -51,7 +51,7 @@ impl ScenarioArgs {
 
 /// Returns the name and title of every bundled scenario and walkthrough, one per line.
 fn list() -> anyhow::Result<String> {
-    let row = |name: &str, title: &str| format!("  {name:<29}{title}\n");
+    let row = |name: &str, title: &str| format!("  {name:<32}{title}\n");
     let mut text = "Scenarios (they accept the options of `plimsoll test`):\n".to_owned();
     for (name, file) in BUILT_IN {
         let scenario = Scenario::parse(name, file)?;

@@ -22,22 +22,22 @@ type Walkthrough = (&'static str, &'static str, fn() -> anyhow::Result<()>);
 /// All simulated walkthroughs.
 pub const SIMULATED: [Walkthrough; 10] = [
     (
-        "cap-n1-n2",
+        "cap-theorem",
         "An isolated node must either return stale data or fail the read",
         partition::cap_n1_n2,
     ),
     (
-        "async-loses",
+        "async-replication",
         "Asynchronous replication loses acknowledged writes on failover",
         asynchronous::lost_write,
     ),
     (
-        "sync-waits",
+        "sync-replication",
         "Synchronous replication blocks writes while any replica is unreachable",
         synchronous::blocked_writes,
     ),
     (
-        "read-splitting-stale",
+        "stale-follower-reads",
         "Reads from backups are fast but can be stale",
         asynchronous::read_splitting,
     ),

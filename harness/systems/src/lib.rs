@@ -19,7 +19,9 @@ mod java;
 mod kafka;
 mod kafka_version;
 mod maven;
+mod mutex;
 mod preparation;
+pub mod properties;
 mod proxy;
 #[cfg(test)]
 mod server_tests;

@@ -41,7 +41,7 @@ fn acknowledged_records_survive_a_leader_kill() {
     assert_eq!(verdict["faults"], 1, "{message}");
     assert!(verdict["acked"].as_u64().unwrap() > 100, "{message}");
     assert!(verdict["leader_changes"].as_u64().unwrap() > 0, "{message}");
-    let settings = &verdict["promise"]["settings"];
+    let settings = &verdict["guarantees"]["settings"];
     assert_eq!(
         (&settings["min_insync"], &settings["elr"]),
         (&1.into(), &true.into())

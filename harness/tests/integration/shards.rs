@@ -69,7 +69,7 @@ fn merged_shards_report_the_same_failing_seed() {
     let run = dir
         .path()
         .join("results")
-        .join(failing["folder"].as_str().unwrap());
+        .join(failing["run_dir"].as_str().unwrap());
     assert!(run.join("report.html").exists(), "{}", run.display());
     let again = failing["command"].as_str().unwrap();
     let again = again.trim_start_matches("plimsoll ");
@@ -178,7 +178,7 @@ fn merged_compare_shards_match_an_unsharded_comparison_after_resume() {
         .map(|entry| entry.path())
         .find(|path| path.is_dir())
         .unwrap();
-    let run = merged["cells"][0]["folders"][1].as_str().unwrap();
+    let run = merged["cells"][0]["run_dirs"][1].as_str().unwrap();
     assert!(report.join(run).join("report.html").exists(), "{run}");
 }
 

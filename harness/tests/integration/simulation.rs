@@ -80,7 +80,7 @@ fn every_kind_of_fault_is_injected_and_healed() {
         "pause",
         "partition",
         "delay",
-        "loss",
+        "packet-loss",
         "reorder",
         "duplicate",
         "corrupt",

@@ -60,7 +60,7 @@ macro_rules! bugs {
 bugs! {
     nightly_kafka_6361: "scenario two-quick-failovers", "--system kafka:1.1.0"
         => "divergent-replicas", Some("--system kafka:2.8.2");
-    nightly_kafka_7128: "scenario laggard-joins-isr", "--system kafka:1.1.0"
+    nightly_kafka_7128: "scenario isr-expand-missing-records", "--system kafka:1.1.0"
         => "lost-write", Some("--system kafka:2.8.2");
     nightly_kip_966: "scenario last-isr-loses-power --system kafka", "--elr=false"
         => "lost-write", Some("--elr=true");

@@ -171,3 +171,10 @@ EXPORT long time(long *seconds) {
 EXPORT int timespec_get(struct timespec *time, int base) {
     return base == TIME_UTC && !node_clock_gettime(CLOCK_REALTIME, time) ? base : 0;
 }
+
+const struct timespec *host_timeout(const struct timespec *timeout, struct timespec *buffer) {
+    long rate = clock_rate();
+    if (rate == TRUE_RATE || !in_range(timeout, MAX_TIMEOUT_SEC)) return timeout;
+    *buffer = from_ns(host_duration(to_ns(timeout), rate));
+    return buffer;
+}

@@ -32,6 +32,10 @@ struct instant { long host_ns, node_ns, rate, sequence; };
 // Returns whether the node's clock has ever been changed.
 _Bool clock_changed(void);
 long clock_rate(void);
+// A longer timeout is not scaled.
+#define MAX_TIMEOUT_SEC 1000000L
+// Returns the timeout to pass to the kernel: `timeout` itself or `buffer`.
+const struct timespec *host_timeout(const struct timespec *timeout, struct timespec *buffer);
 // Returns false if faults do not apply to `clock`.
 _Bool read_instant(int clock, struct instant *now);
 int node_clock_gettime(int clock, struct timespec *time);
@@ -43,11 +47,6 @@ const struct timespec *host_deadline(int clock, const struct timespec *deadline,
                                      struct timespec *buffer);
 // Returns whether a wait that timed out on the host has time left on the node's clock.
 _Bool has_time_left(int clock, const struct timespec *deadline);
-
-// timeouts.c
-
-// Returns the timeout to pass to the kernel: `timeout` itself or `buffer`.
-const struct timespec *host_timeout(const struct timespec *timeout, struct timespec *buffer);
 
 // next.c
 

@@ -3,15 +3,7 @@
 // Without this, the timers of an event loop would fire at the true rate on a fast clock.
 #include "preload.h"
 
-#define MAX_TIMEOUT_SEC 1000000L
 #define INT_MAX 2147483647L
-
-const struct timespec *host_timeout(const struct timespec *timeout, struct timespec *buffer) {
-    long rate = clock_rate();
-    if (rate == TRUE_RATE || !in_range(timeout, MAX_TIMEOUT_SEC)) return timeout;
-    *buffer = from_ns(host_duration(to_ns(timeout), rate));
-    return buffer;
-}
 
 // Scales a timeout in milliseconds or microseconds. A negative timeout means none.
 static int host_count(int timeout) {

@@ -96,7 +96,7 @@ impl FaultKind {
             Self::Pause => FaultSpec::new("pause", Effect::Freeze),
             Self::Partition => FaultSpec::new("partition", Effect::Partition),
             Self::Delay => impairment("delay"),
-            Self::Loss => impairment("loss").with_label("packet loss"),
+            Self::Loss => impairment("packet-loss").with_label("packet loss"),
             Self::Reorder => impairment("reorder"),
             Self::Duplicate => impairment("duplicate"),
             Self::Corrupt => impairment("corrupt"),

@@ -14,6 +14,7 @@ mod pause;
 mod plane;
 mod request;
 mod spec;
+mod strength;
 mod target_selector;
 mod trigger;
 mod view;
@@ -21,8 +22,7 @@ mod view;
 pub use fault::{CustomFault, Fault};
 pub use grudge::{Grudge, GrudgeShape, NodePair};
 pub use impairment::{
-    Bandwidth, Corrupt, Delay, Duplicate, Flapping, Impairment, ImpairmentFault, Loss, Percent,
-    Reorder,
+    Bandwidth, Delay, Flapping, Impairment, ImpairmentFault, PacketShare, Reorder,
 };
 pub use kill::{Kill, KillMode};
 pub use kind::FaultKind;
@@ -34,6 +34,7 @@ pub use pause::Pause;
 pub use plane::{Plane, PlanePorts};
 pub use request::{Api, RequestAction, RequestFault, RetriableError};
 pub use spec::{DataLoss, Effect, FaultSpec};
+pub use strength::Percent;
 pub use target_selector::{TargetRole, TargetSelector};
 pub use trigger::{Trigger, TriggerEvent};
 pub use view::{ClusterView, PartitionView, instance_name};

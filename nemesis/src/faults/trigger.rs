@@ -27,16 +27,6 @@ impl TriggerEvent {
         TriggerEvent::Election,
         TriggerEvent::Truncation,
     ];
-
-    /// Returns the name used in scenario files.
-    pub fn name(self) -> &'static str {
-        match self {
-            TriggerEvent::Append => "append",
-            TriggerEvent::IsrChange => "isr-change",
-            TriggerEvent::Election => "election",
-            TriggerEvent::Truncation => "truncation",
-        }
-    }
 }
 
 /// A point in time relative to the next occurrence of an event.

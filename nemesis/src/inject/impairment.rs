@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use super::backend::ImpairmentBackend;
 use super::error::InjectError;
-use super::link_map::LinkMap;
 use super::nemesis::{HealReport, ImpairedLink, Injection, Nemesis, VerifiedFault, wrong_kind};
 use super::probe::{ProbeLog, ProbePath, Probes};
 use super::probe_criteria::{find_evidence, heal_probes_now, is_healed, probe_bytes, probes_now};
@@ -37,22 +36,14 @@ impl ImpairmentNemesis {
         ports: PlanePorts,
         pinned_clients: bool,
     ) -> ImpairmentNemesis {
-        ImpairmentNemesis {
-            backend,
-            installed: BTreeMap::new(),
-            topology: Topology::from_lab(lab, ports, pinned_clients),
-        }
+        Self::with_topology(backend, Topology::from_lab(lab, ports, pinned_clients))
     }
 
-    /// Creates a nemesis for nodes that report their namespaces through their targets.
-    pub(crate) fn from_nodes(
-        backend: Box<dyn ImpairmentBackend>,
-        links: LinkMap,
-    ) -> ImpairmentNemesis {
+    pub(super) fn with_topology(backend: Box<dyn ImpairmentBackend>, topology: Topology) -> Self {
         ImpairmentNemesis {
             backend,
             installed: BTreeMap::new(),
-            topology: Topology::from_nodes(links),
+            topology,
         }
     }
 

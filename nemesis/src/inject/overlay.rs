@@ -11,6 +11,7 @@ use super::link_map::LinkMap;
 use super::nemesis::{HealReport, Injection, Nemesis};
 use super::partition::PartitionNemesis;
 use super::target::{Target, Targets};
+use super::topology::Topology;
 use crate::faults::{ClusterView, PlanePorts};
 use crate::lab::{Netns, Overlay};
 use crate::schedule::PlannedFault;
@@ -26,10 +27,11 @@ impl OverlayFaults {
     /// [`Overlay::build`].
     pub fn new(overlay: Overlay, ports: Vec<PlanePorts>) -> OverlayFaults {
         let links = LinkMap::from_nodes(overlay.namespaces().zip(ports));
+        let topology = || Topology::from_nodes(links.clone());
         let switch = || Box::new(overlay.switch());
         let nemesis = CompositeNemesis::new(vec![
-            Box::new(PartitionNemesis::from_nodes(switch(), links.clone())),
-            Box::new(ImpairmentNemesis::from_nodes(switch(), links)),
+            Box::new(PartitionNemesis::with_topology(switch(), topology())),
+            Box::new(ImpairmentNemesis::with_topology(switch(), topology())),
         ]);
         OverlayFaults { overlay, nemesis }
     }

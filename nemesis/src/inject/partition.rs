@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use super::backend::PartitionBackend;
 use super::error::InjectError;
-use super::link_map::LinkMap;
 use super::nemesis::{HealReport, Injection, Nemesis, VerifiedFault, wrong_kind};
 use super::partition_probe::verify_partition;
 use super::target::Targets;
@@ -30,22 +29,14 @@ impl PartitionNemesis {
         ports: PlanePorts,
         pinned_clients: bool,
     ) -> PartitionNemesis {
-        PartitionNemesis {
-            backend,
-            installed: BTreeMap::new(),
-            topology: Topology::from_lab(lab, ports, pinned_clients),
-        }
+        Self::with_topology(backend, Topology::from_lab(lab, ports, pinned_clients))
     }
 
-    /// Creates a nemesis for nodes that report their namespaces through their targets.
-    pub(crate) fn from_nodes(
-        backend: Box<dyn PartitionBackend>,
-        links: LinkMap,
-    ) -> PartitionNemesis {
+    pub(super) fn with_topology(backend: Box<dyn PartitionBackend>, topology: Topology) -> Self {
         PartitionNemesis {
             backend,
             installed: BTreeMap::new(),
-            topology: Topology::from_nodes(links),
+            topology,
         }
     }
 

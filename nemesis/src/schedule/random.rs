@@ -146,14 +146,7 @@ impl RandomSchedule {
         let lasts_ms = scale(timer, multiple)
             .max(self.min_duration_ms)
             .min(self.settings.end_ms - at_ms);
-        let planned = PlannedFault {
-            id: self.next_id,
-            at_ms,
-            lasts_ms,
-            fault,
-        };
-        self.next_id += 1;
-        self.last_start_ms = at_ms;
+        let planned = self.plan(at_ms, lasts_ms, fault);
         self.free_from_ms = planned.ends_ms();
         Some(planned)
     }
@@ -191,14 +184,11 @@ impl RandomSchedule {
                 after_ms: AFTER_MS[self.rng.random_range(0..AFTER_MS.len())],
             });
         }
-        let planned = PlannedFault {
-            id: self.next_id,
+        let planned = self.plan(
             at_ms,
-            lasts_ms: scale(timer, multiple).min(self.settings.end_ms - at_ms),
+            scale(timer, multiple).min(self.settings.end_ms - at_ms),
             fault,
-        };
-        self.next_id += 1;
-        self.last_start_ms = at_ms;
+        );
         self.active_until_ms.push(planned.ends_ms());
         Some(planned)
     }
@@ -206,16 +196,21 @@ impl RandomSchedule {
     fn permanent_kill(&mut self, at_ms: u64) -> PlannedFault {
         let selector = TargetSelector::new(self.settings.target.clone(), self.rng.random());
         let mode = KillMode::Kill;
-        let planned = PlannedFault {
-            id: self.next_id,
-            at_ms,
-            lasts_ms: FOREVER_MS,
-            fault: Fault::Kill(Kill { selector, mode }),
-        };
-        self.next_id += 1;
-        self.last_start_ms = at_ms;
+        let planned = self.plan(at_ms, FOREVER_MS, Fault::Kill(Kill { selector, mode }));
         self.free_from_ms = at_ms;
         planned
+    }
+
+    fn plan(&mut self, at_ms: u64, lasts_ms: u64, fault: Fault) -> PlannedFault {
+        let id = self.next_id;
+        self.next_id += 1;
+        self.last_start_ms = at_ms;
+        PlannedFault {
+            id,
+            at_ms,
+            lasts_ms,
+            fault,
+        }
     }
 
     fn fault(&mut self) -> Fault {

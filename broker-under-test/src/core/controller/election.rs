@@ -71,12 +71,7 @@ impl Controller {
             .image
             .partitions()
             .filter(|(_, topic, partition)| {
-                partition.replicas.contains(&node)
-                    && topic
-                        .config
-                        .replication
-                        .mode
-                        .has_controller_elected_leader()
+                partition.replicas.contains(&node) && topic.has_controller_elected_leader()
             })
             .filter_map(|(tp, topic, partition)| {
                 let topic_id = topic.id;
@@ -102,12 +97,7 @@ impl Controller {
             .image
             .partitions()
             .filter(|(_, topic, partition)| {
-                !partition.has_leader()
-                    && topic
-                        .config
-                        .replication
-                        .mode
-                        .has_controller_elected_leader()
+                !partition.has_leader() && topic.has_controller_elected_leader()
             })
             .filter_map(|(tp, topic, partition)| {
                 let unclean = self.allows_unclean_election(&topic.config);

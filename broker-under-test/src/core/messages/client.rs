@@ -104,6 +104,14 @@ pub struct ProduceRequest {
     pub partitions: Vec<(TopicPartition, Bytes)>,
 }
 
+impl ProduceRequest {
+    /// Returns the total size of the batches in bytes.
+    #[must_use]
+    pub fn batch_bytes(&self) -> usize {
+        self.partitions.iter().map(|(_, batch)| batch.len()).sum()
+    }
+}
+
 /// The result of a Produce request for one partition.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProduceResult {

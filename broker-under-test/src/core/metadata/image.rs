@@ -243,12 +243,7 @@ impl Image {
     #[must_use]
     pub fn leader_count(&self, node: NodeId) -> usize {
         let led = self.partitions().filter(|(_, topic, partition)| {
-            partition.leader == node
-                && topic
-                    .config
-                    .replication
-                    .mode
-                    .has_controller_elected_leader()
+            partition.leader == node && topic.has_controller_elected_leader()
         });
         led.count()
     }

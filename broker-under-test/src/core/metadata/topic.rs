@@ -115,3 +115,9 @@ pub struct Topic {
     /// The partitions, by index.
     pub partitions: Vec<Partition>,
 }
+
+impl Topic {
+    pub(crate) fn has_controller_elected_leader(&self) -> bool {
+        self.config.replication.mode.has_controller_elected_leader()
+    }
+}

@@ -18,7 +18,7 @@ const FETCH_BYTES_MAX: u32 = 1 << 20;
 /// The state of a follower, reset for each leader epoch.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FollowerState {
-    state: State,
+    state: FetchState,
     pub waiting: Waiters,
     /// Whether to skip the divergence check. Set only by injected bugs.
     skips_divergence_check: bool,
@@ -29,12 +29,12 @@ pub(super) struct FollowerState {
 impl FollowerState {
     /// Returns `true` if the follower is waiting to send its next fetch.
     pub fn has_pending_timer(&self) -> bool {
-        matches!(self.state, State::Idle | State::Backoff { .. })
+        matches!(self.state, FetchState::Idle | FetchState::Backoff { .. })
     }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum State {
+enum FetchState {
     #[default]
     Idle,
     Fetching,
@@ -94,9 +94,9 @@ impl Replica {
             return;
         };
         let ready = match follower_state.state {
-            State::Idle => true,
-            State::Backoff { until_ms } => ctx.now.mono_ms >= until_ms,
-            State::Fetching | State::Appending { .. } => false,
+            FetchState::Idle => true,
+            FetchState::Backoff { until_ms } => ctx.now.mono_ms >= until_ms,
+            FetchState::Fetching | FetchState::Appending { .. } => false,
         };
         if !ready || !self.pending.is_empty() {
             return;
@@ -109,7 +109,7 @@ impl Replica {
             }
             return;
         }
-        follower_state.state = State::Fetching;
+        follower_state.state = FetchState::Fetching;
         self.fetch_attempt += 1;
         let query = FetchPartition {
             tp: self.tp.clone(),
@@ -139,7 +139,7 @@ impl Replica {
     ) {
         let fetching = matches!(
             &self.role,
-            Role::Follower(follower_state) if follower_state.state == State::Fetching
+            Role::Follower(follower_state) if follower_state.state == FetchState::Fetching
         );
         if !fetching || attempt != self.fetch_attempt {
             return;
@@ -152,10 +152,10 @@ impl Replica {
         };
         let Some(response) = response.filter(is_valid) else {
             let until_ms = ctx.now.mono_ms + BACKOFF_MS;
-            self.set_state(State::Backoff { until_ms });
+            self.set_state(FetchState::Backoff { until_ms });
             return;
         };
-        self.set_state(State::Idle);
+        self.set_state(FetchState::Idle);
         self.cleaning.leader_start = response.log_start;
         if Self::requires_reset(&response) {
             self.restart(response.log_start, fx);
@@ -163,7 +163,7 @@ impl Replica {
             if ctx.bugs.has(Bug::HwBeforeTruncate) && self.defer_truncation_once() {
                 self.adopt_high_watermark(response.high_watermark, fx);
                 let until_ms = ctx.now.mono_ms + BACKOFF_MS;
-                self.set_state(State::Backoff { until_ms });
+                self.set_state(FetchState::Backoff { until_ms });
                 return;
             }
             if ctx.bugs.has(Bug::EpochEndWithoutEpoch) {
@@ -207,11 +207,11 @@ impl Replica {
     fn back_off_if_paused(&mut self, ctx: &Context<'_>) {
         if self.hold.is_some_and(|until| self.end >= until) {
             let until_ms = ctx.now.mono_ms + BACKOFF_MS;
-            self.set_state(State::Backoff { until_ms });
+            self.set_state(FetchState::Backoff { until_ms });
         }
     }
 
-    fn set_state(&mut self, state: State) {
+    fn set_state(&mut self, state: FetchState) {
         if let Role::Follower(follower_state) = &mut self.role {
             follower_state.state = state;
         }
@@ -253,11 +253,11 @@ impl Replica {
         if bytes.is_empty() {
             self.adopt_high_watermark(response.high_watermark, fx);
             let until_ms = ctx.now.mono_ms + BACKOFF_MS;
-            self.set_state(State::Backoff { until_ms });
+            self.set_state(FetchState::Backoff { until_ms });
             return;
         }
         let leader_hw = response.high_watermark;
-        self.set_state(State::Appending { leader_hw });
+        self.set_state(FetchState::Appending { leader_hw });
         self.append(bytes, end, fx);
     }
 
@@ -318,8 +318,8 @@ impl Replica {
         let Role::Follower(follower_state) = &self.role else {
             return;
         };
-        if let State::Appending { leader_hw } = follower_state.state {
-            self.set_state(State::Idle);
+        if let FetchState::Appending { leader_hw } = follower_state.state {
+            self.set_state(FetchState::Idle);
             self.adopt_high_watermark(leader_hw, fx);
         }
         self.drive_fetch(ctx, fx);

@@ -9,7 +9,7 @@ use super::MAX_DEPTH;
 
 /// The lexical state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-enum State {
+enum LexerState {
     #[default]
     Plain,
     String,
@@ -46,7 +46,7 @@ pub(super) enum SplitEvent {
 /// An incremental splitter that buffers the current form.
 #[derive(Debug)]
 pub(super) struct Splitter {
-    state: State,
+    state: LexerState,
     depth: usize,
     pub outer: OuterVector,
     pub form: Vec<u8>,
@@ -63,7 +63,7 @@ pub(super) struct Splitter {
 impl Splitter {
     pub fn new() -> Self {
         Self {
-            state: State::Plain,
+            state: LexerState::Plain,
             depth: 0,
             outer: OuterVector::Absent,
             form: Vec::new(),
@@ -78,8 +78,8 @@ impl Splitter {
     /// Consumes the leading bytes that cannot change the state, and returns their number.
     pub fn take_run(&mut self, bytes: &[u8]) -> Result<usize, String> {
         let run = match self.state {
-            State::String => bytes.iter().position(|byte| b"\"\\\n".contains(byte)),
-            State::Plain if !self.form.is_empty() => {
+            LexerState::String => bytes.iter().position(|byte| b"\"\\\n".contains(byte)),
+            LexerState::Plain if !self.form.is_empty() => {
                 let has_structure = |&byte: &u8| STRUCTURE[usize::from(byte)];
                 bytes.iter().position(has_structure)
             }
@@ -94,11 +94,11 @@ impl Splitter {
     pub fn take(&mut self, byte: u8) -> Result<SplitEvent, String> {
         self.check_length()?;
         let split = match self.state {
-            State::String => self.inside(byte, string_state(byte)),
-            State::StringEscape => self.inside(byte, State::String),
-            State::Character => self.inside(byte, State::Plain),
-            State::Comment => self.comment(byte),
-            State::Plain => self.plain(byte),
+            LexerState::String => self.inside(byte, string_state(byte)),
+            LexerState::StringEscape => self.inside(byte, LexerState::String),
+            LexerState::Character => self.inside(byte, LexerState::Plain),
+            LexerState::Comment => self.comment(byte),
+            LexerState::Plain => self.plain(byte),
         };
         if byte == b'\n' {
             self.line += 1;
@@ -115,7 +115,7 @@ impl Splitter {
 
     /// Returns whether a bracket, string or character is unterminated.
     pub fn is_open(&self) -> bool {
-        self.depth > 0 || !matches!(self.state, State::Plain | State::Comment)
+        self.depth > 0 || !matches!(self.state, LexerState::Plain | LexerState::Comment)
     }
 
     fn check_length(&self) -> Result<(), String> {
@@ -128,7 +128,7 @@ impl Splitter {
         }
     }
 
-    fn inside(&mut self, byte: u8, next: State) -> Result<SplitEvent, String> {
+    fn inside(&mut self, byte: u8, next: LexerState) -> Result<SplitEvent, String> {
         self.form.push(byte);
         self.state = next;
         Ok(SplitEvent::More)
@@ -144,7 +144,7 @@ impl Splitter {
             }
             return Ok(SplitEvent::More);
         }
-        self.state = State::Plain;
+        self.state = LexerState::Plain;
         if self.form.is_empty() {
             return Ok(SplitEvent::Comment);
         }
@@ -155,7 +155,7 @@ impl Splitter {
     fn plain(&mut self, byte: u8) -> Result<SplitEvent, String> {
         match byte {
             b';' => {
-                self.state = State::Comment;
+                self.state = LexerState::Comment;
                 self.comment.clear();
                 Ok(SplitEvent::More)
             }
@@ -173,9 +173,9 @@ impl Splitter {
                 self.inside(
                     byte,
                     match byte {
-                        b'"' => State::String,
-                        b'\\' => State::Character,
-                        _ => State::Plain,
+                        b'"' => LexerState::String,
+                        b'\\' => LexerState::Character,
+                        _ => LexerState::Plain,
                     },
                 )
             }
@@ -252,10 +252,10 @@ const STRUCTURE: [bool; 256] = {
     table
 };
 
-fn string_state(byte: u8) -> State {
+fn string_state(byte: u8) -> LexerState {
     match byte {
-        b'"' => State::Plain,
-        b'\\' => State::StringEscape,
-        _ => State::String,
+        b'"' => LexerState::Plain,
+        b'\\' => LexerState::StringEscape,
+        _ => LexerState::String,
     }
 }

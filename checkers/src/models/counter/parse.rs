@@ -1,7 +1,7 @@
 //! Parses a history into adds and reads.
 
 use crate::history::{History, HistoryError, OpType};
-use crate::models::client_ops::{integer, ops};
+use crate::models::client_ops::{integer, invocations};
 use crate::search::register::NEVER;
 
 /// An add that did not fail.
@@ -34,10 +34,7 @@ pub(super) fn read(history: &History, initial: i64) -> Result<Counter, HistoryEr
         initial,
         ..Counter::default()
     };
-    for (position, op) in ops(history) {
-        if op.kind != OpType::Invoke {
-            continue;
-        }
+    for (position, op) in invocations(history) {
         let end = history.partner(position);
         let kind = end.map_or(OpType::Info, |end| history.ops()[end].kind);
         let response = end.filter(|_| kind == OpType::Ok);

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use super::super::Model;
-use super::super::client_ops::{key_of, require_known_ops};
+use super::super::client_ops::{invocations, key_of, require_known_ops};
 use super::super::subhistories::OutcomeCounts;
-use crate::history::{History, HistoryError, Op, OpType, Process, Value};
+use crate::history::{History, HistoryError, Op, OpType, Value};
 use crate::search::register::NEVER;
 
 /// The type of an operation.
@@ -50,10 +50,7 @@ pub(super) fn read(history: &History) -> Result<ParsedHistory<'_>, HistoryError>
     // Keys that are not strings are rare, and named by their JSON.
     let mut by_json: BTreeMap<String, usize> = BTreeMap::new();
     let mut outcomes = OutcomeCounts::default();
-    for (position, op) in history.ops().iter().enumerate() {
-        if op.process == Process::Nemesis || op.kind != OpType::Invoke {
-            continue;
-        }
+    for (position, op) in invocations(history) {
         let entry = entry(history, position, op, &mut outcomes)
             .map_err(|(at, reason)| HistoryError::new(history.line_of(at), reason))?;
         let Some(entry) = entry else { continue };

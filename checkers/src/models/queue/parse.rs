@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 
 use super::NEVER;
 use crate::history::{History, HistoryError, OpType};
-use crate::models::client_ops::{list, ops, value};
+use crate::models::client_ops::{invocations, list, value};
 
 /// The positions of an op's invocation and completion. An indeterminate op completes at [`NEVER`].
 pub(super) type Span = (u32, u32);
@@ -70,10 +70,7 @@ impl Queue {
 pub(super) fn read(history: &History) -> Result<Queue, HistoryError> {
     let mut queue = Queue::default();
     let mut by_name: BTreeMap<String, usize> = BTreeMap::new();
-    for (position, op) in ops(history) {
-        if op.kind != OpType::Invoke {
-            continue;
-        }
+    for (position, op) in invocations(history) {
         let end = history.partner(position);
         let kind = end.map_or(OpType::Info, |end| history.ops()[end].kind);
         let response = end

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use super::super::Model;
-use super::super::client_ops::{key_of, require_known_ops};
+use super::super::client_ops::{invocations, key_of, require_known_ops};
 use super::super::subhistories::{OutcomeCounts, Subhistory};
-use crate::history::{History, HistoryError, Op, OpType, Process, Value};
+use crate::history::{History, HistoryError, Op, OpType, Value};
 use crate::search::register::{NEVER, NONE, OTHER, RegisterOp};
 
 static NULL: Json = Json::Null;
@@ -86,10 +86,7 @@ pub(super) fn read<'h>(
         keyless: None,
         observes,
     };
-    for (position, op) in history.ops().iter().enumerate() {
-        if op.process == Process::Nemesis || op.kind != OpType::Invoke {
-            continue;
-        }
+    for (position, op) in invocations(history) {
         let ends = history.partner(position);
         parsed
             .add_op(initial, position, op, ends)

@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 
 use super::{NEVER, Revisions};
 use crate::history::{History, HistoryError, Op, OpType};
-use crate::models::client_ops::{key_of, ops, value};
+use crate::models::client_ops::{invocations, key_of, value};
 
 /// The positions of an op's invocation and completion. An indeterminate op completes at [`NEVER`].
 pub(super) type Span = (u32, u32);
@@ -51,10 +51,7 @@ impl Subhistory {
 
 pub(super) fn read(history: &History) -> Result<Vec<Subhistory>, HistoryError> {
     let mut subhistories: BTreeMap<Option<String>, Subhistory> = BTreeMap::new();
-    for (position, op) in ops(history) {
-        if op.kind != OpType::Invoke {
-            continue;
-        }
+    for (position, op) in invocations(history) {
         let key = key_of(op);
         let subhistory = subhistories
             .entry(key.clone())

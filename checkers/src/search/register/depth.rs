@@ -23,7 +23,7 @@ struct Branch<const W: usize> {
 
 /// A step of a path.
 #[derive(Debug, Clone, Copy)]
-struct Step {
+struct PathStep {
     before: u32,
     op: u32,
     /// Event at which it was taken.
@@ -35,7 +35,7 @@ struct Step {
 pub(super) struct DepthFirst<'p, 'o, const W: usize> {
     stepper: Stepper<'p, 'o, W>,
     stack: Vec<Branch<W>>,
-    steps: Vec<Step>,
+    steps: Vec<PathStep>,
     visited: VisitedSet<W>,
     deepest: u32,
     best: u32,
@@ -90,7 +90,7 @@ impl<'p, 'o, const W: usize> DepthFirst<'p, 'o, W> {
         let event = self.stepper.window.next as u32;
         let (stack, steps) = (&mut self.stack, &mut self.steps);
         self.stepper.each_step(config, at, |next, op| {
-            let step = Step {
+            let step = PathStep {
                 before: path,
                 op,
                 event,
@@ -173,8 +173,8 @@ impl<const W: usize> ResumableSearch for DepthFirst<'_, '_, W> {
     }
 
     fn bytes(&self) -> u64 {
-        (self.stack.capacity() * size_of::<Branch<W>>() + self.steps.capacity() * size_of::<Step>())
-            as u64
+        (self.stack.capacity() * size_of::<Branch<W>>()
+            + self.steps.capacity() * size_of::<PathStep>()) as u64
             + self.visited.bytes()
             + self.stepper.usages.bytes()
     }

@@ -22,10 +22,7 @@ const STEPS: u64 = 100_000_000;
 
 pub(super) fn analyze(indexed: &HistoryIndex<'_>) -> Result<Analysis, HistoryError> {
     let mut analysis = Analysis::default();
-    let by_key = indexed.by_key();
-    let counters = (0..).zip(&by_key);
-    let counters = counters.map(|(key, accesses)| Counter::new(indexed, key, accesses));
-    let counters = counters.collect::<Result<Vec<Counter>, HistoryError>>()?;
+    let counters = indexed.tables(Counter::new)?;
     for counter in &counters {
         let shortfall = lost_update::find(indexed, counter, &mut analysis.findings);
         analysis.lost += shortfall.unsigned_abs();

@@ -3,9 +3,8 @@
 use super::sums::Sums;
 use super::table::Counter;
 use crate::stores::Analysis;
-use crate::stores::findings::{Description, Subject};
+use crate::stores::findings::Description;
 use crate::stores::indexed::{HistoryIndex, ReadLevel};
-use crate::stores::staleness::StaleRead;
 
 pub(super) fn find(
     indexed: &HistoryIndex<'_>,
@@ -14,9 +13,6 @@ pub(super) fn find(
     level: ReadLevel,
     analysis: &mut Analysis,
 ) {
-    let Analysis {
-        findings, stale, ..
-    } = analysis;
     for read in counter.reads.iter().filter(|read| read.level == level) {
         let sum = sums.before(read.inv, None);
         let Some(since) = sums
@@ -28,13 +24,7 @@ pub(super) fn find(
         let verified = counter.acknowledged_before(read.inv, None) == sum;
         let op = indexed.op(read.ret);
         let age_ns = indexed.op(read.inv).time - indexed.op(since).time;
-        if verified {
-            stale.push(StaleRead {
-                access: read.access,
-                age_ns,
-            });
-        }
-        findings.add("stale-read", Subject::Reads(level), verified, || {
+        analysis.add_stale_read(read.access, level, age_ns, verified, || {
             let key = indexed.key_name(counter.key);
             Description {
                 key: key.to_owned(),

@@ -220,13 +220,18 @@ impl<'h> HistoryIndex<'h> {
         }
     }
 
-    /// Returns the access indices of each key, in invocation order.
-    pub fn by_key(&self) -> Vec<Vec<u32>> {
+    /// Builds one table per key from its access indices, which are in invocation order.
+    pub fn tables<T>(
+        &self,
+        new: impl Fn(&Self, u32, &[u32]) -> Result<T, HistoryError>,
+    ) -> Result<Vec<T>, HistoryError> {
         let mut by_key = vec![Vec::new(); self.keys.len()];
         for (at, access) in (0..).zip(&self.accesses) {
             by_key[access.key as usize].push(at);
         }
-        by_key
+        let keys = (0..).zip(&by_key);
+        keys.map(|(key, accesses)| new(self, key, accesses))
+            .collect()
     }
 }
 

@@ -25,10 +25,7 @@ use table::{Register, Versions};
 
 pub(super) fn analyze(indexed: &HistoryIndex<'_>) -> Result<Analysis, HistoryError> {
     let mut analysis = Analysis::default();
-    let by_key = indexed.by_key();
-    let registers = (0..).zip(&by_key);
-    let registers = registers.map(|(key, accesses)| Register::new(indexed, key, accesses));
-    let registers = registers.collect::<Result<Vec<Register>, HistoryError>>()?;
+    let registers = indexed.tables(Register::new)?;
     for register in &registers {
         phantom_read::find(indexed, register, &mut analysis.findings);
         analysis.lost += lost_write::find(indexed, register, &mut analysis.findings);
@@ -44,13 +41,7 @@ pub(super) fn analyze(indexed: &HistoryIndex<'_>) -> Result<Analysis, HistoryErr
         }
         let mut consistency = ReadConsistency::new(reads);
         for register in &registers {
-            stale_read::find(
-                indexed,
-                register,
-                level,
-                &mut analysis.findings,
-                &mut analysis.stale,
-            );
+            stale_read::find(indexed, register, level, &mut analysis);
             let mut results = SessionResults::new(level, &mut consistency, &mut analysis.findings);
             sessions::find(indexed, register, &mut results);
         }

@@ -20,7 +20,7 @@ pub struct Siblings {
     /// Keys that had siblings.
     pub keys: u64,
     /// The largest number of values in one read.
-    #[serde(rename = "most")]
+    #[serde(alias = "most")]
     pub max_values: u64,
     /// The longest time between two reads of the same siblings, in milliseconds.
     pub longest_ms: u64,

@@ -7,9 +7,9 @@
 use super::order::{Evidence, Order};
 use super::table::{NONE, Read, Register};
 use super::verification;
-use crate::stores::findings::{Description, FindingCollector, Subject};
+use crate::stores::Analysis;
+use crate::stores::findings::Description;
 use crate::stores::indexed::{HistoryIndex, NEVER, ReadLevel};
-use crate::stores::staleness::StaleRead;
 
 /// Finds the first acknowledgment that made each version outdated.
 pub(super) struct Outdated {
@@ -59,8 +59,7 @@ pub(super) fn find(
     indexed: &HistoryIndex<'_>,
     register: &Register,
     level: ReadLevel,
-    findings: &mut FindingCollector,
-    stale: &mut Vec<StaleRead>,
+    analysis: &mut Analysis,
 ) {
     let order = Order::new(register, Evidence::for_level(level));
     let outdated = Outdated::new(register);
@@ -77,13 +76,7 @@ pub(super) fn find(
         let verified =
             verification::is_outdated(indexed, register, &order, version, write, read.inv);
         let age_ns = indexed.op(read.inv).time - indexed.op(since).time;
-        if verified {
-            stale.push(StaleRead {
-                access: read.access,
-                age_ns,
-            });
-        }
-        findings.add("stale-read", Subject::Reads(level), verified, || {
+        analysis.add_stale_read(read.access, level, age_ns, verified, || {
             describe(indexed, register, &order, read, (version, write.to), age_ns)
         });
     }

@@ -20,10 +20,7 @@ use table::{Read, Set};
 
 pub(super) fn analyze(indexed: &HistoryIndex<'_>) -> Result<Analysis, HistoryError> {
     let mut analysis = Analysis::default();
-    let by_key = indexed.by_key();
-    let sets = (0..).zip(&by_key);
-    let sets = sets.map(|(key, accesses)| Set::new(indexed, key, accesses));
-    let sets = sets.collect::<Result<Vec<Set>, HistoryError>>()?;
+    let sets = indexed.tables(Set::new)?;
     for set in &sets {
         phantom_read::find(indexed, set, &mut analysis.findings);
         analysis.lost += lost_update::find(indexed, set, &mut analysis.findings);
@@ -36,13 +33,7 @@ pub(super) fn analyze(indexed: &HistoryIndex<'_>) -> Result<Analysis, HistoryErr
         }
         let mut consistency = ReadConsistency::new(reads);
         for set in &sets {
-            stale_read::find(
-                indexed,
-                set,
-                level,
-                &mut analysis.findings,
-                &mut analysis.stale,
-            );
+            stale_read::find(indexed, set, level, &mut analysis);
             let mut results = SessionResults::new(level, &mut consistency, &mut analysis.findings);
             sessions::find(indexed, set, &mut results);
         }

@@ -2,16 +2,14 @@
 
 use super::table::{NONE, Set};
 use super::{describe, reads, verification};
-use crate::stores::findings::{FindingCollector, Subject};
+use crate::stores::Analysis;
 use crate::stores::indexed::{HistoryIndex, NEVER, ReadLevel};
-use crate::stores::staleness::StaleRead;
 
 pub(super) fn find(
     indexed: &HistoryIndex<'_>,
     set: &Set,
     level: ReadLevel,
-    findings: &mut FindingCollector,
-    stale: &mut Vec<StaleRead>,
+    analysis: &mut Analysis,
 ) {
     let acked = (0..).zip(&set.elements).filter(|(_, add)| add.ret != NEVER);
     let mut acked: Vec<(u32, u32)> = acked.map(|(element, add)| (add.ret, element)).collect();
@@ -34,13 +32,7 @@ pub(super) fn find(
             && verification::has(indexed, add.access, &add.name)
             && verification::lacks(indexed, read.access, &add.name);
         let age_ns = indexed.op(read.inv).time - indexed.op(since).time;
-        if verified {
-            stale.push(StaleRead {
-                access: read.access,
-                age_ns,
-            });
-        }
-        findings.add("stale-read", Subject::Reads(level), verified, || {
+        analysis.add_stale_read(read.access, level, age_ns, verified, || {
             let sentence = format!(
                 "A {} read of {} omitted {}, {} ms after its add was acknowledged.",
                 level.name(),

@@ -76,7 +76,7 @@ pub struct StoreWindow {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fault: Option<FaultWindow>,
     /// Whether the fault blocked links between nodes.
-    #[serde(rename = "is_cut")]
+    #[serde(alias = "is_cut")]
     pub is_partition: bool,
     /// What the fault can show about availability.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -95,7 +95,7 @@ pub struct SideStats {
     /// The side.
     pub side: Side,
     /// The nodes that the clients are colocated with, or `everywhere`.
-    #[serde(rename = "places")]
+    #[serde(alias = "places")]
     pub locations: Vec<String>,
     /// Statistics for reads.
     pub reads: ServiceStats,

@@ -25,7 +25,6 @@ pub struct Series {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Lane {
     /// The nodes that the clients are colocated with, or `everywhere`.
-    #[serde(rename = "places")]
     pub locations: Vec<String>,
     /// The clients' side, if it was the same in every network partition.
     pub side: Option<Side>,

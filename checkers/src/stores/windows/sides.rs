@@ -39,10 +39,9 @@ const EVERYWHERE: &str = "everywhere";
 
 /// Returns the location of each client, by ID. The default is [`EVERYWHERE`].
 pub(super) fn locations(indexed: &HistoryIndex<'_>) -> Vec<String> {
-    let clients = indexed.history.header().map(|header| &header.clients);
+    let header = indexed.history.header();
     let location = |client: &str| {
-        let fields = clients.and_then(|clients| clients.get(client));
-        let location = fields.and_then(|fields| fields.get("place")?.as_str());
+        let location = header.and_then(|header| header.location_of(client));
         location.unwrap_or(EVERYWHERE).to_owned()
     };
     indexed.clients.iter().map(location).collect()

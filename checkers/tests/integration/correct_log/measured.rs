@@ -232,7 +232,7 @@ fn header() -> Header {
         replication_factor: 1,
         ..TopicInfo::default()
     };
-    let location = |client: usize| json!({"place": if client < 3 { "near" } else { "far" }});
+    let location = |client: usize| json!({"location": if client < 3 { "near" } else { "far" }});
     Header {
         plimsoll: 1,
         guarantees: Guarantees::unspecified(),

@@ -31,10 +31,10 @@ impl Recorder {
         let clients: BTreeMap<String, Json> = ["n1", "n2", "n3", "everywhere", "everywhere"]
             .iter()
             .enumerate()
-            .map(|(at, place)| (format!("c{at}"), json!({ "place": place })))
+            .map(|(at, place)| (format!("c{at}"), json!({ "location": place })))
             .collect();
         let header = json!({"plimsoll": 1, "model": model, "clients": clients, "nodes": NODES,
-            "store": {"mode": mode, "promises": guarantees}});
+            "store": {"mode": mode, "guarantees": guarantees}});
         Self {
             lines: Vec::new(),
             header,

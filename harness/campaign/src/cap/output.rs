@@ -75,7 +75,7 @@ fn row_json(result: &RowResult) -> Value {
         RowOutcome::Figures(figures) => json!({
             "scheme": result.row.label,
             "choice": CapClass::classify(figures),
-            "in_words": describe(figures),
+            "description": describe(figures),
             "figures": figures,
         }),
         RowOutcome::Failed(reason) => json!({ "scheme": result.row.label, "error": reason }),

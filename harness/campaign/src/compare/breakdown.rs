@@ -1,4 +1,4 @@
-//! A cell's losses and outages by loss stage, client placement and kind of fault. Log workload only.
+//! A cell's losses and outages by loss stage, client location and kind of fault. Log workload only.
 
 use std::collections::BTreeMap;
 
@@ -6,13 +6,13 @@ use plimsoll_report::numbers::median;
 use serde::Serialize;
 
 use super::intervals::mean;
-use super::run_verdict::{FaultFigures, PlaceOutages, RunVerdict};
+use super::run_verdict::{FaultFigures, LocationOutages, RunVerdict};
 
 #[derive(Clone, Debug, Serialize)]
 pub struct Breakdown {
     stages: BTreeMap<String, u64>,
     pub smallest_isr: Option<u64>,
-    by_place: BTreeMap<String, MeanOutages>,
+    by_location: BTreeMap<String, MeanOutages>,
     pub by_kind: BTreeMap<String, FaultCost>,
 }
 
@@ -49,8 +49,8 @@ impl Breakdown {
                 counts.iter().copied().sum()
             }),
             smallest_isr: reports().filter_map(|report| report.smallest_isr).min(),
-            by_place: grouped(outages.flat_map(|all| &all.by_place), |places| {
-                MeanOutages::new(places, has_acks)
+            by_location: grouped(outages.flat_map(|all| &all.by_location), |locations| {
+                MeanOutages::new(locations, has_acks)
             }),
             by_kind: grouped(faults.map(|fault| (&fault.fault, fault)), |faults| {
                 FaultCost::new(faults, has_acks)
@@ -74,7 +74,7 @@ fn grouped<'a, T, U>(
 }
 
 impl MeanOutages {
-    fn new(runs: &[&PlaceOutages], has_acks: bool) -> Self {
+    fn new(runs: &[&LocationOutages], has_acks: bool) -> Self {
         let writes = runs.iter().map(|run| run.writes.worst_ms as f64);
         Self {
             writes_ms_mean: mean(writes).filter(|_| has_acks),

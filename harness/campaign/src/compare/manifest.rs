@@ -32,7 +32,7 @@ pub struct RunRecord {
     /// The index of `seed` among the shard's seeds.
     pub run: usize,
     pub seed: u64,
-    #[serde(rename = "folder")]
+    #[serde(alias = "folder")]
     pub run_dir: Option<String>,
     pub verdict: RunVerdict,
 }

@@ -22,7 +22,7 @@ pub struct WorkloadFigures {
     pub loss_report: Option<LossFigures>,
     /// The default time limit depends on the cluster's timers.
     pub time_limit_ms: Option<u64>,
-    #[serde(rename = "promise")]
+    #[serde(alias = "promise")]
     pub guarantees: Option<Guarantees>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<StoredMetric>,
@@ -31,12 +31,12 @@ pub struct WorkloadFigures {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Outages {
     /// Outages by client location. Empty if all clients share one.
-    #[serde(default)]
-    pub by_place: BTreeMap<String, PlaceOutages>,
+    #[serde(default, alias = "by_place")]
+    pub by_location: BTreeMap<String, LocationOutages>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct PlaceOutages {
+pub struct LocationOutages {
     pub writes: Outage,
     pub reads: Option<Outage>,
 }
@@ -84,5 +84,28 @@ pub fn losses(run: &RunVerdict) -> Option<(u64, u64)> {
     match sent_without_acks(run) {
         Some(sent) => Some((run.detail.0.missing_unacknowledged?, sent)),
         None => Some((lost, run.totals.acked?)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn reads_a_verdict_with_the_old_field_names() {
+        let old = json!({
+            "valid": true, "permitted": [], "violations": [], "anomaly_counts": {},
+            "anomalies_omitted": 0, "counts": {}, "promise": Guarantees::unspecified(),
+            "looked_for": [{"anomaly": "duplicate", "definition": "", "found": 0, "violations": 0}],
+            "unavailable": {"by_place": {"n1": {"writes": {"worst_ms": 7}}}},
+        });
+        let verdict: RunVerdict = serde_json::from_value(old).expect("a verdict");
+        assert_eq!(verdict.checked_anomalies.len(), 1);
+        let figures = verdict.detail.0;
+        assert_eq!(figures.guarantees, Some(Guarantees::unspecified()));
+        let outages = figures.unavailable.expect("outages");
+        assert_eq!(outages.by_location["n1"].writes.worst_ms, 7);
     }
 }

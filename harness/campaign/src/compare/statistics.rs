@@ -39,7 +39,6 @@ pub struct CellSummary {
     pub runs_with_loss: u64,
     pub lost_share: Option<f64>,
     pub lost_share_interval: Option<Interval>,
-    #[serde(rename = "none_of_these_runs_bound")]
     pub lossy_run_share_bound: f64,
     /// False with acks=0.
     pub writes_measurable: bool,
@@ -53,13 +52,10 @@ pub struct CellSummary {
     pub breakdown: Breakdown,
     pub violations: BTreeSet<String>,
     pub permitted: BTreeSet<String>,
-    #[serde(rename = "promised")]
     pub guarantee: LossGuarantee,
-    #[serde(rename = "seen")]
     pub observed: String,
     #[serde(flatten)]
     pub per_run: PerRun,
-    #[serde(rename = "folders")]
     pub run_dirs: Vec<Option<String>>,
 }
 

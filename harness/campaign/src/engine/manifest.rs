@@ -26,7 +26,7 @@ pub struct Header {
     #[serde(default)]
     pub finished: bool,
     /// After a merge, sentences that list the missing and unfinished shards.
-    #[serde(default, rename = "lacks", skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, alias = "lacks", skip_serializing_if = "Vec::is_empty")]
     pub incomplete_shards: Vec<String>,
 }
 

@@ -21,7 +21,7 @@ pub struct SearchManifest {
     pub overrides: Overrides,
     pub first_seed: u64,
     /// The maximum number of runs across all shards.
-    #[serde(rename = "runs_most")]
+    #[serde(alias = "runs_most")]
     pub runs_max: Option<u64>,
     #[serde(flatten)]
     pub totals: SearchTotals,
@@ -34,7 +34,7 @@ pub struct FailingRun {
     pub seed: u64,
     pub command: String,
     /// The run directory, relative to the manifest's directory.
-    #[serde(rename = "folder")]
+    #[serde(alias = "folder")]
     pub run_dir: Option<PathBuf>,
 }
 

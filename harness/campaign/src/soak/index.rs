@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use plimsoll_engine::exit::Exit;
 use plimsoll_report::index::{Entry, TrendPoint};
 use plimsoll_spec::options::Key;
 use serde::Deserialize;
 
+use super::ledger::Outcomes;
 use super::manifest::{SUITE_FILE, SoakManifest};
 use crate::engine::{Manifest, read_text};
 use crate::index::{first_existing, outcome, read_json, system_names};
@@ -14,39 +14,14 @@ use crate::index::{first_existing, outcome, read_json, system_names};
 #[derive(Default, Deserialize)]
 struct StoredSummary {
     headline: String,
-    valid: u64,
-    invalid: u64,
-    unknown: u64,
-    #[serde(rename = "test_bed_failures")]
-    harness_failures: u64,
-    #[serde(rename = "blind")]
-    missed_canary: bool,
+    #[serde(flatten)]
+    outcomes: Outcomes,
     cells: Vec<StoredCell>,
 }
 
 #[derive(Deserialize)]
 struct StoredCell {
     writes_unavailable_ms_max: Option<u64>,
-}
-
-impl StoredSummary {
-    /// Mirrors `Ledger::exit`. A ledger needs the files that the suite names, which may be gone.
-    fn exit(&self) -> Exit {
-        match self {
-            Self { invalid: 1.., .. } => Exit::Violation,
-            Self {
-                missed_canary: true,
-                ..
-            } => Exit::MissedCanary,
-            Self { valid: 1.., .. } => Exit::Valid,
-            Self {
-                unknown: 0,
-                harness_failures: 1..,
-                ..
-            } => Exit::HarnessFailure,
-            _ => Exit::Unknown,
-        }
-    }
 }
 
 pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
@@ -65,9 +40,12 @@ pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     let title = file.get("title").and_then(toml::Value::as_str);
     let point = TrendPoint {
         suite: title.unwrap_or(&suite).to_owned(),
-        valid: summary.valid,
-        invalid: summary.invalid,
-        inconclusive: summary.unknown.saturating_add(summary.harness_failures),
+        valid: summary.outcomes.valid,
+        invalid: summary.outcomes.invalid,
+        inconclusive: summary
+            .outcomes
+            .unknown
+            .saturating_add(summary.outcomes.harness_failures),
         outage_ms_max: summary
             .cells
             .iter()
@@ -76,7 +54,7 @@ pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     };
     Ok(Some(Entry {
         link: first_existing(dir, &["summary.html", "summary.md"]),
-        outcome: outcome(summary.exit(), header.finished),
+        outcome: outcome(summary.outcomes.exit(), header.finished),
         system: options
             .get(Key::System)
             .map_or_else(|| systems(&file), |it| system_names([Some(it.text())])),
@@ -109,7 +87,18 @@ fn systems(suite: &toml::Table) -> String {
 
 #[cfg(test)]
 mod tests {
+    use plimsoll_engine::exit::Exit;
+
     use super::*;
+
+    #[test]
+    fn reads_a_summary_with_the_old_field_names() {
+        let old = r#"{"headline":"","valid":1,"invalid":0,"unknown":0,"test_bed_failures":2,
+            "blind":true,"cells":[]}"#;
+        let summary: StoredSummary = serde_json::from_str(old).expect("a summary");
+        assert_eq!(summary.outcomes.harness_failures, 2);
+        assert_eq!(summary.outcomes.exit(), Exit::MissedCanary);
+    }
 
     #[test]
     fn a_run_inherits_or_replaces_the_system_of_the_suite() {

@@ -276,25 +276,50 @@ impl Ledger {
         self.canaries.iter().any(|canary| canary.missed > 0)
     }
 
-    /// Returns the exit code. Isolated harness failures do not fail a soak, but it needs at least
-    /// one conclusive run to pass.
     pub fn exit(&self) -> Exit {
-        if self.count(RunStatus::Invalid) > 0 {
-            Exit::Violation
-        } else if self.missed_canary() {
-            Exit::MissedCanary
-        } else if self.only_failures() {
-            Exit::HarnessFailure
-        } else if self.conclusive() == 0 {
-            Exit::Unknown
-        } else {
-            Exit::Valid
-        }
+        let outcomes = Outcomes {
+            valid: self.count(RunStatus::Valid) + self.count(RunStatus::PermittedLoss),
+            invalid: self.count(RunStatus::Invalid),
+            unknown: self.count(RunStatus::Unknown),
+            harness_failures: self.count(RunStatus::HarnessFailure),
+            missed_canary: self.missed_canary(),
+        };
+        outcomes.exit()
     }
 
     /// Returns whether there were runs and none produced a verdict.
     pub fn only_failures(&self) -> bool {
         self.runs() > 0 && self.count(RunStatus::HarnessFailure) == self.runs()
+    }
+}
+
+/// The totals that determine a soak's exit code, under their names in `summary.json`.
+#[derive(Default, serde::Deserialize)]
+pub struct Outcomes {
+    pub valid: u64,
+    pub invalid: u64,
+    pub unknown: u64,
+    #[serde(alias = "test_bed_failures")]
+    pub harness_failures: u64,
+    #[serde(alias = "blind")]
+    pub missed_canary: bool,
+}
+
+impl Outcomes {
+    /// Returns the exit code. Isolated harness failures do not fail a soak, but it needs at least
+    /// one conclusive run to pass.
+    pub fn exit(&self) -> Exit {
+        if self.invalid > 0 {
+            Exit::Violation
+        } else if self.missed_canary {
+            Exit::MissedCanary
+        } else if self.valid > 0 {
+            Exit::Valid
+        } else if self.unknown == 0 && self.harness_failures > 0 {
+            Exit::HarnessFailure
+        } else {
+            Exit::Unknown
+        }
     }
 }
 

@@ -16,7 +16,7 @@ pub enum RunStatus {
     Unknown,
     /// The run has no verdict, which says nothing about the system under test.
     #[default]
-    #[serde(rename = "test-bed")]
+    #[serde(alias = "test-bed")]
     HarnessFailure,
 }
 
@@ -61,7 +61,7 @@ pub struct Record {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub canary: Option<CanaryTrial>,
     pub seed: u64,
-    #[serde(rename = "ending")]
+    #[serde(alias = "ending")]
     pub status: RunStatus,
     /// The main violation, or the reason that the run is inconclusive.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -90,7 +90,7 @@ pub struct Record {
     pub at_ms: u64,
     pub started_utc: String,
     /// The run directory relative to the soak's, if it was kept.
-    #[serde(rename = "folder", default, skip_serializing_if = "Option::is_none")]
+    #[serde(alias = "folder", default, skip_serializing_if = "Option::is_none")]
     pub dir: Option<String>,
     pub replay: String,
 }
@@ -175,6 +175,21 @@ pub(super) mod tests {
             dir: None,
             replay: format!("plimsoll test --seed {}", 100 + run),
         }
+    }
+
+    #[test]
+    fn reads_a_record_with_the_old_field_names() {
+        let record = Record {
+            status: RunStatus::HarnessFailure,
+            dir: Some("runs/1".to_owned()),
+            ..passed(0, "a")
+        };
+        let old = serde_json::to_string(&record)
+            .expect("JSON")
+            .replace(r#""status":"harness-failure""#, r#""ending":"test-bed""#)
+            .replace(r#""dir""#, r#""folder""#);
+        assert!(old.contains("test-bed") && old.contains("folder"), "{old}");
+        assert_eq!(serde_json::from_str(&old).ok(), Some(record));
     }
 
     #[test]

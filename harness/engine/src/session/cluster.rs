@@ -7,10 +7,10 @@ use plimsoll_checkers::history::Op;
 use plimsoll_nemesis::faults::{ClusterView, PartitionView};
 use serde_json::json;
 
-use super::config::{NodeInfo, key};
+use super::config::{NodeIndex, NodeInfo, key};
 use super::group::{GroupReport, GroupTracker};
 use super::membership::MemberEvent;
-use super::messages::{NodeIndex, NodeReport, ReplicaReport};
+use super::messages::{NodeReport, ReplicaReport};
 use super::record;
 use crate::client::{ClientError, NodeRole};
 

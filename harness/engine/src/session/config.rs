@@ -6,6 +6,9 @@ use super::placement::ClientPlan;
 /// nanoseconds.
 pub const UNTIL_STOPPED_MS: u64 = 1 << 39;
 
+/// A node's position in [`SessionSettings::nodes`].
+pub type NodeIndex = usize;
+
 /// The identity of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeInfo {

@@ -6,8 +6,8 @@ use plimsoll_checkers::history::Op;
 use serde_json::json;
 
 use super::cluster::Cluster;
-use super::config::SessionSettings;
-use super::messages::{ClientId, Command, NodeIndex};
+use super::config::{NodeIndex, SessionSettings};
+use super::messages::{ClientId, Command};
 use super::phase::Phase;
 use super::record;
 use super::stats::Stats;

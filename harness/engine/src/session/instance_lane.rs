@@ -22,13 +22,13 @@ const TAKEOVER_NS: u64 = 1_000 * MS;
 #[derive(Debug)]
 pub(super) struct InstanceLane {
     fault: InstanceFault,
-    state: State,
+    state: LaneState,
     /// When the state was entered.
     since_ns: u64,
 }
 
 #[derive(Debug)]
-enum State {
+enum LaneState {
     Waiting {
         working_since_ns: Option<u64>,
     },
@@ -43,7 +43,7 @@ impl InstanceLane {
     pub fn new(fault: InstanceFault, now_ns: u64) -> Self {
         Self {
             fault,
-            state: State::Waiting {
+            state: LaneState::Waiting {
                 working_since_ns: None,
             },
             since_ns: now_ns,
@@ -56,7 +56,7 @@ impl InstanceLane {
 
     /// Returns the fault, once, when it is time to inject it.
     pub fn poll(&mut self, group: &GroupTracker, now_ns: u64) -> Option<PlannedFault> {
-        let State::Waiting { working_since_ns } = &mut self.state else {
+        let LaneState::Waiting { working_since_ns } = &mut self.state else {
             return None;
         };
         let is_stable = !group.report.is_rebalancing && now_ns >= group.disturbed_ns + STABLE_NS;
@@ -76,7 +76,7 @@ impl InstanceLane {
                 kill.selector.role = TargetRole::Node(owner.to_owned());
             }
         }
-        self.state = State::Injected;
+        self.state = LaneState::Injected;
         Some(planned)
     }
 
@@ -89,7 +89,7 @@ impl InstanceLane {
         let is_spare = !group.instances().contains(instance);
         if !members.is_empty() || is_spare && !group.report.members.is_empty() {
             self.since_ns = now_ns;
-            self.state = State::AwaitingRebalance {
+            self.state = LaneState::AwaitingRebalance {
                 instance: instance.clone(),
                 members,
             };
@@ -98,7 +98,7 @@ impl InstanceLane {
 
     /// Returns whether the fault must last longer than planned.
     pub fn is_extended(&self, group: &GroupTracker, now_ns: u64) -> bool {
-        let State::AwaitingRebalance { instance, members } = &self.state else {
+        let LaneState::AwaitingRebalance { instance, members } = &self.state else {
             return false;
         };
         let has_rebalanced = member_ids(group, instance) != *members

@@ -4,8 +4,7 @@ use plimsoll_checkers::history::Op;
 use serde::Serialize;
 use serde_json::json;
 
-use super::config::NodeInfo;
-use super::messages::NodeIndex;
+use super::config::{NodeIndex, NodeInfo};
 use super::record;
 
 /// A change to one broker's entry in the cluster's metadata.

@@ -7,6 +7,7 @@ use plimsoll_nemesis::inject::{ImpairedLink, VerifiedFault};
 use plimsoll_nemesis::schedule::PlannedFault;
 use serde::{Deserialize, Serialize};
 
+use super::config::NodeIndex;
 use super::group::{GroupReport, InstanceEvent};
 use super::membership::MemberEvent;
 use crate::client::{ClientError, NodeRole};
@@ -14,8 +15,6 @@ use crate::client::{ClientError, NodeRole};
 /// A logical client, with at most one request in flight. Workers have the lowest ids, followed by
 /// the clients for metadata, setup and the final read.
 pub type ClientId = usize;
-/// A node's position in [`SessionSettings::nodes`](super::SessionSettings::nodes).
-pub type NodeIndex = usize;
 
 /// The state of one replica, as reported by its node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -24,15 +24,14 @@ mod timers;
 mod workload;
 
 pub use cluster::{AgreedState, Agreement, Cluster, PartitionState};
-pub use config::{NodeInfo, SessionSettings, UNTIL_STOPPED_MS, key};
+pub use config::{NodeIndex, NodeInfo, SessionSettings, UNTIL_STOPPED_MS, key};
 pub use context::Context;
 pub use driver::Driver;
 pub use group::{GroupMember, GroupReport, InstanceEvent, InstanceExit};
 pub use lifecycle::Session;
 pub use membership::{MemberChange, MemberEvent};
 pub use messages::{
-    AfterExit, ClientId, Command, Event, FaultStep, NodeExit, NodeIndex, NodeReport, Payload,
-    ReplicaReport,
+    AfterExit, ClientId, Command, Event, FaultStep, NodeExit, NodeReport, Payload, ReplicaReport,
 };
 pub use phase::Phase;
 pub use placement::{ClientPlan, Placement, Role, Side, plan_clients};

@@ -3,9 +3,9 @@
 use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::Header;
 
-use super::config::SessionSettings;
+use super::config::{NodeIndex, SessionSettings};
 use super::context::Context;
-use super::messages::{ClientId, NodeIndex};
+use super::messages::ClientId;
 use super::placement::Side;
 use crate::client::ClientError;
 

@@ -12,23 +12,12 @@ use plimsoll_checkers::history::{Header, Op, OpType, Process};
 use plimsoll_nemesis::schedule::Schedule;
 
 use super::AsyncWorkload;
-use super::context::{Shared, TaskContext};
+use super::context::{Action, Cx, Shared, TaskContext};
 use crate::ClientError;
 use crate::runner::real::{ClientNetwork, LocalFuture, Messages, Transport};
 use crate::session::{
-    ClientId, Context, Driver, NodeIndex, Payload, Phase, Session, SessionSettings, TimerKind,
-    Workload,
+    ClientId, Driver, NodeIndex, Payload, Phase, Session, SessionSettings, TimerKind, Workload,
 };
-
-type Cx = Context<()>;
-
-/// A task's request to the session.
-pub(super) enum Action {
-    Record(Box<Op>),
-    Apply(Box<dyn FnOnce(&mut Cx) + Send>),
-    Ready,
-    Finish,
-}
 
 /// Returns the session and the transport that run `workload`.
 pub fn bind(

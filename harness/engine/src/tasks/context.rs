@@ -7,11 +7,20 @@ use std::time::Instant;
 use plimsoll_checkers::history::{Op, Outcome};
 use tokio::sync::{oneshot, watch};
 
-use super::bridge::Action;
 use super::{ClientProcess, LocalFuture};
 use crate::exit::error_chain;
 use crate::runner::real::{ClientNetwork, Message, Messages, spawn_supervised};
 use crate::session::{Cluster, Context, Event, Phase, SessionSettings};
+
+pub(super) type Cx = Context<()>;
+
+/// A task's request to the session.
+pub(super) enum Action {
+    Record(Box<Op>),
+    Apply(Box<dyn FnOnce(&mut Cx) + Send>),
+    Ready,
+    Finish,
+}
 
 /// The state that the session publishes to the tasks.
 pub(super) struct Shared {

@@ -24,7 +24,6 @@ pub(crate) struct DiskAnalysis {
     pub lost_on_some_disk: u64,
     pub lost_on_no_disk: u64,
     /// One entry for each of the verdict's lost records, in the same order.
-    #[serde(rename = "lost_last_seen")]
     pub lost_locations: Vec<Option<DiskLocation>>,
     pub divergent_offsets: u64,
     pub divergent: Vec<Divergence>,

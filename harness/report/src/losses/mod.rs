@@ -56,7 +56,6 @@ pub fn unmeasured_by_stream(verdict: &Verdict, has_nemesis_ops: bool) -> Vec<&'s
 #[derive(Default, Serialize)]
 pub(crate) struct LossReport {
     /// A summary of the run in a few sentences.
-    #[serde(rename = "what_happened")]
     pub narrative: String,
     /// False with acks=0, where write outages cannot be measured.
     pub writes_measurable: bool,
@@ -75,9 +74,8 @@ pub(crate) struct LossReport {
     pub smallest_isr: Option<usize>,
     pub recoveries: Vec<Recovery>,
     pub by_kind: Vec<recovery::FaultKindSummary>,
-    #[serde(rename = "never_came")]
     pub uninjected: Vec<uninjected::UninjectedFault>,
-    #[serde(rename = "resolved", skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub disks: Option<DiskAnalysis>,
     /// What changed in the cluster. `None` unless the harness did not start it.
     #[serde(skip_serializing_if = "Option::is_none")]

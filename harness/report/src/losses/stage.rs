@@ -75,7 +75,6 @@ impl From<LossStage> for &str {
 pub(crate) struct Loss {
     pub stage: LossStage,
     /// Empty if the stage is unknown.
-    #[serde(rename = "shown_by")]
     pub evidence: String,
 }
 

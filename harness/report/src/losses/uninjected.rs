@@ -10,10 +10,9 @@ use crate::text::join;
 #[derive(Serialize)]
 pub(crate) struct UninjectedFault {
     fault: String,
-    #[serde(rename = "drawn")]
     was_scheduled: bool,
     /// The reason that the first scheduled fault was skipped.
-    #[serde(rename = "why", skip_serializing_if = "String::is_empty")]
+    #[serde(skip_serializing_if = "String::is_empty")]
     reason: String,
 }
 

@@ -15,7 +15,7 @@ const HOSTILE: &str =
 fn enrich(lines: &mut Vec<Value>) {
     let header = &mut lines[0];
     header["system"] = json!("a system");
-    header["clients"] = json!({"c1": {"role": "producer", "place": "a place"}});
+    header["clients"] = json!({"c1": {"role": "producer", "location": "a place"}});
     header["nodes"] = json!(["n1", "n2", "n3"]);
     header["settings"] = json!([["a setting", "its value"]]);
     header["environment"] = json!([["a machine", "its kernel"]]);

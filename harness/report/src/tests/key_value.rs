@@ -18,8 +18,8 @@ pub(super) fn script(is_durable: bool, final_value: &str) -> Script {
         .nemesis(1000, "partition", fault("installed"))
         .nemesis(2000, "partition", fault("healed"));
     script.header = json!({"plimsoll": 1, "model": "cas-register", "system": "built-in broker",
-        "clients": {"c1": {"place": "n1"}, "c2": {"place": "n2"}}, "nodes": ["n1", "n2", "n3"],
-        "store": {"mode": "raft", "promises": {"level": "none", "keeps_acknowledged": is_durable}}});
+        "clients": {"c1": {"location": "n1"}, "c2": {"location": "n2"}}, "nodes": ["n1", "n2", "n3"],
+        "store": {"mode": "raft", "guarantees": {"level": "none", "keeps_acknowledged": is_durable}}});
     for (tick, client) in (0..30).flat_map(|tick| [(tick, 1), (tick, 2)]) {
         let (at, value) = (tick * 100 + client * 10, tick * 2 + client);
         let is_isolated = client == 1 && (10..20).contains(&tick);

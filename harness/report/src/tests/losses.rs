@@ -30,10 +30,7 @@ fn analyze(script: Script) -> Value {
 }
 
 fn narrative(script: Script) -> String {
-    analyze(script)["what_happened"]
-        .as_str()
-        .unwrap()
-        .to_owned()
+    analyze(script)["narrative"].as_str().unwrap().to_owned()
 }
 
 #[test]
@@ -185,7 +182,7 @@ fn unreadable_disk_does_not_prove_absence() {
         .history();
     let disks = json!({"n1": {"partitions": {"log-0": []}, "unreadable": ["bad CRC"]},
         "n2": {"partitions": {"log-0": []}}});
-    let resolved = &loss_json(&with_disks(&history, disks))["resolved"];
+    let resolved = &loss_json(&with_disks(&history, disks))["disks"];
     assert_eq!(resolved["indeterminate"]["unknown"], 1);
     assert_eq!(resolved["unreadable"], json!(["n1: bad CRC"]));
 }
@@ -298,7 +295,7 @@ fn narrative_of_a_jepsen_history_names_the_active_faults() {
 {"time":6,"process":2,"type":"invoke","f":"poll","value":[["poll"]]}
 {"time":7,"process":2,"type":"ok","f":"poll","value":[["poll",{"a":[[1,8]]}]]}"#;
     assert_eq!(
-        loss_json(&log_report(&parse(text)))["what_happened"],
+        loss_json(&log_report(&parse(text)))["narrative"],
         "1 record was lost during kill n1."
     );
 }

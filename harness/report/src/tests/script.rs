@@ -13,7 +13,7 @@ impl Script {
         let header = json!({
             "plimsoll": 1, "system": "test", "seed": 1,
             "topics": {"log-0": {"replication_factor": 2}},
-            "promise": {
+            "guarantees": {
                 "settings": {"acks": 1, "min_insync": 1, "replication_factor": 2,
                     "unclean_elections": false, "flush": "never"},
                 "classes": {"process": true},

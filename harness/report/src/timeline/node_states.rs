@@ -38,7 +38,7 @@ pub(super) struct NodeHistory<'e> {
 }
 
 /// An event that may change a state.
-enum Step<'e> {
+enum NodeEvent<'e> {
     Fault,
     Poll(&'e Observation<'e>),
     /// A client instance's name, and whether it now runs.
@@ -58,18 +58,18 @@ pub(super) fn track<'e>(
     for fault in &events.faults {
         for target in fault.targets.iter().filter(|target| halts(fault, target)) {
             nodes.entry(target).or_default();
-            steps.push((fault.from_ns, Step::Fault));
-            steps.extend(fault.to_ns.map(|to_ns| (to_ns, Step::Fault)));
+            steps.push((fault.from_ns, NodeEvent::Fault));
+            steps.extend(fault.to_ns.map(|to_ns| (to_ns, NodeEvent::Fault)));
         }
     }
     for observation in &events.observations {
-        steps.push((observation.time_ns, Step::Poll(observation)));
+        steps.push((observation.time_ns, NodeEvent::Poll(observation)));
     }
     for (f, is_running) in [("instance-start", true), ("instance-exit", false)] {
         steps.extend(events.named(f).filter_map(|(time_ns, value)| {
             Some((
                 time_ns,
-                Step::Instance(value["instance"].as_str()?, is_running),
+                NodeEvent::Instance(value["instance"].as_str()?, is_running),
             ))
         }));
     }
@@ -77,12 +77,12 @@ pub(super) fn track<'e>(
     let mut newest = NewestStates::new();
     for (time_ns, step) in steps {
         match step {
-            Step::Fault => {}
-            Step::Poll(poll) => nodes
+            NodeEvent::Fault => {}
+            NodeEvent::Poll(poll) => nodes
                 .entry(poll.node)
                 .or_default()
                 .observe(poll, &mut newest),
-            Step::Instance(name, is_running) => {
+            NodeEvent::Instance(name, is_running) => {
                 let node = nodes.entry(name).or_default();
                 (node.is_up, node.has_exited) = (Some(is_running), !is_running);
             }

@@ -191,8 +191,8 @@ mod tests {
 
     #[test]
     fn parses_kinds_strengths_and_groups() {
-        let set = parse_faults("kill, delay=100ms/20ms,loss").expect("valid faults");
-        assert_eq!(set.join(", "), "kill, delay=100ms/20ms, loss");
+        let set = parse_faults("kill, delay=100ms/20ms,packet-loss").expect("valid faults");
+        assert_eq!(set.join(", "), "kill, delay=100ms/20ms, packet-loss");
         assert_eq!(parse_faults("packet").expect("a group").kinds.len(), 7);
         assert_eq!(
             parse_faults("process,network").expect("a group").kinds,
@@ -205,7 +205,7 @@ mod tests {
         for invalid in [
             "error-response=Metadata",
             "kill=9",
-            "loss=0%",
+            "packet-loss=0%",
             "packet=5%",
             "",
             "loss,",

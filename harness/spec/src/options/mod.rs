@@ -23,7 +23,7 @@ mod value;
 
 pub use choices::{Acks, FabricChoice, Firewall, FlushPolicy, Format, Isolation};
 pub use client_config::names::{MAX_IN_FLIGHT, is_consumer_only, is_producer_only};
-pub use client_config::{ClientConfig, REQUEST_TIMEOUT_MS, properties};
+pub use client_config::{ClientConfig, REQUEST_TIMEOUT_MS};
 pub use declarations::{Key, Options, Setting};
 pub use derived::{PIPELINE_SETTLE_LIMIT_MS, SETTLE_LIMIT_FACTOR, TIME_LIMIT_FACTOR};
 pub use equivalents::equivalent_option;

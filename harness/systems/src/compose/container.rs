@@ -19,9 +19,9 @@ use super::docker::{self, Call, docker};
 use super::guard::{Guard, Notice};
 use super::helper::{Helper, Request};
 use super::inspect::{ContainerInfo, inspect_one};
-use super::lock;
 use super::project::DisposableProject;
 use super::storage::{METADATA, NodeDir, NodeDirs, RECORD_FILES};
+use crate::mutex::lock;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 

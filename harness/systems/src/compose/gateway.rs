@@ -5,7 +5,7 @@
 //! nothing is retried or reordered.
 
 use std::io;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,11 +19,6 @@ use crate::proxy::rewrite::Endpoints;
 use crate::proxy::socket::{accept, connect};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// Returns the loopback address of the node at `index`.
-pub fn address(index: u32) -> Ipv4Addr {
-    Ipv4Addr::from_bits(Ipv4Addr::new(127, 9, 0, 1).to_bits() + index)
-}
 
 /// A listening socket in a container.
 pub struct Upstream {

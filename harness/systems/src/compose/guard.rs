@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use super::docker::{DISK_LABEL, PROJECT_LABEL, RUN_LABEL, docker, label_filter, list};
 use super::inspect::inspect_one;
-use super::lock;
+use crate::mutex::lock;
 
 /// Time for the engine to finish calls whose client was killed.
 const IN_FLIGHT: Duration = Duration::from_secs(1);

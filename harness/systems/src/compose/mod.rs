@@ -21,7 +21,7 @@ use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddrV4;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow, bail, ensure};
@@ -470,9 +470,4 @@ fn supervise(
     nodes
         .map(|(spec, member)| Container::new(&spec.name, &member.container, &supervision))
         .collect()
-}
-
-/// Locks `mutex` and ignores poisoning, so that cleanup works after a panic.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,4 +1,4 @@
-//! The guarantees that a key-value store declares in `[[promise]]` tables.
+//! The guarantees that a key-value store declares in `[[guarantees]]` tables.
 
 use plimsoll_checkers::stores::{GuaranteedLevel, StoreGuarantees};
 
@@ -22,7 +22,7 @@ impl Validator<'_> {
     ) -> Validated<Vec<(Vec<String>, StoreGuarantees)>> {
         let validate = |raw: &RawGuarantees| {
             let when = raw.when.iter();
-            let when = when.map(|when| self.when("promise.when", when));
+            let when = when.map(|when| self.when("guarantees.when", when));
             let guarantees = StoreGuarantees {
                 level: raw.level,
                 fresh_reads: raw.fresh_reads || raw.level == GuaranteedLevel::Linearizable,

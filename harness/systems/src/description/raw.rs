@@ -18,7 +18,7 @@ pub struct RawDescription {
     /// A key-value store's guarantees. The last entry whose `when` variables are all non-empty
     /// applies.
     #[serde(default)]
-    pub promise: Vec<RawGuarantees>,
+    pub guarantees: Vec<RawGuarantees>,
     #[serde(default)]
     pub needs: Option<Spanned<String>>,
     /// Maven artifacts as `GROUP:NAME:VERSION`. The first is the server.

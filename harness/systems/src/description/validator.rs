@@ -128,7 +128,7 @@ impl<'a> Validator<'a> {
             name: self.template("name", &raw.name)?,
             state,
             speaks: self.speaks(raw.speaks.as_ref(), raw.ports.admin.is_some())?,
-            guarantees: self.guarantees(&raw.promise)?,
+            guarantees: self.guarantees(&raw.guarantees)?,
             needs_kafka,
             jars,
             programs,

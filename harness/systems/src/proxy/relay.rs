@@ -12,7 +12,7 @@ use super::frame::{FrameReader, write_frame};
 use super::request::Request;
 use super::rewrite::Endpoints;
 use super::tap::{Interruption, Tap};
-use crate::compose::lock;
+use crate::mutex::lock;
 
 /// Limit on tracked requests. Requests with acks=0 get no response, so the oldest are evicted.
 const PENDING_MAX: usize = 1 << 16;

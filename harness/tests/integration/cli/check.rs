@@ -36,7 +36,7 @@ fn exit_code_matches_the_verdict() {
 fn malformed_or_missing_history_is_a_usage_error() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("history.jsonl");
-    std::fs::write(&file, "{\"plimsoll\":1,\"promise\":{}}\n[]\n\n").unwrap();
+    std::fs::write(&file, "{\"plimsoll\":1,\"guarantees\":{}}\n[]\n\n").unwrap();
     let output = check(&file, &[]);
     let text = stderr(&output);
     assert_eq!(output.status.code(), Some(64), "{text}");
@@ -74,13 +74,13 @@ fn disk_evidence_is_reported_without_changing_the_verdict() {
         |output: Output| -> serde_json::Value { serde_json::from_slice(&output.stdout).unwrap() };
     let before = read(check(&file, &["--format", "json"]));
     assert_eq!(before["loss_report"]["stages"]["unknown"], 1);
-    assert!(before["loss_report"]["resolved"].is_null());
+    assert!(before["loss_report"]["disks"].is_null());
     let (key, value) = (&before["lost"][0]["key"], &before["lost"][0]["value"]);
     let disk = format!("{{\"nodes\":{{\"n9\":{{\"partitions\":{{{key}:[[7,{value},2]]}}}}}}}}");
     std::fs::write(dir.path().join("disk.json"), disk).unwrap();
     let after = read(check(&file, &["--format", "json"]));
-    let resolved = &after["loss_report"]["resolved"];
-    assert_eq!(resolved["lost_last_seen"][0]["node"], "n9");
+    let resolved = &after["loss_report"]["disks"];
+    assert_eq!(resolved["lost_locations"][0]["node"], "n9");
     assert_eq!(
         (&before["valid"], &before["anomalies"]),
         (&after["valid"], &after["anomalies"])
@@ -165,10 +165,15 @@ fn model_option_overrides_the_header() {
 
 #[test]
 fn options_that_do_not_apply_to_the_model_are_rejected() {
-    let output = check_register(&["--model", "register", "--promise", "/nowhere/promise.json"]);
+    let output = check_register(&[
+        "--model",
+        "register",
+        "--guarantees",
+        "/nowhere/guarantees.json",
+    ]);
     let text = stderr(&output);
     assert_eq!(output.status.code(), Some(64));
-    assert!(text.contains("--promise"), "{text}");
+    assert!(text.contains("--guarantees"), "{text}");
     let output = check(&golden("lost-write-valid"), &["--initial", "0"]);
     let text = stderr(&output);
     assert_eq!(output.status.code(), Some(64));

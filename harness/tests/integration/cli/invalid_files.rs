@@ -53,7 +53,12 @@ fn devices_and_fifos_are_rejected_as_configuration_files() {
     }
     let history = dir.path().join("history.jsonl");
     std::fs::write(&history, "").unwrap();
-    let args = ["check", &history.display().to_string(), "--promise", &pipe];
+    let args = [
+        "check",
+        &history.display().to_string(),
+        "--guarantees",
+        &pipe,
+    ];
     assert_rejected(&args, 64, &[&pipe, "not a regular file"]);
 }
 

@@ -79,7 +79,7 @@ fn nightly_guarantees_follow_the_defaults_of_the_library() {
         let dir = tempfile::tempdir().unwrap();
         let output = run(dir.path(), client, &format!("{LOCAL} --rate 50 {line}"));
         assert_exit_code(&output, 0);
-        let settings = &stdout_json(&output)["promise"]["settings"];
+        let settings = &stdout_json(&output)["guarantees"]["settings"];
         assert_eq!(setting(dir.path(), "acks"), acks, "{client} {line}");
         assert_eq!(settings["idempotent"], idempotent, "{client} {line}");
         assert_eq!(settings["retries"], retries, "{client} {line}");

@@ -135,7 +135,7 @@ fn client_settings_determine_the_guarantees() {
     let verdict = simulate(
         "--rate 10 --faults none --client-config request.required.acks=1,retries=2,max.in.flight=1",
     );
-    let settings = &verdict["promise"]["settings"];
+    let settings = &verdict["guarantees"]["settings"];
     assert_eq!(settings["acks"], 1);
     assert_eq!(settings["retries"], 2);
     assert_eq!(settings["max_in_flight"], 1);

@@ -24,7 +24,7 @@ fault = [
   { at = 1, lasts = 2, kind = "kill", target = "n23" },
   { at = 8, lasts = 1, kind = "pause", target = "n22" },
   { at = 10, lasts = 1, kind = "delay", strength = "50ms", shape = "isolate-one", target = "n21" },
-  { at = 12, lasts = 1, kind = "loss", strength = "20%", shape = "isolate-one", target = "n23" },
+  { at = 12, lasts = 1, kind = "packet-loss", strength = "20%", shape = "isolate-one", target = "n23" },
   { at = 14, lasts = 5, kind = "partition", shape = "isolate-leader", target = "leader" },
 ]
 "#;

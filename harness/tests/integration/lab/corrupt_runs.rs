@@ -183,7 +183,7 @@ fn corrupt_valid_run_is_never_reported_as_invalid() {
 #[ignore = "slow: checks 75 corrupted copies"]
 fn corrupt_invalid_run_is_never_reported_as_valid() {
     let sandbox = Sandbox::new();
-    let line = "--scenario followers-cut-leader-lost --unclean-elections --strict --seed 1";
+    let line = "--scenario isr-shrink-kill-leader --unclean-elections --strict --seed 1";
     let (code, verdict) = sandbox.verdict(line);
     assert_eq!(code, 1, "{verdict:#}");
     assert_corruption_is_detected(&sandbox, &sandbox.results().join("latest"), 2);

@@ -194,7 +194,7 @@ fn isr_recovery_scenario_ends_with_the_expected_log() {
 #[ignore = "slow: several runs in real time"]
 fn unclean_election_loses_the_isolated_leaders_records() {
     let sandbox = Sandbox::new();
-    let line = "--scenario followers-cut-leader-lost";
+    let line = "--scenario isr-shrink-kill-leader";
     let (_, verdict) = sandbox.verdict(&format!("{line} --unclean-elections --seed 1"));
     assert!(
         count(&verdict, "lost_acked") > 0,

@@ -23,7 +23,7 @@ fn doctor_accepts_this_host() {
         combined_output(&output)
     );
     let text = combined_output(&output);
-    for hint in ["kill, pause", "partition, delay, loss", "fabric: "] {
+    for hint in ["kill, pause", "partition, delay, packet-loss", "fabric: "] {
         assert!(text.contains(hint), "{hint}: {text}");
     }
 }
@@ -72,10 +72,10 @@ fn forbidden_namespaces_error_names_the_step_and_workarounds() {
     for line in [
         "doctor",
         "test --time-limit 1 --faults partition",
-        "test --time-limit 1 --faults loss=5%",
+        "test --time-limit 1 --faults packet-loss=5%",
         "test --time-limit 1 --set isolation=namespaces",
         // Link impairments also require a lab.
-        "scenario slow-but-alive",
+        "scenario degraded-leader-network",
     ] {
         let output = run_without_namespaces(&sandbox, line);
         let text = combined_output(&output);

@@ -92,8 +92,8 @@ fn violation_fails_the_soak_and_keeps_the_run_directory() {
     assert_eq!(output.status.code(), Some(1), "{message}");
     let dir = sandbox.results().join("latest");
     let line = lines(&dir).pop().unwrap();
-    assert_eq!(line["ending"], "invalid", "{message}");
-    let kept = dir.join(line["folder"].as_str().unwrap());
+    assert_eq!(line["status"], "invalid", "{message}");
+    let kept = dir.join(line["dir"].as_str().unwrap());
     for name in [
         "verdict.json",
         "history.jsonl.zst",
@@ -114,8 +114,8 @@ fn missed_canary_fails_the_soak() {
     let text = format!(
         "{QUIET}[[canary]]\nbug='ack-all-on-local-append'\nexpect='lost-write'\ntrials=2\n"
     );
-    std::fs::write(sandbox.path().join("blind.toml"), text).unwrap();
-    let output = sandbox.run("soak blind.toml --runs 1");
+    std::fs::write(sandbox.path().join("missed.toml"), text).unwrap();
+    let output = sandbox.run("soak missed.toml --runs 1");
     let message = stderr(&output);
     assert_eq!(output.status.code(), Some(4), "{message}");
     assert!(

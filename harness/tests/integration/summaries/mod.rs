@@ -71,7 +71,7 @@ fn cell_verdicts(comparison: &Path, cell: &Value) -> Vec<Value> {
         let json = std::fs::read(comparison.join(text(dir)).join("verdict.json"));
         serde_json::from_slice(&json.unwrap()).unwrap()
     };
-    list(&cell["folders"]).iter().map(read).collect()
+    list(&cell["run_dirs"]).iter().map(read).collect()
 }
 
 /// Runs a command in two shards and returns the merged summary.
@@ -115,9 +115,9 @@ fn compare_explore_merge_and_check_report_the_losses_of_their_runs() {
             );
         }
         assert!(lossy["lost_acked"].as_u64() > Some(0), "{lossy:#}");
-        assert_eq!(lossy["promised"], "acknowledged loss is permitted");
+        assert_eq!(lossy["guarantee"], "acknowledged loss is permitted");
         assert_eq!(safe["lost_acked"], 0);
-        assert_eq!(safe["promised"], "no acknowledged loss");
+        assert_eq!(safe["guarantee"], "no acknowledged loss");
         assert!(safe["unavailable_ms_mean"].as_f64() > Some(0.0), "{safe:#}");
         assert!(
             text(&compared["recommendation"])
@@ -136,7 +136,7 @@ fn compare_explore_merge_and_check_report_the_losses_of_their_runs() {
 
         let dirs = [lossy, safe]
             .into_iter()
-            .flat_map(|cell| list(&cell["folders"]));
+            .flat_map(|cell| list(&cell["run_dirs"]));
         let dirs: Vec<&str> = dirs.map(text).collect();
         let checked = stderr(&plimsoll(
             &dir.join("c"),

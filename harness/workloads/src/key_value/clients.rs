@@ -7,7 +7,7 @@ use plimsoll_checkers::history::Outcome;
 use plimsoll_engine::ClientError;
 use plimsoll_engine::session::{ClientPlan, NodeIndex, Side, TimerKind};
 
-use super::op::{Op, Step, add_element};
+use super::op::{Op, OpStage, add_element};
 use super::outcome::{Completion, classify};
 use super::{Cx, KeyValueWorkload, Reply};
 use crate::DataType;
@@ -180,12 +180,12 @@ impl KeyValueWorkload {
         };
         match (&op.step, response) {
             (
-                Step::Read,
+                OpStage::Read,
                 Ok(RegisterResponse::Read {
                     values, context, ..
                 }),
             ) => {
-                op.step = Step::WriteBack;
+                op.step = OpStage::WriteBack;
                 let is_set = self.config.workload.kind == DataType::Set;
                 let value = add_element(values, element, is_set);
                 Some(match (self.config.workload.has_cas, values.first()) {
@@ -199,8 +199,10 @@ impl KeyValueWorkload {
                     },
                 })
             }
-            (Step::WriteBack, Ok(RegisterResponse::Mismatch)) if op.conflicts < CONFLICTS_MAX => {
-                op.step = Step::Read;
+            (OpStage::WriteBack, Ok(RegisterResponse::Mismatch))
+                if op.conflicts < CONFLICTS_MAX =>
+            {
+                op.step = OpStage::Read;
                 op.conflicts += 1;
                 Some(RegisterOp::Read(ReadLevel::Newest))
             }

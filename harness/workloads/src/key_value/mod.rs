@@ -104,7 +104,7 @@ impl Workload for KeyValueWorkload {
         };
         let mut store = json!({
             "mode": self.config.mode.as_ref().unwrap_or(&header.system),
-            "promises": self.config.guarantees,
+            "guarantees": self.config.guarantees,
             "failure_detection_ms": self.config.failure_detection_ms,
         });
         if !self.config.vulnerable_to.is_empty() {

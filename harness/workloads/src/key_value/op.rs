@@ -10,7 +10,7 @@ use crate::key_value::generator::Action;
 
 /// The request of an operation that is in flight.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum OpStage {
     /// The operation's only request.
     Single,
     /// The read of a read-modify-write.
@@ -26,7 +26,7 @@ pub struct Op {
     pub action: Action,
     /// The expected value of a compare-and-set.
     pub from: Option<String>,
-    pub step: Step,
+    pub step: OpStage,
     /// The request in flight.
     pub request: RegisterOp,
     pub node: NodeIndex,
@@ -67,19 +67,19 @@ impl Op {
         action: &Action,
         from: Option<&str>,
         reads: ReadLevel,
-    ) -> (Step, RegisterOp) {
+    ) -> (OpStage, RegisterOp) {
         match action {
-            Action::Read => (Step::Single, RegisterOp::Read(reads)),
-            Action::Add(_) => (Step::Read, RegisterOp::Read(ReadLevel::Newest)),
+            Action::Read => (OpStage::Single, RegisterOp::Read(reads)),
+            Action::Add(_) => (OpStage::Read, RegisterOp::Read(ReadLevel::Newest)),
             Action::Write(value) => {
                 // Without a context, the write replaces all values that the node has.
                 let (value, context) = (value.to_string(), None);
-                (Step::Single, RegisterOp::Write { value, context })
+                (OpStage::Single, RegisterOp::Write { value, context })
             }
             Action::Cas(to) => {
                 let from = from.unwrap_or_default().to_owned();
                 let to = to.to_string();
-                (Step::Single, RegisterOp::Cas { from, to })
+                (OpStage::Single, RegisterOp::Cas { from, to })
             }
         }
     }

@@ -5,7 +5,7 @@ use plimsoll_engine::ClientError;
 use plimsoll_engine::session::record;
 use serde_json::{Value as Json, json};
 
-use super::op::{Op, Step, parse_value, union};
+use super::op::{Op, OpStage, parse_value, union};
 use super::{Cx, KeyValueWorkload};
 use crate::DataType;
 use crate::clients::registers::{ReadLevel, RegisterResponse};
@@ -22,7 +22,7 @@ pub struct Completion {
 
 /// Classifies an operation by its last response. `Fail` means that it definitely wrote nothing.
 pub fn classify(op: &Op, response: Result<RegisterResponse, ClientError>) -> Completion {
-    let wrote_nothing_yet = op.is_read() || op.step == Step::Read;
+    let wrote_nothing_yet = op.is_read() || op.step == OpStage::Read;
     let failed = |is_definite: bool, error: Option<String>| Completion {
         outcome: match is_definite || wrote_nothing_yet {
             true => Outcome::Fail,
@@ -141,7 +141,7 @@ mod tests {
     use super::*;
     use crate::clients::registers::RegisterOp;
 
-    fn op(action: Action, step: Step) -> Op {
+    fn op(action: Action, step: OpStage) -> Op {
         Op {
             key: "k".into(),
             request: RegisterOp::Read(ReadLevel::Newest),
@@ -159,10 +159,10 @@ mod tests {
     fn lost_response_is_indeterminate_only_for_writes() {
         let lost = || Err(ClientError::Indeterminate("timed out".to_owned()));
         let outcome = |action, step| classify(&op(action, step), lost()).outcome;
-        assert_eq!(outcome(Action::Write(1), Step::Single), Outcome::Info);
-        assert_eq!(outcome(Action::Read, Step::Single), Outcome::Fail);
-        assert_eq!(outcome(Action::Add(1), Step::Read), Outcome::Fail);
-        assert_eq!(outcome(Action::Add(1), Step::WriteBack), Outcome::Info);
+        assert_eq!(outcome(Action::Write(1), OpStage::Single), Outcome::Info);
+        assert_eq!(outcome(Action::Read, OpStage::Single), Outcome::Fail);
+        assert_eq!(outcome(Action::Add(1), OpStage::Read), Outcome::Fail);
+        assert_eq!(outcome(Action::Add(1), OpStage::WriteBack), Outcome::Info);
     }
 
     #[test]
@@ -173,7 +173,7 @@ mod tests {
                 is_definite,
                 reason,
             });
-            let write = op(Action::Write(1), Step::Single);
+            let write = op(Action::Write(1), OpStage::Single);
             assert_eq!(classify(&write, response).outcome, expected);
         }
     }

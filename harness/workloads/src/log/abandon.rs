@@ -5,14 +5,14 @@
 use plimsoll_checkers::history::Outcome;
 
 use super::sends::AttemptResult;
-use super::worker::{SendOp, State};
+use super::worker::{SendOp, WorkerState};
 use super::{Cx, LogWorkload};
 
 impl LogWorkload {
     /// Ends sends that are still open at the settle limit: a client's own timeouts may be days long.
     pub(super) fn abandon_overdue_sends(&mut self, cx: &mut Cx) {
         for worker in 0..self.workers.len() {
-            if let State::Sending(op) = self.workers[worker].state.clone() {
+            if let WorkerState::Sending(op) = self.workers[worker].state.clone() {
                 self.abandon_send(worker, &op, "the settle limit was reached", cx);
                 // Time spent waiting for the client must not count against the cluster.
                 self.start_settle_limit(cx);
@@ -33,11 +33,13 @@ impl LogWorkload {
     /// Completes all open client operations. The workload must not be used afterward.
     pub(super) fn end_open_ops(&mut self, reason: &str, cx: &mut Cx) {
         for worker in 0..self.workers.len() {
-            match std::mem::replace(&mut self.workers[worker].state, State::Paused) {
-                State::Sending(op) => self.abandon_send(worker, &op, reason, cx),
-                State::BeforeRetry(op) => self.give_up_retry(worker, &op, cx),
-                State::Polling(op) => self.fail_poll(worker, Some(op.node), reason.to_owned(), cx),
-                State::Free | State::Paused | State::AwaitingProducerId => {}
+            match std::mem::replace(&mut self.workers[worker].state, WorkerState::Paused) {
+                WorkerState::Sending(op) => self.abandon_send(worker, &op, reason, cx),
+                WorkerState::BeforeRetry(op) => self.give_up_retry(worker, &op, cx),
+                WorkerState::Polling(op) => {
+                    self.fail_poll(worker, Some(op.node), reason.to_owned(), cx)
+                }
+                WorkerState::Free | WorkerState::Paused | WorkerState::AwaitingProducerId => {}
             }
         }
     }

@@ -38,7 +38,7 @@ pub use topic_creation::{CreationError, TOPIC_ALREADY_EXISTS, TopicCreation};
 use self::final_phases::FinalPhases;
 use self::generator::{Action, Context, LogGenerator, LogSettings, Next};
 use self::metadata::SideMetadata;
-use self::worker::{State, Worker};
+use self::worker::{Worker, WorkerState};
 use crate::clients::{Request, Response};
 
 const MS: u64 = 1_000_000;
@@ -206,18 +206,18 @@ impl LogWorkload {
     }
 
     fn worker_reply(&mut self, worker: usize, result: Reply, cx: &mut Cx) {
-        match std::mem::replace(&mut self.workers[worker].state, State::Paused) {
-            State::Sending(op) => self.send_reply(worker, op, result, cx),
-            State::Polling(op) => self.poll_reply(worker, op, result, cx),
-            State::AwaitingProducerId => self.producer_id_reply(worker, result, cx),
+        match std::mem::replace(&mut self.workers[worker].state, WorkerState::Paused) {
+            WorkerState::Sending(op) => self.send_reply(worker, op, result, cx),
+            WorkerState::Polling(op) => self.poll_reply(worker, op, result, cx),
+            WorkerState::AwaitingProducerId => self.producer_id_reply(worker, result, cx),
             other => self.workers[worker].state = other,
         }
     }
 
     fn worker_timer(&mut self, worker: usize, cx: &mut Cx) {
-        match std::mem::replace(&mut self.workers[worker].state, State::Paused) {
-            State::BeforeRetry(op) => self.attempt(worker, op, cx),
-            State::Paused => self.make_free(worker, cx),
+        match std::mem::replace(&mut self.workers[worker].state, WorkerState::Paused) {
+            WorkerState::BeforeRetry(op) => self.attempt(worker, op, cx),
+            WorkerState::Paused => self.make_free(worker, cx),
             other => self.workers[worker].state = other,
         }
     }
@@ -231,7 +231,7 @@ impl LogWorkload {
         if needs_identity && cx.phase().runs_clients() {
             return self.request_producer_id(worker, cx);
         }
-        self.workers[worker].state = State::Free;
+        self.workers[worker].state = WorkerState::Free;
         let role = self.workers[worker].plan.role;
         self.free.for_role(role).push(worker);
     }
@@ -303,8 +303,8 @@ impl LogWorkload {
     fn stop_clients(&mut self, cx: &mut Cx) {
         self.generator = None;
         for worker in 0..self.workers.len() {
-            match std::mem::replace(&mut self.workers[worker].state, State::Paused) {
-                State::BeforeRetry(op) => self.give_up_retry(worker, &op, cx),
+            match std::mem::replace(&mut self.workers[worker].state, WorkerState::Paused) {
+                WorkerState::BeforeRetry(op) => self.give_up_retry(worker, &op, cx),
                 other => self.workers[worker].state = other,
             }
         }

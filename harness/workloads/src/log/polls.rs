@@ -9,7 +9,7 @@ use plimsoll_checkers::history::ReadInfo;
 use plimsoll_engine::session::{NodeIndex, key};
 
 use super::seek::SeekingFetch;
-use super::worker::{PollOp, State};
+use super::worker::{PollOp, WorkerState};
 use super::{Cx, LogWorkload, Reply, SendMode, record};
 use crate::clients::{Fetch, Request, Response, outcome};
 use crate::log::generator::ReadFrom;
@@ -66,7 +66,7 @@ impl LogWorkload {
 
     fn send_poll(&mut self, worker: usize, op: PollOp, request: Request, cx: &mut Cx) {
         let node = op.node;
-        self.workers[worker].state = State::Polling(op);
+        self.workers[worker].state = WorkerState::Polling(op);
         cx.send(worker, node, request, READ_TIMEOUT_MS);
     }
 
@@ -157,7 +157,7 @@ impl LogWorkload {
         let node = node.map(|node| cx.cluster.name(node));
         let line = record::poll_fail(&self.actor(worker, node), error);
         cx.record(line);
-        self.workers[worker].state = State::Paused;
+        self.workers[worker].state = WorkerState::Paused;
         self.pause(worker, cx);
     }
 

@@ -7,7 +7,7 @@ use plimsoll_engine::ClientError;
 use plimsoll_engine::session::{TimerKind, key};
 use rand::RngExt;
 
-use super::worker::{Identity, SendOp, State};
+use super::worker::{Identity, SendOp, WorkerState};
 use super::{Cx, LogWorkload, Reply, SendMode, record};
 use crate::clients::{Produce, Request, Response, outcome};
 
@@ -72,7 +72,7 @@ impl LogWorkload {
             return self.send_reply(worker, op, result, cx);
         };
         let request = Request::Produce(self.produce(&op));
-        self.workers[worker].state = State::Sending(op);
+        self.workers[worker].state = WorkerState::Sending(op);
         let timeout_ms = self.config.send.request_timeout_ms + RESPONSE_GRACE_MS;
         cx.send(worker, node, request, timeout_ms);
     }
@@ -80,7 +80,7 @@ impl LogWorkload {
     /// Passes the record to the client library, whose delivery report becomes the response.
     fn send_via_library(&mut self, worker: usize, op: SendOp, cx: &mut Cx) {
         let produce = self.produce(&op);
-        self.workers[worker].state = State::Sending(op);
+        self.workers[worker].state = WorkerState::Sending(op);
         // The library chooses the broker and enforces its own timeout.
         cx.send(worker, 0, Request::Produce(produce), 0);
     }
@@ -116,7 +116,7 @@ impl LogWorkload {
             && used <= self.config.send.retries
             && cx.phase().runs_clients();
         if again {
-            self.workers[worker].state = State::BeforeRetry(op);
+            self.workers[worker].state = WorkerState::BeforeRetry(op);
             return self.back_off(worker, used, cx);
         }
         self.finish_send(worker, &op, result, cx);
@@ -167,7 +167,7 @@ impl LogWorkload {
             }
             return self.make_free(worker, cx);
         }
-        self.workers[worker].state = State::Paused;
+        self.workers[worker].state = WorkerState::Paused;
         self.pause(worker, cx);
     }
 
@@ -198,7 +198,7 @@ impl LogWorkload {
     pub(super) fn request_producer_id(&mut self, worker: usize, cx: &mut Cx) {
         let side = self.workers[worker].side;
         let node = self.next_broker(side, cx);
-        self.workers[worker].state = State::AwaitingProducerId;
+        self.workers[worker].state = WorkerState::AwaitingProducerId;
         let request = Request::InitProducerId;
         cx.send(worker, node, request, PRODUCER_ID_TIMEOUT_MS);
     }

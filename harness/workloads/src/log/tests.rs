@@ -405,7 +405,7 @@ fn abandoned_run_completes_open_sends_as_indeterminate() {
         _ => None,
     }));
     let last = ops.last().expect("ops");
-    assert_eq!(last.f, "test-bed-failed");
+    assert_eq!(last.f, "harness-failed");
     assert!(format!("{:?}", last.value).contains("no socket"));
     assert_eq!(sends(&ops, OpType::Info), open);
     let polls = |kind| {

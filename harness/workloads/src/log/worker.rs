@@ -43,7 +43,7 @@ pub struct PollOp {
 
 /// A worker's current activity.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum State {
+pub enum WorkerState {
     Free,
     /// Paused after a failure.
     Paused,
@@ -96,7 +96,7 @@ pub struct Worker {
     /// The index of the metadata cache that the worker uses.
     pub side: usize,
     pub process: u64,
-    pub state: State,
+    pub state: WorkerState,
     pub identity: Option<Identity>,
     /// The next offset to read in each partition.
     pub positions: BTreeMap<i32, i64>,
@@ -109,7 +109,7 @@ impl Worker {
             plan,
             side,
             process,
-            state: State::Paused,
+            state: WorkerState::Paused,
             identity,
             positions,
         }
@@ -123,7 +123,7 @@ impl Worker {
     pub fn is_idle(&self) -> bool {
         matches!(
             self.state,
-            State::Free | State::Paused | State::AwaitingProducerId
+            WorkerState::Free | WorkerState::Paused | WorkerState::AwaitingProducerId
         )
     }
 }

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use super::feeder::Feeder;
 use super::topic::Topic;
 use super::visibility::{Classifier, IdExtractor, PartitionLog};
-use super::{PipelineContext, Record, startup};
+use super::{PipelineContext, Record};
 use crate::clients::records::{Isolation, LogSlice};
 use crate::clients::{Fetch, Request, Response, outcome};
 
@@ -25,7 +25,20 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     let input = read_topic(cx, &cx.input, &ids).await;
     let output = read_output(cx).await;
     input.iter().chain(&output).for_each(|log| record(cx, log));
-    startup::require_ids(cx, &output)
+    require_ids(cx, &output)
+}
+
+/// Fails if the output has committed records but none of them has an id.
+pub(super) fn require_ids(cx: &PipelineContext, output: &[PartitionLog]) -> Result<()> {
+    let sample = output.iter().find_map(|log| log.summary.sample.as_ref());
+    let has_ids = |log: &PartitionLog| !log.visible.is_empty() || !log.summary.blocked.is_empty();
+    match sample.filter(|_| !output.iter().any(has_ids)) {
+        Some(sample) => bail!(
+            "the output has no recognizable ids; one record's value is {sample:?}; --output-id does not select an id in it; {}",
+            cx.log_tail()
+        ),
+        None => Ok(()),
+    }
 }
 
 /// Reads the output topic, if there is one, without recording it.

@@ -7,7 +7,6 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::feeder::Feeder;
 use super::group_observer::{is_rebalancing, owned};
-use super::visibility::PartitionLog;
 use super::{PipelineContext, final_read, routing};
 use crate::PipelineKind;
 use crate::clients::groups::CoordinatorKey;
@@ -98,7 +97,7 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
             _ => {}
         }
     }
-    require_ids(cx, &final_read::read_output(cx).await)
+    final_read::require_ids(cx, &final_read::read_output(cx).await)
 }
 
 fn require_running(cx: &PipelineContext) -> Result<()> {
@@ -173,19 +172,6 @@ fn explain_silence(cx: &PipelineContext) -> String {
         ),
     };
     format!("{} {problem}; {}", subject_name(cx), cx.log_tail())
-}
-
-/// Fails if the output has committed records but none of them has an id.
-pub(super) fn require_ids(cx: &PipelineContext, output: &[PartitionLog]) -> Result<()> {
-    let sample = output.iter().find_map(|log| log.summary.sample.as_ref());
-    let has_ids = |log: &PartitionLog| !log.visible.is_empty() || !log.summary.blocked.is_empty();
-    match sample.filter(|_| !output.iter().any(has_ids)) {
-        Some(sample) => bail!(
-            "the output has no recognizable ids; one record's value is {sample:?}; --output-id does not select an id in it; {}",
-            cx.log_tail()
-        ),
-        None => Ok(()),
-    }
 }
 
 fn subject_name(cx: &PipelineContext) -> &'static str {

@@ -26,6 +26,8 @@ use crate::clients::kafka::{
 use crate::clients::{Request, Response};
 
 const NOT_LEADER_OR_FOLLOWER: i16 = 6;
+/// The time limit of a request to an existing cluster, including name resolution, TLS and SASL.
+pub(super) const REMOTE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The client id in every request.
 pub(super) const CLIENT: &str = "plimsoll";
 

@@ -4,16 +4,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use plimsoll_engine::runner::real::{ClientNetwork, ClientPool, LocalFuture, Messages, Transport};
+use plimsoll_engine::runner::real::{
+    ClientNetwork, ClientPool, LocalFuture, Messages, Monitor, Transport,
+};
 use plimsoll_engine::session::{ClientId, NodeIndex, Payload};
 use plimsoll_engine::system::{Layout, NodeSpec};
 use plimsoll_engine::{Client, ClientError};
 
-use super::connection::{Call, Connection, ConnectionContext};
+use super::connection::{Call, Connection, ConnectionContext, REMOTE_TIMEOUT};
+use super::directory::BROKERS_MAX;
 use super::error::TransportError;
+use super::kafka_monitor::BrokerMonitor;
 use super::known_nodes::KnownNodes;
 use super::producers::{LibraryPlan, Producers};
-use super::remote::{BROKERS_MAX, REMOTE_TIMEOUT, RemoteCluster};
+use super::remote::RemoteCluster;
 use crate::clients::{Request, Response};
 
 /// The shortest timeout of a request to an existing cluster, which may be far away.
@@ -95,6 +99,21 @@ impl Client for KafkaClient {
         }
         result.map_err(TransportError::into_client_error)
     }
+}
+
+/// Returns a monitor that polls every broker of `client` through the Kafka protocol.
+pub fn kafka_monitor(client: KafkaClient) -> Monitor {
+    Box::new(move |messages| {
+        for (index, node) in client
+            .nodes
+            .iter()
+            .filter(|node| node.is_broker)
+            .enumerate()
+        {
+            let shared = Arc::clone(&client.shared);
+            tokio::spawn(BrokerMonitor::new(shared, index, node.id, messages.clone()).watch());
+        }
+    })
 }
 
 /// Connects first, because TLS and SASL can take longer than the request's timeout.

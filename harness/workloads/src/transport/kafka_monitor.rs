@@ -8,14 +8,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use plimsoll_engine::runner::real::{Message, Messages, Monitor, took_ms};
+use plimsoll_engine::runner::real::{Message, Messages, took_ms};
 use plimsoll_engine::session::{Event, NodeIndex, NodeReport, ReplicaReport};
 
 use super::ConnectionContext;
-use super::connection::{Call, Connection};
+use super::connection::{Call, Connection, REMOTE_TIMEOUT};
 use super::error::TransportError;
-use super::kafka_client::KafkaClient;
-use super::remote::REMOTE_TIMEOUT;
 use crate::clients::kafka::Api;
 use crate::clients::{HighWatermarks, LogDirs, LogEnds, PartitionMetadata, Request, Response};
 
@@ -41,21 +39,6 @@ const REMOTE: Pace = Pace {
 };
 /// A client ID without a network namespace, which is therefore never partitioned.
 const MONITOR_CLIENT: usize = usize::MAX;
-
-/// Returns a monitor that polls every broker of `client` through the Kafka protocol.
-pub fn kafka_monitor(client: KafkaClient) -> Monitor {
-    Box::new(move |messages| {
-        for (index, node) in client
-            .nodes
-            .iter()
-            .filter(|node| node.is_broker)
-            .enumerate()
-        {
-            let shared = Arc::clone(&client.shared);
-            tokio::spawn(BrokerMonitor::new(shared, index, node.id, messages.clone()).watch());
-        }
-    })
-}
 
 /// The monitor of one broker.
 pub(super) struct BrokerMonitor {

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use super::remote::Directory;
+use super::directory::Directory;
 use crate::clients::{BrokerMetadata, Metadata};
 
 /// The ID and client address of each node in the cluster.

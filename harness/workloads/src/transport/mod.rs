@@ -3,6 +3,8 @@
 mod admin;
 mod admin_monitor;
 mod connection;
+mod directory;
+mod endpoint;
 mod error;
 mod kafka_client;
 mod kafka_monitor;
@@ -20,15 +22,15 @@ mod version_fallback;
 pub use admin::{Admin, AdminError};
 pub use admin_monitor::admin_monitor;
 pub use connection::{Call, Connection, ConnectionContext};
+pub use endpoint::Bootstrap;
 pub use error::TransportError;
-pub use kafka_client::{KafkaClient, LogTransport};
-pub use kafka_monitor::kafka_monitor;
+pub use kafka_client::{KafkaClient, LogTransport, kafka_monitor};
 pub use key_value_client::KeyValueClient;
 pub use known_nodes::KnownNodes;
 
 pub(crate) use producers::LibraryChild;
 pub use producers::LibraryPlan;
 pub use registers::RegisterConnection;
-pub use remote::{Bootstrap, RemoteCluster, broker_name};
+pub use remote::{RemoteCluster, broker_name};
 pub use security::{AclResource, Security};
 pub use version_fallback::VersionFallback;

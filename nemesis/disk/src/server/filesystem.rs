@@ -23,17 +23,17 @@ use parking_lot::Mutex;
 use super::directories::OpenDirectories;
 use super::faults::{Origin, SLOW_SYNC, SLOW_WRITE};
 use super::replies::{self, CACHE_TTL};
-use super::state::{State, origin};
+use super::state::{DiskState, origin};
 use crate::DiskFault;
 use crate::model::{Link, Model, NewEntry, Stat};
 
 pub(super) struct FaultFs {
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<DiskState>>,
     directories: Mutex<OpenDirectories>,
 }
 
 impl FaultFs {
-    pub fn new(state: Arc<Mutex<State>>) -> Self {
+    pub fn new(state: Arc<Mutex<DiskState>>) -> Self {
         Self {
             state,
             directories: Mutex::default(),

@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use super::Event;
 use super::faults::Faults;
 use super::filesystem::FaultFs;
-use super::state::State;
+use super::state::DiskState;
 use crate::model::Model;
 use crate::{DiskConfig, DiskError};
 
@@ -43,7 +43,7 @@ fn open_device() -> Result<File, DiskError> {
 pub(super) struct Mount {
     /// The absolute path of the mount point.
     pub dir: PathBuf,
-    pub state: Arc<Mutex<State>>,
+    pub state: Arc<Mutex<DiskState>>,
     pub notifier: Notifier,
 }
 
@@ -52,7 +52,7 @@ impl Mount {
         let device = open_device().map_err(io::Error::other)?;
         let dir = enter_backing_dir(dir)?;
         let model = Model::new(Path::new("."), config)?;
-        let state = Arc::new(Mutex::new(State {
+        let state = Arc::new(Mutex::new(DiskState {
             model,
             faults: Faults::default(),
             keep_cache: true,
@@ -139,7 +139,7 @@ fn start_session(dir: &Path, device: File, filesystem: FaultFs) -> io::Result<Se
     })
 }
 
-fn spawn_writeback(state: Arc<Mutex<State>>) {
+fn spawn_writeback(state: Arc<Mutex<DiskState>>) {
     thread::spawn(move || {
         loop {
             thread::sleep(WRITEBACK_INTERVAL);

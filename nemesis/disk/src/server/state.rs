@@ -8,14 +8,14 @@ use super::faults::{Faults, Origin};
 use crate::DiskFault;
 use crate::model::{Model, PROBE};
 
-pub(super) struct State {
+pub(super) struct DiskState {
     pub model: Model,
     pub faults: Faults,
     /// While this is false, opening a file makes the kernel drop its cached pages.
     pub keep_cache: bool,
 }
 
-impl State {
+impl DiskState {
     pub fn write(
         &mut self,
         ino: INodeNo,

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::strength::parse_ms;
+use crate::faults::strength::parse_ms;
 
 /// Probes cannot distinguish shorter periods from packet loss.
 const MIN_MS: u32 = 50;

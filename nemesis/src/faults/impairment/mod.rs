@@ -1,25 +1,19 @@
 //! Faults that degrade a link without blocking it.
 //!
-//! Each has a strength, written as in `delay=100ms/20ms` or `loss=5%`. If none is given, the
+//! Each has a strength, written as in `delay=100ms/20ms` or `packet-loss=5%`. If none is given, the
 //! schedule chooses among three presets.
 
 mod bandwidth;
-mod corrupt;
 mod delay;
-mod duplicate;
 mod flapping;
-mod loss;
+mod packet_share;
 mod reorder;
-mod strength;
 
 pub use bandwidth::Bandwidth;
-pub use corrupt::Corrupt;
 pub use delay::Delay;
-pub use duplicate::Duplicate;
 pub use flapping::Flapping;
-pub use loss::Loss;
+pub use packet_share::PacketShare;
 pub use reorder::Reorder;
-pub use strength::Percent;
 
 use std::fmt;
 
@@ -52,13 +46,14 @@ pub enum Impairment {
     /// Added latency.
     Delay(Delay),
     /// Packet loss.
-    Loss(Loss),
+    #[serde(rename = "packet-loss", alias = "loss")]
+    Loss(PacketShare),
     /// Packet reordering.
     Reorder(Reorder),
     /// Packet duplication.
-    Duplicate(Duplicate),
-    /// Packet corruption.
-    Corrupt(Corrupt),
+    Duplicate(PacketShare),
+    /// A flipped bit. The receiver detects the bad TCP checksum and drops the packet.
+    Corrupt(PacketShare),
     /// A rate limit.
     Bandwidth(Bandwidth),
     /// Intermittent connectivity.
@@ -83,10 +78,14 @@ impl Impairment {
     pub fn presets(kind: FaultKind) -> Vec<Impairment> {
         match kind {
             FaultKind::Delay => Delay::PRESETS.map(Impairment::Delay).to_vec(),
-            FaultKind::Loss => Loss::PRESETS.map(Impairment::Loss).to_vec(),
+            FaultKind::Loss => PacketShare::LOSS_PRESETS.map(Impairment::Loss).to_vec(),
             FaultKind::Reorder => Reorder::PRESETS.map(Impairment::Reorder).to_vec(),
-            FaultKind::Duplicate => Duplicate::PRESETS.map(Impairment::Duplicate).to_vec(),
-            FaultKind::Corrupt => Corrupt::PRESETS.map(Impairment::Corrupt).to_vec(),
+            FaultKind::Duplicate => PacketShare::DUPLICATE_PRESETS
+                .map(Impairment::Duplicate)
+                .to_vec(),
+            FaultKind::Corrupt => PacketShare::CORRUPT_PRESETS
+                .map(Impairment::Corrupt)
+                .to_vec(),
             FaultKind::Bandwidth => Bandwidth::PRESETS.map(Impairment::Bandwidth).to_vec(),
             FaultKind::Flapping => Flapping::PRESETS.map(Impairment::Flapping).to_vec(),
             _ => Vec::new(),
@@ -100,10 +99,10 @@ impl Impairment {
     pub fn parse(kind: FaultKind, strength: &str) -> Result<Impairment, String> {
         match kind {
             FaultKind::Delay => Delay::parse(strength).map(Impairment::Delay),
-            FaultKind::Loss => Loss::parse(strength).map(Impairment::Loss),
+            FaultKind::Loss => PacketShare::parse(strength).map(Impairment::Loss),
             FaultKind::Reorder => Reorder::parse(strength).map(Impairment::Reorder),
-            FaultKind::Duplicate => Duplicate::parse(strength).map(Impairment::Duplicate),
-            FaultKind::Corrupt => Corrupt::parse(strength).map(Impairment::Corrupt),
+            FaultKind::Duplicate => PacketShare::parse(strength).map(Impairment::Duplicate),
+            FaultKind::Corrupt => PacketShare::parse(strength).map(Impairment::Corrupt),
             FaultKind::Bandwidth => Bandwidth::parse(strength).map(Impairment::Bandwidth),
             FaultKind::Flapping => Flapping::parse(strength).map(Impairment::Flapping),
             _ => Err(format!(

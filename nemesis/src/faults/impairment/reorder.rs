@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::strength::{Percent, parse_ms};
+use crate::faults::strength::{Percent, parse_ms};
 
 /// Delaying every packet would reorder none.
 const PERCENT_MAX: Percent = Percent::whole(90);

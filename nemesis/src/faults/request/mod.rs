@@ -7,8 +7,8 @@ use std::num::NonZeroU32;
 use serde::{Deserialize, Serialize};
 
 pub use self::api::{Api, RetriableError};
-use super::impairment::Percent;
 use super::spec::{Effect, FaultSpec};
+use super::strength::Percent;
 use super::target_selector::TargetSelector;
 use crate::schedule::UNTIL_HEALED_MS;
 

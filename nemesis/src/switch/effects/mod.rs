@@ -19,9 +19,9 @@ pub(super) fn new_effect(impairment: Impairment, now: Instant) -> Box<dyn Effect
         Impairment::Delay(delay) => Box::new(delay::LinkDelay::new(delay, now)),
         Impairment::Bandwidth(limit) => Box::new(bandwidth::LinkQueue::new(limit, now)),
         Impairment::Flapping(times) => Box::new(flapping::LinkFlaps::new(times, now)),
-        Impairment::Loss(loss) => Box::new(loss),
-        Impairment::Duplicate(duplicate) => Box::new(duplicate),
-        Impairment::Corrupt(corrupt) => Box::new(corrupt),
+        Impairment::Loss(share) => Box::new(stateless::Loss(share.percent)),
+        Impairment::Duplicate(share) => Box::new(stateless::Duplicate(share.percent)),
+        Impairment::Corrupt(share) => Box::new(stateless::Corrupt(share.percent)),
         Impairment::Reorder(reorder) => Box::new(reorder),
     }
 }

@@ -4,11 +4,18 @@
 use std::time::{Duration, Instant};
 
 use super::effect::{Effect, PacketAction, halves};
-use crate::faults::{Corrupt, Duplicate, Loss, Reorder};
+use crate::faults::{Percent, Reorder};
+
+#[derive(Debug)]
+pub(super) struct Loss(pub Percent);
+#[derive(Debug)]
+pub(super) struct Duplicate(pub Percent);
+#[derive(Debug)]
+pub(super) struct Corrupt(pub Percent);
 
 impl Effect for Loss {
     fn decide(&mut self, random: u64, _bytes: usize, _now: Instant, action: &mut PacketAction) {
-        if self.percent.selects(halves(random).0) {
+        if self.0.selects(halves(random).0) {
             action.copies = 0;
         }
     }
@@ -16,7 +23,7 @@ impl Effect for Loss {
 
 impl Effect for Duplicate {
     fn decide(&mut self, random: u64, _bytes: usize, _now: Instant, action: &mut PacketAction) {
-        if self.percent.selects(halves(random).0) {
+        if self.0.selects(halves(random).0) {
             action.copies *= 2;
         }
     }
@@ -25,7 +32,7 @@ impl Effect for Duplicate {
 impl Effect for Corrupt {
     fn decide(&mut self, random: u64, _bytes: usize, _now: Instant, action: &mut PacketAction) {
         let (sample, bit) = halves(random);
-        if self.percent.selects(sample) {
+        if self.0.selects(sample) {
             action.flipped = Some(bit);
         }
     }

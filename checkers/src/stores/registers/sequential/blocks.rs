@@ -8,7 +8,7 @@ use crate::search::register::{BlockError, NEVER, NONE, RegisterOp, blocks};
 
 /// An op with its key and client.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Step {
+pub(super) struct ClientOp {
     pub subhistory: u32,
     /// [`NONE`] for the final read.
     pub client: u32,
@@ -44,7 +44,7 @@ impl Blocks {
     /// inconsistent.
     pub fn new(
         subhistories: &[Subhistory],
-        steps: &[Step],
+        steps: &[ClientOp],
         graph: &mut PrecedenceGraph,
     ) -> Result<Self, Vec<u32>> {
         let mut all = Self::default();
@@ -112,7 +112,7 @@ impl Blocks {
 }
 
 /// Adds the ops of one block to `graph` in rank order.
-fn add_block(block: &[(u32, u32, u32)], steps: &[Step], graph: &mut PrecedenceGraph) -> Bounds {
+fn add_block(block: &[(u32, u32, u32)], steps: &[ClientOp], graph: &mut PrecedenceGraph) -> Bounds {
     let ends = block.iter().map(|(.., step)| steps[*step as usize].op.ret);
     let begin = graph.add_ranked(ends.min().unwrap_or(NEVER));
     let mut before = begin;
@@ -131,7 +131,7 @@ fn add_block(block: &[(u32, u32, u32)], steps: &[Step], graph: &mut PrecedenceGr
 
 /// Adds the order of each client's ops. An indeterminate op precedes nothing.
 pub(super) fn add_client_order(
-    steps: &[Step],
+    steps: &[ClientOp],
     blocks: &Blocks,
     graph: &mut PrecedenceGraph,
 ) -> Vec<Switch> {

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::blocks::Step;
+use super::blocks::ClientOp;
 use crate::search::register::NONE;
 
 /// The witness size beyond which the predecessors of cas operations are no longer added.
@@ -16,7 +16,7 @@ const MAX_OPS: usize = 200;
 const MAX_STATES: usize = 200_000;
 
 /// Returns the witness and the writes that it observed, in invocation order.
-pub(super) fn with_writers(steps: &[Step], witness: Vec<u32>) -> Vec<u32> {
+pub(super) fn with_writers(steps: &[ClientOp], witness: Vec<u32>) -> Vec<u32> {
     let mut subhistories: BTreeSet<u32> = BTreeSet::new();
     subhistories.extend(witness.iter().map(|&at| steps[at as usize].subhistory));
     let writes = (0..).zip(steps);
@@ -58,7 +58,7 @@ struct CompactOp {
 }
 
 /// Returns whether the ops are not sequentially consistent. Returns false if a limit is exceeded.
-pub(super) fn refutes(steps: &[Step], ops: &[u32]) -> bool {
+pub(super) fn refutes(steps: &[ClientOp], ops: &[u32]) -> bool {
     if ops.len() > MAX_OPS {
         return false;
     }

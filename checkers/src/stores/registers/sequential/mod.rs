@@ -19,7 +19,7 @@ use crate::search::register::NONE;
 use crate::stores::findings::{Description, FindingCollector, Subject};
 use crate::stores::indexed::{HistoryIndex, ReadLevel};
 use crate::validity::Validity;
-use blocks::{Blocks, Step};
+use blocks::{Blocks, ClientOp};
 
 pub(super) fn check(
     indexed: &HistoryIndex<'_>,
@@ -47,7 +47,7 @@ pub(super) fn check(
 }
 
 /// Returns all ops, grouped by key.
-fn steps(indexed: &HistoryIndex<'_>, subhistories: &[Subhistory]) -> Vec<Step> {
+fn steps(indexed: &HistoryIndex<'_>, subhistories: &[Subhistory]) -> Vec<ClientOp> {
     let accesses = &indexed.accesses;
     let client_at = |inv: u32| {
         let at = accesses.binary_search_by_key(&inv, |access| access.inv);
@@ -55,7 +55,7 @@ fn steps(indexed: &HistoryIndex<'_>, subhistories: &[Subhistory]) -> Vec<Step> {
     };
     let key_steps = |(subhistory, ops): (u32, &Subhistory)| {
         let ops = ops.ops.iter().zip(&ops.invoked);
-        let steps = ops.map(move |(op, &invoked)| Step {
+        let steps = ops.map(move |(op, &invoked)| ClientOp {
             subhistory,
             client: client_at(invoked),
             invoked,
@@ -70,7 +70,7 @@ fn steps(indexed: &HistoryIndex<'_>, subhistories: &[Subhistory]) -> Vec<Step> {
 fn refute(
     indexed: &HistoryIndex<'_>,
     subhistories: &[Subhistory],
-    steps: &[Step],
+    steps: &[ClientOp],
     witness: Vec<u32>,
     level: ReadLevel,
     findings: &mut FindingCollector,

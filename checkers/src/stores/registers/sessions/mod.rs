@@ -52,14 +52,14 @@ pub(super) fn find(
 }
 
 /// One operation on the key.
-enum Step<'a> {
+enum SessionOp<'a> {
     Write(&'a Write),
     Read(&'a Read),
 }
 
 impl Session<'_, '_> {
     /// Returns the acknowledged writes and the reads at this level, in invocation order.
-    fn steps(&self) -> Vec<Step<'_>> {
+    fn steps(&self) -> Vec<SessionOp<'_>> {
         let acked = self
             .register
             .writes
@@ -70,9 +70,9 @@ impl Session<'_, '_> {
             .reads
             .iter()
             .filter(|read| read.level == self.level);
-        let mut steps: Vec<(u32, Step<'_>)> = acked
-            .map(|write| (write.inv, Step::Write(write)))
-            .chain(reads.map(|read| (read.inv, Step::Read(read))))
+        let mut steps: Vec<(u32, SessionOp<'_>)> = acked
+            .map(|write| (write.inv, SessionOp::Write(write)))
+            .chain(reads.map(|read| (read.inv, SessionOp::Read(read))))
             .collect();
         steps.sort_by_key(|(inv, _)| *inv);
         steps.into_iter().map(|(_, step)| step).collect()

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use super::super::table::{Read, Versions};
 use super::super::verification;
-use super::{Session, Step};
+use super::{Session, SessionOp};
 use crate::level::SessionGuarantee;
 use crate::stores::sessions::SessionResults;
 
@@ -23,7 +23,7 @@ pub(super) fn find(session: &Session<'_, '_>, results: &mut SessionResults<'_>) 
     let mut tests = 0;
     let mut seen: BTreeMap<u32, ReadHistory<'_>> = BTreeMap::new();
     for step in session.steps() {
-        let Step::Read(read) = step else {
+        let SessionOp::Read(read) = step else {
             continue;
         };
         let seen = seen.entry(read.client).or_default();

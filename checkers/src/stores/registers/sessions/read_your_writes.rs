@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::super::verification;
-use super::{Session, Step};
+use super::{Session, SessionOp};
 use crate::level::SessionGuarantee;
 use crate::stores::sessions::SessionResults;
 
@@ -19,11 +19,11 @@ pub(super) fn find(session: &Session<'_, '_>, results: &mut SessionResults<'_>) 
     let mut own = BTreeMap::new();
     for step in session.steps() {
         let read = match step {
-            Step::Write(write) => {
+            SessionOp::Write(write) => {
                 own.insert(write.client, write);
                 continue;
             }
-            Step::Read(read) => read,
+            SessionOp::Read(read) => read,
         };
         let Some(&write) = own.get(&read.client) else {
             continue;

@@ -31,7 +31,7 @@ const COLUMNS: &[Column] = &[
     ("lost_acked", |c| field(c.sums.lost_acked)),
     ("runs_with_loss", |c| c.runs_with_loss.to_string()),
     ("lost_share", |c| field(c.lost_share)),
-    ("none_of_these_runs_bound", |c| {
+    ("lossy_run_share_bound", |c| {
         c.lossy_run_share_bound.to_string()
     }),
     ("duplicates", |c| field(c.sums.duplicates)),
@@ -47,8 +47,8 @@ const COLUMNS: &[Column] = &[
     ("faults", |c| field(c.sums.faults)),
     ("leader_changes", |c| field(c.sums.leader_changes)),
     ("smallest_isr", |c| field(c.breakdown.smallest_isr)),
-    ("promised", |c| c.guarantee.text().to_owned()),
-    ("seen", |c| c.observed.clone()),
+    ("guarantee", |c| c.guarantee.text().to_owned()),
+    ("observed", |c| c.observed.clone()),
     ("lost_share_low", |c| {
         field(c.lost_share_interval.map(|it| it.low))
     }),

@@ -3,13 +3,13 @@
 //! Only the values of standard settings are ever displayed, because any other may be a secret.
 
 pub mod names;
-pub mod properties;
+
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use self::names::is_secret;
-use plimsoll_systems::BrokerConfig;
+use plimsoll_systems::{BrokerConfig, properties};
 
 /// Default `delivery.timeout.ms`. An operation stays open until the library gives up on its record.
 pub const DELIVERY_TIMEOUT_MS: u64 = 10_000;

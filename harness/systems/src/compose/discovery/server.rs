@@ -320,14 +320,8 @@ fn options<'a>(args: &'a [String], name: &'a str) -> impl Iterator<Item = &'a st
 }
 
 fn properties(text: &str) -> Properties {
-    let text = text.replace("\\\n", "").replace('\\', "");
-    let lines = text
-        .lines()
-        .filter(|line| !line.trim_start().starts_with(['#', '!']));
-    let pairs = lines.filter_map(|line| line.split_once(['=', ':']));
-    pairs
-        .map(|(name, value)| (name.trim().to_owned(), value.trim().to_owned()))
-        .collect()
+    // A server with a malformed file does not start.
+    Properties::from_iter(crate::properties::parse(text).unwrap_or_default())
 }
 
 fn list(text: &str) -> impl Iterator<Item = &str> {

@@ -10,7 +10,6 @@ use plimsoll_workloads::clients::BrokerMetadata;
 
 use super::probe::Listener;
 use super::server::Server;
-use crate::compose::gateway;
 use crate::compose::inspect::ContainerInfo;
 
 /// A container with a server in it.
@@ -159,7 +158,7 @@ impl Topology {
                     format!("z{zookeepers}")
                 }
             };
-            let (is_controller, addr) = (is_controller || is_zookeeper, gateway::address(index));
+            let (is_controller, addr) = (is_controller || is_zookeeper, gateway_address(index));
             nodes.push((
                 NodeSpec {
                     rack: member
@@ -281,4 +280,9 @@ fn identify_brokers(members: &mut [Member]) -> Result<(), String> {
         }
     }
     Ok(())
+}
+
+/// Returns the loopback address of the node at `index`.
+fn gateway_address(index: u32) -> Ipv4Addr {
+    Ipv4Addr::from_bits(Ipv4Addr::new(127, 9, 0, 1).to_bits() + index)
 }

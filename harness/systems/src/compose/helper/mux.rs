@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::sync::mpsc::{self, Receiver, Sender, UnboundedReceiver, UnboundedSender};
 
-use crate::compose::lock;
+use crate::mutex::lock;
 
 const FRAME_BYTES_MAX: u32 = 16 << 20;
 const CHUNK_BYTES: usize = 32 << 10;

@@ -18,7 +18,7 @@ use tokio::net::{TcpSocket, TcpStream};
 
 use super::mux::{Channel, Mux};
 use super::procfs;
-use crate::compose::lock;
+use crate::mutex::lock;
 
 /// The first message of a channel. The response is a JSON `Result` with a string as its error.
 #[derive(Debug, Serialize, Deserialize)]

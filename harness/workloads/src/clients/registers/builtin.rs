@@ -22,10 +22,6 @@ impl Builtin {
 }
 
 impl Protocol for Builtin {
-    fn handshake(&mut self) -> Option<Vec<u8>> {
-        None
-    }
-
     fn encode(&mut self, request: &RegisterRequest) -> Vec<u8> {
         self.pending = OpKind::from_op(&request.op);
         let path = format!("/registers/{}/{}", self.topic, percent_encode(&request.key));

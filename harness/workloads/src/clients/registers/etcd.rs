@@ -77,10 +77,6 @@ impl Etcd {
 }
 
 impl Protocol for Etcd {
-    fn handshake(&mut self) -> Option<Vec<u8>> {
-        None
-    }
-
     fn encode(&mut self, request: &RegisterRequest) -> Vec<u8> {
         self.pending = OpKind::from_op(&request.op);
         let key = STANDARD.encode(format!("{}/{}", self.prefix, request.key));

@@ -236,7 +236,9 @@ pub enum Progress {
 /// The protocol state of one connection. Implementations use neither sockets nor clocks.
 pub trait Protocol: Send + Sync {
     /// Starts a new connection and returns the handshake to send, if the protocol has one.
-    fn handshake(&mut self) -> Option<Vec<u8>>;
+    fn handshake(&mut self) -> Option<Vec<u8>> {
+        None
+    }
     /// Starts an operation and returns the bytes to send.
     fn encode(&mut self, request: &RegisterRequest) -> Vec<u8>;
     /// Consumes response bytes from `received` and leaves any that belong to a later response.

@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 use plimsoll_engine::runner::real::{Message, Messages};
 use plimsoll_engine::session::{Event, MemberChange, MemberEvent, NodeIndex, NodeInfo};
 
-use super::directory::Broker;
-use super::endpoint::Endpoint;
 use super::{RemoteCluster, broker_name};
 use crate::clients::{Metadata, Request, Response};
 use crate::transport::ConnectionContext;
+use crate::transport::directory::Broker;
+use crate::transport::endpoint::Endpoint;
 use crate::transport::kafka_monitor::BrokerMonitor;
 
 const INTERVAL: Duration = Duration::from_millis(250);

@@ -3,8 +3,6 @@
 //! The blocking methods open a new connection for each request and fall back to the bootstrap
 //! servers, so they keep working when brokers restart or change their addresses.
 
-mod directory;
-mod endpoint;
 mod membership;
 
 use std::sync::Arc;
@@ -14,15 +12,12 @@ use plimsoll_engine::ClientError;
 use plimsoll_engine::runner::real::Monitor;
 use plimsoll_engine::system::{Layout, NodeSpec};
 
-pub(super) use self::directory::Broker;
-pub(super) use self::directory::{BROKERS_MAX, Directory};
-pub use self::endpoint::Bootstrap;
-pub(super) use self::endpoint::Endpoint;
+use super::connection::REMOTE_TIMEOUT;
+use super::directory::{Broker, Directory};
+use super::endpoint::{Bootstrap, Endpoint};
 use super::{AdminError, Call, Connection, ConnectionContext, KnownNodes, TransportError};
 use crate::clients::{BrokerMetadata, ClusterMetadata, Metadata, Request, Response, outcome};
 
-/// The time limit of a request, including name resolution, TLS and SASL.
-pub(super) const REMOTE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The metadata of all topics can be large.
 const ALL_TOPICS_TIMEOUT: Duration = Duration::from_secs(15);
 const DELETE_LIMIT: Duration = Duration::from_secs(30);

@@ -13,7 +13,9 @@ use tokio_rustls::TlsAcceptor;
 use super::oauth::TokenSource;
 use super::{Properties, Security, jaas, stores, tls};
 use crate::transport::socket::read_frame;
-use crate::transport::{Connection, ConnectionContext, KnownNodes, TransportError, remote};
+use crate::transport::{
+    Connection, ConnectionContext, KnownNodes, TransportError, directory, endpoint,
+};
 
 const DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/certificates");
 const TLS: &str = "security.protocol=SSL|ssl.truststore.location=@/ca.pem";
@@ -117,16 +119,16 @@ impl Broker {
 
 async fn connection(broker: Arc<Broker>, host: &str, settings: &str) -> Connection {
     let (host, addr) = (host.to_owned(), broker.listen().await);
-    let known = remote::Broker {
+    let known = directory::Broker {
         id: 1,
-        endpoint: Some(remote::Endpoint {
+        endpoint: Some(endpoint::Endpoint {
             host,
             port: addr.port(),
         }),
         addr: Some(addr),
     };
     let context = ConnectionContext {
-        nodes: KnownNodes::following(remote::Directory::new([known])),
+        nodes: KnownNodes::following(directory::Directory::new([known])),
         security: load(settings).unwrap(),
         ..ConnectionContext::default()
     };

@@ -55,7 +55,7 @@ const DEFINITE_ERRORS: [u32; 7] = [0x000a, 0x1002, 0x2000, 0x2100, 0x2200, 0x230
 
 /// The request whose response is pending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Step {
+enum PendingRequest {
     Startup,
     CreateKeyspace,
     CreateTable,
@@ -72,7 +72,7 @@ pub struct Cassandra {
     reads: Consistency,
     writes: Consistency,
     pending: OpKind,
-    step: Step,
+    step: PendingRequest,
     key: String,
     value: String,
 }
@@ -84,18 +84,18 @@ impl Cassandra {
             reads: settings.reads,
             writes: settings.writes,
             pending: OpKind::Role,
-            step: Step::Startup,
+            step: PendingRequest::Startup,
             key: String::new(),
             value: String::new(),
         }
     }
 
-    fn send(&mut self, step: Step, statement: &str, consistency: Consistency) -> Vec<u8> {
+    fn send(&mut self, step: PendingRequest, statement: &str, consistency: Consistency) -> Vec<u8> {
         self.step = step;
         let (key, value) = (self.key.as_str(), self.value.as_str());
         let values: &[&str] = match step {
-            Step::CreateKeyspace | Step::CreateTable => &[],
-            Step::ReadFromAll => &[key],
+            PendingRequest::CreateKeyspace | PendingRequest::CreateTable => &[],
+            PendingRequest::ReadFromAll => &[key],
             _ if self.pending == OpKind::Read => &[key],
             _ => &[value, key],
         };
@@ -104,8 +104,12 @@ impl Cassandra {
 
     fn write(&mut self) -> Vec<u8> {
         match self.writes {
-            Consistency::Serial => self.send(Step::IfExists, WRITE_IF_EXISTS, Consistency::Quorum),
-            writes => self.send(Step::Single, WRITE, writes),
+            Consistency::Serial => self.send(
+                PendingRequest::IfExists,
+                WRITE_IF_EXISTS,
+                Consistency::Quorum,
+            ),
+            writes => self.send(PendingRequest::Single, WRITE, writes),
         }
     }
 
@@ -125,9 +129,11 @@ impl Cassandra {
         };
         let nothing_written = self.pending.is_read_only()
             || DEFINITE_ERRORS.contains(&code)
-            || code == UNAVAILABLE && self.step == Step::Single && self.pending == OpKind::Write;
+            || code == UNAVAILABLE
+                && self.step == PendingRequest::Single
+                && self.pending == OpKind::Write;
         Ok(match self.step {
-            Step::Startup => return Err(message),
+            PendingRequest::Startup => return Err(message),
             _ => Progress::Response(RegisterResponse::Error {
                 is_definite: nothing_written,
                 reason: message,
@@ -138,12 +144,14 @@ impl Cassandra {
     /// Handles a successful response without rows.
     fn done(&mut self) -> Progress {
         match self.step {
-            Step::Startup => Progress::Ready,
-            Step::CreateKeyspace => {
-                Progress::Send(self.send(Step::CreateTable, CREATE_TABLE, Consistency::One))
-            }
-            Step::CreateTable => {
-                Progress::Send(self.send(Step::ReadFromAll, READ, Consistency::All))
+            PendingRequest::Startup => Progress::Ready,
+            PendingRequest::CreateKeyspace => Progress::Send(self.send(
+                PendingRequest::CreateTable,
+                CREATE_TABLE,
+                Consistency::One,
+            )),
+            PendingRequest::CreateTable => {
+                Progress::Send(self.send(PendingRequest::ReadFromAll, READ, Consistency::All))
             }
             _ if self.pending == OpKind::Role => Progress::Response(RegisterResponse::Role {
                 is_leader: false,
@@ -155,7 +163,7 @@ impl Cassandra {
 
     fn rows(&mut self, rows: &[Vec<Option<Vec<u8>>>]) -> Result<Progress, String> {
         let cell = rows.first().and_then(|row| row.first()).cloned().flatten();
-        if self.step == Step::ReadFromAll {
+        if self.step == PendingRequest::ReadFromAll {
             return Ok(written());
         }
         if self.pending == OpKind::Read {
@@ -172,10 +180,12 @@ impl Cassandra {
         // The first column of a conditional update's result is `[applied]`.
         Ok(match (cell.as_deref(), self.step) {
             (Some([1]), _) => written(),
-            (Some([0]), Step::IfExists) => {
-                Progress::Send(self.send(Step::IfAbsent, WRITE_IF_ABSENT, Consistency::Quorum))
-            }
-            (Some([0]), Step::IfAbsent) => Progress::Send(self.write()),
+            (Some([0]), PendingRequest::IfExists) => Progress::Send(self.send(
+                PendingRequest::IfAbsent,
+                WRITE_IF_ABSENT,
+                Consistency::Quorum,
+            )),
+            (Some([0]), PendingRequest::IfAbsent) => Progress::Send(self.write()),
             (Some([0]), _) => Progress::Response(RegisterResponse::Mismatch),
             _ => return Err("unexpected result for a conditional update".to_owned()),
         })
@@ -184,7 +194,7 @@ impl Cassandra {
 
 impl Protocol for Cassandra {
     fn handshake(&mut self) -> Option<Vec<u8>> {
-        self.step = Step::Startup;
+        self.step = PendingRequest::Startup;
         Some(frames::startup())
     }
 
@@ -197,20 +207,24 @@ impl Protocol for Cassandra {
                     "CREATE KEYSPACE IF NOT EXISTS plimsoll WITH replication = \
                      {{'class': 'SimpleStrategy', 'replication_factor': {replicas}}}"
                 );
-                self.send(Step::CreateKeyspace, &statement, Consistency::One)
+                self.send(PendingRequest::CreateKeyspace, &statement, Consistency::One)
             }
-            RegisterOp::Read(ReadLevel::Newest) => self.send(Step::Single, READ, self.reads),
-            RegisterOp::Read(ReadLevel::Local) => self.send(Step::Single, READ, Consistency::One),
+            RegisterOp::Read(ReadLevel::Newest) => {
+                self.send(PendingRequest::Single, READ, self.reads)
+            }
+            RegisterOp::Read(ReadLevel::Local) => {
+                self.send(PendingRequest::Single, READ, Consistency::One)
+            }
             RegisterOp::Write { value, .. } => {
                 self.value.clone_from(value);
                 self.write()
             }
             RegisterOp::Cas { from, to } => {
-                self.step = Step::Single;
+                self.step = PendingRequest::Single;
                 query(CAS, &[to, &self.key, from], self.commit_consistency())
             }
             RegisterOp::Role => {
-                self.step = Step::Single;
+                self.step = PendingRequest::Single;
                 frames::options()
             }
         }

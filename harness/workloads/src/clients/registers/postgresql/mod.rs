@@ -30,7 +30,7 @@ const COMPLETION_UNKNOWN: &str = "40003";
 
 /// The request whose response is pending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Step {
+enum PendingRequest {
     Startup,
     CountStandbys,
     Statement,
@@ -44,7 +44,7 @@ pub struct Postgresql {
     any_server: bool,
     /// The number of standbys that must be streaming before the table is created.
     standbys: u64,
-    step: Step,
+    step: PendingRequest,
     row: Option<Vec<Option<String>>>,
     error: Option<ServerError>,
 }
@@ -56,7 +56,7 @@ impl Postgresql {
             pending: OpKind::Role,
             any_server: true,
             standbys: 0,
-            step: Step::Startup,
+            step: PendingRequest::Startup,
             row: None,
             error: None,
         }
@@ -100,12 +100,12 @@ impl Postgresql {
             context: None,
         };
         Ok(Progress::Response(match (self.step, self.pending) {
-            (Step::Startup, _) => return Ok(Progress::Ready),
-            (Step::CountStandbys, _) if is_standby => not_leader(),
-            (Step::CountStandbys, _) => {
+            (PendingRequest::Startup, _) => return Ok(Progress::Ready),
+            (PendingRequest::CountStandbys, _) if is_standby => not_leader(),
+            (PendingRequest::CountStandbys, _) => {
                 let streaming = number(1).unwrap_or(0);
                 if streaming >= self.standbys {
-                    self.step = Step::Statement;
+                    self.step = PendingRequest::Statement;
                     return Ok(Progress::Send(query(CREATE_TABLE)));
                 }
                 RegisterResponse::Error {
@@ -113,16 +113,18 @@ impl Postgresql {
                     reason: format!("{streaming} of {} standbys are streaming", self.standbys),
                 }
             }
-            (Step::Statement, OpKind::Create) => written(None),
-            (Step::Statement, OpKind::Read) if is_standby && !self.any_server => not_leader(),
-            (Step::Statement, OpKind::Read) => RegisterResponse::Read {
+            (PendingRequest::Statement, OpKind::Create) => written(None),
+            (PendingRequest::Statement, OpKind::Read) if is_standby && !self.any_server => {
+                not_leader()
+            }
+            (PendingRequest::Statement, OpKind::Read) => RegisterResponse::Read {
                 values: column(1).into_iter().collect(),
                 version: number(2),
                 context: None,
             },
-            (Step::Statement, OpKind::Cas) if row.is_none() => RegisterResponse::Mismatch,
-            (Step::Statement, OpKind::Write | OpKind::Cas) => written(number(0)),
-            (Step::Statement, OpKind::Role) => RegisterResponse::Role {
+            (PendingRequest::Statement, OpKind::Cas) if row.is_none() => RegisterResponse::Mismatch,
+            (PendingRequest::Statement, OpKind::Write | OpKind::Cas) => written(number(0)),
+            (PendingRequest::Statement, OpKind::Role) => RegisterResponse::Role {
                 is_leader: column(0).as_deref() == Some("f"),
                 epoch: number(1),
             },
@@ -132,7 +134,7 @@ impl Postgresql {
     /// Classifies a server error. Severity `ERROR` rolls the statement back. `FATAL` and `PANIC`
     /// close the connection, possibly while a commit is waiting for a standby.
     fn classify_error(&self, error: ServerError) -> Result<Progress, String> {
-        if self.step == Step::Startup {
+        if self.step == PendingRequest::Startup {
             return Err(error.message);
         }
         if error.code == READ_ONLY {
@@ -148,7 +150,7 @@ impl Postgresql {
 
 impl Protocol for Postgresql {
     fn handshake(&mut self) -> Option<Vec<u8>> {
-        self.step = Step::Startup;
+        self.step = PendingRequest::Startup;
         (self.row, self.error) = (None, None);
         Some(wire::startup())
     }
@@ -156,10 +158,10 @@ impl Protocol for Postgresql {
     fn encode(&mut self, request: &RegisterRequest) -> Vec<u8> {
         self.pending = OpKind::from_op(&request.op);
         self.any_server = request.op != RegisterOp::Read(ReadLevel::Newest);
-        self.step = Step::Statement;
+        self.step = PendingRequest::Statement;
         if let RegisterOp::Create { replicas } = request.op {
             self.standbys = u64::from(replicas.saturating_sub(1));
-            self.step = Step::CountStandbys;
+            self.step = PendingRequest::CountStandbys;
         }
         query(&self.sql(request))
     }

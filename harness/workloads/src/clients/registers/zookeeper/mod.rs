@@ -21,7 +21,7 @@ const DEFINITE_ERRORS: [i32; 2] = [-8, -102];
 
 /// The request whose response is pending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Step {
+enum PendingRequest {
     Connect,
     CreateParent,
     /// Waits for the server to catch up with the leader.
@@ -37,7 +37,7 @@ pub struct Zookeeper {
     parent: String,
     path: String,
     op: RegisterOp,
-    step: Step,
+    step: PendingRequest,
     xid: i32,
 }
 
@@ -47,12 +47,12 @@ impl Zookeeper {
             parent: format!("/{topic}"),
             path: String::new(),
             op: RegisterOp::Role,
-            step: Step::Connect,
+            step: PendingRequest::Connect,
             xid: 0,
         }
     }
 
-    fn send(&mut self, step: Step, request: Request<'_>) -> Vec<u8> {
+    fn send(&mut self, step: PendingRequest, request: Request<'_>) -> Vec<u8> {
         self.step = step;
         self.xid = self.xid.wrapping_add(1).max(1);
         request.encode(self.xid)
@@ -60,7 +60,7 @@ impl Zookeeper {
 
     fn read(&mut self) -> Vec<u8> {
         let path = self.path.clone();
-        self.send(Step::Read, Request::GetData { path: &path })
+        self.send(PendingRequest::Read, Request::GetData { path: &path })
     }
 
     /// Encodes `setData` with the operation's value, conditional on `version`.
@@ -68,7 +68,7 @@ impl Zookeeper {
         let (path, data) = (self.path.clone(), self.new_value());
         let (path, data) = (&path, &data);
         self.send(
-            Step::Write,
+            PendingRequest::Write,
             Request::SetData {
                 path,
                 data,
@@ -80,7 +80,7 @@ impl Zookeeper {
     fn create_key(&mut self) -> Vec<u8> {
         let (path, data) = (self.path.clone(), self.new_value());
         let (path, data) = (&path, &data);
-        self.send(Step::CreateKey, Request::Create { path, data })
+        self.send(PendingRequest::CreateKey, Request::Create { path, data })
     }
 
     fn new_value(&self) -> String {
@@ -98,22 +98,22 @@ impl Zookeeper {
     /// Handles a response by sending the next request or completing the operation.
     fn advance(&mut self, header: &Header, rest: &mut BytesMut) -> Result<Progress, String> {
         Ok(match (self.step, header.error) {
-            (Step::Sync, 0) => Progress::Send(self.read()),
-            (Step::Read, 0) => {
+            (PendingRequest::Sync, 0) => Progress::Send(self.read()),
+            (PendingRequest::Read, 0) => {
                 let found = jute::data(rest)?;
                 self.on_data(Some(found))
             }
-            (Step::Read, NO_NODE) => self.on_data(None),
-            (Step::Write, NO_NODE | BAD_VERSION) if self.is_cas() => {
+            (PendingRequest::Read, NO_NODE) => self.on_data(None),
+            (PendingRequest::Write, NO_NODE | BAD_VERSION) if self.is_cas() => {
                 Progress::Response(RegisterResponse::Mismatch)
             }
-            (Step::Write, NO_NODE) => Progress::Send(self.create_key()),
+            (PendingRequest::Write, NO_NODE) => Progress::Send(self.create_key()),
             // Another client created the znode first.
-            (Step::CreateKey, NODE_EXISTS) => Progress::Send(self.write(ANY_VERSION)),
-            (Step::Write | Step::CreateKey, 0) => written(Some(header.zxid)),
-            (Step::CreateParent, 0 | NODE_EXISTS) => written(None),
+            (PendingRequest::CreateKey, NODE_EXISTS) => Progress::Send(self.write(ANY_VERSION)),
+            (PendingRequest::Write | PendingRequest::CreateKey, 0) => written(Some(header.zxid)),
+            (PendingRequest::CreateParent, 0 | NODE_EXISTS) => written(None),
             (step, error) => Progress::Response(RegisterResponse::Error {
-                is_definite: !matches!(step, Step::Write | Step::CreateKey)
+                is_definite: !matches!(step, PendingRequest::Write | PendingRequest::CreateKey)
                     || DEFINITE_ERRORS.contains(&error),
                 reason: format!("ZooKeeper error {error}"),
             }),
@@ -137,7 +137,7 @@ impl Zookeeper {
 
 impl Protocol for Zookeeper {
     fn handshake(&mut self) -> Option<Vec<u8>> {
-        self.step = Step::Connect;
+        self.step = PendingRequest::Connect;
         Some(jute::connect())
     }
 
@@ -149,12 +149,15 @@ impl Protocol for Zookeeper {
             RegisterOp::Write { .. } => self.write(ANY_VERSION),
             RegisterOp::Read(ReadLevel::Newest) | RegisterOp::Cas { .. } => {
                 let path = self.path.clone();
-                self.send(Step::Sync, Request::Sync { path: &path })
+                self.send(PendingRequest::Sync, Request::Sync { path: &path })
             }
             // A session cannot query the server's role. `SrvrCommand` does that.
             RegisterOp::Create { .. } | RegisterOp::Role => {
                 let (path, data) = (self.parent.clone(), "");
-                self.send(Step::CreateParent, Request::Create { path: &path, data })
+                self.send(
+                    PendingRequest::CreateParent,
+                    Request::Create { path: &path, data },
+                )
             }
         }
     }
@@ -163,7 +166,7 @@ impl Protocol for Zookeeper {
         let Some(mut frame) = jute::frame(received)? else {
             return Ok(Progress::Incomplete);
         };
-        if self.step == Step::Connect {
+        if self.step == PendingRequest::Connect {
             return match jute::is_session(&frame) {
                 true => Ok(Progress::Ready),
                 false => Err("the server rejected the session".to_owned()),

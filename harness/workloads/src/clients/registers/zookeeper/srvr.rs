@@ -16,10 +16,6 @@ const TEXT_BYTES_MAX: usize = 64 << 10;
 pub struct SrvrCommand;
 
 impl Protocol for SrvrCommand {
-    fn handshake(&mut self) -> Option<Vec<u8>> {
-        None
-    }
-
     fn encode(&mut self, _request: &RegisterRequest) -> Vec<u8> {
         b"srvr".to_vec()
     }

@@ -1,4 +1,4 @@
-//! Percentages and durations in impairment strengths.
+//! Percentages and durations in the strengths of faults.
 
 use std::fmt;
 

@@ -1,22 +1,26 @@
-//! Checks large log histories with the streaming checker, which needs little memory.
+//! Checks log histories with the streaming checker, which is fast and needs little memory.
 //!
-//! If it suspects an anomaly, the file is read again by the full checker. For a history that is too
+//! A small history is streamed only if the report is identical to the full checker's, which rules
+//! out faults, disk evidence and truncated files. A large one gets a less detailed report.
+//!
+//! If an anomaly is suspected, the file is read again by the full checker. For a history that is too
 //! large to load, that second pass covers only the suspect partitions.
 
 use std::path::Path;
 
 use plimsoll_checkers::formats::{Format as FileFormat, text_start};
-use plimsoll_checkers::history::{History, HistoryReader};
+use plimsoll_checkers::history::{Header, HistoryReader};
 use plimsoll_checkers::models::{Model, ModelSelection, SettingSource as Source};
-use plimsoll_checkers::stream::{LogStream, StreamReader, StreamResult};
+use plimsoll_checkers::stores::is_store;
+use plimsoll_checkers::stream::{Accuracy, LogStream, StreamReader, StreamResult};
 use plimsoll_checkers::{check, evaluate};
 use plimsoll_report::escape::printable;
-use plimsoll_report::{Screen, unmeasured_by_stream};
+use plimsoll_report::{Screen, evidence, unmeasured_by_stream};
 use plimsoll_spec::options::Format;
 
 use super::args::CheckArgs;
 use super::error::CheckError;
-use super::load::{describe_truncation, history_path, root_cause};
+use super::load::{describe_truncation, evidence_dir, history_path, root_cause};
 use super::notes::InputNotes;
 use super::output::{CheckOutput, report, run_meta};
 use super::source::Chunks;
@@ -27,12 +31,27 @@ const LARGE_PLAIN_BYTES: u64 = 64 << 20;
 /// Decompressed size in bytes from which the full checker loads only the suspect partitions.
 const MAX_FULL_CHECK_BYTES: u64 = 2 << 30;
 
-/// Returns whether to use this module. The input must be a regular file, which can be read twice.
-pub(super) fn applies(args: &CheckArgs, file: &Path) -> bool {
+/// Checks `file`. Returns `None` if the full checker must load the entire history.
+pub(super) fn run(
+    args: &CheckArgs,
+    file: &Path,
+    screen: Screen,
+) -> Result<Option<CheckOutput>, CheckError> {
     let path = history_path(file);
-    let Ok(size) = std::fs::metadata(&path).map(|file| file.len()) else {
-        return false;
-    };
+    // Only a regular file can be read twice.
+    if !args.allows_streaming() || !path.is_file() {
+        Ok(None)
+    } else if args.stream || is_large(&path) {
+        check_file(args, file, Accuracy::VerdictOnly, screen)
+    } else if evidence_dir(file).is_some_and(|dir| dir.join(evidence::FILE).exists()) {
+        Ok(None)
+    } else {
+        // The full checker reports any error.
+        Ok(check_file(args, file, Accuracy::Exact, screen).unwrap_or(None))
+    }
+}
+
+fn is_large(path: &Path) -> bool {
     let extension = path.extension();
     let compressed = extension.is_some_and(|extension| extension == "zst" || extension == "gz");
     let threshold = if compressed {
@@ -40,53 +59,44 @@ pub(super) fn applies(args: &CheckArgs, file: &Path) -> bool {
     } else {
         LARGE_PLAIN_BYTES
     };
-    (args.stream || size >= threshold) && args.allows_streaming() && path.is_file()
+    std::fs::metadata(path).is_ok_and(|file| file.len() >= threshold)
 }
 
-/// Checks `file`. Returns `None` if the full checker must load the entire history.
-pub(super) fn run(
+fn check_file(
     args: &CheckArgs,
     file: &Path,
+    accuracy: Accuracy,
     screen: Screen,
 ) -> Result<Option<CheckOutput>, CheckError> {
-    let Some((mut streamed, bytes, is_truncated)) = stream(file)? else {
+    let Some((streamed, is_loadable, is_truncated)) = stream(file, accuracy)? else {
         return Ok(None);
     };
-    if streamed
-        .header
-        .as_ref()
-        .is_some_and(|header| header.is_pipeline())
-    {
+    let partial = describe_truncation(is_truncated, streamed.torn_line);
+    let has_nemesis_ops = streamed.nemesis_ops.is_some();
+    let is_pipeline = streamed.header.as_ref().is_some_and(Header::is_pipeline);
+    if is_pipeline || (accuracy == Accuracy::Exact && (partial.is_some() || !has_nemesis_ops)) {
         return Ok(None);
     }
-    let partial = describe_truncation(is_truncated, streamed.torn_line);
-    if !streamed.suspicions.is_empty() {
-        return match bytes >= MAX_FULL_CHECK_BYTES {
-            true => check_suspect_partitions(args, file, &streamed, partial, screen),
-            false => Ok(None),
-        };
+    if !is_loadable && !streamed.suspicions.is_empty() {
+        return check_suspect_partitions(args, file, &streamed, partial, screen);
     }
-    let ops = streamed.nemesis_ops.take();
-    let has_nemesis_ops = ops.is_some();
-    let Ok(history) = History::new(streamed.header.clone(), ops.unwrap_or_default()) else {
+    let Some((findings, history)) = streamed.conclude(accuracy) else {
         return Ok(None);
     };
     let selection = ModelSelection::new(&history, FileFormat::JsonLines, args.model_overrides());
     let mut selection = selection.map_err(CheckError::malformed(file))?;
-    if selection.model != Model::Log {
+    if selection.model != Model::Log || is_store(&history) {
         return Ok(None);
     }
     if selection.model_from == Source::Default {
         // The streaming checker saw sends and polls, although `history` omits them.
         selection.model_from = Source::Ops;
     }
-    let guarantees = args.guarantees(&history)?;
-    let Ok(findings) = streamed.findings() else {
-        return Ok(None);
-    };
+    let mut verdict = evaluate(findings, &args.guarantees(&history)?);
+    if accuracy == Accuracy::VerdictOnly {
+        verdict.unmeasured = unmeasured_by_stream(&verdict, has_nemesis_ops);
+    }
     let meta = run_meta(args, file, &history);
-    let mut verdict = evaluate(findings, &guarantees);
-    verdict.unmeasured = unmeasured_by_stream(&verdict, has_nemesis_ops);
     let mut result = report(args, &history, verdict.into(), meta, screen);
     if args.format == Format::Human && !has_nemesis_ops {
         result
@@ -101,13 +111,21 @@ pub(super) fn run(
     Ok(Some(result))
 }
 
-/// Streams the file. Returns the result, the decompressed size and whether the file is truncated,
-/// or `None` if the streaming checker cannot handle it.
-fn stream(file: &Path) -> Result<Option<(StreamResult, u64, bool)>, CheckError> {
+/// Streams the file. Returns the result, whether the full checker can load the file, and whether it
+/// is truncated. `None` means that the streaming checker cannot handle it.
+fn stream(
+    file: &Path,
+    accuracy: Accuracy,
+) -> Result<Option<(StreamResult, bool, bool)>, CheckError> {
     let unreadable = CheckError::unreadable(file);
     let mut chunks = Chunks::open(&history_path(file)).map_err(unreadable)?;
     let mut reader = StreamReader::new();
     let (mut total, mut is_truncated) = (0, false);
+    let is_loadable = |bytes| accuracy == Accuracy::Exact || bytes < MAX_FULL_CHECK_BYTES;
+    let gives_up = |stream: &LogStream| match accuracy {
+        Accuracy::Exact => !stream.suspicions().is_empty() || stream.has_faults(),
+        Accuracy::VerdictOnly => stream.needs_full_check(),
+    };
     while let Some(chunk) = chunks.next() {
         let chunk = chunk.map_err(unreadable)?;
         let mut bytes = &chunk.bytes[..];
@@ -120,10 +138,10 @@ fn stream(file: &Path) -> Result<Option<(StreamResult, u64, bool)>, CheckError> 
         total += bytes.len() as u64;
         is_truncated = chunk.is_truncated;
         let read = reader.push_bytes(bytes);
-        let needs_full_check = reader.stream().is_some_and(LogStream::needs_full_check);
+        let needs_full_check = reader.stream().is_some_and(gives_up);
         match read {
-            Ok(()) if !needs_full_check || total >= MAX_FULL_CHECK_BYTES => {}
-            Err(source) if !needs_full_check && total >= MAX_FULL_CHECK_BYTES => {
+            Ok(()) if !needs_full_check || !is_loadable(total) => {}
+            Err(source) if !needs_full_check && !is_loadable(total) => {
                 return Err(root_cause(file, &mut chunks, source));
             }
             // Let the full checker report the error; it may reject an earlier line.
@@ -131,7 +149,7 @@ fn stream(file: &Path) -> Result<Option<(StreamResult, u64, bool)>, CheckError> 
         }
         chunks.reuse(chunk);
     }
-    Ok(Some((reader.finish(), total, is_truncated)))
+    Ok(Some((reader.finish(), is_loadable(total), is_truncated)))
 }
 
 /// Runs the full checker on the suspect partitions. The others are known to have no anomalies.

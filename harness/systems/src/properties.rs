@@ -8,7 +8,7 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 /// Reads a file in UTF-8 or ISO 8859-1.
 ///
 /// # Errors
-/// If it is unreadable or larger than 1 MiB.
+/// If the file is unreadable or larger than 1 MiB.
 pub fn read(path: &Path) -> Result<String, String> {
     let mut bytes = Vec::new();
     std::fs::File::open(path)
