@@ -5,6 +5,7 @@
 //!
 //! ```text
 //! cargo run --example redis_set                       # valid
+//! cargo run --example redis_set -- --faults power     # valid
 //! APPENDONLY=no cargo run --example redis_set -- --faults kill --fault-target all
 //! ```
 
@@ -12,13 +13,14 @@ use std::process::{Command, ExitCode};
 use std::time::Duration;
 
 use plimsoll::{
-    Client, ClientError, GeneratedWorkload, Layout, Model, NodeRole, NodeSpec, Ports, Request,
-    System, Test, Value,
+    Client, ClientError, DataDir, GeneratedWorkload, Layout, Model, NodeRole, NodeSpec, Ports,
+    Request, System, Test, Value,
 };
 use redis::AsyncCommands;
 use redis::aio::MultiplexedConnection;
 
 const PORT: u16 = 6379;
+const DATA: &str = "data";
 const KEY: &str = "numbers";
 
 /// The first node is the primary. There is no failover.
@@ -35,10 +37,21 @@ impl System for Redis {
         Ports::new(PORT)
     }
 
+    fn prepare(&self, node: &NodeSpec, _: &Layout) -> anyhow::Result<()> {
+        Ok(std::fs::create_dir_all(node.dir.join(DATA))?)
+    }
+
+    fn data_dir(&self, node: &NodeSpec) -> Option<DataDir> {
+        Some(DataDir {
+            path: node.dir.join(DATA),
+            ..DataDir::default()
+        })
+    }
+
     fn command(&self, node: &NodeSpec, cluster: &Layout) -> anyhow::Result<Command> {
         let mut command = Command::new("redis-server");
         command
-            .current_dir(&node.dir)
+            .current_dir(node.dir.join(DATA))
             .args(["--bind", &node.addr.to_string(), "--protected-mode", "no"])
             .args(["--appendonly", &self.append_only, "--appendfsync", "always"]);
         let primary = &cluster.nodes[0];

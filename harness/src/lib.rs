@@ -36,7 +36,7 @@ pub use plimsoll_checkers::history::{History, Operation};
 pub use plimsoll_checkers::models::Model;
 pub use plimsoll_checkers::{self as checkers, Anomaly, AnyVerdict, CheckError, Checker, Validity};
 pub use plimsoll_clusters::{self as clusters, Cluster};
-pub use plimsoll_engine::system::{DataDir, Layout, NodeSpec, Ports};
+pub use plimsoll_engine::system::{DataDir, Layout, Node, NodeSpec, Ports};
 pub use plimsoll_engine::tasks::{AsyncWorkload, ClientProcess, LocalFuture, OpenOp, TaskContext};
 pub use plimsoll_engine::{Client, ClientError, NodeRole, System, Workload, session};
 pub use plimsoll_nemesis as nemesis;

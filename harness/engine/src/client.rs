@@ -23,7 +23,7 @@ pub trait Client: Send + Sync + 'static {
     type Request: Send + 'static;
     /// The workload's response type.
     type Response: Send + 'static;
-    /// A connection to one node.
+    /// A connection to one node. It is dropped inside the runtime, so its `Drop` may spawn a task.
     type Connection;
 
     /// Whether connections enforce timeouts and reconnect by themselves.

@@ -10,8 +10,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
 use nix::sys::signal::Signal;
-use plimsoll_engine::system::{DataDir, Layout, NodeSpec, Ports, System};
-use plimsoll_nemesis::inject::Target;
+use plimsoll_engine::system::{DataDir, Layout, Node, NodeSpec, Ports, System};
 
 use super::description::{FileTemplate, NodeSelector, Program, Roles, Template, check_node_path};
 use super::{Description, preparation};
@@ -250,7 +249,7 @@ impl System for TomlSystem {
         tracing::debug!(node = node.name, "preparing node");
         self.write_files(node)?;
         let log = self.node_dir(node).join("prepare.log");
-        let limit = Duration::from_millis(self.description.start_limit.ms);
+        let limit = self.start_limit();
         let started = Instant::now();
         for args in &self.program(node).prepare {
             let remaining = limit.saturating_sub(started.elapsed());
@@ -287,13 +286,19 @@ impl System for TomlSystem {
         self.description.ports
     }
 
-    fn supervise(
-        &self,
-        nodes: Vec<(String, Box<dyn Target>)>,
-    ) -> std::io::Result<Box<dyn std::any::Any>> {
+    fn start_limit(&self) -> Duration {
+        Duration::from_millis(self.description.start_limit.ms)
+    }
+
+    /// Descriptions refer to nodes by address.
+    fn has_host_names(&self) -> bool {
+        false
+    }
+
+    fn after_start(&self, nodes: &[Node]) -> anyhow::Result<Box<dyn std::any::Any>> {
         let manager = self
             .failover_config()
-            .map(|plan| FailoverManager::start(&plan, nodes));
+            .map(|plan| FailoverManager::start(&plan, nodes.to_vec()));
         Ok(Box::new(manager.transpose()?))
     }
 

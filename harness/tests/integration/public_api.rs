@@ -1,5 +1,6 @@
 //! The public API against a small server: this test binary, started again as each node.
 
+use std::any::Any;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::path::Path;
@@ -10,8 +11,9 @@ use std::time::Duration;
 use plimsoll::session::Phase;
 use plimsoll::{
     Anomaly, AnyVerdict, AsyncWorkload, CheckError, Checker, Client, ClientError, Effect,
-    FaultResult, FaultSpec, GeneratedWorkload, History, Layout, LocalFuture, Model, NodeFault,
-    NodeSpec, PerNode, Ports, Request, System, TargetNode, TaskContext, Test, Validity, Value,
+    FaultResult, FaultSpec, GeneratedWorkload, History, Layout, LocalFuture, Model, Node,
+    NodeFault, NodeSpec, PerNode, Ports, Request, System, TargetNode, TaskContext, Test, Validity,
+    Value,
 };
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -67,19 +69,63 @@ impl System for FileSet {
     }
 }
 
+/// A [`FileSet`] with a start limit, and a script that runs on each node after the start.
+struct Administered(Duration, &'static str);
+
+impl System for Administered {
+    fn describe(&self) -> String {
+        FileSet.describe()
+    }
+
+    fn ports(&self) -> Ports {
+        FileSet.ports()
+    }
+
+    fn command(&self, node: &NodeSpec, cluster: &Layout) -> anyhow::Result<Command> {
+        FileSet.command(node, cluster)
+    }
+
+    fn start_limit(&self) -> Duration {
+        self.0
+    }
+
+    fn after_start(&self, nodes: &[Node]) -> anyhow::Result<Box<dyn Any>> {
+        for node in nodes {
+            node.run_until_success(|| {
+                let mut command = Command::new("sh");
+                command.args(["-c", self.1]).current_dir(&node.spec().dir);
+                command
+            })?;
+        }
+        Ok(Box::new(()))
+    }
+}
+
+/// Aborts the run if it is dropped where a library could not spawn a task.
+struct NeedsRuntime;
+
+impl Drop for NeedsRuntime {
+    fn drop(&mut self) {
+        if tokio::runtime::Handle::try_current().is_err() {
+            eprintln!("a connection was dropped outside the runtime");
+            std::process::abort();
+        }
+    }
+}
+
 impl Client for FileSet {
     type Request = Request;
     type Response = Value;
-    type Connection = tokio::io::BufReader<TcpStream>;
+    type Connection = (tokio::io::BufReader<TcpStream>, NeedsRuntime);
 
     async fn connect(&self, node: &NodeSpec) -> anyhow::Result<Self::Connection> {
-        let stream = TcpStream::connect(node.socket(PORT)).await?;
-        Ok(tokio::io::BufReader::new(stream))
+        let stream = TcpStream::connect((node.name.as_str(), PORT)).await?;
+        Ok((tokio::io::BufReader::new(stream), NeedsRuntime))
     }
 
     async fn invoke(
         &self,
-        stream: &mut Self::Connection,
+        (stream, _): &mut Self::Connection,
         request: Request,
         _: Duration,
     ) -> Result<Value, ClientError> {
@@ -284,14 +330,83 @@ fn a_client_that_blocks_in_connect_is_a_harness_failure() {
 }
 
 #[test]
-#[ignore = "slow: waits for the setup limit"]
 fn a_setup_timeout_reports_the_last_client_error() {
     let out = results_dir();
     let client = Unconnectable(|| anyhow::anyhow!("wrong password"));
     let test = test(set_workload("read"), "none", out.path());
     assert_harness_failure(
-        test.workload(set_workload("read"), client),
-        "last client error: wrong password",
+        test.system(Administered(Duration::from_secs(2), "true"))
+            .workload(set_workload("read"), client),
+        "start limit of 2 s: n1 is not serving (last client error: wrong password",
+    );
+}
+
+#[test]
+fn commands_after_the_start_are_retried_and_see_the_host_names() {
+    let out = results_dir();
+    let hosts = std::fs::read("/etc/hosts").unwrap();
+    let script = "mkdir tried && exit 1; echo $(uname -n) $HOSTNAME $(getent hosts n1)";
+    let test = test(set_workload("read"), "none", out.path());
+    let result = test.system(Administered(Duration::MAX, script)).run();
+    let log = std::fs::read_to_string(result.unwrap().dir.join("nodes/n2/admin.log"));
+    assert_eq!(log.unwrap(), "n2 n2 10.77.1.1 n1\n");
+    assert_eq!(std::fs::read("/etc/hosts").unwrap(), hosts);
+}
+
+#[test]
+fn a_command_that_hangs_after_the_start_fails_at_the_start_limit() {
+    let out = results_dir();
+    let system = Administered(Duration::from_secs(1), "sleep 86400");
+    let test = test(set_workload("read"), "none", out.path());
+    assert_harness_failure(test.system(system), "sh did not succeed on n1 within 1s");
+}
+
+/// Returns the client operations of a run.
+fn client_ops(dir: &Path) -> Vec<Value> {
+    let history = history(dir);
+    let ops = history
+        .lines()
+        .map(|line| serde_json::from_str(line).unwrap());
+    ops.filter(|op: &Value| op["process"].is_u64()).collect()
+}
+
+fn history(dir: &Path) -> String {
+    let journal = std::fs::File::open(dir.join("history.jsonl.zst")).unwrap();
+    String::from_utf8(zstd::decode_all(journal).unwrap()).unwrap()
+}
+
+#[test]
+fn a_request_goes_to_the_node_that_it_names() {
+    let out = results_dir();
+    let last_node = GeneratedWorkload::new(|generator| {
+        Request::write("add", generator.unique()).with_node(generator.nodes().last().unwrap())
+    })
+    .finally([Request::read("read").with_node("n2")])
+    .model(Model::Set);
+    let result = test(last_node, "none", out.path()).run().unwrap();
+    result.assert_valid();
+    for op in client_ops(&result.dir) {
+        assert_eq!(op["node"], if op["f"] == "add" { "n3" } else { "n2" });
+    }
+    let unknown = GeneratedWorkload::new(|_| Request::read("read").with_node("n4"));
+    assert_harness_failure(
+        test(unknown, "none", out.path()),
+        "unknown node \"n4\"; pass one of n1, n2, n3",
+    );
+}
+
+#[test]
+fn the_final_read_does_not_reuse_a_setup_connection_that_a_kill_broke() {
+    let out = results_dir();
+    let workload = set_workload("read").setup([Request::read("read")]);
+    let test = test(workload, "kill", out.path()).option("nodes", 1);
+    let result = test.option("time-limit", "3s").run().unwrap();
+    assert!(history(&result.dir).contains(r#""f":"kill""#));
+    let ops = client_ops(&result.dir);
+    let reads = ops.iter().filter(|op| op["f"] == "read");
+    assert_eq!(
+        Vec::from_iter(reads.map(|op| &op["type"])),
+        ["invoke", "ok"]
     );
 }
 
@@ -310,8 +425,7 @@ fn initial_writes_are_recorded_and_reads_are_repeated_after_recovery() {
         .model(Model::Set);
     let result = test(workload, "none", out.path()).run().unwrap();
     result.assert_valid();
-    let journal = std::fs::File::open(result.dir.join("history.jsonl.zst")).unwrap();
-    let history = String::from_utf8(zstd::decode_all(journal).unwrap()).unwrap();
+    let history = history(&result.dir);
     assert!(history.split_once("final-read").unwrap().1.contains("[7]"));
 }
 
@@ -334,6 +448,7 @@ fn repeated_elements_are_unknown_in_the_run_and_when_checked_again() {
 /// Cancels one operation, completes one and leaves one open. Its background task may fail.
 struct Tasks {
     fails: bool,
+    _connection: NeedsRuntime,
 }
 
 impl AsyncWorkload for Tasks {
@@ -345,6 +460,7 @@ impl AsyncWorkload for Tasks {
         let mut background = cx.process("background");
         cx.spawn(async move {
             anyhow::ensure!(!self.fails, "the task gave up");
+            let _connection = NeedsRuntime;
             let _open = background.invoke("wait", Value::Null.into());
             std::future::pending().await
         });
@@ -366,7 +482,10 @@ fn async_tasks_record_unfinished_operations_as_indeterminate() {
     let out = results_dir();
     let run = |fails| {
         test(set_workload("read"), "none", out.path())
-            .async_workload(move |_| Tasks { fails })
+            .async_workload(move |_| Tasks {
+                fails,
+                _connection: NeedsRuntime,
+            })
             .run()
     };
     let result = run(false).unwrap();

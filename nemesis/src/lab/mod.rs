@@ -12,6 +12,7 @@
 mod child_setup;
 mod enter;
 mod fabric;
+mod host_names;
 mod init;
 mod launcher;
 mod namespace;

@@ -12,6 +12,7 @@ use nix::sched::{CloneFlags, setns};
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socket};
 use nix::sys::stat::fstat;
 
+use super::host_names;
 use super::steps::LabError;
 
 /// A handle to the network namespace of a node or a group of clients.
@@ -20,6 +21,8 @@ pub struct Netns {
     name: String,
     addr: Ipv4Addr,
     file: Arc<File>,
+    /// Whether commands get `name` as their host name.
+    pub(super) has_host_name: bool,
 }
 
 impl Netns {
@@ -28,6 +31,7 @@ impl Netns {
             name: name.to_owned(),
             addr,
             file: Arc::new(file),
+            has_host_name: false,
         }
     }
 
@@ -73,8 +77,11 @@ impl Netns {
         command
     }
 
-    /// Configures `command` to run in this namespace.
+    /// Configures `command` to run in this namespace, and under its host name if it has one.
     pub fn apply_to(&self, command: &mut Command) {
+        if self.has_host_name {
+            host_names::apply(self.name.clone(), command);
+        }
         let file = Arc::clone(&self.file);
         // SAFETY: setns is a single system call; the descriptor lives in the closure.
         unsafe {

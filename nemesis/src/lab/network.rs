@@ -8,6 +8,7 @@ use std::os::fd::AsFd;
 use std::sync::Arc;
 
 use super::fabric::Fabric;
+use super::host_names;
 use super::namespace;
 use super::netlink::{Device, LOOPBACK, Rtnl};
 use super::netns::Netns;
@@ -89,6 +90,22 @@ impl Lab {
             namespaces,
             switch: switch.map(Arc::new),
         })
+    }
+
+    /// Makes the names of `nodes` resolve in the whole lab. Returns a handle whose commands in those
+    /// namespaces also have them as their host names.
+    ///
+    /// # Errors
+    /// Fails if `/etc/hosts` cannot be read or mounted over.
+    pub fn with_host_names(&self, nodes: &[String]) -> io::Result<Lab> {
+        let (mut lab, mut entries) = (self.clone(), Vec::new());
+        for name in nodes {
+            if let Some(netns) = lab.namespaces.get_mut(name) {
+                netns.has_host_name = true;
+                entries.push((name.as_str(), netns.addr()));
+            }
+        }
+        host_names::publish(&entries).map(|()| lab)
     }
 
     /// Returns the namespace of a node or a group of clients.

@@ -1,14 +1,13 @@
 //! The interface through which the engine starts nodes.
 
 use std::any::Any;
-use std::io;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use plimsoll_nemesis::inject::Target;
 
+use super::Node;
 use super::layout::{Layout, NodeSpec, Ports};
 
 /// The directory that storage faults act on.
@@ -59,17 +58,33 @@ pub trait System: Send + Sync {
         Signal::SIGTERM
     }
 
+    /// Returns how long the cluster may take to become ready, including the workload's setup
+    /// requests. The default is 60 s.
+    fn start_limit(&self) -> Duration {
+        Duration::from_secs(60)
+    }
+
+    /// Returns whether each node has [its name](NodeSpec::name) as its host name, which all nodes
+    /// and clients can resolve. The default is true. Nodes outside the lab never have host names.
+    fn has_host_names(&self) -> bool {
+        true
+    }
+
     /// Returns how long after a start an unexpected exit is retried instead of failing the run.
     fn start_retry_window(&self) -> Duration {
         Duration::ZERO
     }
 
-    /// Starts a background service, such as a failover manager, once the named `nodes` are running.
-    /// The returned guard is dropped before the nodes are stopped.
+    /// Runs once, after all nodes but the spares have been spawned and before any client connects.
+    /// The nodes may not serve yet.
+    ///
+    /// Form the cluster here with [`Node::run_until_success`], or start a background service such as
+    /// a failover manager. The returned guard is dropped before the nodes are stopped. Without a
+    /// service, return `Box::new(())`.
     ///
     /// # Errors
     /// An error ends the run as a harness failure.
-    fn supervise(&self, _nodes: Vec<(String, Box<dyn Target>)>) -> io::Result<Box<dyn Any>> {
+    fn after_start(&self, _nodes: &[Node]) -> anyhow::Result<Box<dyn Any>> {
         Ok(Box::new(()))
     }
 

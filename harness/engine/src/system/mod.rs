@@ -1,5 +1,6 @@
 //! The system under test, and the supervision of its nodes and of client instances.
 
+mod admin_command;
 mod bounded_log;
 mod definition;
 mod instances;
@@ -18,5 +19,6 @@ pub use layout::{Layout, NodeSpec, Ports};
 pub use log_tail::{excerpt, exit_cause, log_tail};
 pub use machine::{DISK_SERVER, MachineSetup, disk_server};
 pub use node_set::{AttachedNode, NodeSet, RunningNodes};
+pub use process::Node;
 pub use process_group::die_with_parent;
 pub use supervisor::{Reaction, Supervisor};

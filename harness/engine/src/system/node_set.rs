@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::Builder;
 use std::time::Duration;
 
+use anyhow::Context;
 use plimsoll_nemesis::inject::{Target, Targets};
 use plimsoll_nemesis::lab::Lab;
 
@@ -36,13 +37,19 @@ impl NodeSet {
     /// Creates a directory for each node, without starting any process.
     ///
     /// # Errors
-    /// If a directory cannot be created, or `lab` has no namespace for a node.
+    /// If a directory cannot be created, or `lab` has no namespace or host name for a node.
     pub fn new(
         system: &Arc<dyn System>,
         layout: &Layout,
         lab: Option<&Lab>,
         dir: &Path,
     ) -> anyhow::Result<NodeSet> {
+        let named = lab.filter(|_| system.has_host_names());
+        let named = named.map(|lab| lab.with_host_names(&layout.names()));
+        let named = named.transpose().context(
+            "cannot replace /etc/hosts in the lab; if the nodes need no host names, return false from `System::has_host_names`",
+        )?;
+        let lab = named.as_ref().or(lab);
         let nodes = layout.nodes.iter();
         let nodes = nodes.map(|spec| Node::new(system, spec, layout, lab, dir));
         Ok(NodeSet {
@@ -109,7 +116,7 @@ impl NodeSet {
     /// dropped.
     ///
     /// # Errors
-    /// If a node cannot be prepared or spawned, or [`System::supervise`] fails.
+    /// If a node cannot be prepared or spawned, or [`System::after_start`] fails.
     pub fn start_all(&self) -> anyhow::Result<RunningNodes> {
         // Create the guard first, so that a failure kills the nodes that have already started.
         let mut running = RunningNodes {
@@ -135,7 +142,7 @@ impl NodeSet {
             .filter(|node| !node.is_spare())
             .try_for_each(Node::start)?;
         if let Some(first) = nodes.first() {
-            running.supervisor = Some(first.system().supervise(process_targets(nodes).collect())?);
+            running.supervisor = Some(first.system().after_start(nodes)?);
         }
         Ok(running)
     }

@@ -67,6 +67,11 @@ impl Node {
         })
     }
 
+    /// Returns the node's identity and location.
+    pub fn spec(&self) -> &NodeSpec {
+        &self.spec
+    }
+
     pub(super) fn name(&self) -> &str {
         &self.spec.name
     }

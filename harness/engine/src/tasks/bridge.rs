@@ -10,6 +10,7 @@ use std::time::Duration;
 use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::{Header, Op, OpType, Process};
 use plimsoll_nemesis::schedule::Schedule;
+use tokio::runtime::Handle;
 
 use super::AsyncWorkload;
 use super::context::{Action, Cx, Shared, TaskContext};
@@ -27,7 +28,8 @@ pub fn bind(
 ) -> (Box<dyn Driver>, Box<dyn Transport>) {
     let shared = Rc::new(Shared::new(settings.clone()));
     let bridge = Bridge {
-        workload: Rc::clone(&workload),
+        workload: Some(Rc::clone(&workload)),
+        runtime: None,
         shared: Rc::clone(&shared),
         open: BTreeMap::new(),
         is_ready: false,
@@ -39,7 +41,10 @@ pub fn bind(
 }
 
 struct Bridge {
-    workload: Rc<dyn AsyncWorkload>,
+    /// `None` only while the bridge is dropped.
+    workload: Option<Rc<dyn AsyncWorkload>>,
+    /// The runtime of the workload's tasks, once the run has begun.
+    runtime: Option<Handle>,
     shared: Rc<Shared>,
     /// The invocations that have no completion yet.
     open: BTreeMap<Process, Op>,
@@ -56,20 +61,29 @@ impl Bridge {
     }
 }
 
+impl Drop for Bridge {
+    /// The session outlives the run. Its workload may own connections that spawn a task in `Drop`.
+    fn drop(&mut self) {
+        let _context = self.runtime.as_ref().map(Handle::enter);
+        self.workload = None;
+    }
+}
+
 impl Workload for Bridge {
     type Request = ();
     type Response = Action;
 
     fn checkers(&mut self) -> Vec<Box<dyn Checker>> {
-        self.workload.checkers()
+        self.workload.iter().flat_map(|it| it.checkers()).collect()
     }
 
     fn describe(&self, header: &mut Header) {
         header.extra.insert("model".to_owned(), "custom".into());
-        self.workload.describe(header);
+        self.workload.iter().for_each(|it| it.describe(header));
     }
 
     fn on_phase(&mut self, cx: &mut Cx) {
+        self.runtime = Handle::try_current().ok();
         // The session advances one phase per event, and idle tasks send none.
         cx.timers.set(TimerKind::Generate, cx.now_ns);
     }

@@ -18,13 +18,11 @@ use std::time::{Duration, Instant, SystemTime};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use plimsoll_engine::system::Node;
 use plimsoll_nemesis::inject::Target;
 
 use self::leader_election::{ElectionRules, LeaderElection, StatusSample};
 use self::status_poller::StatusPoller;
-
-/// A server and its name.
-type Node = (String, Box<dyn Target>);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Exceeds the time between a node's script reading the `leader` file and starting a server.
@@ -191,7 +189,7 @@ impl FailoverLoop {
     fn name(&self, server: usize) -> &str {
         self.nodes
             .get(server)
-            .map_or("unknown node", |(name, _)| name)
+            .map_or("unknown node", |node| &node.spec().name)
     }
 
     /// Atomically replaces a file in a node directory.
@@ -224,7 +222,7 @@ impl FailoverLoop {
 }
 
 /// Kills a node's PostgreSQL processes, even if paused, and leaves their script running.
-fn fence((_, node): &Node) {
+fn fence(node: &Node) {
     let started = Instant::now();
     while started.elapsed() < FENCE_DURATION {
         for pid in node.pids().into_iter().filter(|pid| is_server(*pid)) {

@@ -19,6 +19,7 @@ use self::state_machine::Worker;
 pub struct Generator {
     rng: ChaCha8Rng,
     last_unique: u64,
+    nodes: Vec<String>,
 }
 
 impl Generator {
@@ -32,12 +33,18 @@ impl Generator {
     pub fn below(&mut self, bound: u64) -> u64 {
         self.rng.random_range(0..bound.max(1))
     }
+
+    /// Returns the names of the nodes that serve clients, for [`Request::with_node`].
+    pub fn nodes(&self) -> &[String] {
+        &self.nodes
+    }
 }
 
 /// A [`Workload`](plimsoll_engine::Workload) that runs generated operations at `--rate`.
 ///
 /// Its client takes a [`Request`] and responds with a JSON value. By default, a client that is
 /// pinned to a node uses that node, and other clients choose one at random for each operation.
+/// [`Request::with_node`] overrides this.
 ///
 /// ```
 /// use plimsoll_checkers::models::Model;
@@ -53,14 +60,14 @@ pub struct GeneratedWorkload {
     generator: Generator,
     setup: VecDeque<Request>,
     finally: VecDeque<Request>,
-    /// The last read of each function and key, which serve as the default final operations.
-    reads: BTreeMap<(&'static str, Option<String>), Request>,
+    /// The last read of each function, key and chosen node: the default final operations.
+    reads: BTreeMap<(&'static str, Option<String>, Option<String>), Request>,
     model: Option<Model>,
     checkers: Vec<Box<dyn Checker>>,
     leader_only: bool,
     timeout_ms: u64,
     recovery_ms: u64,
-    /// The session's clients, followed by the one that runs the setup and final operations.
+    /// The session's clients, followed by one for the setup and one for the final operations.
     workers: Vec<Worker>,
     next_due_ns: u64,
     settle_deadline_ns: u64,
@@ -78,6 +85,7 @@ impl GeneratedWorkload {
             generator: Generator {
                 rng: ChaCha8Rng::seed_from_u64(0),
                 last_unique: 0,
+                nodes: Vec::new(),
             },
             setup: VecDeque::new(),
             finally: VecDeque::new(),
@@ -115,11 +123,11 @@ impl GeneratedWorkload {
         self
     }
 
-    /// Adds operations that run in order, each on one node, after recovery. Each is retried until it
-    /// succeeds. If `settle-limit` passes first, the run cannot be valid.
+    /// Adds operations that run in order, each on one node, after recovery and on new connections.
+    /// Each is retried until it succeeds. If `--settle-limit` passes first, the run cannot be valid.
     ///
-    /// By default, the last generated read of each function and key is repeated, so that data lost
-    /// in the last fault is noticed.
+    /// By default, the last generated read of each function, key and chosen node is repeated, so
+    /// that data lost in the last fault is noticed.
     pub fn finally(mut self, requests: impl IntoIterator<Item = Request>) -> Self {
         self.finally.extend(requests);
         self

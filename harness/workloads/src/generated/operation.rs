@@ -16,6 +16,7 @@ pub struct Request {
     pub key: Option<String>,
     /// The argument, or `Value::Null`.
     pub value: Value,
+    pub(super) node: Option<String>,
     pub(super) is_write: bool,
     pub(super) is_recorded: bool,
 }
@@ -26,6 +27,7 @@ impl Request {
         Self {
             f,
             key: None,
+            node: None,
             value: Value::Null,
             is_write: false,
             is_recorded: true,
@@ -37,6 +39,7 @@ impl Request {
         Self {
             f,
             key: None,
+            node: None,
             value: value.into(),
             is_write: true,
             is_recorded: true,
@@ -47,6 +50,14 @@ impl Request {
     #[must_use]
     pub fn with_key(mut self, key: impl ToString) -> Self {
         self.key = Some(key.to_string());
+        self
+    }
+
+    /// Sends the request to the node with this name, such as `n1`, instead of the default one or the
+    /// leader. The client stays on its own side of a network partition.
+    #[must_use]
+    pub fn with_node(mut self, name: impl Into<String>) -> Self {
+        self.node = Some(name.into());
         self
     }
 

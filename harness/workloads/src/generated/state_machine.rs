@@ -71,7 +71,11 @@ impl Worker {
 impl GeneratedWorkload {
     fn invoke(&mut self, client: ClientId, request: Request, cx: &mut Cx) {
         let worker = &mut self.workers[client];
-        let node = match (self.leader_only.then(|| leader(cx)).flatten(), worker.side) {
+        let chosen = match chosen_node(&request, cx) {
+            Ok(node) => node.or_else(|| self.leader_only.then(|| leader(cx)).flatten()),
+            Err(reason) => return cx.fail(reason, None),
+        };
+        let node = match (chosen, worker.side) {
             (Some(node), _) | (None, Side::With(node)) => node,
             (None, Side::Everywhere) => self
                 .generator
@@ -98,8 +102,8 @@ impl GeneratedWorkload {
             };
             let request = (self.generate)(&mut self.generator);
             if !request.is_write {
-                self.reads
-                    .insert((request.f, request.key.clone()), request.clone());
+                let subject = (request.f, request.key.clone(), request.node.clone());
+                self.reads.insert(subject, request.clone());
             }
             self.invoke(client, request, cx);
             self.next_due_ns = next_due_ns(
@@ -114,7 +118,8 @@ impl GeneratedWorkload {
 
     /// Sends a setup or final operation, unless one is in flight.
     fn invoke_in_order(&mut self, request: Option<Request>, cx: &mut Cx) {
-        let client = cx.settings.clients.len();
+        // The setup's connections have been idle since before the faults, which may have broken them.
+        let client = cx.settings.clients.len() + usize::from(cx.phase() == Phase::FinalRead);
         if let Some(request) = request.filter(|_| self.workers[client].is_free) {
             self.invoke(client, request, cx);
         }
@@ -153,6 +158,22 @@ impl GeneratedWorkload {
         cx.record(record::nemesis("settled", json!({ "settled": settled })));
         cx.finish();
     }
+}
+
+/// Returns the node that `request` names, if any.
+fn chosen_node(request: &Request, cx: &Cx) -> Result<Option<NodeIndex>, String> {
+    let Some(name) = &request.node else {
+        return Ok(None);
+    };
+    let names = || cx.settings.brokers().map(|node| node.name.as_str());
+    let index = names().position(|known| known == name);
+    index.map(Some).ok_or_else(|| {
+        format!(
+            "the request `{}` is for the unknown node \"{name}\"; pass one of {} to `Request::with_node`",
+            request.f,
+            Vec::from_iter(names()).join(", ")
+        )
+    })
 }
 
 fn leader(cx: &Cx) -> Option<NodeIndex> {
@@ -200,8 +221,11 @@ impl Workload for GeneratedWorkload {
                     clients
                         .map(|(client, process)| Worker::new(&client.name, client.side, process)),
                 );
-                self.workers
-                    .push(Worker::new("final", Side::Everywhere, cx.new_process()));
+                for name in ["setup", "final"] {
+                    self.workers
+                        .push(Worker::new(name, Side::Everywhere, cx.new_process()));
+                }
+                self.generator.nodes = cx.settings.brokers().map(|it| it.name.clone()).collect();
             }
             Phase::Settle => {
                 if self.finally.is_empty() {
@@ -270,7 +294,7 @@ impl Workload for GeneratedWorkload {
         };
         (
             format!(
-                "the cluster is not ready after {} s: {cause}",
+                "the cluster is not ready within its start limit of {} s: {cause}",
                 cx.settings.setup_limit_ms / 1000
             ),
             down,

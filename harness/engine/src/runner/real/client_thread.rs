@@ -32,6 +32,8 @@ pub(super) fn spawn(
         .build()?;
     let messages = messages.clone();
     let run = move || {
+        // The tasks own the connections, and a library may spawn a task when one is dropped.
+        let _context = runtime.enter();
         let tasks = LocalSet::new();
         tasks.spawn_local(heartbeat(missed));
         tasks.block_on(&runtime, work(messages));

@@ -74,6 +74,8 @@ pub fn run(run: Run<'_>) -> Result<RunOutcome, HarnessError> {
         .enable_all()
         .build()
         .map_err(|e| HarnessError(format!("cannot start the async runtime: {e}")))?;
+    // Unfinished tasks are dropped with the set, and a library may spawn a task in `Drop`.
+    let _context = runtime.enter();
     tokio::task::LocalSet::new().block_on(&runtime, run_async(run))
 }
 
