@@ -5,11 +5,12 @@ use std::sync::LazyLock;
 
 use plimsoll_campaign::fuzzing::{parse_search_manifest, parse_soak_log, parse_suite};
 use plimsoll_clusters::evidence::read_batches;
+use plimsoll_clusters::parse_docker_inspect;
 use plimsoll_engine::run_dir::parse_manifest;
 use plimsoll_engine::session::NodeReport;
 use plimsoll_report::evidence::DiskEvidence;
 use plimsoll_spec::scenario::Scenario;
-use plimsoll_systems::{Description, parse_docker_inspect};
+use plimsoll_systems::Description;
 use plimsoll_workloads::clients::groups::{CoordinatorKey, GroupRequest};
 use plimsoll_workloads::clients::kafka;
 use plimsoll_workloads::clients::kafka::{Api, api_versions};

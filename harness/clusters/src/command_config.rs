@@ -20,7 +20,7 @@ pub fn connect(bootstrap: &Bootstrap, path: Option<&Path>) -> anyhow::Result<Rem
 }
 
 /// Reads the file, and loads the stores and credentials that it names.
-fn load(path: &Path) -> Result<Security, String> {
+pub(crate) fn load(path: &Path) -> Result<Security, String> {
     properties::read(path)
         .and_then(|text| properties::parse(&text))
         .and_then(|entries| Security::from_properties(entries.into_iter().collect()))

@@ -12,10 +12,12 @@ use plimsoll_engine::usage::UsageError;
 use plimsoll_nemesis::faults::{FaultKind, Plane, RequestAction, TargetRole};
 use plimsoll_spec::options::{Key, Options, Setting};
 use plimsoll_spec::{Capabilities, RunSpec};
-use plimsoll_systems::{AppService, ClusterOptions, ComposeCluster, SystemChoice};
+use plimsoll_systems::SystemChoice;
 use plimsoll_workloads::PipelineKind;
 
 use crate::cluster::{Cluster, Execution, OpenRequest, Opened};
+use crate::command_config;
+use crate::compose::{AppService, ClusterOptions, ComposeCluster};
 use crate::effective::{Effective, disk_config};
 use crate::info::{ClusterInfo, INSTANCE_LOG_DIR};
 use crate::live::LiveNodes;
@@ -104,11 +106,16 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
     };
     let overrides = options.compose_override.iter();
     let overrides = Vec::from_iter(overrides.flat_map(|files| files.split(',').map(PathBuf::from)));
+    let security = options.command_config.as_deref().map(command_config::load);
     let compose = ComposeCluster::up(
         file,
         &ClusterOptions {
             variables: &variables(options),
             overrides: &overrides,
+            security: security
+                .transpose()
+                .map_err(UsageError)?
+                .unwrap_or_default(),
             service: options.app_service.as_deref().map(|name| AppService {
                 name,
                 instances: options.app_instances.into(),

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use plimsoll_engine::runner::real::Monitor;
 use plimsoll_engine::system::{Instances, Layout};
 use plimsoll_spec::Capabilities;
-use plimsoll_systems::{Protocol, Proxy, State};
+use plimsoll_systems::{Protocol, State};
 use plimsoll_workloads::clients::BrokerMetadata;
 use plimsoll_workloads::transport::{
     KafkaClient, KnownNodes, RemoteCluster, Security, admin_monitor, broker_name, kafka_monitor,
 };
 use serde_json::{Value, json};
 
+use crate::proxy::Proxy;
 use crate::system::ResolvedSystem;
 
 /// The subdirectory of a run that holds the instances' logs.

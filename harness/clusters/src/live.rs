@@ -9,12 +9,12 @@ use plimsoll_engine::usage::UsageError;
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::inject::{CompositeNemesis, Nemesis};
 use plimsoll_nemesis::lab::{Lab, UNPINNED_NETNS, pinned_netns};
-use plimsoll_systems::Proxy;
 
 use crate::cluster::Execution;
 use crate::effective::Effective;
 use crate::info::ClusterInfo;
 use crate::preflight::preflight;
+use crate::proxy::Proxy;
 
 /// Real nodes, and the nemeses of the current test. Dropping it stops the nodes that it started.
 #[derive(Default)]

@@ -68,8 +68,8 @@ impl ResolvedSystem {
         if let Some(custom) = &custom {
             description.ports = custom.ports();
             // Saturate at 49 days, so that deadlines fit in nanoseconds.
-let limit_ms = u32::try_from(custom.start_limit().as_millis()).unwrap_or(u32::MAX);
-description.start_limit.ms = limit_ms.into();
+            let limit_ms = u32::try_from(custom.start_limit().as_millis()).unwrap_or(u32::MAX);
+            description.start_limit.ms = limit_ms.into();
         } else if options.system == SystemChoice::Custom {
             bail!(usage_error(
                 "this program has no system of its own; choose another --system"

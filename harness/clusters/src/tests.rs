@@ -24,7 +24,7 @@ fn assert_refused(prefix: &str, cases: &[(&str, &str)]) {
 
 #[test]
 fn the_user_overrides_the_scenario_which_overrides_the_system() {
-    let spec = parse("nodes=4 scenario=slow-but-alive system=kafka-zookeeper").unwrap();
+    let spec = parse("nodes=4 scenario=degraded-leader-network system=kafka-zookeeper").unwrap();
     let options = spec.options();
     assert_eq!(
         (
@@ -35,7 +35,7 @@ fn the_user_overrides_the_scenario_which_overrides_the_system() {
         (4, 1, 6000)
     );
     assert!(spec.is_set(Key::Partitions) && !spec.given().contains(Key::Partitions));
-    let spec = parse("scenario=laggard-joins-isr").unwrap();
+    let spec = parse("scenario=isr-expand-missing-records").unwrap();
     assert_eq!(spec.options().session_timeout.ms, 3000);
 }
 
@@ -246,7 +246,7 @@ fn the_defaults_are_acks_all_and_two_in_sync() {
 
 #[test]
 fn user_options_override_the_scenario() {
-    let name = "scenario=followers-cut-leader-lost";
+    let name = "scenario=isr-shrink-kill-leader";
     assert_eq!(parse(name).expect("known").options().min_insync, Some(1));
     let given = parse(&format!("{name} min-insync=2")).expect("known");
     assert_eq!(
@@ -317,9 +317,12 @@ fn errors_suggest_a_fix() {
         ("system=redis:fsync=always workload=log", "key-value store"),
         ("broker-config=a=1", "docs/reference/broker.md"),
         ("system=kafka broker-config=a", "not NAME=VALUE"),
-        ("scenario=laggard-joins-isr simulate", "remove --simulate"),
         (
-            "scenario=laggard-joins-early replication-factor=2",
+            "scenario=isr-expand-missing-records simulate",
+            "remove --simulate",
+        ),
+        (
+            "scenario=isr-expand-stale-watermark replication-factor=2",
             "targets follower-2",
         ),
     ] {

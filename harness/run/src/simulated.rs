@@ -160,7 +160,8 @@ impl<'a> Simulation<'a> {
         if let Some(reason) = result.failure.or(journal.malformed) {
             return Err(HarnessError(reason).into());
         }
-        let verdict = match journal.stream.finish().conclude(Accuracy::VerdictOnly) { Some((findings, _)) => evaluate(findings, &guarantees(self.view())),
+        let verdict = match journal.stream.finish().conclude(Accuracy::VerdictOnly) {
+            Some((findings, _)) => evaluate(findings, &guarantees(self.view())),
             // The streaming checker suspects an anomaly. Repeat the run for the full checker.
             None => self.run_log(canceled)?.1,
         };

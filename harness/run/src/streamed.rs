@@ -28,10 +28,10 @@ fn check(mut journal: impl Read) -> Option<(History, Verdict)> {
     let streamed = reader.finish();
     tracing::debug!(suspicions = ?streamed.suspicions, "streamed the journal");
     streamed.nemesis_ops.as_ref()?;
-let (findings, history) = streamed.conclude(Accuracy::VerdictOnly)?;
-let mut verdict = evaluate(findings, &history.header()?.guarantees);
-verdict.unmeasured = unmeasured_by_stream(&verdict, true);
-Some((history, verdict))
+    let (findings, history) = streamed.conclude(Accuracy::VerdictOnly)?;
+    let mut verdict = evaluate(findings, &history.header()?.guarantees);
+    verdict.unmeasured = unmeasured_by_stream(&verdict, true);
+    Some((history, verdict))
 }
 
 #[cfg(test)]
@@ -57,7 +57,7 @@ mod tests {
             Some(Validity::Valid)
         );
         assert_eq!(
-            streamed_verdict("scenario=followers-cut-leader-lost acks=1 unclean-elections"),
+            streamed_verdict("scenario=isr-shrink-kill-leader acks=1 unclean-elections"),
             None
         );
     }

@@ -93,7 +93,7 @@ pub enum Command {
     #[command(hide = true)]
     ComposeGuard { project: String },
     /// Complete a run's pending heals once standard input closes
-    #[command(hide = true, name = plimsoll_systems::external::GUARD_COMMAND)]
+    #[command(hide = true, name = plimsoll_clusters::GUARD_COMMAND)]
     HealGuard { dir: std::path::PathBuf },
     /// Print completions for a shell
     #[command(after_help = examples::COMPLETIONS)]

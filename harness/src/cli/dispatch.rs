@@ -3,10 +3,9 @@
 use std::path::Path;
 
 use nix::sys::signal::{SigSet, Signal};
-use plimsoll_clusters::resolve;
+use plimsoll_clusters::{resolve, serve_guard, serve_helper};
 use plimsoll_run::{Components, Job};
 use plimsoll_spec::options::{Key, Overrides};
-use plimsoll_systems::{serve_guard, serve_helper};
 
 use super::args::OptionArgs;
 use super::command::{Cli, Command};

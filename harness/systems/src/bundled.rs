@@ -27,3 +27,15 @@ pub(super) fn store_names() -> impl Iterator<Item = &'static str> {
     let names = BUILT_IN.iter().map(|(name, _)| *name);
     names.filter(|name| !matches!(*name, "builtin" | "kafka" | "kafka-zookeeper" | "nats"))
 }
+
+/// The description of an existing cluster. Only the limits apply, because no node is ever started.
+pub(crate) const EXISTING: &str = r#"
+name = "existing cluster"
+[ports]
+client = 9092
+[limits]
+start = "60s"
+settle = "90s"
+[node]
+command = ["false"]
+"#;

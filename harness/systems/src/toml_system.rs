@@ -238,11 +238,7 @@ impl TomlSystem {
 impl System for TomlSystem {
     fn describe(&self) -> String {
         let name = fill(&self.description.name, &self.values, "name");
-        let mut name = name.unwrap_or_else(|_| "unnamed system".to_owned());
-        if !self.description.tested {
-            name.push_str(" (untested description)");
-        }
-        name
+        name.unwrap_or_else(|_| "unnamed system".to_owned())
     }
 
     fn prepare(&self, node: &NodeSpec, _: &Layout) -> anyhow::Result<()> {

@@ -25,6 +25,13 @@ issue expired broker -1 subjectAltName=DNS:localhost "${new_key[@]}"
 issue common-name localhost 36500 basicConstraints=CA:false "${new_key[@]}"
 issue client alice 36500 basicConstraints=CA:false -newkey rsa:2048 -nodes
 
+# Without extensions, OpenSSL 3.0 and 3.1 issue X.509 version 1.
+openssl req "${new_key[@]}" -subj /CN=localhost -keyout "$tmp/v1.key" -out "$tmp/v1.csr"
+version_1() { openssl x509 -req -in "$tmp/v1.csr" -CA self-signed.pem -days "$1"; }
+version_1 36500 | cat "$tmp/v1.key" - >v1.pem
+version_1 -1 | cat "$tmp/v1.key" - >v1-expired.pem
+version_1 36500 | cat <(openssl pkey -in self-signed.pem) - >v1-wrong-key.pem
+
 for scheme in "pbes2 -v2 aes-256-cbc" "pbes1 -v1 PBE-SHA1-3DES"; do
   read -r name option cipher <<<"$scheme"
   openssl pkcs8 -topk8 "$option" "$cipher" -in "$tmp/client.key" -passout "pass:$key" | cat - "$tmp/client.crt" >"client-$name.pem"

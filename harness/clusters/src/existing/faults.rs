@@ -2,15 +2,15 @@
 
 use std::path::PathBuf;
 
+use super::commands::{
+    CommandNemesis, Connection, FaultFile, HealGuard, HealStore, Health, await_end_of_run,
+};
 use anyhow::{Context, anyhow, bail, ensure};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_nemesis::faults::{FaultKind, TargetRole};
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_report::numbers::counted;
-use plimsoll_systems::external::{
-    CommandNemesis, Connection, FaultFile, HealGuard, HealStore, Health, await_end_of_run,
-};
 use plimsoll_workloads::transport::{Bootstrap, RemoteCluster, broker_name};
 
 use plimsoll_spec::options::Options;

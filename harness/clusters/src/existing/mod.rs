@@ -1,6 +1,7 @@
 //! A cluster that the harness did not start. However a run ends, its faults are healed and its topic
 //! is deleted. It changes nothing else.
 
+mod commands;
 mod faults;
 
 use anyhow::{Context, bail};
@@ -19,6 +20,7 @@ use plimsoll_spec::options::{
 use plimsoll_systems::SystemChoice;
 use plimsoll_workloads::transport::RemoteCluster;
 
+pub use self::commands::GUARD_COMMAND;
 use self::faults::Faults;
 pub use self::faults::{guard_heals, heal};
 use crate::cluster::{Cluster, Execution, OpenRequest, Opened};

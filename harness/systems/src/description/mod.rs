@@ -165,8 +165,6 @@ pub struct Description {
     pub jars: Vec<Artifact>,
     /// Required executables, each with the variable that receives its path.
     pub programs: Vec<(String, ProgramSource)>,
-    /// Whether the description's author has run it.
-    pub tested: bool,
     /// The ports that every node listens on.
     pub ports: Ports,
     /// Time limit for startup.
@@ -222,7 +220,7 @@ impl Description {
             SystemChoice::Builtin | SystemChoice::Custom | SystemChoice::Compose(_) => {
                 Description::built_in("builtin")
             }
-            SystemChoice::External => Description::parse("external", crate::external::DESCRIPTION),
+            SystemChoice::External => Description::parse("external", crate::bundled::EXISTING),
             SystemChoice::Kafka(_) => Description::built_in("kafka"),
             SystemChoice::KafkaZookeeper(_) => Description::built_in("kafka-zookeeper"),
             SystemChoice::Nats(version) => {

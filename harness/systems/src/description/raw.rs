@@ -27,9 +27,6 @@ pub struct RawDescription {
     /// Required executables, keyed by the variable that receives the path.
     #[serde(default)]
     pub programs: BTreeMap<Spanned<String>, RawProgram>,
-    /// Whether the description's author has run it.
-    #[serde(default = "yes")]
-    pub tested: bool,
     pub ports: RawPorts,
     #[serde(default)]
     pub limits: RawLimits,

@@ -22,18 +22,11 @@ fn bundled_descriptions_are_valid() {
 }
 
 #[test]
-fn repository_descriptions_are_valid_and_untested_ones_are_marked() {
+fn repository_descriptions_are_valid() {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../systems");
-    let mut untested = Vec::new();
     for entry in std::fs::read_dir(dir).expect("read the directory") {
-        let path = entry.expect("an entry").path();
-        let read = Description::read(&path).expect("valid input");
-        if !read.tested {
-            untested.push(path.file_stem().expect("a name").to_owned());
-        }
+        Description::read(&entry.expect("an entry").path()).expect("valid input");
     }
-    untested.sort();
-    assert_eq!(untested, ["automq", "redpanda"]);
 }
 
 #[test]

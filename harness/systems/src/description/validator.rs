@@ -132,7 +132,6 @@ impl<'a> Validator<'a> {
             needs_kafka,
             jars,
             programs,
-            tested: raw.tested,
             ports: self.ports(&raw.ports, state)?,
             start_limit: self.duration("limits.start", raw.limits.start.as_ref(), 60)?,
             settle_limit: self.duration("limits.settle", raw.limits.settle.as_ref(), 60)?,

@@ -139,7 +139,7 @@ impl Drop for Fixture {
     }
 }
 
-fn real_world(name: &str) -> PathBuf {
+pub fn real_world(name: &str) -> PathBuf {
     fixture_path("real-world").join(name)
 }
 

@@ -3,6 +3,7 @@
 mod app;
 mod audit;
 mod fixture;
+mod security;
 mod storage;
 
 use std::fs;
@@ -157,6 +158,36 @@ fn single_broker_needs_no_options_and_errors_are_explained() {
 }
 
 #[test]
+#[ignore = "requires Docker"]
+fn says_which_health_check_compose_is_waiting_for() {
+    let fixture = Fixture::built_in(UNMODIFIED);
+    fixture.write(
+        "compose.yml",
+        "services:
+  slow:
+    image: $IMAGE
+    entrypoint: [/busybox, sleep, '600']
+    healthcheck: {test: [CMD, /busybox, cat, /ready], interval: 1s, retries: 600}
+  blocked:
+    image: $IMAGE
+    depends_on: {slow: {condition: service_healthy}}",
+    );
+    let log = fixture.path("stderr");
+    let mut command = fixture.test("");
+    let mut run = command
+        .stderr(fs::File::create(&log).unwrap())
+        .spawn()
+        .unwrap();
+    let has = |text| fs::read_to_string(&log).unwrap().contains(text);
+    wait_until("a report with the probe's output", || {
+        has("can't open '/ready'")
+    });
+    fixture.shell(&format!("kill -INT {}", run.id()));
+    run.wait().unwrap();
+    assert!(has("Compose is waiting for service slow to be healthy"));
+}
+
+#[test]
 fn missing_compose_file_is_named_in_the_error() {
     let output = Command::new(PLIMSOLL)
         .args(["test", "--system", "compose:/nowhere/compose.yml"])
@@ -168,11 +199,11 @@ fn missing_compose_file_is_named_in_the_error() {
 }
 
 /// With Kafka's default timers, isolating leaders loses records at acks=1 and none at acks=all.
-fn kafka_fails_over(file: &str, version: &str) {
-    let fixture = Fixture::kafka(file, version);
+fn kafka_fails_over(fixture: &Fixture, extra: &str) {
     for (options, loses) in [("--acks 1", true), ("--acks all --client java", false)] {
-        let verdict =
-            run_valid(&mut fixture.test(&format!("--fault-target leader --seed 1 {options}")));
+        let verdict = run_valid(
+            &mut fixture.test(&format!("--fault-target leader --seed 1 {options} {extra}")),
+        );
         assert!(
             verdict["leader_changes"].as_u64().unwrap() > 0,
             "{verdict:#}"
@@ -188,17 +219,17 @@ fn kafka_fails_over(file: &str, version: &str) {
 #[test]
 #[ignore = "nightly: requires Docker, Java and Maven"]
 fn nightly_kafka_with_combined_nodes_fails_over() {
-    kafka_fails_over("orders-cluster.yml", "4.4.0");
+    kafka_fails_over(&Fixture::kafka("orders-cluster.yml", "4.4.0"), "");
 }
 
 #[test]
 #[ignore = "nightly: requires Docker, Java and Maven"]
 fn nightly_kafka_with_separate_controllers_fails_over() {
-    kafka_fails_over("separate-controllers.yml", "4.4.0");
+    kafka_fails_over(&Fixture::kafka("separate-controllers.yml", "4.4.0"), "");
 }
 
 #[test]
 #[ignore = "nightly: requires Docker, Java and Maven"]
 fn nightly_kafka_with_zookeeper_fails_over() {
-    kafka_fails_over("zookeeper-cluster.yml", "3.9.1");
+    kafka_fails_over(&Fixture::kafka("zookeeper-cluster.yml", "3.9.1"), "");
 }

@@ -3,4 +3,4 @@
 mod cluster;
 mod connect;
 mod copy;
-mod secrets;
+pub mod secrets;

@@ -124,7 +124,7 @@ impl GeneratedWorkload {
     }
 
     /// Adds operations that run in order, each on one node, after recovery and on new connections.
-    /// Each is retried until it succeeds. If `--settle-limit` passes first, the run cannot be valid.
+    /// Each is retried until it succeeds. If `settle-limit` passes first, the run cannot be valid.
     ///
     /// By default, the last generated read of each function, key and chosen node is repeated, so
     /// that data lost in the last fault is noticed.

@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout_at};
 use super::error::{TransportError, harness_error, is_local_exhaustion};
 use super::known_nodes::{BrokerIdMap, KnownNodes, translate_ids};
 use super::security::{Endpoint, Security};
-use super::socket::{connect, is_invalid_length, read_frame};
+use super::socket::{CONNECT_MAX, connect, is_invalid_length, read_frame};
 use super::stream::Stream;
 use super::version_fallback::VersionFallback;
 use crate::clients::groups::GroupResponse;
@@ -258,9 +258,9 @@ impl Connection {
         let addr = addr.ok_or_else(|| ClientError::Failed("no such node".to_owned()))?;
         let host = self.shared.nodes.host(self.node);
         let endpoint = Endpoint {
-            host: host.unwrap_or_else(|| addr.ip().to_string()),
-            addr,
-            socket: &|| self.socket(addr),
+            host: &host.unwrap_or_else(|| addr.ip().to_string()),
+            port: addr.port(),
+            connect: &|| connect(self.socket(addr), addr, Instant::now() + CONNECT_MAX),
         };
         if let Some(established) = self.shared.security.establish(&endpoint).await {
             let established = established?;

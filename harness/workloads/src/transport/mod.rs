@@ -33,4 +33,5 @@ pub use producers::LibraryPlan;
 pub use registers::RegisterConnection;
 pub use remote::{RemoteCluster, broker_name};
 pub use security::{AclResource, Security};
+pub use stream::Io;
 pub use version_fallback::VersionFallback;

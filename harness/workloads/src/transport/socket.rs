@@ -14,7 +14,7 @@ use super::error::{TransportError, harness_error, is_local_exhaustion};
 /// Size limit for a Kafka response.
 const FRAME_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// The connect timeout. It is short so that a dropped SYN does not use the whole request timeout.
-const CONNECT_MAX: Duration = Duration::from_millis(1000);
+pub const CONNECT_MAX: Duration = Duration::from_millis(1000);
 
 /// Connects a newly opened socket. Failure to open it is a harness failure.
 pub async fn connect(

@@ -1,4 +1,4 @@
-//! A TCP connection with or without TLS.
+//! A connection with or without TLS.
 
 use std::io;
 use std::pin::Pin;
@@ -13,13 +13,14 @@ use tokio_rustls::client::TlsStream;
 use super::error::{TransportError, harness_error, is_local_exhaustion};
 use super::socket;
 
-pub enum Stream {
-    Plain(TcpStream),
-    Tls(Box<TlsStream<TcpStream>>),
+pub enum Stream<S = TcpStream> {
+    Plain(S),
+    Tls(Box<TlsStream<S>>),
 }
 
-trait Io: AsyncRead + AsyncWrite + Unpin {}
-impl<T: AsyncRead + AsyncWrite + Unpin> Io for T {}
+/// A socket, or a tunnel to one.
+pub trait Io: AsyncRead + AsyncWrite + Unpin + Send {}
+impl<T: AsyncRead + AsyncWrite + Unpin + Send> Io for T {}
 
 impl Stream {
     /// Returns whether an idle connection is still open and has no unsolicited bytes.
@@ -56,7 +57,9 @@ impl Stream {
         };
         Err(ClientError::Indeterminate(reason).into())
     }
+}
 
+impl<S: Io> Stream<S> {
     fn io(self: Pin<&mut Self>) -> Pin<&mut dyn Io> {
         match self.get_mut() {
             Stream::Plain(stream) => Pin::new(stream),
@@ -65,7 +68,7 @@ impl Stream {
     }
 }
 
-impl AsyncRead for Stream {
+impl<S: Io> AsyncRead for Stream<S> {
     fn poll_read(
         self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -75,7 +78,7 @@ impl AsyncRead for Stream {
     }
 }
 
-impl AsyncWrite for Stream {
+impl<S: Io> AsyncWrite for Stream<S> {
     fn poll_write(
         self: Pin<&mut Self>,
         context: &mut Context<'_>,

@@ -4,7 +4,6 @@
 
 pub mod names;
 
-
 use std::collections::BTreeMap;
 use std::fmt;
 

@@ -1,15 +1,19 @@
 //! Verifies a server's certificate as Kafka's Java client does.
 //!
-//! Java accepts two things that rustls does not: a self-signed CA certificate that is itself in the
-//! trust store, and a host name in the common name of a certificate without DNS names.
+//! Java accepts three things that rustls does not: a self-signed CA certificate that is itself in
+//! the trust store, a host name in the common name of a certificate without DNS names, and X.509
+//! version 1, which Apache Kafka's own examples use.
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::crypto::{
+    WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
+    verify_tls13_signature_with_raw_key,
+};
+use rustls::pki_types::{CertificateDer, ServerName, SignatureVerificationAlgorithm, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
-use x509_parser::prelude::{ASN1Time, FromDer, GeneralName, X509Certificate};
+use x509_parser::prelude::{ASN1Time, FromDer, GeneralName, X509Certificate, X509Version};
 
 use super::stores::Certificates;
 
@@ -22,6 +26,34 @@ pub struct Verifier {
     pub algorithms: WebPkiSupportedAlgorithms,
 }
 
+impl Verifier {
+    /// Such a certificate has no extensions. A CA in the trust store must have issued it directly.
+    fn verify_version_1(
+        &self,
+        certificate: &X509Certificate<'_>,
+        now: UnixTime,
+    ) -> Result<(), CertificateError> {
+        let (signed, signature) = (
+            certificate.tbs_certificate.as_ref(),
+            &certificate.signature_value.data,
+        );
+        let is_issuer = |ca: X509Certificate<'_>| {
+            ca.subject() == certificate.issuer()
+                && matches!(ca.name_constraints(), Ok(None))
+                && has_signed(&ca, self.algorithms.all, signed, signature)
+        };
+        let validity = certificate.validity();
+        match time(now) {
+            _ if !self.pinned.iter().filter_map(parse).any(is_issuer) => {
+                Err(CertificateError::UnknownIssuer)
+            }
+            Some(now) if validity.is_valid_at(now) => Ok(()),
+            Some(now) if now < validity.not_before => Err(CertificateError::NotValidYet),
+            _ => Err(CertificateError::Expired),
+        }
+    }
+}
+
 impl ServerCertVerifier for Verifier {
     fn verify_server_cert(
         &self,
@@ -31,6 +63,18 @@ impl ServerCertVerifier for Verifier {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
+        if let Some(parsed) = parse_version_1(certificate) {
+            self.verify_version_1(&parsed, now)?;
+            if self.checks_host && !is_named_by_common_name(certificate, host) {
+                let (expected, presented) = (host.to_owned(), vec![parsed.subject().to_string()]);
+                return Err(CertificateError::NotValidForNameContext {
+                    expected,
+                    presented,
+                }
+                .into());
+            }
+            return Ok(ServerCertVerified::assertion());
+        }
         let parsed = ParsedCertificate::try_from(certificate)?;
         if !(self.pinned.contains(certificate) && is_valid_at(certificate, now)) {
             let (roots, algorithms) = (&self.roots, self.algorithms.all);
@@ -54,7 +98,18 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, certificate, signature, &self.algorithms)
+        let Some(parsed) = parse_version_1(certificate) else {
+            return verify_tls12_signature(message, certificate, signature, &self.algorithms);
+        };
+        let mut schemes = self
+            .algorithms
+            .mapping
+            .iter()
+            .filter(|it| it.0 == signature.scheme);
+        match schemes.any(|it| has_signed(&parsed, it.1, message, signature.signature())) {
+            true => Ok(HandshakeSignatureValid::assertion()),
+            false => Err(CertificateError::BadSignature.into()),
+        }
     }
 
     fn verify_tls13_signature(
@@ -63,7 +118,11 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, certificate, signature, &self.algorithms)
+        let Some(parsed) = parse_version_1(certificate) else {
+            return verify_tls13_signature(message, certificate, signature, &self.algorithms);
+        };
+        let key = parsed.public_key().raw.into();
+        verify_tls13_signature_with_raw_key(message, &key, signature, &self.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -73,6 +132,23 @@ impl ServerCertVerifier for Verifier {
 
 fn parse<'a>(der: &'a CertificateDer<'_>) -> Option<X509Certificate<'a>> {
     Some(X509Certificate::from_der(der).ok()?.1)
+}
+
+fn parse_version_1<'a>(der: &'a CertificateDer<'_>) -> Option<X509Certificate<'a>> {
+    parse(der).filter(|certificate| certificate.version() == X509Version::V1)
+}
+
+/// An algorithm for another type of key cannot parse the signer's key, and so fails.
+fn has_signed(
+    signer: &X509Certificate<'_>,
+    algorithms: &[&dyn SignatureVerificationAlgorithm],
+    message: &[u8],
+    signature: &[u8],
+) -> bool {
+    let key = &signer.public_key().subject_public_key.data;
+    algorithms
+        .iter()
+        .any(|it| it.verify_signature(key, message, signature).is_ok())
 }
 
 fn time(time: UnixTime) -> Option<ASN1Time> {
@@ -149,11 +225,6 @@ pub fn explain(error: &CertificateError, has_trust_store: bool) -> String {
             presented_names(presented),
             expected.to_str()
         ),
-        _ if library_error.contains("UnsupportedCertVersion") => {
-            "its certificate is X.509 version 1, which is not supported; \
-             issue it again with a subjectAltName extension"
-                .to_owned()
-        }
         other => format!("its certificate is invalid: {other}"),
     }
 }

@@ -4,12 +4,10 @@
 //! rejects logins, so after the first success those failures only fail the operation at hand.
 
 use std::io;
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use plimsoll_engine::ClientError;
 use tokio::io::AsyncWriteExt;
-use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::{Instant, timeout_at};
 
 use super::sasl::{Credentials, OAUTHBEARER, Sasl};
@@ -17,8 +15,8 @@ use super::{Configured, Security, protocol_name, tls};
 use crate::clients::kafka::{Malformed, NodeApiVersions, api_versions, sasl as wire};
 use crate::transport::connection::CLIENT;
 use crate::transport::error::TransportError;
-use crate::transport::socket::{connect, is_tls_record, read_frame};
-use crate::transport::stream::Stream;
+use crate::transport::socket::{is_tls_record, read_frame};
+use crate::transport::stream::{Io, Stream};
 
 /// The time for up to seven round trips. It is not part of a request's timeout, which can be shorter.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(4);
@@ -30,16 +28,17 @@ const ILLEGAL_SASL_STATE: i16 = 34;
 const CORRELATION: i32 = 0;
 
 /// A broker's listener.
-pub struct Endpoint<'a> {
+pub struct Endpoint<'a, F> {
     /// The name that its certificate must have.
-    pub host: String,
-    pub addr: SocketAddr,
-    pub socket: &'a (dyn Fn() -> io::Result<TcpSocket> + Sync),
+    pub host: &'a str,
+    pub port: u16,
+    /// Opens a socket to it.
+    pub connect: &'a (dyn Fn() -> F + Sync),
 }
 
 /// A connection that is ready for requests.
-pub struct Established {
-    pub stream: Stream,
+pub struct Established<S> {
+    pub stream: Stream<S>,
     pub versions: NodeApiVersions,
     /// When to reconnect, because the broker closes a connection whose session has expired.
     pub renew_at: Option<Instant>,
@@ -54,20 +53,44 @@ enum Failure {
 }
 
 /// The state of one attempt.
-struct Handshake<'a> {
+struct Handshake<'a, F> {
     security: &'a Configured,
-    endpoint: &'a Endpoint<'a>,
+    endpoint: &'a Endpoint<'a, F>,
     deadline: Instant,
 }
 
 impl Security {
-    /// Connects, negotiates API versions and logs in. Returns `None` for the default `Security`.
-    pub(in crate::transport) async fn establish(
+    /// Returns a connection that is encrypted and logged in, for a proxy whose clients use
+    /// plaintext. `connect` opens a socket to the listener, whose certificate must name `host`.
+    ///
+    /// # Errors
+    /// [`TransportError::Rejected`] if the settings are wrong. Any other error may be temporary.
+    pub async fn open<S: Io, F: Future<Output = io::Result<S>>>(
         &self,
-        endpoint: &Endpoint<'_>,
-    ) -> Option<Result<Established, TransportError>> {
+        host: &str,
+        port: u16,
+        connect: impl Fn() -> F + Sync,
+    ) -> Result<Stream<S>, TransportError> {
+        let failed = |error: io::Error| ClientError::Failed(error.to_string()).into();
+        let connect = &|| async { connect().await.map_err(failed) };
+        let endpoint = Endpoint {
+            host,
+            port,
+            connect,
+        };
+        match self.establish(&endpoint).await {
+            Some(established) => Ok(established?.stream),
+            None => Ok(Stream::Plain(connect().await?)),
+        }
+    }
+
+    /// Connects, negotiates API versions and logs in. Returns `None` for the default `Security`.
+    pub(in crate::transport) async fn establish<S: Io>(
+        &self,
+        endpoint: &Endpoint<'_, impl Future<Output = Result<S, TransportError>>>,
+    ) -> Option<Result<Established<S>, TransportError>> {
         let security = self.0.as_deref()?;
-        let name = format!("{}:{}", endpoint.host, endpoint.addr.port());
+        let name = format!("{}:{}", endpoint.host, endpoint.port);
         let result = Handshake::run(security, endpoint).await;
         let mut reached = security.reached();
         let (is_permanent, reason) = match result {
@@ -87,8 +110,11 @@ impl Security {
     }
 }
 
-impl Handshake<'_> {
-    async fn run(security: &Configured, endpoint: &Endpoint<'_>) -> Result<Established, Failure> {
+impl<S: Io, F: Future<Output = Result<S, TransportError>>> Handshake<'_, F> {
+    async fn run(
+        security: &Configured,
+        endpoint: &Endpoint<'_, F>,
+    ) -> Result<Established<S>, Failure> {
         let login = match &security.sasl {
             Some(sasl) => Some((sasl, sasl.credentials().await.map_err(Failure::Refused)?)),
             None => None,
@@ -117,19 +143,20 @@ impl Handshake<'_> {
         })
     }
 
-    async fn open(&self) -> Result<(Stream, NodeApiVersions), Failure> {
-        let socket = connect((self.endpoint.socket)(), self.endpoint.addr, self.deadline).await;
+    async fn open(&self) -> Result<(Stream<S>, NodeApiVersions), Failure> {
+        let socket = timeout_at(self.deadline, (self.endpoint.connect)()).await;
+        let socket = socket.map_err(|_| timed_out())?;
         let mut stream = self.encrypt(socket.map_err(Failure::Transport)?).await?;
         let request = api_versions::encode(CORRELATION, CLIENT);
         let frame = self.exchange(&mut stream, request).await?;
         Ok((stream, api_versions::decode(CORRELATION, &frame)?))
     }
 
-    async fn encrypt(&self, socket: TcpStream) -> Result<Stream, Failure> {
+    async fn encrypt(&self, socket: S) -> Result<Stream<S>, Failure> {
         let Some(tls) = &self.security.tls else {
             return Ok(Stream::Plain(socket));
         };
-        let connected = timeout_at(self.deadline, tls.connect(&self.endpoint.host, socket)).await;
+        let connected = timeout_at(self.deadline, tls.connect(self.endpoint.host, socket)).await;
         connected
             .map_err(|_| timed_out())?
             .map_err(|error| match tls::cause(&error) {
@@ -144,7 +171,7 @@ impl Handshake<'_> {
 
     async fn exchange(
         &self,
-        stream: &mut Stream,
+        stream: &mut Stream<S>,
         request: Result<bytes::Bytes, String>,
     ) -> Result<Vec<u8>, Failure> {
         let request = request.map_err(Failure::Refused)?;
@@ -201,7 +228,7 @@ impl Handshake<'_> {
     }
 
     /// Returns the error code and the mechanisms that the listener has enabled.
-    async fn propose(&self, stream: &mut Stream, name: &str) -> Result<(i16, String), Failure> {
+    async fn propose(&self, stream: &mut Stream<S>, name: &str) -> Result<(i16, String), Failure> {
         let request = wire::encode_handshake(CORRELATION, CLIENT, name);
         let frame = self.exchange(stream, request).await?;
         let (code, mut enabled) = wire::decode_handshake(CORRELATION, &frame)?;
@@ -209,7 +236,7 @@ impl Handshake<'_> {
         Ok((code, enabled.join(", ")))
     }
 
-    async fn select_mechanism(&self, stream: &mut Stream, name: &str) -> Result<(), Failure> {
+    async fn select_mechanism(&self, stream: &mut Stream<S>, name: &str) -> Result<(), Failure> {
         Err(Failure::Refused(match self.propose(stream, name).await? {
             (0, _) => return Ok(()),
             (UNSUPPORTED_SASL_MECHANISM, enabled) => {
@@ -228,7 +255,7 @@ impl Handshake<'_> {
     /// Returns the lifetime of the session, if it is limited.
     async fn log_in(
         &self,
-        stream: &mut Stream,
+        stream: &mut Stream<S>,
         versions: &NodeApiVersions,
         sasl: &Sasl,
         credentials: Credentials,

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::time::Duration;
 
 use rustls::server::WebPkiClientVerifier;
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
@@ -59,9 +60,12 @@ impl Broker {
             .with_safe_default_protocol_versions()
             .unwrap()
             .with_client_cert_verifier(clients);
-        let config = builder.with_single_cert(identity.chain, identity.key);
+        // `with_single_cert` would refuse the defective certificates.
+        let key = tls::provider().key_provider.load_private_key(identity.key);
+        let certified = CertifiedKey::new(identity.chain, key.unwrap());
+        let config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)));
         Broker {
-            tls: Some(Arc::new(config.unwrap()).into()),
+            tls: Some(Arc::new(config).into()),
             ..Broker::default()
         }
     }
@@ -271,6 +275,27 @@ async fn verifies_the_certificate_of_the_broker() {
 }
 
 #[tokio::test]
+async fn verifies_version_1_certificates() {
+    for protocol in ["TLSv1.2", "TLSv1.3"] {
+        for (certificate, host, ca, expected) in [
+            ("v1", "localhost", "self-signed", "ok"),
+            ("v1", "elsewhere", "self-signed", "hostname mismatch"),
+            ("v1", "localhost", "ca", "not trusted"),
+            // This has the issuer's name, but another key.
+            ("v1", "localhost", "common-name", "not trusted"),
+            ("v1-expired", "localhost", "self-signed", "expired"),
+            ("v1-wrong-key", "localhost", "self-signed", "not trusted"),
+        ] {
+            let broker = Broker::with_certificate(certificate, false);
+            let settings = format!(
+                "{TLS}|ssl.truststore.location=@/{ca}.pem|ssl.enabled.protocols={protocol}"
+            );
+            assert_says(&outcome(broker, host, &settings).await, expected);
+        }
+    }
+}
+
+#[tokio::test]
 async fn explains_protocol_mismatches_and_rejected_logins() {
     let mutual = || Broker::with_certificate("broker", true);
     let sasl = || Broker::with_sasl(0);
@@ -295,6 +320,29 @@ async fn explains_protocol_mismatches_and_rejected_logins() {
     ] {
         assert_says(&outcome(broker, "localhost", settings).await, expected);
     }
+}
+
+#[tokio::test]
+async fn opens_a_connection_through_a_tunnel() {
+    let broker = Arc::new(Broker {
+        has_sasl: true,
+        ..Broker::with_certificate("broker", true)
+    });
+    let tunnel = || async {
+        let ((near, far), broker) = (tokio::io::duplex(1 << 16), Arc::clone(&broker));
+        tokio::spawn(async move {
+            broker
+                .serve(broker.tls.as_ref().unwrap().accept(far).await?)
+                .await
+        });
+        Ok(near)
+    };
+    let stores = "ssl.keystore.location=@/client.pem|security.protocol=SASL_SSL";
+    let security = load(&format!("{TLS}|{LOGIN}|{stores}")).unwrap();
+    let mismatch = security.open("elsewhere", 1, tunnel).await;
+    assert!(matches!(mismatch, Err(TransportError::Rejected(_))));
+    assert!(security.open("localhost", 1, tunnel).await.is_ok());
+    assert_eq!(broker.logins.load(SeqCst), 1);
 }
 
 #[tokio::test]

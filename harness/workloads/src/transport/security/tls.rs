@@ -7,13 +7,12 @@ use rustls::crypto::CryptoProvider;
 use rustls::pki_types::ServerName;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, RootCertStore, SupportedProtocolVersion};
-use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use super::Properties;
 use super::certificate::{self, Verifier};
 use super::stores::{self, Certificates, Identity};
-use crate::transport::stream::Stream;
+use crate::transport::stream::{Io, Stream};
 
 pub struct Tls {
     connector: TlsConnector,
@@ -52,7 +51,7 @@ impl Tls {
         })
     }
 
-    pub async fn connect(&self, host: &str, socket: TcpStream) -> io::Result<Stream> {
+    pub async fn connect<S: Io>(&self, host: &str, socket: S) -> io::Result<Stream<S>> {
         let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned())
             .map_err(|_| io::Error::other(format!("{host} is not a valid TLS server name")))?;
         let stream = self.connector.connect(name, socket).await?;

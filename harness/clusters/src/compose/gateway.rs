@@ -3,16 +3,20 @@
 //! Clients then work whatever the brokers advertise, whether or not ports are published, and when a
 //! restarted container has a new address. Each client connection maps to one broker connection, and
 //! nothing is retried or reordered.
+//!
+//! Clients use plaintext. The gateway completes TLS and SASL with the broker before it reads from
+//! the client, so a failed handshake never follows a forwarded request.
 
 use std::io;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::io::{AsyncRead, AsyncWrite};
+use plimsoll_workloads::transport::Io;
 use tokio::net::{TcpListener, TcpStream};
 
 use super::container::Container;
+use super::discovery::Route;
 use super::helper::Helper;
 use crate::proxy;
 use crate::proxy::rewrite::Endpoints;
@@ -26,13 +30,14 @@ pub struct Upstream {
     helper: Helper,
     /// The Docker network whose address the socket is bound to; `None` for a loopback address.
     network: Option<String>,
-    socket: SocketAddrV4,
+    route: Route,
     /// Whether the socket is reachable without the slower tunnel through the helper.
     direct: bool,
 }
 
 impl Upstream {
-    pub async fn new(container: Container, helper: Helper, socket: SocketAddrV4) -> Upstream {
+    pub async fn new(container: Container, helper: Helper, route: Route) -> Upstream {
+        let socket = route.socket;
         let mut addresses = container
             .attachment()
             .unwrap_or_default()
@@ -48,7 +53,7 @@ impl Upstream {
             container,
             helper,
             network,
-            socket,
+            route,
             direct,
         }
     }
@@ -73,32 +78,28 @@ impl Upstream {
             .network
             .as_ref()
             .and_then(|name| attachment.addresses.get(name));
-        let addr = SocketAddrV4::new(*current.unwrap_or(self.socket.ip()), self.socket.port());
-        match self.direct {
-            true => {
-                relay(
-                    client,
-                    connect(addr.into(), CONNECT_TIMEOUT).await?,
-                    endpoints,
-                )
-                .await
-            }
-            false => {
-                relay(
-                    client,
-                    self.helper.connect(attachment.pid, addr).await?,
-                    endpoints,
-                )
-                .await
-            }
-        }
+        let Route {
+            socket,
+            host,
+            security,
+        } = &self.route;
+        let addr = SocketAddrV4::new(*current.unwrap_or(socket.ip()), socket.port());
+        let connect = || async {
+            Ok::<Box<dyn Io>, _>(match self.direct {
+                true => Box::new(connect(addr.into(), CONNECT_TIMEOUT).await?),
+                false => Box::new(self.helper.connect(attachment.pid, addr).await?),
+            })
+        };
+        let broker = security.open(host, socket.port(), connect).await;
+        let broker = broker.inspect_err(|error| tracing::debug!("gateway to {addr}: {error}"));
+        relay(client, broker.map_err(io::Error::other)?, endpoints).await
     }
 }
 
 /// Ends when either side closes. Waiting for both would pile up sockets to a paused broker.
 async fn relay(
     mut client: TcpStream,
-    broker: impl AsyncRead + AsyncWrite,
+    broker: impl Io,
     endpoints: Option<&Endpoints>,
 ) -> io::Result<()> {
     if let Some(endpoints) = endpoints {

@@ -23,6 +23,10 @@ pub struct ContainerInfo {
     pub started_at: String,
     pub exit_code: i64,
     pub restart_count: i64,
+    /// `starting`, `healthy` or `unhealthy`, if the container has a health check.
+    pub health: Option<String>,
+    /// The exit code and output of the last health check.
+    pub last_probe: Option<(i64, String)>,
     pub stop_signal: Option<String>,
     /// The entry point and the command, split at white space.
     pub command: Vec<String>,
@@ -31,6 +35,8 @@ pub struct ContainerInfo {
     /// IPv4 addresses by network name.
     pub addresses: BTreeMap<String, Ipv4Addr>,
     pub has_ipv6: bool,
+    /// The container's own host name, with its domain if it has one.
+    pub host_name: String,
     /// The names under which other containers resolve this one.
     pub host_names: Vec<String>,
     /// The ports published on the host.
@@ -139,7 +145,7 @@ fn container(json: &Value) -> Option<ContainerInfo> {
     let host_names = aliases
         .chain([&config["Hostname"]])
         .filter_map(text)
-        .chain(qualified);
+        .chain(qualified.clone());
     let bindings = entries(&json["NetworkSettings"]["Ports"]).flat_map(|(_, bound)| items(bound));
     let command = items(&config["Entrypoint"])
         .chain(items(&config["Cmd"]))
@@ -156,6 +162,10 @@ fn container(json: &Value) -> Option<ContainerInfo> {
         started_at: text(&state["StartedAt"]).unwrap_or_default(),
         exit_code: state["ExitCode"].as_i64().unwrap_or_default(),
         restart_count: json["RestartCount"].as_i64().unwrap_or_default(),
+        health: text(&state["Health"]["Status"]),
+        last_probe: items(&state["Health"]["Log"])
+            .last()
+            .and_then(|it| Some((it["ExitCode"].as_i64()?, it["Output"].as_str()?.to_owned()))),
         stop_signal: text(&config["StopSignal"]),
         command: command
             .flat_map(str::split_whitespace)
@@ -173,6 +183,7 @@ fn container(json: &Value) -> Option<ContainerInfo> {
             })
             .collect(),
         has_ipv6: networks().any(|(_, network)| text(&network["GlobalIPv6Address"]).is_some()),
+        host_name: qualified.or(text(&config["Hostname"])).unwrap_or_default(),
         host_names: host_names.chain([name.clone()]).collect(),
         host_ports: bindings
             .filter_map(|binding| text(&binding["HostPort"])?.parse().ok())

@@ -19,7 +19,6 @@ mod storage;
 
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
-use std::net::SocketAddrV4;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -31,12 +30,13 @@ use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_nemesis::faults::instance_name;
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::lab::Attachment;
+use plimsoll_workloads::transport::Security;
 use serde_json::json;
 use tokio::runtime::Runtime;
 
 pub use self::container::Container;
 use self::container::Supervision;
-use self::discovery::{Member, Topology};
+use self::discovery::{Member, Route, Topology};
 use self::gateway::Upstream;
 use self::guard::Guard;
 pub use self::guard::serve as serve_guard;
@@ -48,10 +48,10 @@ pub use self::interrupt::Interrupt;
 pub use self::project::AppService;
 use self::project::DisposableProject;
 use self::storage::NodeDirs;
-use super::State;
-use super::description::Description;
 use crate::proxy::rewrite::Endpoints;
 use crate::proxy::socket;
+use plimsoll_systems::Description;
+use plimsoll_systems::State;
 
 /// Everything that a run creates in Docker is named or labeled with this and the run's id.
 const PROJECT_PREFIX: &str = "plimsoll-";
@@ -82,10 +82,12 @@ pub struct ClusterOptions<'a> {
     pub storage_fault: Option<&'a str>,
     /// Puts the nodes' data on the fault-injecting file system.
     pub disks: Option<DiskConfig>,
+    /// Selects the brokers' listener by its protocol, and has the credentials for it.
+    pub security: Security,
 }
 
 /// A running cluster of containers. Dropping it removes or restores them, and waits for that.
-pub struct Cluster {
+pub struct ComposeCluster {
     /// A random id, which differs even between runs with the same seed.
     pub run_id: String,
     /// Whether the user started the cluster.
@@ -103,13 +105,13 @@ pub struct Cluster {
     runtime: Runtime,
 }
 
-impl Cluster {
+impl ComposeCluster {
     /// Uses the cluster that is running from `file`, or starts one.
     ///
     /// # Errors
     /// If Docker or Compose fails, the file cannot be run safely, or no cluster forms.
     /// [`plimsoll_engine::exit::Interrupted`] after Ctrl-C. Cleanup has finished in every case.
-    pub fn up(file: &Path, options: &ClusterOptions<'_>) -> anyhow::Result<Cluster> {
+    pub fn up(file: &Path, options: &ClusterOptions<'_>) -> anyhow::Result<ComposeCluster> {
         ensure!(
             file.is_file(),
             "--system compose:{}: there is no such file",
@@ -151,14 +153,15 @@ impl Cluster {
             Some(service) => take_instances(service, &mut names, &helper)?,
             None => Vec::new(),
         };
-        let mut topology = discovery::discover(&names, &helper, &interrupt)?;
+        let discover = || discovery::discover(&names, &options.security, &helper, &interrupt);
+        let mut topology = discover()?;
         options.check_topology(&topology)?;
         let mut dirs = storage::node_dirs(&topology);
         if let Some((project, config)) = project.as_mut().zip(options.disks.as_ref()) {
             say!("moving the nodes' data to a fault-injecting file system");
             storage::attach(project, &topology, &mut dirs, config, &interrupt)?;
             // Compose gives the new containers the names of the old ones.
-            topology = discovery::discover(&names, &helper, &interrupt)?;
+            topology = discover()?;
             storage::verify(&topology, &dirs, &helper)?;
         }
         let was_running = running.is_some();
@@ -169,7 +172,7 @@ impl Cluster {
             }
         }
         let containers = supervise(&topology, &helper, &guard, project, dirs);
-        Ok(Cluster {
+        Ok(ComposeCluster {
             run_id,
             was_running,
             topology,
@@ -256,9 +259,9 @@ impl Cluster {
         let mut description = Description::parse("containers", DESCRIPTION)?;
         description.ports.client = self
             .runtime
-            .block_on(self.forward(Member::kafka_socket, rewrite_addresses))?;
+            .block_on(self.forward(Member::kafka_route, rewrite_addresses))?;
         description.state = State::Protocol;
-        let admin = |member: &Member| member.socket(member.server.admin_port?);
+        let admin = |member: &Member| member.route(member.server.admin_port?, &Security::default());
         if self
             .topology
             .members()
@@ -270,10 +273,10 @@ impl Cluster {
         Ok(description)
     }
 
-    /// Forwards one gateway port, which is returned, to the chosen socket of each node.
+    /// Forwards one gateway port, which is returned, to the chosen listener of each node.
     async fn forward(
         &self,
-        socket: impl Fn(&Member) -> Option<SocketAddrV4>,
+        route: impl Fn(&Member) -> Option<Route>,
         rewrite_addresses: bool,
     ) -> anyhow::Result<u16> {
         let layout = self.layout();
@@ -284,8 +287,8 @@ impl Cluster {
         for ((member, container), listener) in
             self.topology.members().zip(&self.containers).zip(listeners)
         {
-            if let Some(socket) = socket(member) {
-                let upstream = Upstream::new(container.clone(), self.helper.clone(), socket).await;
+            if let Some(route) = route(member) {
+                let upstream = Upstream::new(container.clone(), self.helper.clone(), route).await;
                 tokio::spawn(upstream.serve(listener, endpoints.clone()));
             }
         }
@@ -345,7 +348,7 @@ impl Cluster {
     }
 }
 
-impl Drop for Cluster {
+impl Drop for ComposeCluster {
     fn drop(&mut self) {
         // The guard prints its own errors.
         let _ = self.guard.finish();

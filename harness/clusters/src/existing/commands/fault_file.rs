@@ -9,7 +9,7 @@ use plimsoll_engine::duration::parse_duration;
 use plimsoll_nemesis::faults::{Effect, FaultKind, FaultSpec};
 use serde::{Deserialize, Serialize};
 
-use crate::Template;
+use plimsoll_systems::Template;
 
 /// Cuts a broker off from the others. A `partition` would promise control over single links.
 pub(super) const ISOLATE: FaultKind =

@@ -9,10 +9,12 @@ mod topology;
 
 use std::time::{Duration, Instant};
 
-use anyhow::{bail, ensure};
+use anyhow::{anyhow, bail, ensure};
+use plimsoll_engine::usage::usage_error;
+use plimsoll_workloads::transport::Security;
 
 use self::server::Server;
-pub use self::topology::{Member, Topology};
+pub use self::topology::{Member, Route, Topology};
 use super::docker::log_tail;
 use super::helper::{Helper, Request, Snapshot};
 use super::inspect::{ContainerInfo, inspect};
@@ -22,6 +24,8 @@ const KAFKA_PORT: u16 = 9092;
 const TIMEOUT: Duration = Duration::from_secs(300);
 /// How long to wait when nothing suggests that a broker is starting.
 const NO_BROKER_TIMEOUT: Duration = Duration::from_secs(30);
+/// An init container may create the SASL user shortly after the brokers start.
+const REJECTION_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(150);
 const INSPECT_INTERVAL: Duration = Duration::from_secs(2);
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(20);
@@ -32,15 +36,17 @@ const NO_BROKER: &str = "no container runs a Kafka broker; for a broker that is 
 /// Waits for the cluster in the named containers.
 pub fn discover(
     names: &[String],
+    security: &Security,
     helper: &Helper,
     interrupt: &Interrupt,
 ) -> anyhow::Result<Topology> {
     let started = Instant::now();
     let (mut inspected_at, mut reported_at) = (started, started);
+    let mut rejected_at = None;
     let mut containers = inspect(names)?;
     loop {
         interrupt.check()?;
-        let inventory = Inventory::new(with_snapshots(&containers, helper)?)?;
+        let inventory = Inventory::new(with_snapshots(&containers, helper)?, security)?;
         inventory.check_containers()?;
         let has_work = !inventory.members.is_empty() || !inventory.starting.is_empty();
         let timeout = if has_work { TIMEOUT } else { NO_BROKER_TIMEOUT };
@@ -48,18 +54,23 @@ pub fn discover(
             Ok(topology) => return Ok(topology),
             Err(reason) => reason,
         };
+        if probe::is_rejection(&reason)
+            && rejected_at.get_or_insert_with(Instant::now).elapsed() > REJECTION_TIMEOUT
+        {
+            return Err(reason);
+        }
         if started.elapsed() > timeout || containers.iter().all(|it| it.status == "exited") {
             let failed = containers.iter().find(|it| it.exit_code != 0);
             let failed = failed
                 .map(|it| format!("; {}", not_running(it)))
                 .unwrap_or_default();
             bail!(
-                "the cluster is not ready after {} s: {reason}{failed}",
+                "the cluster is not ready after {} s: {reason:#}{failed}",
                 started.elapsed().as_secs()
             );
         }
         if reported_at.elapsed() > PROGRESS_INTERVAL {
-            say!("waiting for the cluster: {reason}");
+            say!("waiting for the cluster: {reason:#}");
             reported_at = Instant::now();
         }
         std::thread::sleep(POLL_INTERVAL);
@@ -104,13 +115,17 @@ struct Inventory {
 }
 
 impl Inventory {
-    fn new(mut containers: Vec<(ContainerInfo, Snapshot)>) -> anyhow::Result<Inventory> {
+    fn new(
+        mut containers: Vec<(ContainerInfo, Snapshot)>,
+        security: &Security,
+    ) -> anyhow::Result<Inventory> {
         containers.retain(|(it, _)| it.label("ignore") != Some("true"));
         let member = |container: &ContainerInfo, snapshot: &Snapshot, server| Member {
             container: container.clone(),
             server,
             listening: snapshot.listening.clone(),
             listener: None,
+            security: security.clone(),
         };
         let (mut members, mut others) = (Vec::new(), Vec::new());
         for (container, snapshot) in &containers {
@@ -155,33 +170,28 @@ impl Inventory {
                 not_running(container)
             );
         }
-        for Member {
-            container, server, ..
-        } in &self.members
-        {
+        for member in &self.members {
+            let container = &member.container;
             let name = &container.name;
             ensure!(
                 container.pid.is_none() || !container.addresses.is_empty(),
                 "container {name} has no separate IPv4 network, so faults cannot be confined to it; remove its `network_mode`"
             );
-            ensure!(
-                !server.is_broker || server.client_ports != Some(Vec::new()),
-                "container {name} has only TLS and SASL listeners; add a PLAINTEXT listener, which need not be published"
-            );
+            check_protocol(member)?;
         }
         Ok(())
     }
 
     /// Requests metadata from every broker. The inner error explains why the cluster is not ready.
-    fn probe(mut self, helper: &Helper) -> anyhow::Result<Result<Topology, String>> {
+    fn probe(mut self, helper: &Helper) -> anyhow::Result<anyhow::Result<Topology>> {
         if let Some(container) = self.starting.first() {
-            return Ok(Err(format!(
+            return Ok(Err(anyhow!(
                 "container {} has not started its server; if it is not a node, label it plimsoll.ignore=true",
                 container.name
             )));
         }
         if let Some(member) = self.members.iter().find(|it| it.listening.is_empty()) {
-            return Ok(Err(format!(
+            return Ok(Err(anyhow!(
                 "container {} has no open port",
                 member.container.name
             )));
@@ -190,27 +200,55 @@ impl Inventory {
         let probes: Vec<_> = brokers
             .map(|broker| {
                 let pid = broker.container.pid.unwrap_or(0);
-                let probe = probe::first_listener(helper.clone(), pid, broker.client_sockets());
+                let probe = probe::first_listener(helper.clone(), pid, broker.client_routes());
                 (broker, helper.runtime().spawn(probe))
             })
             .collect();
         if probes.is_empty() {
-            return Ok(Err(NO_BROKER.to_owned()));
+            return Ok(Err(anyhow!(NO_BROKER)));
         }
         for (broker, probe) in probes {
             match helper.runtime().block_on(probe)? {
                 Ok(listener) => broker.listener = Some(listener),
                 Err(reason) => {
-                    return Ok(Err(format!(
-                        "container {} is not serving: {reason}",
-                        broker.container.name
-                    )));
+                    let name = &broker.container.name;
+                    return Ok(Err(reason.context(format!("container {name}"))));
                 }
             }
         }
         check_single_cluster(&self.members)?;
-        Ok(Topology::assemble(self.members))
+        Ok(Topology::assemble(self.members).map_err(anyhow::Error::msg))
     }
+}
+
+/// Refuses a broker that has no client listener with the protocol of our settings.
+fn check_protocol(member: &Member) -> anyhow::Result<()> {
+    let Member {
+        container,
+        server,
+        security,
+        ..
+    } = member;
+    let ports = server.client_ports.as_deref().unwrap_or_default();
+    if !server.is_broker || ports.is_empty() || ports.iter().any(|port| member.can_use(*port)) {
+        return Ok(());
+    }
+    let describe = |port| {
+        Some(format!(
+            "{} on port {port}",
+            server.listeners.get(port)?.protocol
+        ))
+    };
+    let advice = match security.is_plaintext() {
+        true => "pass --command-config FILE with a client's TLS and SASL settings",
+        false => "change security.protocol in --command-config",
+    };
+    bail!(usage_error(&format!(
+        "container {} has no {} listener, only {}; {advice}",
+        container.name,
+        security.protocol(),
+        Vec::from_iter(ports.iter().filter_map(describe)).join(", ")
+    )))
 }
 
 /// Returns whether discovery should wait for `container` to start a server. Init containers often

@@ -10,20 +10,8 @@ mod nemesis;
 mod pending;
 mod shell;
 
-pub use fault_file::{FaultCommands, FaultFile, Timeouts};
+pub use fault_file::FaultFile;
 pub use guard::{GUARD_COMMAND, HealGuard, await_end_of_run};
 pub use health::Health;
 pub use nemesis::CommandNemesis;
-pub use pending::{Connect, Connection, HealStore, LockedStore, PendingHeal};
-
-/// Only the limits apply, because no node is ever started.
-pub(crate) const DESCRIPTION: &str = r#"
-name = "existing cluster"
-[ports]
-client = 9092
-[limits]
-start = "60s"
-settle = "90s"
-[node]
-command = ["false"]
-"#;
+pub use pending::{Connection, HealStore};

@@ -3,6 +3,7 @@
 mod app_service;
 mod isolate;
 mod own_mounts;
+mod progress;
 mod scratch;
 
 use std::collections::BTreeSet;
@@ -16,6 +17,7 @@ use serde_json::Value;
 
 pub use self::app_service::AppService;
 use self::own_mounts::OwnMounts;
+use self::progress::Progress;
 use super::ClusterOptions;
 use super::docker::{self, CALL_TIMEOUT, Call, PROJECT_LABEL, SERVICE_LABEL, docker};
 use super::guard::{Guard, Notice};
@@ -222,7 +224,22 @@ impl DisposableProject {
             .notify(&Notice::ComposeUp(Some(call.process_group())))?;
         // JSON is valid YAML. Standard input keeps interpolated secrets off the disk.
         let call = call.feed(|stdin| Ok(serde_json::to_writer(stdin, model)?))?;
-        call.wait(UP_TIMEOUT, interrupt)?;
+        // Compose waits for dependencies only when it starts containers.
+        let mut progress = args
+            .contains(&"--detach")
+            .then(|| Progress::new(&self.name, model));
+        let result = call.wait(UP_TIMEOUT, || {
+            progress.iter_mut().for_each(Progress::report_if_due);
+            Ok(interrupt.check()?)
+        });
+        if result.is_err() && interrupt.check().is_ok() {
+            // Compose names the unhealthy container, but not the output of its health check.
+            progress
+                .iter()
+                .flat_map(Progress::pending)
+                .for_each(|it| say!("Compose was waiting for {it}"));
+        }
+        result?;
         Ok(self.guard.notify(&Notice::ComposeUp(None))?)
     }
 
@@ -236,7 +253,7 @@ impl DisposableProject {
         let call = Call::start(command, "compose config").context(
             "neither `docker compose` nor `docker-compose` is available; install Docker Compose",
         )?;
-        let yaml = call.wait(CALL_TIMEOUT, interrupt)?.stdout;
+        let yaml = call.wait(CALL_TIMEOUT, || Ok(interrupt.check()?))?.stdout;
         let model: Value =
             serde_norway::from_slice(&yaml).context("parsing the output of compose config")?;
         ensure!(

@@ -12,8 +12,6 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use plimsoll_engine::system::BoundedLog;
 
-use super::interrupt::Interrupt;
-
 /// Compose's label for a project's containers, networks and volumes.
 pub const PROJECT_LABEL: &str = "com.docker.compose.project";
 /// Compose's label for the service of a container.
@@ -167,18 +165,22 @@ impl Call {
 
     /// Like [`Call::wait`], with the default timeout.
     pub fn finish(self) -> anyhow::Result<Output> {
-        self.wait(CALL_TIMEOUT, &Interrupt::default())
+        self.wait(CALL_TIMEOUT, || Ok(()))
     }
 
-    /// Waits for the command to succeed.
-    pub fn wait(mut self, timeout: Duration, interrupt: &Interrupt) -> anyhow::Result<Output> {
+    /// Waits for the command to succeed. An error from `on_poll` ends the wait.
+    pub fn wait(
+        mut self,
+        timeout: Duration,
+        mut on_poll: impl FnMut() -> anyhow::Result<()>,
+    ) -> anyhow::Result<Output> {
         self.child.stdin = None;
         let (name, deadline) = (&self.name, Instant::now() + timeout);
         let status = loop {
             if let Some(status) = self.child.try_wait()? {
                 break status;
             }
-            interrupt.check()?;
+            on_poll()?;
             ensure!(
                 Instant::now() < deadline,
                 "{name}: timed out after {} s",

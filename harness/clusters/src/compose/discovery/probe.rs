@@ -1,17 +1,19 @@
 //! Sends a Metadata request to detect whether a broker is serving on a port.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddrV4;
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use plimsoll_workloads::clients::BrokerMetadata;
 use plimsoll_workloads::clients::kafka::{Malformed, Reader};
+use plimsoll_workloads::transport::TransportError;
 
+use super::Route;
 use crate::compose::helper::Helper;
 use crate::proxy::frame::{FrameReader, write_frame};
 
-const TIMEOUT: Duration = Duration::from_secs(2);
+/// Includes the TLS and SASL handshakes, which are slow in a JVM that has just started.
+const TIMEOUT: Duration = Duration::from_secs(5);
 /// Metadata v4 (Kafka 0.11 and later) with correlation id 1, no topics and no automatic creation.
 const REQUEST: &[u8] = b"\0\x03\0\x04\0\0\0\x01\0\x08plimsoll\0\0\0\0\0";
 /// Minimum encoded size of a broker: id, host, port and rack.
@@ -20,37 +22,49 @@ const BROKER_BYTES_MIN: usize = 12;
 /// A Kafka listener and the cluster metadata that it returned.
 #[derive(Clone, Debug)]
 pub struct Listener {
-    pub socket: SocketAddrV4,
+    pub route: Route,
     pub cluster_id: String,
     pub brokers: Vec<BrokerMetadata>,
     /// The racks by broker id.
     pub racks: BTreeMap<i32, String>,
 }
 
-/// Returns the first of `sockets` that responds, in the container of process `pid`.
+/// Returns the first of `routes` that responds, in the container of process `pid`, or else the
+/// error of the first.
 pub async fn first_listener(
     helper: Helper,
     pid: i32,
-    sockets: Vec<SocketAddrV4>,
-) -> Result<Listener, String> {
-    let mut failure = "its Kafka port is not open".to_owned();
-    for socket in sockets {
-        let response = tokio::time::timeout(TIMEOUT, probe(&helper, pid, socket)).await;
+    routes: Vec<Route>,
+) -> anyhow::Result<Listener> {
+    let mut failure = None;
+    for route in routes {
+        let port = route.socket.port();
+        let response = tokio::time::timeout(TIMEOUT, probe(&helper, pid, route)).await;
         match response.context("no response").and_then(|result| result) {
             Ok(listener) => return Ok(listener),
-            Err(error) => failure = format!("Metadata v4 on port {}: {error}", socket.port()),
-        }
+            Err(error) if is_rejection(&error) => failure.get_or_insert(error),
+            Err(error) => failure.get_or_insert(anyhow!("Metadata v4 on port {port}: {error}")),
+        };
     }
-    Err(failure)
+    Err(failure.unwrap_or_else(|| anyhow!("its Kafka port is not open")))
 }
 
-async fn probe(helper: &Helper, pid: i32, socket: SocketAddrV4) -> anyhow::Result<Listener> {
-    let mut stream = helper.connect(pid, socket).await?;
+/// Returns whether a probe failed because of the TLS or SASL settings.
+pub fn is_rejection(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(TransportError::Rejected(_)))
+}
+
+async fn probe(helper: &Helper, pid: i32, route: Route) -> anyhow::Result<Listener> {
+    let connect = || helper.connect(pid, route.socket);
+    let mut stream = route
+        .security
+        .open(&route.host, route.socket.port(), connect)
+        .await?;
     write_frame(&mut stream, REQUEST).await?;
-    Ok(decode(socket, &FrameReader::new(stream).read().await?)?)
+    Ok(decode(route, &FrameReader::new(stream).read().await?)?)
 }
 
-fn decode(socket: SocketAddrV4, frame: &[u8]) -> Result<Listener, Malformed> {
+fn decode(route: Route, frame: &[u8]) -> Result<Listener, Malformed> {
     let mut reader = Reader::for_response(frame, 1)?;
     let _throttle_ms = reader.i32()?;
     let (mut brokers, mut racks) = (Vec::new(), BTreeMap::new());
@@ -65,7 +79,7 @@ fn decode(socket: SocketAddrV4, frame: &[u8]) -> Result<Listener, Malformed> {
         racks.extend(rack.map(|rack| (id, rack.to_owned())));
     }
     Ok(Listener {
-        socket,
+        route,
         cluster_id: reader.string()?.to_owned(),
         brokers,
         racks,

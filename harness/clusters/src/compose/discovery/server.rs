@@ -28,8 +28,10 @@ pub struct Server {
     pub is_broker: bool,
     pub is_controller: bool,
     pub is_zookeeper: bool,
-    /// Plaintext Kafka ports in order of preference. If `None`, every open port is tried.
+    /// Kafka ports in order of preference. If `None`, every open port is tried.
     pub client_ports: Option<Vec<u16>>,
+    /// The Kafka listeners in its configuration, by port.
+    pub listeners: BTreeMap<u16, ListenerConfig>,
     pub replication_port: Option<u16>,
     pub controller_ports: Vec<u16>,
     pub admin_port: Option<u16>,
@@ -37,6 +39,15 @@ pub struct Server {
     pub peer_hosts: Vec<String>,
     /// Empty if unknown.
     pub data_dirs: Vec<String>,
+}
+
+/// How clients are meant to connect to a listener.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListenerConfig {
+    /// A value of `security.protocol`.
+    pub protocol: String,
+    /// The advertised host. If `None`, Kafka advertises the container's host name.
+    pub host: Option<String>,
 }
 
 impl Server {
@@ -194,14 +205,6 @@ fn kafka(settings: &Properties) -> Server {
         .or(get("security.inter.broker.protocol"))
         .unwrap_or("PLAINTEXT");
     broker.sort_by_key(|it| it.is_named(internal));
-    let is_plaintext = |it: &&Endpoint| {
-        let mut protocols =
-            values("listener.security.protocol.map").filter_map(|pair| pair.split_once(':'));
-        let protocol = protocols
-            .find(|(name, _)| it.is_named(name))
-            .map_or(it.name, |pair| pair.1);
-        protocol.trim().eq_ignore_ascii_case("PLAINTEXT")
-    };
     let advertised = endpoints(get("advertised.listeners")).filter(|it| it.is_named(internal));
     let quorum = ["controller.quorum.voters", "zookeeper.connect"]
         .into_iter()
@@ -220,13 +223,10 @@ fn kafka(settings: &Properties) -> Server {
             .find_map(|name| get(name)?.parse().ok().filter(|id| *id >= 0)),
         is_broker: roles.contains("broker"),
         is_controller: roles.contains("controller"),
-        client_ports: (!broker.is_empty()).then(|| {
-            broker
-                .iter()
-                .filter(is_plaintext)
-                .map(|it| it.port)
-                .collect()
-        }),
+        client_ports: (!broker.is_empty()).then(|| broker.iter().map(|it| it.port).collect()),
+        listeners: endpoints(listeners)
+            .map(|it| (it.port, listener_config(settings, &it, is_controller(&it))))
+            .collect(),
         replication_port: broker
             .iter()
             .find(|it| it.is_named(internal))
@@ -238,6 +238,41 @@ fn kafka(settings: &Properties) -> Server {
             .map(str::to_owned)
             .collect(),
         ..Server::default()
+    }
+}
+
+fn listener_config(
+    settings: &Properties,
+    listener: &Endpoint,
+    is_controller: bool,
+) -> ListenerConfig {
+    let get = |name: &str| settings.get(name).map(String::as_str);
+    let mapped = list(get("listener.security.protocol.map").unwrap_or_default())
+        .filter_map(|pair| pair.split_once(':'))
+        .find(|(name, _)| listener.is_named(name));
+    let protocol = mapped
+        .map_or(listener.name, |pair| pair.1)
+        .trim()
+        .to_uppercase();
+    // Kafka maps a controller listener with any other name to PLAINTEXT.
+    let is_secure = ["SSL", "SASL_PLAINTEXT", "SASL_SSL"].contains(&protocol.as_str());
+    let advertised = endpoints(get("advertised.listeners")).filter(|it| it.is_named(listener.name));
+    let voter = endpoints(get("controller.quorum.voters"))
+        .filter(|it| is_controller && Some(it.name) == get("node.id"));
+    let mut hosts = advertised
+        .chain(voter)
+        .map(|it| it.host)
+        .chain([listener.host]);
+    ListenerConfig {
+        protocol: if is_secure {
+            protocol
+        } else {
+            "PLAINTEXT".to_owned()
+        },
+        host: hosts
+            .next()
+            .filter(|host| !["", "0.0.0.0"].contains(host))
+            .map(str::to_owned),
     }
 }
 
@@ -321,7 +356,7 @@ fn options<'a>(args: &'a [String], name: &'a str) -> impl Iterator<Item = &'a st
 
 fn properties(text: &str) -> Properties {
     // A server with a malformed file does not start.
-    Properties::from_iter(crate::properties::parse(text).unwrap_or_default())
+    Properties::from_iter(plimsoll_systems::properties::parse(text).unwrap_or_default())
 }
 
 fn list(text: &str) -> impl Iterator<Item = &str> {

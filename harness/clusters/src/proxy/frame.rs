@@ -55,7 +55,10 @@ pub async fn write_frame(to: &mut (impl AsyncWrite + Unpin), frame: &[u8]) -> io
     let length = u32::try_from(frame.len())
         .map_err(io::Error::other)?
         .to_be_bytes();
-    to.write_all_buf(&mut Buf::chain(&length[..], frame)).await
+    to.write_all_buf(&mut Buf::chain(&length[..], frame))
+        .await?;
+    // A TLS stream keeps what the socket had no room for.
+    to.flush().await
 }
 
 /// Returns a response after `change`, or `None` if it cannot be decoded or `change` returns false.

@@ -7,6 +7,7 @@ use std::path::Path;
 use plimsoll_engine::system::NodeSpec;
 use plimsoll_nemesis::faults::PlanePorts;
 use plimsoll_workloads::clients::BrokerMetadata;
+use plimsoll_workloads::transport::Security;
 
 use super::probe::Listener;
 use super::server::Server;
@@ -20,23 +21,46 @@ pub struct Member {
     pub listening: Vec<SocketAddrV4>,
     /// The client listener of a broker that is serving.
     pub listener: Option<Listener>,
+    /// The settings of `--command-config`.
+    pub security: Security,
+}
+
+/// A listening socket in a container, and how to open a connection to it.
+#[derive(Clone, Debug)]
+pub struct Route {
+    pub socket: SocketAddrV4,
+    /// The name that the listener's certificate must have.
+    pub host: String,
+    pub security: Security,
 }
 
 impl Member {
-    /// Returns the address of `port` if it is open.
-    pub fn socket(&self, port: u16) -> Option<SocketAddrV4> {
-        let bound = self.listening.iter().find(|socket| socket.port() == port)?;
-        match bound.ip().is_unspecified() {
-            true => Some(SocketAddrV4::new(
-                *self.container.addresses.values().next()?,
-                port,
-            )),
-            false => Some(*bound),
+    /// Returns the route to `port` if it is open.
+    pub fn route(&self, port: u16, security: &Security) -> Option<Route> {
+        let mut socket = *self.listening.iter().find(|it| it.port() == port)?;
+        if socket.ip().is_unspecified() {
+            socket.set_ip(*self.container.addresses.values().next()?);
         }
+        let host = self
+            .server
+            .listeners
+            .get(&port)
+            .and_then(|it| it.host.as_ref());
+        Some(Route {
+            socket,
+            host: host.unwrap_or(&self.container.host_name).clone(),
+            security: security.clone(),
+        })
+    }
+
+    /// Returns whether `port` has the protocol of our settings, or an unknown one.
+    pub fn can_use(&self, port: u16) -> bool {
+        let listener = self.server.listeners.get(&port);
+        listener.is_none_or(|it| it.protocol == self.security.protocol())
     }
 
     /// Returns the open ports that may serve clients, in order of preference.
-    pub fn client_sockets(&self) -> Vec<SocketAddrV4> {
+    pub fn client_routes(&self) -> Vec<Route> {
         let ports = self.server.client_ports.clone().unwrap_or_else(|| {
             let mut open: Vec<u16> = self.open_ports().collect();
             open.retain(|port| !self.server.controller_ports.contains(port));
@@ -45,19 +69,24 @@ impl Member {
         });
         ports
             .into_iter()
-            .filter_map(|port| self.socket(port))
+            .filter(|port| self.can_use(*port))
+            .filter_map(|port| self.route(port, &self.security))
             .collect()
     }
 
-    /// Returns the address that serves Kafka requests. A dedicated controller uses its quorum port
-    /// (KIP-919).
-    pub fn kafka_socket(&self) -> Option<SocketAddrV4> {
-        match &self.listener {
-            Some(listener) => Some(listener.socket),
-            None if self.server.is_controller => {
-                self.socket(*self.server.controller_ports.first()?)
-            }
-            None => None,
+    /// Returns the route for Kafka requests. A dedicated controller uses its quorum port (KIP-919),
+    /// whose protocol may differ from that of the brokers.
+    pub fn kafka_route(&self) -> Option<Route> {
+        if let Some(listener) = &self.listener {
+            return Some(listener.route.clone());
+        }
+        let ports = &self.server.controller_ports;
+        let port = *ports.first().filter(|_| self.server.is_controller)?;
+        match self.server.listeners.get(&port) {
+            Some(it) if it.protocol == "PLAINTEXT" => self.route(port, &Security::default()),
+            _ => self
+                .route(port, &self.security)
+                .filter(|_| self.can_use(port)),
         }
     }
 
@@ -67,7 +96,7 @@ impl Member {
 
     /// Assigns every open port to a plane, so that a full partition leaves no path open.
     pub fn planes(&self) -> PlanePorts {
-        let client = self.listener.as_ref().map(|it| it.socket.port());
+        let client = self.listener.as_ref().map(|it| it.route.socket.port());
         let replication = Vec::from_iter(self.server.replication_port.or(client));
         let mut controller = BTreeSet::from_iter(self.server.controller_ports.iter().copied());
         if !self.server.is_broker {

@@ -1,5 +1,7 @@
 //! Containers configured in the styles of the public images.
 
+use std::net::SocketAddrV4;
+
 use plimsoll_workloads::clients::BrokerMetadata;
 
 use super::probe::Listener;
@@ -53,14 +55,35 @@ fn server((container, snapshot): (ContainerInfo, Snapshot)) -> Server {
         .expect("a server")
 }
 
+fn inventory(containers: Vec<(ContainerInfo, Snapshot)>) -> Inventory {
+    Inventory::new(containers, &Security::default()).expect("valid")
+}
+
+/// Returns the inventory of one node whose ports 1 to 4 are open, for a client with `protocol`.
+fn secure_node(variables: &str, protocol: &str) -> Inventory {
+    let (mut container, mut snapshot) = container("a", KAFKA, variables, None);
+    container.host_name = "own-name".to_owned();
+    container
+        .addresses
+        .insert("net".to_owned(), [10, 0, 0, 1].into());
+    snapshot.listening = Vec::from_iter((1..=4).map(|port| SocketAddrV4::new(0.into(), port)));
+    let settings = [("security.protocol".to_owned(), protocol.to_owned())];
+    let security = Security::from_properties(settings.into()).expect("valid");
+    Inventory::new(vec![(container, snapshot)], &security).expect("valid")
+}
+
 fn assemble(
     containers: Vec<(ContainerInfo, Snapshot)>,
     listed: &[(i32, &str, i32)],
 ) -> Result<Topology, String> {
-    let mut members = Inventory::new(containers).expect("valid").members;
+    let mut members = inventory(containers).members;
     for broker in members.iter_mut().filter(|it| it.server.is_broker) {
         broker.listener = Some(Listener {
-            socket: "10.0.0.1:9092".parse().expect("an address"),
+            route: Route {
+                socket: "10.0.0.1:9092".parse().expect("an address"),
+                host: String::new(),
+                security: Security::default(),
+            },
             cluster_id: String::new(),
             racks: Default::default(),
             brokers: listed
@@ -85,7 +108,7 @@ fn config_file_and_overrides_take_precedence_over_environment() {
     assert_eq!((found.id, found.is_controller), (Some(4), false));
     assert_eq!(
         (found.client_ports, found.replication_port),
-        (Some(vec![3, 1]), Some(1))
+        (Some(vec![2, 3, 1]), Some(1))
     );
     assert_eq!(found.data_dirs, ["/a", "/b"]);
 }
@@ -134,7 +157,7 @@ fn zookeeper_followers_have_their_quorum_port_although_it_is_closed() {
 
 #[test]
 fn slow_brokers_are_awaited_but_sidecars_and_init_containers_are_not() {
-    let inventory = Inventory::new(vec![
+    let inventory = inventory(vec![
         container("broker", KAFKA, "KAFKA_NODE_ID=1", None),
         container("slow", "bash /run", "KAFKA_NODE_ID=2", None),
         container("shell", "sleep 99", "KAFKA_NODE_ID=1", None),
@@ -156,8 +179,7 @@ fn slow_brokers_are_awaited_but_sidecars_and_init_containers_are_not() {
             "KAFKA_NODE_ID=3 plimsoll.ignore=true",
             None,
         ),
-    ])
-    .expect("valid");
+    ]);
     assert!(
         inventory
             .members
@@ -175,7 +197,7 @@ fn a_container_that_starts_like_a_broker_is_awaited() {
     for (container, _) in &mut both {
         container.command = words("/start");
     }
-    assert_eq!(Inventory::new(both).expect("valid").starting.len(), 1);
+    assert_eq!(inventory(both).starting.len(), 1);
 }
 
 #[test]
@@ -242,21 +264,48 @@ fn data_on_tmpfs_rules_out_kills() {
 }
 
 #[test]
-fn a_broker_without_a_plaintext_listener_is_refused() {
-    let inventory = Inventory::new(vec![container(
-        "a",
-        KAFKA,
-        "KAFKA_LISTENERS=SSL://:9093",
-        None,
-    )])
-    .expect("valid");
-    assert!(
-        inventory
-            .check_containers()
-            .expect_err("refused")
-            .to_string()
-            .contains("add a PLAINTEXT listener")
+fn the_protocol_selects_listeners_and_certificates_must_have_their_advertised_names() {
+    let variables = "KAFKA_LISTENERS=PEER://:1,PLAINTEXT://:2,OUT://0.0.0.0:3,SASL_SSL://:4 \
+        KAFKA_ADVERTISED_LISTENERS=PEER://:1,OUT://localhost:29093 \
+        KAFKA_INTER_BROKER_LISTENER_NAME=PEER KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PEER:SSL,OUT:ssl";
+    let routes = |protocol| {
+        let routes = secure_node(variables, protocol).members[0].client_routes();
+        Vec::from_iter(routes.iter().map(|it| format!("{} {}", it.socket, it.host)))
+    };
+    assert_eq!(
+        routes("SSL"),
+        ["10.0.0.1:3 localhost", "10.0.0.1:1 own-name"]
     );
+    assert_eq!(routes("PLAINTEXT"), ["10.0.0.1:2 own-name"]);
+}
+
+#[test]
+fn a_dedicated_controller_is_reached_with_its_own_protocol() {
+    let route = |map: &str| {
+        let variables = format!(
+            "KAFKA_NODE_ID=7 KAFKA_PROCESS_ROLES=controller KAFKA_LISTENERS=RAFT://:1 \
+            KAFKA_CONTROLLER_LISTENER_NAMES=RAFT KAFKA_CONTROLLER_QUORUM_VOTERS=6@c6:1,7@c7:1 \
+            KAFKA_LISTENER_SECURITY_PROTOCOL_MAP={map}"
+        );
+        let route = secure_node(&variables, "SSL").members[0].kafka_route()?;
+        Some(format!("{} {}", route.security, route.host))
+    };
+    assert_eq!(route("").as_deref(), Some("PLAINTEXT c7"));
+    assert_eq!(route("RAFT:SSL").as_deref(), Some("SSL c7"));
+    assert_eq!(route("RAFT:SASL_SSL"), None);
+}
+
+#[test]
+fn a_broker_without_a_listener_for_the_protocol_is_refused() {
+    let check = |listeners: &str, protocol| {
+        let node = secure_node(&format!("KAFKA_LISTENERS={listeners}"), protocol);
+        node.check_containers().map_err(|error| error.to_string())
+    };
+    assert_eq!(check("SSL://:1", "SSL"), Ok(()));
+    let missing = check("SSL://:1", "PLAINTEXT").expect_err("refused");
+    assert!(missing.contains("only SSL on port 1; pass --command-config"));
+    let wrong = check("SASL_SSL://:1", "SSL").expect_err("refused");
+    assert!(wrong.contains("change security.protocol"));
 }
 
 #[test]
