@@ -22,8 +22,6 @@ mod check;
 mod cli;
 mod convert;
 mod doctor;
-#[doc(hidden)]
-pub mod fuzzing;
 mod walkthrough;
 mod zoo;
 

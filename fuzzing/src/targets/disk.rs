@@ -4,6 +4,7 @@ use bytes::{Bytes, BytesMut};
 use plimsoll_broker::core::messages::peer::Entry;
 use plimsoll_broker::core::metadata::Record;
 use plimsoll_broker::core::raft::log::{decode_frame, encode_frame};
+use plimsoll_clusters::evidence::read_batches;
 
 use super::batches;
 use crate::{HeapLimit, Target};
@@ -39,6 +40,11 @@ pub const QUORUM_LOG: Target = Target {
 pub const SEGMENT: Target = Target {
     name: "segments",
     seeds: batches::segments,
-    read: |input| plimsoll::fuzzing::segment(&batches::fix_checksums(input)),
+    read: |input| {
+        drop(read_batches(
+            &Bytes::copy_from_slice(&batches::fix_checksums(input)),
+            &mut Vec::new(),
+        ))
+    },
     heap: batches::DECOMPRESSION_LIMIT,
 };

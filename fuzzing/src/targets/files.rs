@@ -1,8 +1,16 @@
 //! Configuration files, result files and subprocess output.
 
 use std::path::Path;
+use std::str::from_utf8;
 
-use plimsoll::fuzzing::{TextKind, parse_text};
+use plimsoll_campaign::fuzzing::{parse_search_manifest, parse_soak_log, parse_suite};
+use plimsoll_clusters::parse_docker_inspect;
+use plimsoll_engine::run_dir::parse_manifest;
+use plimsoll_engine::session::NodeReport;
+use plimsoll_report::evidence::DiskEvidence;
+use plimsoll_spec::scenario::Scenario;
+use plimsoll_systems::Description;
+use plimsoll_workloads::clients::library::parse_line;
 
 use crate::{HeapLimit, Target};
 
@@ -16,7 +24,7 @@ const TOML: HeapLimit = HeapLimit {
 pub const SYSTEM: Target = Target {
     name: "systems",
     seeds: || files("systems"),
-    read: |input| parse_text(TextKind::System, input),
+    read: |input| drop(from_utf8(input).map(|text| Description::parse("system", text))),
     heap: TOML,
 };
 
@@ -24,7 +32,7 @@ pub const SYSTEM: Target = Target {
 pub const SCENARIO: Target = Target {
     name: "scenarios",
     seeds: || files("harness/scenarios"),
-    read: |input| parse_text(TextKind::Scenario, input),
+    read: |input| drop(from_utf8(input).map(|text| Scenario::parse("scenario", text))),
     heap: TOML,
 };
 
@@ -51,7 +59,7 @@ trials = 3
 "#;
         vec![suite.as_bytes().to_vec()]
     },
-    read: |input| parse_text(TextKind::Suite, input),
+    read: parse_suite,
     // Lists expand to as many as 2,000 cells, and each cell can hold several copies of the input.
     heap: HeapLimit {
         per_byte: 8 << 10,
@@ -75,12 +83,18 @@ pub const RESULT_FILES: Target = Target {
     heap: HeapLimit::DEFAULT,
 };
 
-const FILES: [TextKind; 4] = [
-    TextKind::SoakRecords,
-    TextKind::SearchRecord,
-    TextKind::Evidence,
-    TextKind::Manifest,
+const FILES: [fn(&[u8]); 4] = [
+    parse_soak_log,
+    parse_search_manifest,
+    |text| drop(serde_json::from_slice::<DiskEvidence>(text)),
+    parse_sealed_manifest,
 ];
+
+/// Adds the checksum line that ends a run manifest, so that the input reaches the parser.
+fn parse_sealed_manifest(text: &[u8]) {
+    let seal = format!("{{\"crc32c\":{}}}\n", crc32c::crc32c(text));
+    drop(parse_manifest(&[text, seal.as_bytes()].concat()));
+}
 
 /// Output of an `exec:` producer, an admin port or Docker. The first byte selects the source.
 pub const PROCESSES: Target = Target {
@@ -101,15 +115,15 @@ pub const PROCESSES: Target = Target {
     heap: HeapLimit::DEFAULT,
 };
 
-const OUTPUTS: [TextKind; 3] = [
-    TextKind::ProducerLine,
-    TextKind::NodeReport,
-    TextKind::Containers,
+const OUTPUTS: [fn(&[u8]); 3] = [
+    |text| drop(from_utf8(text).map(|line| parse_line(line, true))),
+    |text| drop(serde_json::from_slice::<NodeReport>(text)),
+    |text| drop(parse_docker_inspect(text)),
 ];
 
-fn parse_selected(kinds: &[TextKind], input: &[u8]) {
+fn parse_selected(parsers: &[fn(&[u8])], input: &[u8]) {
     if let Some((selector, text)) = input.split_first() {
-        parse_text(kinds[usize::from(*selector) % kinds.len()], text);
+        parsers[usize::from(*selector) % parsers.len()](text);
     }
 }
 

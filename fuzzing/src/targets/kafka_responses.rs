@@ -1,5 +1,7 @@
 //! Kafka responses, as the harness decodes them.
 
+use std::sync::LazyLock;
+
 use bytes::BytesMut;
 use kafka_protocol::messages::api_versions_response::ApiVersion;
 use kafka_protocol::messages::create_topics_response::CreatableTopicResult;
@@ -23,8 +25,13 @@ use kafka_protocol::messages::{
     MetadataResponse, ProduceResponse, TopicName, describe_quorum_response,
 };
 use kafka_protocol::protocol::{Encodable, StrBytes};
-use plimsoll::fuzzing::{TOPIC, decode_kafka_response, kafka_response_kinds};
+
 use plimsoll_broker::record::batch::BatchBuilder;
+use plimsoll_workloads::clients::groups::{CoordinatorKey, GroupRequest};
+use plimsoll_workloads::clients::kafka::{self, Api, api_versions};
+use plimsoll_workloads::clients::{
+    ConfigResource, Fetch, HighWatermarks, LogEnds, NewTopic, Produce, RecordFormat, Request,
+};
 
 use crate::{HeapLimit, Target};
 
@@ -42,6 +49,89 @@ pub const RESPONSES: Target = Target {
     read: decode_kafka_response,
     heap: HeapLimit::DEFAULT,
 };
+
+const TOPIC: &str = "log";
+
+/// One of each request that the harness sends to a Kafka broker.
+static KAFKA_REQUESTS: LazyLock<[Request; 17]> = LazyLock::new(|| {
+    let partitions = vec![0];
+    let ends = LogEnds { partitions };
+    let from = vec![(0, 1)];
+    let fetch = Fetch {
+        partition: 0,
+        offset: 0,
+        leader_epoch: 0,
+        any_replica: false,
+        exact_replica: false,
+        max_wait_ms: 0,
+        max_bytes: 1,
+    };
+    [
+        Request::Metadata,
+        Request::LogEnds(ends.clone()),
+        Request::HighWatermarks(HighWatermarks { from }),
+        Request::DescribeQuorum,
+        Request::LogDirs(ends),
+        Request::CreateTopic(NewTopic {
+            name: TOPIC.to_owned(),
+            partitions: 1,
+            replication_factor: 3,
+            configs: Vec::new(),
+        }),
+        Request::InitProducerId,
+        Request::Produce(Produce {
+            format: RecordFormat::default(),
+            partition: 0,
+            value: 1,
+            acks: 1,
+            timeout_ms: 1,
+            sequence: None,
+        }),
+        Request::Fetch(fetch.clone()),
+        Request::DescribeConfigs(ConfigResource::Topic),
+        Request::Features,
+        Request::FetchLog(fetch),
+        Request::Group(GroupRequest::List),
+        Request::Group(GroupRequest::FindCoordinator(CoordinatorKey::Transaction(
+            "t".to_owned(),
+        ))),
+        Request::Group(GroupRequest::Offsets {
+            group: "g".to_owned(),
+            partitions: vec![0],
+            require_stable: true,
+        }),
+        Request::Group(GroupRequest::DescribeClassic("g".to_owned())),
+        Request::Group(GroupRequest::DescribeConsumer("g".to_owned())),
+    ]
+});
+
+/// Returns the selector bytes, API key and version of each response that [`decode_kafka_response`]
+/// supports.
+fn kafka_response_kinds() -> Vec<([u8; 2], i16, i16)> {
+    let requests = (0..).zip(KAFKA_REQUESTS.iter());
+    let versions = requests.flat_map(|(index, request)| {
+        let api = Api::for_request(request);
+        let (min, max) = api.supported_versions();
+        let describe = move |(offset, version)| ([index, offset], api.key() as i16, version);
+        (0..).zip(min..=max).map(describe)
+    });
+    versions.collect()
+}
+
+/// Decodes a Kafka response without its length and correlation ID. The first two bytes of `input`
+/// select the request and the version.
+fn decode_kafka_response(input: &[u8]) {
+    let [index, offset, body @ ..] = input else {
+        return;
+    };
+    let request = &KAFKA_REQUESTS[usize::from(*index) % KAFKA_REQUESTS.len()];
+    let (min, max) = Api::for_request(request).supported_versions();
+    let version = (min + i16::from(*offset)).min(max);
+    let correlation = 7_i32;
+    let frame = [&correlation.to_be_bytes(), body].concat();
+    let _read = kafka::decode(request, version, TOPIC, correlation, &frame);
+    let _offer = api_versions::decode(correlation, &frame);
+}
 
 fn text(text: &'static str) -> StrBytes {
     StrBytes::from_static_str(text)

@@ -1,6 +1,10 @@
 //! Responses from key-value stores. The first byte of an input selects the operation.
 
-use plimsoll::fuzzing::{StoreProtocol, decode_store_responses};
+use bytes::BytesMut;
+use plimsoll_workloads::clients::registers::{
+    Progress, ReadLevel, RegisterOp, RegisterRequest, RegisterSettings, ReplicationStatus,
+    StoreProtocol, protocol, protocol_for_roles,
+};
 
 use crate::{HeapLimit, Target};
 
@@ -90,6 +94,59 @@ const DATA: &[u8] =
 /// A CQL result with one row and one column.
 const ROW: &[u8] = b"\0\0\0\x02\0\0\0\x05\0\0\0\x01\0\0\0\x01\0\0\0\x01\x01";
 const READY: &[u8] = b"Z\0\0\0\x05I";
+
+/// An upper bound on the protocol steps of one input.
+const TURNS_MAX: usize = 64;
+
+/// Decodes a key-value store's responses to a series of operations, starting with the handshake.
+/// The input also selects the operations.
+fn decode_store_responses(speaks: StoreProtocol, input: &[u8]) {
+    let settings = RegisterSettings {
+        wait_for_replicas: 1,
+        ..RegisterSettings::new("log")
+    };
+    let Some((first, input)) = input.split_first() else {
+        return;
+    };
+    let mut protocol = match first % 16 {
+        15 => protocol_for_roles(speaks, &settings),
+        _ => protocol(speaks, &settings),
+    };
+    let mut received = BytesMut::from(input);
+    if protocol.handshake().is_none() {
+        protocol.encode(&operation(*first));
+    }
+    for _ in 0..TURNS_MAX {
+        match protocol.decode(&mut received) {
+            Ok(Progress::Send(_)) => {}
+            Ok(Progress::Ready | Progress::Response(_)) => {
+                let next = received.first().map_or(*first, |next| next ^ first);
+                protocol.encode(&operation(next));
+            }
+            Ok(Progress::Incomplete) | Err(_) => break,
+        }
+    }
+    if speaks == StoreProtocol::Postgresql {
+        let _standing = ReplicationStatus::decode(&mut BytesMut::from(input));
+    }
+}
+
+fn operation(number: u8) -> RegisterRequest {
+    let (one, two) = ("1".to_owned(), "2".to_owned());
+    let op = match number % 6 {
+        0 => RegisterOp::Read(ReadLevel::Newest),
+        1 => RegisterOp::Read(ReadLevel::Local),
+        2 => RegisterOp::Write {
+            value: one,
+            context: None,
+        },
+        3 => RegisterOp::Cas { from: one, to: two },
+        4 => RegisterOp::Create { replicas: 3 },
+        _ => RegisterOp::Role,
+    };
+    let key = "k".to_owned();
+    RegisterRequest { key, op }
+}
 
 /// Pairs each response with each operation selector.
 fn for_each_operation(responses: &[&[u8]]) -> Vec<Vec<u8>> {

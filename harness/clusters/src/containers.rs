@@ -39,8 +39,8 @@ pub fn capabilities(options: &Options) -> Capabilities {
     // Without the file system, the data of a container is out of reach even for a wipe.
     cluster.needs_fuse = FaultKind::affects_storage;
     // A command shares the host's network.
-    cluster.isolates_instances = options.app_service.is_some()
-        && matches!(options.fault_plane.plane(), Plane::All | Plane::Client);
+    cluster.isolates_instances =
+        options.app_service.is_some() && matches!(options.fault_plane, Plane::All | Plane::Client);
     cluster.refuse_options(
         &[
             Key::Controllers,
@@ -75,8 +75,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
 /// Adds the faults that would not work on the discovered containers.
 fn discovered_capabilities(spec: &RunSpec, compose: &ComposeCluster) -> Capabilities {
     let mut cluster = capabilities(spec.options());
-    let spares_nodes =
-        spec.scenario().is_none() && spec.options().fault_target.role() == TargetRole::App;
+    let spares_nodes = spec.scenario().is_none() && spec.options().fault_target == TargetRole::App;
     if spares_nodes && !cluster.isolates_instances {
         let reason =
             "a command shares the host's network, so only an --app-service can be isolated";

@@ -158,7 +158,7 @@ fn faults(options: &Options) -> String {
     if options.faults.kinds.is_empty() {
         return "none".to_owned();
     }
-    let plane = match options.fault_plane.plane() {
+    let plane = match options.fault_plane {
         Plane::All => String::new(),
         plane => format!(", {} traffic only", plane.name()),
     };
@@ -170,7 +170,7 @@ fn faults(options: &Options) -> String {
     format!(
         "{} (target: {}{plane}){trigger}",
         options.faults.join(", "),
-        options.fault_target.role()
+        options.fault_target
     )
 }
 

@@ -53,8 +53,8 @@ fn random_schedule(run: Run<'_>) -> Schedule {
         kinds: options.faults.kinds.clone(),
         impairments: options.faults.impairments.clone(),
         lost_nodes: options.lost_nodes,
-        target: options.fault_target.role(),
-        plane: options.fault_plane.plane(),
+        target: options.fault_target.clone(),
+        plane: options.fault_plane,
         interval_ms: options.fault_interval.ms,
         triggered: options.triggered_faults,
         end_ms: options.time_limit.ms,
@@ -68,7 +68,7 @@ fn random_schedule(run: Run<'_>) -> Schedule {
     // A run on a third-party cluster fits only a few faults, so the first of each kind is long.
     if options.system != SystemChoice::Builtin && options.replication_factor > 1 {
         schedule.with_long_first_round()
-    } else if options.fault_target.role() == TargetRole::Leader {
+    } else if options.fault_target == TargetRole::Leader {
         schedule.with_a_long_fault()
     } else {
         schedule
@@ -119,9 +119,8 @@ pub fn fault_goal(run: Run<'_>) -> Option<FaultGoal> {
         return None;
     }
     let has = |kind| options.faults.kinds.contains(&kind);
-    let at_leaders =
-        options.fault_target.role() == TargetRole::Leader && options.replication_factor > 1;
-    let partitions = has(FaultKind::Partition).then(|| options.fault_plane.plane());
+    let at_leaders = options.fault_target == TargetRole::Leader && options.replication_factor > 1;
+    let partitions = has(FaultKind::Partition).then(|| options.fault_plane);
     let forces_failover = |kind: &FaultKind| {
         kind.disables_node()
             && !(run.cluster.capabilities.has_virtual_time && kind.affects_machine())
@@ -154,7 +153,7 @@ pub fn fault_goal(run: Run<'_>) -> Option<FaultGoal> {
 fn instance_fault_kinds(run: Run<'_>) -> Vec<FaultKind> {
     let options = run.options;
     let mut kinds = options.faults.kinds.clone();
-    kinds.retain(|kind| match options.fault_target.role() {
+    kinds.retain(|kind| match options.fault_target {
         _ if !options.workload.is_pipeline() => false,
         _ if *kind == FaultKind::RESCALE => true,
         _ if kind.affects_links() && !run.cluster.capabilities.isolates_instances => false,

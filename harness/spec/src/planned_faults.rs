@@ -13,7 +13,7 @@ pub struct PlannedFaults(pub(crate) Vec<(FaultKind, TargetRole)>);
 impl PlannedFaults {
     /// Lists the faults of `scenario`, or else the random ones of `options`.
     pub fn new(options: &Options, scenario: Option<&Scenario>) -> Self {
-        let random = |kind: &FaultKind| (*kind, options.fault_target.role());
+        let random = |kind: &FaultKind| (*kind, options.fault_target.clone());
         Self(match scenario {
             Some(scenario) => scenario.fault_targets(),
             None => options.faults.kinds.iter().map(random).collect(),

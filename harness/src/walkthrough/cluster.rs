@@ -38,7 +38,7 @@ pub enum Outcome {
 pub struct RegisterCluster {
     simulation: Cluster,
     /// The causal context returned by the last read.
-    context: Option<String>,
+    pub context: Option<String>,
 }
 
 impl RegisterCluster {
@@ -92,7 +92,7 @@ impl RegisterCluster {
     fn wait_until_readable(&mut self) -> anyhow::Result<()> {
         while self.simulation.now_ns() < STARTUP_TIMEOUT_MS * MS {
             let mut responses = NODES
-                .map(|node| self.read(node, ReadLevel::Newest))
+                .map(|node| self.execute(node, RegisterOperation::Read(ReadLevel::Newest)))
                 .into_iter();
             if responses.all(|outcome| matches!(outcome, Outcome::Values(_))) {
                 return Ok(());
@@ -151,26 +151,6 @@ impl RegisterCluster {
         self.simulation.jump_clock(node, ms);
     }
 
-    pub fn write(&mut self, node: NodeId, value: &str) -> Outcome {
-        let (value, context) = (value.to_owned(), None);
-        self.execute(node, RegisterOperation::Write { value, context })
-    }
-
-    /// Writes with the causal context of the last read.
-    pub fn write_with_context(&mut self, node: NodeId, value: &str) -> Outcome {
-        let (value, context) = (value.to_owned(), self.context.clone());
-        self.execute(node, RegisterOperation::Write { value, context })
-    }
-
-    pub fn cas(&mut self, node: NodeId, from: &str, to: &str) -> Outcome {
-        let (from, to) = (from.to_owned(), to.to_owned());
-        self.execute(node, RegisterOperation::Cas { from, to })
-    }
-
-    pub fn read(&mut self, node: NodeId, level: ReadLevel) -> Outcome {
-        self.execute(node, RegisterOperation::Read(level))
-    }
-
     /// Returns the local values of each replica.
     pub fn replicas(&mut self) -> BTreeMap<NodeId, Vec<String>> {
         let replicas = NODES.map(|node| {
@@ -184,7 +164,7 @@ impl RegisterCluster {
         replicas.into()
     }
 
-    fn execute(&mut self, node: NodeId, operation: RegisterOperation) -> Outcome {
+    pub fn execute(&mut self, node: NodeId, operation: RegisterOperation) -> Outcome {
         match self.register_request(node, operation) {
             None => Outcome::Error(format!(
                 "no response within {} s",

@@ -18,7 +18,7 @@ pub fn overlap() -> anyhow::Result<()> {
     ] {
         let mut script = Script::start(mode)?;
         script.explain(text);
-        let [n1, n2, n3] = script.nodes();
+        let [n1, _, n3] = script.nodes();
         script.write(n1, "1", Expect::Success)?;
         script.wait(100);
         script.isolate(n3);
@@ -28,10 +28,7 @@ pub fn overlap() -> anyhow::Result<()> {
         script.explain(
             "The node that missed the write is back, and the node that coordinated it is isolated.",
         );
-        script.read(
-            if expected == "2" { n2 } else { n3 },
-            Expect::Values(&[expected]),
-        )?;
+        script.read(n3, Expect::Values(&[expected]))?;
     }
     Ok(())
 }

@@ -4,6 +4,7 @@
 use anyhow::ensure;
 use plimsoll_broker::core::ids::NodeId;
 use plimsoll_broker::core::messages::ReadLevel;
+use plimsoll_broker::core::messages::RegisterOperation::{self, Cas, Read, Write};
 use plimsoll_report::Screen;
 use plimsoll_report::render::layout::paragraph;
 use plimsoll_spec::options::ModeChoice;
@@ -61,8 +62,9 @@ impl Script {
     }
 
     pub fn write(&mut self, node: NodeId, value: &str, expected: Expect<'_>) -> anyhow::Result<()> {
-        let outcome = self.cluster.write(node, value);
-        self.check_step(&format!("write x = {value} at n{node}"), &outcome, expected)
+        let (value, context) = (value.to_owned(), None);
+        let step = format!("write x = {value} at n{node}");
+        self.step(&step, node, Write { value, context }, expected)
     }
 
     /// Writes with the causal context of the last read.
@@ -72,12 +74,9 @@ impl Script {
         value: &str,
         expected: Expect<'_>,
     ) -> anyhow::Result<()> {
-        let outcome = self.cluster.write_with_context(node, value);
-        self.check_step(
-            &format!("write x = {value} at n{node}, with context"),
-            &outcome,
-            expected,
-        )
+        let (value, context) = (value.to_owned(), self.cluster.context.clone());
+        let step = format!("write x = {value} at n{node}, with context");
+        self.step(&step, node, Write { value, context }, expected)
     }
 
     pub fn cas(
@@ -87,23 +86,20 @@ impl Script {
         to: &str,
         expected: Expect<'_>,
     ) -> anyhow::Result<()> {
-        let outcome = self.cluster.cas(node, from, to);
-        self.check_step(
-            &format!("cas x from {from} to {to} at n{node}"),
-            &outcome,
-            expected,
-        )
+        let (from, to) = (from.to_owned(), to.to_owned());
+        let step = format!("cas x from {from} to {to} at n{node}");
+        self.step(&step, node, Cas { from, to }, expected)
     }
 
     pub fn read(&mut self, node: NodeId, expected: Expect<'_>) -> anyhow::Result<()> {
-        let outcome = self.cluster.read(node, ReadLevel::Newest);
-        self.check_step(&format!("read x at n{node}"), &outcome, expected)
+        let step = format!("read x at n{node}");
+        self.step(&step, node, Read(ReadLevel::Newest), expected)
     }
 
     /// Reads the node's replica without contacting other nodes.
     pub fn read_local(&mut self, node: NodeId, expected: Expect<'_>) -> anyhow::Result<()> {
-        let outcome = self.cluster.read(node, ReadLevel::Local);
-        self.check_step(&format!("read x locally at n{node}"), &outcome, expected)
+        let step = format!("read x locally at n{node}");
+        self.step(&step, node, Read(ReadLevel::Local), expected)
     }
 
     pub fn isolate(&mut self, node: NodeId) {
@@ -144,13 +140,15 @@ impl Script {
         self.print_row(event, "");
     }
 
-    fn check_step(
+    fn step(
         &mut self,
         step: &str,
-        outcome: &Outcome,
+        node: NodeId,
+        operation: RegisterOperation,
         expected: Expect<'_>,
     ) -> anyhow::Result<()> {
-        let text = match outcome {
+        let outcome = self.cluster.execute(node, operation);
+        let text = match &outcome {
             Outcome::Values(values) if values.is_empty() => "no value".to_owned(),
             Outcome::Values(values) => values.join(" and "),
             Outcome::Written => "ok".to_owned(),
@@ -159,7 +157,7 @@ impl Script {
         };
         self.print_row(step, &text);
         ensure!(
-            expected.matches(outcome),
+            expected.matches(&outcome),
             "unexpected result of step \"{step}\": {outcome:?}"
         );
         Ok(())

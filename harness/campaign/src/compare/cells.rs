@@ -111,11 +111,7 @@ impl Cell {
         match (self.spec.scenario(), kinds.is_empty()) {
             (Some(scenario), _) => scenario.title.clone(),
             (None, true) => "none".to_owned(),
-            (None, false) => format!(
-                "{} (target: {})",
-                kinds.join(", "),
-                options.fault_target.role()
-            ),
+            (None, false) => format!("{} (target: {})", kinds.join(", "), options.fault_target),
         }
     }
 

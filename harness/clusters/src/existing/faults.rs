@@ -30,7 +30,7 @@ impl Faults {
             return Ok(None);
         };
         let file = FaultFile::read(path).map_err(UsageError)?;
-        check_target(&options.fault_target.role(), &file)?;
+        check_target(&options.fault_target, &file)?;
         let store = HealStore::of_cluster(&file.cluster_id)?;
         if options.dry_run {
             for heal in store.pending()? {
@@ -94,7 +94,7 @@ impl Faults {
         say!(
             "A fault would start about every {} (target: {}) and hit at most {}.",
             options.fault_interval,
-            options.fault_target.role(),
+            options.fault_target,
             counted(self.file.max_impaired as u64, "broker"),
         );
         say!(

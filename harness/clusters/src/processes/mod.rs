@@ -41,7 +41,7 @@ struct Processes {
 
 pub fn capabilities(options: &Options) -> Capabilities {
     let mut cluster = Capabilities::new("local processes");
-    cluster.isolates_instances = matches!(options.fault_plane.plane(), Plane::All | Plane::Client);
+    cluster.isolates_instances = matches!(options.fault_plane, Plane::All | Plane::Client);
     if options.system == SystemChoice::Custom {
         cluster
             .defaults

@@ -10,6 +10,7 @@ use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::forward::Forwards;
 use plimsoll_engine::session::Placement;
 
+use plimsoll_nemesis::faults::{Plane, TargetRole};
 use plimsoll_systems::client_library::ClientChoice;
 use plimsoll_systems::{BrokerConfig, SystemChoice};
 use plimsoll_workloads::WorkloadChoice;
@@ -24,11 +25,14 @@ use serde::{Deserialize, Serialize};
 use super::choices::{Acks, FabricChoice, Firewall, FlushPolicy, Format, Isolation};
 use super::client_config::ClientConfig;
 use super::config_names::suggestion;
-use super::faults::{FaultPlane, FaultSet, Target, parse_faults};
+use super::faults::{FaultSet, PLANES, TARGETS, parse_faults};
 use super::metadata::{OptionInfo, declare_options, switch, value};
 use super::mode::ModeChoice;
-use super::parse::{self, boolean, number};
+use super::parse::{self, boolean, number, variant};
 use super::value::OptionValue;
+
+const COMMIT_MODES: &[&str] = &["before", "after", "async", "auto"];
+const REBALANCE_PROTOCOLS: &[&str] = &["eager", "cooperative", "consumer"];
 
 declare_options! {
     "Cluster" {
@@ -189,10 +193,10 @@ declare_options! {
         /// When members commit: before or after processing, after it without waiting (async), or
         /// with enable.auto.commit
         Commit commit: CommitMode = "after"
-            => "commit", parse::variant::<CommitMode>, value("WHEN").one_of(&["before", "after", "async", "auto"]);
+            => "commit", variant::<CommitMode>(COMMIT_MODES), value("WHEN").one_of(COMMIT_MODES);
         /// Rebalance protocol: eager, cooperative (KIP-429) or consumer (KIP-848, requires Kafka 4)
-        Rebalance rebalance: RebalanceProtocol = "eager" => "rebalance", parse::variant::<RebalanceProtocol>,
-            value("PROTOCOL").one_of(&["eager", "cooperative", "consumer"]);
+        Rebalance rebalance: RebalanceProtocol = "eager" => "rebalance", variant::<RebalanceProtocol>(REBALANCE_PROTOCOLS),
+            value("PROTOCOL").one_of(REBALANCE_PROTOCOLS);
         /// Give each member a group.instance.id (KIP-345)
         StaticMembership static_membership: bool = "false" => "static-membership", boolean, switch().tuning();
         /// Whether members also leave, rejoin and stall, about once per fault interval. In a
@@ -224,11 +228,11 @@ declare_options! {
             => "fault-interval", parse_duration, value("TIME").generic();
         /// Nodes that faults target. With the app, group and txn workloads, random includes the
         /// instances and app selects only them
-        FaultTarget fault_target: Target = "random" => "fault-target", Target::from_str,
-            value("ROLE").one_of(Target::NAMES).common().generic();
+        FaultTarget fault_target: TargetRole = "random" => "fault-target", variant::<TargetRole>(TARGETS),
+            value("ROLE").one_of(TARGETS).common().generic();
         /// Traffic that network faults affect
-        FaultPlane fault_plane: FaultPlane = "all"
-            => "fault-plane", FaultPlane::from_str, value("PLANE").one_of(FaultPlane::NAMES).tuning();
+        FaultPlane fault_plane: Plane = "all"
+            => "fault-plane", variant::<Plane>(PLANES), value("PLANE").one_of(PLANES).tuning();
         /// Age at which unsynced writes reach the disk, and so survive a power loss. The default is
         /// that of Linux
         WritebackAge writeback_age: Duration = "30s"

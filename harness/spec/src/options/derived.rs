@@ -68,7 +68,7 @@ impl Options {
 
     /// Returns the longest time that the cluster takes to detect a random fault, in milliseconds.
     pub fn detection_ms(&self, timers: Timers) -> u64 {
-        let plane = self.fault_plane.plane();
+        let plane = self.fault_plane;
         let kinds = self.faults.kinds.iter();
         kinds
             .map(|kind| timers.detection_ms(*kind, plane))

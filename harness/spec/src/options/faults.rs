@@ -1,8 +1,7 @@
 //! Parses the options that select random faults.
 
-use plimsoll_engine::choice_enum;
 use plimsoll_nemesis::faults::{
-    FaultKind, Impairment, Plane, RequestAction, RequestFault, TargetRole, TargetSelector,
+    FaultKind, Impairment, RequestAction, RequestFault, TargetSelector,
 };
 
 /// The fault kinds that a random schedule chooses from.
@@ -118,72 +117,20 @@ fn parse_kind(name: &str) -> Result<FaultKind, String> {
     })
 }
 
-choice_enum! {
-    /// The nodes that random faults target.
-    Target {
-        /// Any node or client instance.
-        Random = "random",
-        /// The leader of a partition.
-        Leader = "leader",
-        /// The active controller.
-        Controller = "controller",
-        /// All followers of a partition.
-        Followers = "followers",
-        /// Every node.
-        All = "all",
-        /// Any broker.
-        Broker = "broker",
-        /// All nodes of one rack.
-        Rack = "rack",
-        /// The coordinator of the consumer group under test.
-        Coordinator = "coordinator",
-        /// Any client instance.
-        App = "app",
-    }
-}
+/// The roles that random faults can target. Only a scenario can name a node or a rack.
+pub(super) const TARGETS: &[&str] = &[
+    "random",
+    "leader",
+    "controller",
+    "followers",
+    "all",
+    "broker",
+    "rack",
+    "coordinator",
+    "app",
+];
 
-impl Target {
-    /// Converts to the nemesis's target role.
-    pub fn role(self) -> TargetRole {
-        match self {
-            Target::Random => TargetRole::Random,
-            Target::Leader => TargetRole::Leader,
-            Target::Controller => TargetRole::Controller,
-            Target::Followers => TargetRole::Followers,
-            Target::All => TargetRole::All,
-            Target::Broker => TargetRole::Broker,
-            Target::Rack => TargetRole::Rack,
-            Target::Coordinator => TargetRole::Coordinator,
-            Target::App => TargetRole::App,
-        }
-    }
-}
-
-choice_enum! {
-    /// The traffic that network faults affect.
-    FaultPlane {
-        /// All traffic.
-        All = "all",
-        /// Traffic between replicas.
-        Replication = "replication",
-        /// Traffic to and from controllers.
-        Controller = "controller",
-        /// Traffic between clients and brokers.
-        Client = "client",
-    }
-}
-
-impl FaultPlane {
-    /// Converts to the nemesis's traffic plane.
-    pub fn plane(self) -> Plane {
-        match self {
-            FaultPlane::All => Plane::All,
-            FaultPlane::Replication => Plane::Replication,
-            FaultPlane::Controller => Plane::Controller,
-            FaultPlane::Client => Plane::Client,
-        }
-    }
-}
+pub(super) const PLANES: &[&str] = &["all", "replication", "controller", "client"];
 
 #[cfg(test)]
 mod tests {

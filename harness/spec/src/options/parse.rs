@@ -30,9 +30,16 @@ pub(super) fn number<T: FromStr + PartialOrd + Display>(
     }
 }
 
-/// Parses the name that an enum's variant has in a history.
-pub(super) fn variant<T: serde::de::DeserializeOwned>(text: &str) -> Result<T, String> {
-    serde_json::from_value(text.into()).map_err(|error| error.to_string())
+/// Returns a parser for the variants of an enum that have these `names` in a history.
+pub(super) fn variant<T: serde::de::DeserializeOwned>(
+    names: &[&str],
+) -> impl Fn(&str) -> Result<T, String> {
+    move |text| {
+        let value = serde_json::from_value(text.into())
+            .ok()
+            .filter(|_| names.contains(&text));
+        value.ok_or_else(|| format!("expected one of {}", names.join(", ")))
+    }
 }
 
 pub(super) fn boolean(text: &str) -> Result<bool, String> {

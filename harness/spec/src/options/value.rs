@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use plimsoll_checkers::history::member::{CommitMode, RebalanceProtocol};
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
+use plimsoll_nemesis::faults::{Plane, TargetRole};
 use plimsoll_systems::BrokerConfig;
 use plimsoll_workloads::{app, clients, group, txn};
 
@@ -27,7 +28,7 @@ macro_rules! option_values {
 }
 
 option_values! {
-    bool, u16, u32, u64, f64, String, mode::ModeChoice, faults::Target, faults::FaultPlane,
+    bool, u16, u32, u64, f64, String, mode::ModeChoice, TargetRole,
     choices::Acks, choices::FabricChoice, choices::Firewall, choices::FlushPolicy, choices::Format,
     choices::Isolation, app::OutputId, app::RecordTemplate, clients::Compression,
     clients::registers::Reads, group::Churn, txn::AfterAbort, txn::TxnFaults,
@@ -35,7 +36,7 @@ option_values! {
     plimsoll_engine::session::Placement, plimsoll_systems::SystemChoice,
     plimsoll_systems::client_library::ClientChoice, plimsoll_workloads::WorkloadChoice,
     plimsoll_workloads::transport::Bootstrap => |it| it.to_string();
-    CommitMode, RebalanceProtocol => |it| format!("{it:?}").to_lowercase();
+    CommitMode, RebalanceProtocol, Plane => |it| format!("{it:?}").to_lowercase();
     PathBuf => |it| it.display().to_string();
     BrokerConfig => BrokerConfig::to_pairs;
     super::client_config::ClientConfig => |it| it.source().to_owned();

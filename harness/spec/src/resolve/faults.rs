@@ -41,27 +41,23 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
             "{key} applies only to the power fault; add it to --faults"
         ));
     }
-    let is_internal = matches!(
-        options.fault_plane.plane(),
-        Plane::Replication | Plane::Controller
-    );
+    let is_internal = matches!(options.fault_plane, Plane::Replication | Plane::Controller);
     let upgrades = faults.contains(FaultKind::Operation(OperationKind::Upgrade));
-    let problem = if options.fault_target.role() == TargetRole::App
-        && (is_internal || options.lost_nodes > 0)
-    {
-        "--fault-target app leaves the nodes alone; remove `fault-plane` and `lost-nodes`"
-    } else if faults.any(FaultKind::affects_requests) && !options.workload.uses_topics() {
-        "request faults require --workload log, app, group or txn"
-    } else if options.upgrade_to.is_some() && !upgrades {
-        "`upgrade-to` requires a scenario with an upgrade step, such as rolling-upgrade"
-    } else {
-        return None;
-    };
+    let problem =
+        if options.fault_target == TargetRole::App && (is_internal || options.lost_nodes > 0) {
+            "--fault-target app leaves the nodes alone; remove `fault-plane` and `lost-nodes`"
+        } else if faults.any(FaultKind::affects_requests) && !options.workload.uses_topics() {
+            "request faults require --workload log, app, group or txn"
+        } else if options.upgrade_to.is_some() && !upgrades {
+            "`upgrade-to` requires a scenario with an upgrade step, such as rolling-upgrade"
+        } else {
+            return None;
+        };
     Some(problem.to_owned())
 }
 
 fn needs_instances(options: &Options, faults: &PlannedFaults) -> Option<String> {
-    if let role @ (TargetRole::App | TargetRole::Coordinator) = options.fault_target.role() {
+    if let role @ (TargetRole::App | TargetRole::Coordinator) = &options.fault_target {
         return Some(format!("--fault-target {role}"));
     }
     let kills_client = FaultKind::Request(RequestAction::KillClient);

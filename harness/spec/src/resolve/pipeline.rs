@@ -94,10 +94,7 @@ impl Options {
         if self.scenario.is_some() {
             return;
         }
-        let hits_instances = matches!(
-            self.fault_target.role(),
-            TargetRole::App | TargetRole::Random
-        );
+        let hits_instances = matches!(self.fault_target, TargetRole::App | TargetRole::Random);
         if hits_instances && !explicit.contains(Key::Faults) {
             self.faults.kinds.push(FaultKind::RESCALE);
         }
