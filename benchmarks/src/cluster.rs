@@ -109,7 +109,7 @@ impl Cluster {
             kafka_version: self.kafka_version.clone(),
             layout: proxy.layout().clone(),
             client_port: proxy.port(),
-            nodes: self.nodes.handle(),
+            nodes: self.nodes.clone(),
         }
     }
 

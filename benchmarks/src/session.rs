@@ -44,7 +44,7 @@ impl BenchSession<'_> {
                 settings,
                 Schedule::fixed(Vec::new()),
             )),
-            nodes: &NodeSet::empty(),
+            nodes: &NodeSet::default(),
             nemesis: Box::<CompositeNemesis>::default(),
             monitor: match self.wait_for_replicas {
                 true => kafka_monitor(client.clone()),

@@ -7,18 +7,18 @@ use plimsoll_checkers::Validity;
 /// The outcome of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// No guarantee was violated (0).
-    Valid,
-    /// A violation was found (1).
-    Violation,
-    /// The result is inconclusive (2).
-    Unknown,
-    /// The harness failed, which says nothing about the system under test (3).
-    HarnessFailure,
-    /// A soak missed a known bug, so its lack of findings cannot be trusted (4).
-    MissedCanary,
-    /// The options or input files are invalid (64).
-    Usage,
+    /// No guarantee was violated.
+    Valid = 0,
+    /// A violation was found.
+    Violation = 1,
+    /// The result is inconclusive.
+    Unknown = 2,
+    /// The harness failed, which says nothing about the system under test.
+    HarnessFailure = 3,
+    /// A soak missed a known bug, so its lack of findings cannot be trusted.
+    MissedCanary = 4,
+    /// The options or input files are invalid.
+    Usage = 64,
 }
 
 impl Exit {
@@ -68,14 +68,7 @@ impl Exit {
 
     /// Returns the numeric exit code.
     pub fn code(self) -> u8 {
-        match self {
-            Exit::Valid => 0,
-            Exit::Violation => 1,
-            Exit::Unknown => 2,
-            Exit::HarnessFailure => 3,
-            Exit::MissedCanary => 4,
-            Exit::Usage => 64,
-        }
+        self as u8
     }
 }
 

@@ -125,12 +125,10 @@ fn parse_item(item: &str) -> Option<(u16, String)> {
     let Some((local, destination)) = item.split_once(':') else {
         return Some((port(item)?, format!("localhost:{item}")));
     };
-    port(
-        destination
-            .rsplit_once(':')
-            .filter(|(host, _)| !host.is_empty())?
-            .1,
-    )?;
+    let (_, remote) = destination
+        .rsplit_once(':')
+        .filter(|(host, _)| !host.is_empty())?;
+    port(remote)?;
     Some((port(local)?, destination.to_owned()))
 }
 

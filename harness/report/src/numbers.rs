@@ -67,6 +67,11 @@ pub fn duration_ms(ms: f64) -> String {
     }
 }
 
+/// Formats the time between two instants in nanoseconds.
+pub(crate) fn elapsed(from_ns: u64, to_ns: u64) -> String {
+    duration_ms(to_ns.saturating_sub(from_ns) as f64 / 1e6)
+}
+
 /// Formats a delay in milliseconds.
 pub fn after_ms(ms: u64) -> String {
     match ms {

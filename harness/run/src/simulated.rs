@@ -63,7 +63,7 @@ impl<'a> Simulation<'a> {
         let simulator = Simulator::new(spec, system.clone());
         let effective = Effective::new(spec, seed, &simulator.info().capabilities, system.elr)?;
         let record = RunRecord {
-            dir: RunDir::placeholder(),
+            dir: RunDir::default(),
             started_utc: String::new(),
             name: spec.options().workload.name(),
             replay: spec.given().replay_command(seed),

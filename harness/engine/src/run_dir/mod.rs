@@ -12,8 +12,8 @@ pub use manifest::{CorruptionError, FILE as MANIFEST, parse as parse_manifest, v
 use plimsoll_report::escape::printable_json;
 pub use replace::replace;
 
-/// The output directory of one run.
-#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
+/// The output directory of one run. The default has an empty path, for a run that writes no files.
+#[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
 pub struct RunDir {
     path: PathBuf,
 }
@@ -44,13 +44,6 @@ impl RunDir {
         let stamp = started.replace(['-', ':'], "");
         let path = create_unique_dir(out, &format!("{stamp}-{workload}-{seed}"))?;
         Ok((RunDir { path }, started))
-    }
-
-    /// Returns a placeholder with an empty path, for a run that writes no files.
-    pub fn placeholder() -> RunDir {
-        RunDir {
-            path: PathBuf::new(),
-        }
     }
 
     /// Returns the directory's path.
@@ -125,13 +118,12 @@ pub fn compressor<W: io::Write>(out: W) -> io::Result<zstd::stream::Encoder<'sta
 
 fn create_unique_dir(out: &Path, name: &str) -> io::Result<PathBuf> {
     for attempt in 1..1000 {
-        let name = if attempt == 1 {
-            name.to_owned()
-        } else {
-            format!("{name}-{attempt}")
+        let path = match attempt {
+            1 => out.join(name),
+            _ => out.join(format!("{name}-{attempt}")),
         };
-        match fs::create_dir(out.join(&name)) {
-            Ok(()) => return Ok(out.join(name)),
+        match fs::create_dir(&path) {
+            Ok(()) => return Ok(path),
             Err(e) if e.kind() == io::ErrorKind::AlreadyExists => {}
             Err(e) => return Err(e),
         }

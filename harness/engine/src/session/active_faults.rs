@@ -6,10 +6,8 @@ use plimsoll_nemesis::schedule::PlannedFault;
 
 use super::cluster::Cluster;
 use super::messages::Command;
-use super::timers::Timers;
-use super::{Out, Stats};
-
-const MS: u64 = 1_000_000;
+use super::timers::{TimerKind, Timers};
+use super::{MS, Out, Stats};
 
 /// The session state that fault scheduling reads and updates.
 pub struct FaultContext<'a> {
@@ -17,6 +15,12 @@ pub struct FaultContext<'a> {
     pub timers: &'a mut Timers,
     pub cluster: &'a mut Cluster,
     pub stats: &'a mut Stats,
+}
+
+impl FaultContext<'_> {
+    pub fn set_timer_in(&mut self, kind: TimerKind, delay_ns: u64) {
+        self.timers.set(kind, self.now_ns.saturating_add(delay_ns));
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -24,6 +24,9 @@ const LONG_RUN_INTERVAL_FACTOR: u64 = 40;
 
 #[derive(Debug, Default)]
 struct NodeState {
+    info: NodeInfo,
+    /// Whether the node is down permanently, or is a spare that has not been added.
+    is_lost: bool,
     report: Option<NodeReport>,
     last_role: Option<Result<NodeRole, ClientError>>,
     at_ns: u64,
@@ -46,6 +49,15 @@ struct NodeState {
 }
 
 impl NodeState {
+    fn new(info: NodeInfo) -> Self {
+        Self {
+            is_lost: info.is_spare,
+            incarnation: 1,
+            info,
+            ..Self::default()
+        }
+    }
+
     /// Returns the time at which the last poll was sent.
     fn requested_ns(&self) -> u64 {
         let took_ms = self.report.as_ref().map_or(0, |report| report.took_ms);
@@ -94,10 +106,7 @@ pub struct AgreedState {
 pub struct Cluster {
     topic: String,
     partitions: i32,
-    nodes: Vec<NodeInfo>,
-    observed: Vec<NodeState>,
-    /// Nodes that are down permanently, and spares that have not been added.
-    lost: BTreeSet<NodeIndex>,
+    nodes: Vec<NodeState>,
     pub(super) group: GroupTracker,
     /// The time of the last acknowledged write, by partition number.
     pub(super) last_ack_ns: BTreeMap<i32, u64>,
@@ -108,21 +117,10 @@ pub struct Cluster {
 impl Cluster {
     /// Creates a tracker for `topic` with no observations.
     pub fn new(topic: &str, partitions: i32, nodes: Vec<NodeInfo>) -> Cluster {
-        let observed = nodes
-            .iter()
-            .map(|_| NodeState {
-                incarnation: 1,
-                ..NodeState::default()
-            })
-            .collect();
-        let spares = nodes.iter().enumerate().filter(|(_, node)| node.is_spare);
-        let lost = spares.map(|(index, _)| index).collect();
         Cluster {
             topic: topic.to_owned(),
             partitions,
-            nodes,
-            observed,
-            lost,
+            nodes: nodes.into_iter().map(NodeState::new).collect(),
             group: GroupTracker::default(),
             last_ack_ns: BTreeMap::new(),
             deliveries: BTreeMap::new(),
@@ -144,41 +142,31 @@ impl Cluster {
 
     /// Marks nodes as permanently lost, so that settling does not wait for them.
     pub fn mark_lost(&mut self, names: &[String]) {
-        for (index, node) in self.nodes.iter().enumerate() {
-            if names.contains(&node.name) {
-                self.lost.insert(index);
-            }
+        for node in &mut self.nodes {
+            node.is_lost |= names.contains(&node.info.name);
         }
     }
 
     /// Adds a new broker. While a broker is unlisted, settling does not wait for it.
     pub(super) fn observe_member(&mut self, event: &MemberEvent) {
         if event.node == self.nodes.len() {
-            self.nodes.push(event.info.clone());
-            self.observed.push(NodeState {
-                incarnation: 1,
-                ..NodeState::default()
-            });
+            self.nodes.push(NodeState::new(event.info.clone()));
         }
-        let Some(observed) = self.observed.get_mut(event.node) else {
-            return;
-        };
-        observed.is_unlisted = !event.is_listed();
-        match event.is_listed() {
-            true => self.lost.remove(&event.node),
-            false => self.lost.insert(event.node),
-        };
+        if let Some(node) = self.nodes.get_mut(event.node) {
+            node.is_unlisted = !event.is_listed();
+            node.is_lost = node.is_unlisted;
+        }
     }
 
     /// Returns whether a broker is missing from the metadata of an existing cluster.
     pub fn is_unlisted(&self, node: NodeIndex) -> bool {
-        self.observed.get(node).is_some_and(|it| it.is_unlisted)
+        self.nodes.get(node).is_some_and(|it| it.is_unlisted)
     }
 
     /// Returns the number of surviving replicas of each settled partition. Empty if no node is
     /// lost.
     pub fn replicas_left(&self) -> BTreeMap<String, usize> {
-        if self.lost.is_empty() {
+        if !self.nodes.iter().any(|node| node.is_lost) {
             return BTreeMap::new();
         }
         let agreed = self.agreement().into_iter();
@@ -189,59 +177,61 @@ impl Cluster {
 
     /// Returns the index of the node with this id.
     pub fn node_index(&self, id: i32) -> Option<NodeIndex> {
-        self.nodes.iter().position(|node| node.id == id)
+        self.nodes.iter().position(|node| node.info.id == id)
+    }
+
+    fn with_id(&self, id: i32) -> Option<&NodeState> {
+        self.nodes.get(self.node_index(id)?)
+    }
+
+    fn name_of(&self, id: i32) -> Option<String> {
+        Some(self.with_id(id)?.info.name.clone())
     }
 
     /// Returns the node at `index`.
     pub fn node(&self, index: NodeIndex) -> Option<&NodeInfo> {
-        self.nodes.get(index)
+        self.nodes.get(index).map(|node| &node.info)
     }
 
     /// Returns the node's name, or `?` if `index` is out of range.
     pub fn name(&self, index: NodeIndex) -> &str {
-        self.nodes.get(index).map_or("?", |node| &node.name)
+        self.node(index).map_or("?", |node| &node.name)
     }
 
     /// Returns how many times the node has been started, or 0 if `index` is out of range.
     pub fn incarnation(&self, index: NodeIndex) -> u64 {
-        self.observed
-            .get(index)
-            .map_or(0, |observed| observed.incarnation)
+        self.nodes.get(index).map_or(0, |node| node.incarnation)
     }
 
     /// Records that a node was restarted.
     pub fn started(&mut self, name: &str, incarnation: u64) {
-        if let Some(index) = self.nodes.iter().position(|node| node.name == name) {
-            if self.nodes[index].is_spare {
-                self.lost.remove(&index);
-            }
-            let observed = &mut self.observed[index];
-            observed.incarnation = incarnation;
-            observed.is_restarting = observed.has_responded;
+        if let Some(node) = self.nodes.iter_mut().find(|node| node.info.name == name) {
+            node.is_lost &= !node.info.is_spare;
+            node.incarnation = incarnation;
+            node.is_restarting = node.has_responded;
         }
     }
 
     /// Returns whether any restarted node has yet to respond.
     pub fn is_any_restarting(&self) -> bool {
-        self.observed.iter().any(|observed| observed.is_restarting)
+        self.nodes.iter().any(|observed| observed.is_restarting)
     }
 
     /// Returns whether the nodes report partitions, and one of them lacks a leader or a full ISR.
     pub fn is_under_replicated(&self) -> bool {
-        self.observed.iter().any(|observed| observed.had_replicas)
+        self.nodes.iter().any(|observed| observed.had_replicas)
             && (0..self.partitions).any(|partition| self.agreed(partition).is_none())
     }
 
     fn node_state(&self, name: &str) -> Option<&NodeState> {
-        self.observed
-            .get(self.nodes.iter().position(|node| node.name == name)?)
+        self.nodes.iter().find(|node| node.info.name == name)
     }
 
     /// Marks what these nodes have reported so far as outdated, including polls in flight.
     pub fn invalidate(&mut self, names: &[String], now_ns: u64) {
-        for (node, observed) in self.nodes.iter().zip(&mut self.observed) {
-            if names.contains(&node.name) {
-                observed.valid_from_ns = now_ns;
+        for node in &mut self.nodes {
+            if names.contains(&node.info.name) {
+                node.valid_from_ns = now_ns;
             }
         }
     }
@@ -249,8 +239,7 @@ impl Cluster {
     /// Returns whether the node ever responded to a poll. Kafka's dedicated controllers are not
     /// polled.
     pub fn is_monitored(&self, name: &str) -> bool {
-        self.node_state(name)
-            .is_some_and(|observed| observed.has_responded)
+        self.node_state(name).is_some_and(|node| node.has_responded)
     }
 
     /// Returns whether the node responds and has loaded its replicas. An open port alone is not
@@ -275,7 +264,7 @@ impl Cluster {
 
     /// Returns whether every responding node has been polled since `time_ns`.
     pub fn was_polled_since(&self, time_ns: u64) -> bool {
-        self.observed
+        self.nodes
             .iter()
             .all(|observed| observed.report.is_none() || observed.requested_ns() >= time_ns)
     }
@@ -289,7 +278,7 @@ impl Cluster {
     pub fn partition_state(&self, partition: i32) -> Option<PartitionState> {
         let all = self.replicas_of(partition);
         let current: Vec<_> = all
-            .filter(|(index, _)| self.observed[*index].current_report().is_some())
+            .filter(|(index, _)| self.nodes[*index].current_report().is_some())
             .map(|(_, r)| r)
             .collect();
         // Brokers before Kafka 2.1 report no leader epoch, so the majority decides.
@@ -297,10 +286,7 @@ impl Cluster {
         let newest = current
             .iter()
             .max_by_key(|r| (r.leader_epoch, votes(r.leader), r.role == "leader"))?;
-        let name_of = |id: &i32| {
-            self.node_index(*id)
-                .map(|index| self.name(index).to_owned())
-        };
+        let name_of = |id: &i32| self.name_of(*id);
         Some(PartitionState {
             key: key(&self.topic, partition),
             leader: name_of(&newest.leader),
@@ -318,9 +304,8 @@ impl Cluster {
         report: Option<NodeReport>,
         now_ns: u64,
     ) -> Option<Op> {
-        let name = &self.nodes.get(index)?.name;
         let interval_ns = self.offset_interval_ns(now_ns);
-        let observed = self.observed.get_mut(index)?;
+        let observed = self.nodes.get_mut(index)?;
         let changed = !observed.is_recorded
             || has_changed(observed.report.as_ref(), report.as_ref(), &self.topic);
         observed.is_recorded = true;
@@ -343,21 +328,21 @@ impl Cluster {
             observed
                 .offsets
                 .extend(updates.iter().map(|r| (r.partition, (r.leo, r.hw))));
-            observation(name, report.as_ref(), &updates)
+            observation(&observed.info.name, report.as_ref(), &updates)
         });
         observed.report = report;
         line
     }
 
     pub(super) fn observe_role(&mut self, index: NodeIndex, result: Result<NodeRole, ClientError>) {
-        if let Some(observed) = self.observed.get_mut(index) {
+        if let Some(observed) = self.nodes.get_mut(index) {
             observed.last_role = Some(result);
         }
     }
 
     /// Returns the result of the node's last [role query](crate::Client::role), if there was one.
     pub fn last_role(&self, index: NodeIndex) -> Option<&Result<NodeRole, ClientError>> {
-        self.observed.get(index)?.last_role.as_ref()
+        self.nodes.get(index)?.last_role.as_ref()
     }
 
     /// Stores the state of the consumer group under test, by which faults are aimed and timed.
@@ -375,7 +360,7 @@ impl Cluster {
     }
 
     fn replicas_of(&self, partition: i32) -> impl Iterator<Item = (NodeIndex, &ReplicaReport)> {
-        self.observed
+        self.nodes
             .iter()
             .enumerate()
             .filter(|(_, observed)| !observed.is_unlisted)
@@ -399,37 +384,36 @@ impl Cluster {
     /// leader, and the controller that the most nodes report.
     pub fn view(&self) -> ClusterView {
         let names = |brokers_only: bool| {
-            let wanted = self.nodes.iter().enumerate().filter(move |(index, node)| {
-                (node.is_broker || !brokers_only) && !self.lost.contains(index)
-            });
-            wanted.map(|(_, node)| node.name.clone()).collect()
+            let wanted = self
+                .survivors()
+                .filter(|node| node.info.is_broker || !brokers_only);
+            wanted.map(|node| node.info.name.clone()).collect()
         };
-        let partitions = (0..self.partitions)
-            .map(|partition| (key(&self.topic, partition), self.partition_view(partition)))
-            .collect();
-        let controller = self.controller();
-        let coordinator = self
-            .group
-            .report
-            .coordinator
-            .and_then(|id| self.node_index(id));
+        let partitions = self
+            .partitions()
+            .map(|(partition, key)| (key, self.partition_view(partition)));
+        let coordinator = self.group.report.coordinator;
         ClusterView {
-            coordinator: coordinator.map(|index| self.name(index).to_owned()),
+            coordinator: coordinator.and_then(|id| self.name_of(id)),
             instances: self.group.instances(),
             working: self.group.working(),
             racks: self.racks(),
             nodes: names(false),
             brokers: names(true),
-            controller,
-            partitions,
+            controller: self.controller(),
+            partitions: partitions.collect(),
         }
+    }
+
+    fn survivors(&self) -> impl Iterator<Item = &NodeState> {
+        self.nodes.iter().filter(|node| !node.is_lost)
     }
 
     fn racks(&self) -> BTreeMap<String, Vec<String>> {
         let mut racks: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for (index, node) in self.nodes.iter().enumerate() {
-            if let Some(rack) = node.rack.clone().filter(|_| !self.is_gone(index)) {
-                racks.entry(rack).or_default().push(node.name.clone());
+        for NodeState { info, .. } in self.survivors() {
+            if let Some(rack) = info.rack.clone() {
+                racks.entry(rack).or_default().push(info.name.clone());
             }
         }
         racks
@@ -443,41 +427,30 @@ impl Cluster {
         let Some(replica) = newest else {
             return PartitionView::default();
         };
-        let name_of = |id: i32| self.node_index(id).map(|index| self.name(index).to_owned());
+        let name_of = |id: &i32| self.name_of(*id);
         PartitionView {
-            leader: name_of(replica.leader),
-            replicas: replica
-                .replicas
-                .iter()
-                .filter_map(|id| name_of(*id))
-                .collect(),
+            leader: name_of(&replica.leader),
+            replicas: replica.replicas.iter().filter_map(name_of).collect(),
         }
     }
 
     fn controller(&self) -> Option<String> {
         let mut votes: BTreeMap<i32, usize> = BTreeMap::new();
-        for id in self
-            .observed
-            .iter()
-            .filter_map(|observed| observed.report.as_ref()?.controller_leader)
-        {
+        let reports = self.nodes.iter().filter_map(|node| node.report.as_ref());
+        for id in reports.filter_map(|report| report.controller_leader) {
             *votes.entry(id).or_default() += 1;
         }
         let (id, _) = votes.into_iter().max_by_key(|(_, count)| *count)?;
-        self.node_index(id).map(|index| self.name(index).to_owned())
+        self.name_of(id)
     }
 
     /// Returns the time of the oldest current broker report, or `None` if a surviving broker did
     /// not respond.
     pub fn oldest_report_ns(&self) -> Option<u64> {
-        let nodes = self.nodes.iter().zip(&self.observed).enumerate();
-        let brokers =
-            nodes.filter(|(index, (node, _))| node.is_broker && !self.lost.contains(index));
-        brokers
-            .map(|(_, (_, observed))| observed.report.as_ref().map(|_| observed.at_ns))
-            .collect::<Option<Vec<_>>>()?
-            .into_iter()
-            .min()
+        let brokers = self.survivors().filter(|node| node.info.is_broker);
+        let times = brokers.map(|node| node.report.as_ref().map(|_| node.at_ns));
+        // `None` is less than any time.
+        times.min().flatten()
     }
 
     /// Returns the partitions whose replicas agree on the leader and report a full ISR.
@@ -515,14 +488,13 @@ impl Cluster {
     fn agreed(&self, partition: i32) -> Option<AgreedState> {
         let all: Vec<_> = self.replicas_of(partition).collect();
         let (_, first) = all.first()?;
-        let left = first
-            .replicas
-            .iter()
-            .copied()
-            .filter(|id| !self.is_lost(*id));
-        let replicas: Vec<i32> = left.collect();
+        let is_left = |id: &i32| self.with_id(*id).is_none_or(|node| !node.is_lost);
+        let replicas: Vec<i32> = first.replicas.iter().copied().filter(is_left).collect();
         let wanted: BTreeSet<i32> = replicas.iter().copied().collect();
-        let holders: BTreeSet<i32> = all.iter().map(|(index, _)| self.nodes[*index].id).collect();
+        let holders: BTreeSet<i32> = all
+            .iter()
+            .map(|(index, _)| self.nodes[*index].info.id)
+            .collect();
         let same = |replica: &ReplicaReport| {
             replica.leader == first.leader
                 && replica.leader_epoch == first.leader_epoch
@@ -532,26 +504,19 @@ impl Cluster {
         let leads = all
             .iter()
             .any(|(index, r)| *index == leader && r.role == "leader");
-        (holders == wanted && leads && all.iter().all(|(_, replica)| same(replica))).then_some(
-            AgreedState {
-                leader: first.leader,
-                leader_epoch: first.leader_epoch,
-                replicas,
-            },
-        )
+        let is_agreed = holders == wanted && leads && all.iter().all(|(_, replica)| same(replica));
+        is_agreed.then_some(AgreedState {
+            leader: first.leader,
+            leader_epoch: first.leader_epoch,
+            replicas,
+        })
     }
 
     /// Describes the first partition that has not settled, for an error message.
     pub fn first_not_in_sync(&self) -> Option<String> {
         let partition = (0..self.partitions).find(|p| self.agreed(*p).is_none())?;
         let key = key(&self.topic, partition);
-        let name = |id: &i32| {
-            let known = self.node_index(*id);
-            known.map_or_else(
-                || format!("broker {id}"),
-                |index| self.name(index).to_owned(),
-            )
-        };
+        let name = |id: &i32| self.name_of(*id).unwrap_or_else(|| format!("broker {id}"));
         let names = |ids: &[i32]| ids.iter().map(name).collect::<Vec<_>>().join(", ");
         Some(match self.replicas_of(partition).next() {
             Some((index, replica)) => format!(
@@ -566,23 +531,15 @@ impl Cluster {
 
     /// Returns whether a node was killed permanently.
     pub fn is_gone(&self, node: NodeIndex) -> bool {
-        self.lost.contains(&node)
-    }
-
-    fn is_lost(&self, id: i32) -> bool {
-        self.node_index(id)
-            .is_some_and(|index| self.lost.contains(&index))
+        self.nodes.get(node).is_some_and(|node| node.is_lost)
     }
 
     /// Returns the nodes that claim leadership in a stale epoch, as JSON for the history.
     pub fn older_leaders(&self) -> Vec<serde_json::Value> {
         let mut found = Vec::new();
         for partition in 0..self.partitions {
-            let newest = self
-                .replicas_of(partition)
-                .map(|(_, r)| r.leader_epoch)
-                .max();
-            let newest = newest.unwrap_or_default();
+            let epochs = self.replicas_of(partition).map(|(_, r)| r.leader_epoch);
+            let newest = epochs.max().unwrap_or_default();
             for (index, replica) in self.replicas_of(partition) {
                 if replica.role == "leader" && replica.leader_epoch < newest {
                     found.push(json!({
@@ -614,15 +571,7 @@ fn roles<'r>(
     topic: &'r str,
 ) -> impl Iterator<Item = (i32, &'r str, i32, i32, &'r [i32])> {
     let replicas = report.partitions.iter().filter(move |r| r.topic == topic);
-    replicas.map(|r| {
-        (
-            r.partition,
-            &r.role[..],
-            r.leader,
-            r.leader_epoch,
-            &r.isr[..],
-        )
-    })
+    replicas.map(|r| (r.partition, &*r.role, r.leader, r.leader_epoch, &*r.isr))
 }
 
 fn observation(node: &str, report: Option<&NodeReport>, updates: &[&ReplicaReport]) -> Op {

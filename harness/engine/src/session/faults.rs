@@ -14,9 +14,8 @@ use super::instance_lane::InstanceLane;
 use super::messages::{AfterExit, Command, FaultStep, NodeExit};
 use super::script::ScriptRunner;
 use super::timers::TimerKind;
-use super::{Out, record};
+use super::{MS, Out, record};
 
-const MS: u64 = 1_000_000;
 /// How often a delayed fault checks whether it can start.
 const RETRY_INTERVAL_NS: u64 = 50 * MS;
 /// The longest delay of a fault. A restarted node may never recover.
@@ -90,9 +89,7 @@ impl Faults {
         let Some(lane) = &mut self.lane else { return };
         match lane.poll(&context.cluster.group, context.now_ns) {
             Some(planned) => self.active.inject(planned, context, out),
-            None => context
-                .timers
-                .set(TimerKind::InstanceFault, context.now_ns + RETRY_INTERVAL_NS),
+            None => context.set_timer_in(TimerKind::InstanceFault, RETRY_INTERVAL_NS),
         }
     }
 
@@ -104,11 +101,9 @@ impl Faults {
     pub fn expire(&mut self, id: u64, context: &mut FaultContext<'_>, out: Out<'_>) {
         match self.lane_of(id) {
             Some(lane) if lane.is_extended(&context.cluster.group, context.now_ns) => {
-                context
-                    .timers
-                    .set(TimerKind::Heal(id), context.now_ns + RETRY_INTERVAL_NS);
+                context.set_timer_in(TimerKind::Heal(id), RETRY_INTERVAL_NS);
             }
-            _ => self.heal_due(id, out),
+            _ => self.active.heal_due(id, out),
         }
     }
 
@@ -127,8 +122,7 @@ impl Faults {
         }
         self.advance_script(context, out);
         if self.must_wait(context) {
-            let again_ns = context.now_ns + RETRY_INTERVAL_NS;
-            return context.timers.set(TimerKind::Fault, again_ns);
+            return context.set_timer_in(TimerKind::Fault, RETRY_INTERVAL_NS);
         }
         self.waits_since_ns = None;
         if let Some(planned) = self.upcoming.take() {
@@ -170,11 +164,6 @@ impl Faults {
             && context.cluster.is_under_replicated()
     }
 
-    /// Heals fault `id` if it is installed and not permanent.
-    pub fn heal_due(&mut self, id: u64, out: Out<'_>) {
-        self.active.heal_due(id, out);
-    }
-
     /// Cancels the remaining schedule and heals all active faults.
     pub fn heal_all(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {
         self.healing_all = true;
@@ -196,7 +185,7 @@ impl Faults {
         }
         let on: Vec<u64> = self.active.by_id.keys().copied().collect();
         for id in on {
-            self.heal_due(id, out);
+            self.active.heal_due(id, out);
         }
     }
 
@@ -206,7 +195,8 @@ impl Faults {
             return;
         };
         let fault = active.planned.fault.clone();
-        let line = |value| Command::Record(Box::new(record::nemesis(fault.name(), value)));
+        let line = |value| record::command(fault.name(), value);
+        let plane = fault.plane().map(Plane::name);
         match step {
             FaultStep::Started => {
                 out.push(line(json!({ "id": id, "phase": "started" })));
@@ -215,18 +205,19 @@ impl Faults {
             }
             FaultStep::Skipped { reason } => {
                 let value = json!({ "id": id, "phase": "skipped", "targets": [],
-                    "plane": plane(&fault), "detail": detail(&fault), "reason": reason });
+                    "plane": plane, "detail": detail(&fault), "reason": reason });
                 out.push(line(value));
                 if let Some(script) = &mut self.script {
                     script.fault_skipped(id, fault.kind().is_operation(), &reason, out);
                 }
             }
             FaultStep::Installed(verified) => {
+                let lasts_ms = Some(active.planned.lasts_ms).filter(|ms| *ms < UNTIL_HEALED_MS);
                 let mut value = json!({ "id": id, "phase": "installed", "targets": verified.targets,
-                    "plane": plane(&fault), "detail": detail(&fault), "cuts": verified.cuts,
+                    "plane": plane, "detail": detail(&fault), "cuts": verified.cuts,
                     "description": fault.spec(),
                     "impaired": verified.impaired, "proof": verified.proof,
-                    "lasts_ms": lasts_ms(&active.planned) });
+                    "lasts_ms": lasts_ms });
                 if !verified.bytes_lost.is_empty() {
                     value["bytes_lost"] = json!(verified.bytes_lost);
                 }
@@ -241,13 +232,16 @@ impl Faults {
                 requests,
             } => {
                 let mut value = json!({ "id": id, "phase": "healed", "targets": active.targets,
-                    "plane": plane(&fault), "detail": detail(&fault), "links": links });
+                    "plane": plane, "detail": detail(&fault), "links": links });
                 if !requests.is_empty() {
                     value["requests"] = requests.into();
                 }
                 self.acked_at_last_heal = context.stats.acked;
-                note_started(&started, context.cluster, out);
-                let mut nodes: Vec<String> = started.into_iter().map(|(node, _)| node).collect();
+                let mut nodes = Vec::new();
+                for (node, incarnation) in started {
+                    note_start(&node, incarnation, context.cluster, out);
+                    nodes.push(node);
+                }
                 nodes.retain(|node| context.cluster.is_monitored(node));
                 context.cluster.invalidate(&nodes, context.now_ns);
                 self.active.restarting.push(Restarting {
@@ -266,18 +260,11 @@ impl Faults {
 
     /// Records the exit of a node with damaged storage.
     pub fn node_exited(&mut self, exit: &NodeExit, context: &mut FaultContext<'_>, out: Out<'_>) {
-        out.push(Command::Record(Box::new(record::nemesis(
-            NODE_EXIT,
-            json!(exit),
-        ))));
+        out.push(record::command(NODE_EXIT, json!(exit)));
         let node = std::slice::from_ref(&exit.node);
         context.cluster.invalidate(node, context.now_ns);
         match exit.next {
-            AfterExit::Restarted => note_started(
-                &[(exit.node.clone(), exit.incarnation)],
-                context.cluster,
-                out,
-            ),
+            AfterExit::Restarted => note_start(&exit.node, exit.incarnation, context.cluster, out),
             AfterExit::AwaitsHeal => {}
             AfterExit::GaveUp => {
                 context.cluster.mark_lost(node);
@@ -302,19 +289,20 @@ impl Faults {
         if let Some(lane) = self.lane.as_mut().filter(|lane| lane.id() == id) {
             lane.installed(&active.targets, &context.cluster.group, context.now_ns);
         }
-        if active.planned.fault.kind().disables_node() {
+        let kind = active.planned.fault.kind();
+        if kind.disables_node() {
             context.cluster.invalidate(&active.targets, context.now_ns);
         }
-        if active.planned.fault.kind().stops_node() {
+        if kind.stops_node() {
             // From now on, the nodes' downtime is attributed to this fault.
             for earlier in &mut self.active.restarting {
                 earlier.nodes.retain(|node| !active.targets.contains(node));
             }
         }
-        let kind = active.planned.fault.kind();
         if kind == FaultKind::Operation(OperationKind::AddBroker) {
-            let started = Vec::from_iter(active.targets.iter().map(|node| (node.clone(), 1)));
-            note_started(&started, context.cluster, out);
+            for node in &active.targets {
+                note_start(node, 1, context.cluster, out);
+            }
         } else if kind == FaultKind::Operation(OperationKind::Decommission) {
             context.cluster.mark_lost(&active.targets);
         }
@@ -327,26 +315,15 @@ impl Faults {
         self.active.by_id.insert(id, active);
         context.stats.faults += 1;
         if self.healing_all {
-            self.heal_due(id, out);
+            self.active.heal_due(id, out);
         }
     }
 }
 
-fn note_started(nodes: &[(String, u64)], cluster: &mut Cluster, out: Out<'_>) {
-    for (node, incarnation) in nodes {
-        cluster.started(node, *incarnation);
-        let value = json!({ "node": node, "incarnation": incarnation });
-        out.push(Command::Record(Box::new(record::nemesis("start", value))));
-    }
-}
-
-/// Returns the fault's duration, or `None` if it has no fixed duration.
-fn lasts_ms(planned: &PlannedFault) -> Option<u64> {
-    (planned.lasts_ms < UNTIL_HEALED_MS).then_some(planned.lasts_ms)
-}
-
-fn plane(fault: &Fault) -> Option<&'static str> {
-    fault.plane().map(Plane::name)
+fn note_start(node: &str, incarnation: u64, cluster: &mut Cluster, out: Out<'_>) {
+    cluster.started(node, incarnation);
+    let value = json!({ "node": node, "incarnation": incarnation });
+    out.push(record::command("start", value));
 }
 
 /// Describes a fault's strength, shape and target for reports.

@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 use plimsoll_nemesis::faults::{Fault, TargetRole};
 use plimsoll_nemesis::schedule::{InstanceFault, PlannedFault};
 
+use super::MS;
 use super::group::GroupTracker;
 
-const MS: u64 = 1_000_000;
 /// A stable group that commits rarely or never counts as working after this long.
 const STABLE_NS: u64 = 10_000 * MS;
 /// The longest wait for a rebalance. The default `session.timeout.ms` is 45 s (KIP-735).

@@ -16,9 +16,8 @@ use super::placement::Side;
 use super::stats::Stats;
 use super::timers::TimerKind;
 use super::workload::Workload;
-use super::{Out, record};
+use super::{MS, Out, record};
 
-const MS: u64 = 1_000_000;
 /// Warm-up ends at the first acknowledged write, or after this long.
 const WARM_UP_LIMIT_NS: u64 = 1000 * MS;
 
@@ -160,17 +159,9 @@ impl<W: Workload> Session<W> {
     fn begin_setup(&mut self) {
         let cx = &mut self.cx;
         cx.enter(Phase::Setup);
-        for node in cx
-            .settings
-            .nodes
-            .clone()
-            .iter()
-            .filter(|node| !node.is_spare)
-        {
-            cx.record(record::nemesis(
-                "start",
-                json!({ "node": node.name, "incarnation": 1 }),
-            ));
+        for node in cx.settings.nodes.iter().filter(|node| !node.is_spare) {
+            let value = json!({ "node": node.name, "incarnation": 1 });
+            cx.commands.push(record::command("start", value));
         }
         let deadline_ns = cx.now_ns + cx.settings.setup_limit_ms * MS;
         self.setup_deadline_ns = Some(deadline_ns);
@@ -203,13 +194,10 @@ impl<W: Workload> Driver for Session<W> {
 
     fn abandon(&mut self, now_ns: u64, reason: &str, out: Out<'_>) {
         self.cx.now_ns = now_ns;
-        self.workload.abandon(
-            "the harness failed before the response arrived",
-            &mut self.cx,
-        );
-        self.cx
-            .record(record::nemesis(HARNESS_FAILED, json!({ "reason": reason })));
+        let error = "the harness failed before the response arrived";
+        self.workload.abandon(error, &mut self.cx);
         out.append(&mut self.cx.commands);
+        out.push(record::command(HARNESS_FAILED, json!({ "reason": reason })));
     }
 
     fn phase(&self) -> Phase {

@@ -39,4 +39,6 @@ pub use stats::Stats;
 pub use timers::{TimerKind, Timers};
 pub use workload::Workload;
 
+const MS: u64 = 1_000_000;
+
 type Out<'a> = &'a mut Vec<Command>;

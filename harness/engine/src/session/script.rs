@@ -15,11 +15,9 @@ use serde_json::{Value, json};
 
 use super::active_faults::{ActiveFaults, FaultContext};
 use super::condition::Observation;
-use super::messages::Command;
 use super::timers::TimerKind;
-use super::{Out, record};
+use super::{MS, Out, record};
 
-const MS: u64 = 1_000_000;
 const CHECK_INTERVAL_MS: u64 = 20;
 /// How long the first step waits for leaders to be observed. Leaderless stores never have one.
 const FIRST_OBSERVATION_MS_MAX: u64 = 5_000;
@@ -83,14 +81,9 @@ impl ScriptRunner {
     ) {
         if self.before_fault.is_none() {
             let view = context.cluster.view();
-            let has_leaders = view
-                .partitions
-                .values()
-                .all(|partition| partition.leader.is_some());
+            let has_leaders = view.partitions.values().all(|it| it.leader.is_some());
             if !has_leaders && faults.elapsed_ms(context) < FIRST_OBSERVATION_MS_MAX {
-                return context
-                    .timers
-                    .set(TimerKind::Fault, context.now_ns + CHECK_INTERVAL_MS * MS);
+                return context.set_timer_in(TimerKind::Fault, CHECK_INTERVAL_MS * MS);
             }
             self.before_fault = Some(view);
         }
@@ -103,13 +96,12 @@ impl ScriptRunner {
             match self.run(&step, faults, context, out) {
                 Ok(Progress::Done(mut line)) => {
                     line["step"] = step.number.into();
-                    out.push(Command::Record(Box::new(record::nemesis("step", line))));
+                    out.push(record::command("step", line));
                     self.running = None;
                     previous = kind;
                 }
                 Ok(Progress::CheckAgainInMs(ms)) => {
-                    let at_ns = context.now_ns.saturating_add(ms.saturating_mul(MS));
-                    context.timers.set(TimerKind::Fault, at_ns);
+                    context.set_timer_in(TimerKind::Fault, ms.saturating_mul(MS));
                     return self.steps.push_front(step);
                 }
                 Err(reason) => self.fail(&format!("step {} {reason}", step.number), out),
@@ -150,8 +142,8 @@ impl ScriptRunner {
     fn fail(&mut self, reason: &str, out: Out<'_>) {
         self.steps.clear();
         if !std::mem::replace(&mut self.has_failed, true) {
-            let line = record::nemesis(SCENARIO_INCOMPLETE, json!({ "reason": reason }));
-            out.push(Command::Record(Box::new(line)));
+            let line = json!({ "reason": reason });
+            out.push(record::command(SCENARIO_INCOMPLETE, line));
         }
     }
 
@@ -182,24 +174,20 @@ impl ScriptRunner {
                 json!({ "operation": operation.kind, "fault": id })
             }
             Action::Inject { fault, name, lasts } => {
-                let planned = self.plan(fault, *lasts, faults.elapsed_ms(context));
-                self.injected
-                    .insert(planned.id, (name.clone(), step.number.clone()));
-                self.before_fault = Some(context.cluster.view());
+                let origin = (name.clone(), step.number.clone());
+                let planned = self.plan(fault.clone(), *lasts, origin, faults, context);
                 let line = json!({ "inject": planned });
                 faults.inject(planned, context, out);
                 line
             }
             Action::Heal(wanted) => {
-                let named = self
-                    .injected
-                    .iter()
-                    .filter(|(_, (name, _))| wanted.is_none() || name == wanted);
-                let ids: Vec<u64> = named
-                    .map(|(id, _)| *id)
-                    .filter(|id| faults.is_active(*id))
-                    .collect();
-                ids.iter().for_each(|id| faults.heal_due(*id, out));
+                let mut ids = Vec::new();
+                for (id, (name, _)) in &self.injected {
+                    if (wanted.is_none() || name == wanted) && faults.is_active(*id) {
+                        faults.heal_due(*id, out);
+                        ids.push(*id);
+                    }
+                }
                 json!({ "heal": ids })
             }
         };
@@ -214,24 +202,15 @@ impl ScriptRunner {
         context: &FaultContext<'_>,
         out: Out<'_>,
     ) -> u64 {
-        let operation = Operation {
-            replicas: operation
-                .replicas
-                .iter()
-                .map(|role| self.substitute(role))
-                .collect(),
-            ..operation.clone()
-        };
+        let mut operation = operation.clone();
+        for role in &mut operation.replicas {
+            *role = self.substitute(role);
+        }
         // Healing restarts a node that the operation stopped, so it follows at once.
         let lasts = Some(Span::Millis(0));
-        let planned = self.plan(
-            &Fault::Operation(operation),
-            lasts,
-            faults.elapsed_ms(context),
-        );
+        let origin = (None, number.to_owned());
+        let planned = self.plan(Fault::Operation(operation), lasts, origin, faults, context);
         let id = planned.id;
-        self.injected.insert(id, (None, number.to_owned()));
-        self.before_fault = Some(context.cluster.view());
         faults.inject(planned, context, out);
         id
     }
@@ -243,26 +222,31 @@ impl ScriptRunner {
         faults: &ActiveFaults,
         context: &FaultContext<'_>,
     ) -> Result<Progress, String> {
-        if !faults.is_active(id) {
-            let running = self
-                .running
-                .get_or_insert_with(|| RunningStep::new(context, Vec::new()));
-            if running.elapsed_ms(context) > self.start_limit_ms {
-                return Err(format!(
-                    "restarted a node that did not serve within {} s",
-                    self.start_limit_ms / 1000
-                ));
-            }
+        if !faults.is_active(id) && self.step_elapsed_ms(context) > self.start_limit_ms {
+            let limit = self.start_limit_ms / 1000;
+            return Err(format!(
+                "restarted a node that did not serve within {limit} s"
+            ));
         }
         Ok(Progress::CheckAgainInMs(CHECK_INTERVAL_MS))
     }
 
-    fn plan(&self, fault: &Fault, lasts: Option<Span>, at_ms: u64) -> PlannedFault {
-        let mut fault = fault.clone();
+    /// Registers a fault that is about to be injected. `origin` is its name and step number.
+    fn plan(
+        &mut self,
+        mut fault: Fault,
+        lasts: Option<Span>,
+        origin: (Option<String>, String),
+        faults: &ActiveFaults,
+        context: &FaultContext<'_>,
+    ) -> PlannedFault {
+        let id = self.injected.len() as u64 + 1;
+        self.injected.insert(id, origin);
+        self.before_fault = Some(context.cluster.view());
         fault.selector_mut().role = self.substitute(&fault.selector().role);
         PlannedFault {
-            id: self.injected.len() as u64 + 1,
-            at_ms,
+            id,
+            at_ms: faults.elapsed_ms(context),
             lasts_ms: lasts.map_or(UNTIL_HEALED_MS, |span| span.ms(&self.timers)),
             fault,
         }
@@ -340,12 +324,15 @@ impl ScriptRunner {
         json!({ format!("for_each_{}", group.variable()): nodes })
     }
 
+    /// Returns the duration of the current step so far. The first call starts it.
+    fn step_elapsed_ms(&mut self, context: &FaultContext<'_>) -> u64 {
+        let start = || RunningStep::new(context, Vec::new());
+        self.running.get_or_insert_with(start).elapsed_ms(context)
+    }
+
     fn sleep(&mut self, span: Span, context: &FaultContext<'_>) -> Progress {
-        let running = self
-            .running
-            .get_or_insert_with(|| RunningStep::new(context, Vec::new()));
         let ms = span.ms(&self.timers);
-        match ms.saturating_sub(running.elapsed_ms(context)) {
+        match ms.saturating_sub(self.step_elapsed_ms(context)) {
             0 => Progress::Done(json!({ "slept_ms": ms })),
             left_ms => Progress::CheckAgainInMs(left_ms),
         }
@@ -377,23 +364,21 @@ impl ScriptRunner {
             && !context.cluster.was_polled_since(running.since_ns);
         let awaited = running.describe(&wait.condition);
         self.running = Some(running);
+        let mut line = json!({ "waited_for": awaited, "waited_ms": waited_ms });
         match unmet {
-            None if !is_stale => Ok(Progress::Done(
-                json!({ "waited_for": awaited, "waited_ms": waited_ms }),
-            )),
-            Some(state) if wait.is_optional && waited_ms >= self.timeout_ms(wait) => {
-                Ok(Progress::Done(
-                    json!({ "waited_for": awaited, "waited_ms": waited_ms, "timed_out": state }),
-                ))
-            }
+            None if !is_stale => {}
             Some(state) if waited_ms >= self.timeout_ms(wait) => {
-                let seconds = std::time::Duration::from_millis(waited_ms).as_secs_f64();
-                Err(format!(
-                    "timed out after {seconds:.1} s waiting for {awaited}: {state}"
-                ))
+                if !wait.is_optional {
+                    let seconds = std::time::Duration::from_millis(waited_ms).as_secs_f64();
+                    return Err(format!(
+                        "timed out after {seconds:.1} s waiting for {awaited}: {state}"
+                    ));
+                }
+                line["timed_out"] = state.into();
             }
-            _ => Ok(Progress::CheckAgainInMs(CHECK_INTERVAL_MS)),
+            _ => return Ok(Progress::CheckAgainInMs(CHECK_INTERVAL_MS)),
         }
+        Ok(Progress::Done(line))
     }
 
     fn target_nodes(&self, wait: &Wait, context: &FaultContext<'_>) -> Result<Vec<String>, String> {

@@ -47,10 +47,7 @@ impl Timers {
 
     /// Removes and returns the earliest timer that is due at `now_ns`.
     pub fn pop_due(&mut self, now_ns: u64) -> Option<TimerKind> {
-        let (at, kind) = *self.by_time.first()?;
-        if at > now_ns {
-            return None;
-        }
+        let (_, kind) = *self.by_time.first().filter(|(at, _)| *at <= now_ns)?;
         self.clear(kind);
         Some(kind)
     }

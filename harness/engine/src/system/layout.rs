@@ -231,17 +231,10 @@ impl Layout {
     }
 
     fn ports_in_use(&self, ports: &Ports) -> Option<String> {
-        let sockets = self
-            .nodes
-            .iter()
-            .flat_map(|n| ports.all().map(|port| n.socket(port)));
-        sockets
-            .filter_map(|socket| {
-                TcpListener::bind(socket)
-                    .err()
-                    .map(|e| format!("{socket}: {e}"))
-            })
-            .next()
+        let in_use =
+            |socket: SocketAddr| Some(format!("{socket}: {}", TcpListener::bind(socket).err()?));
+        let mut nodes = self.nodes.iter();
+        nodes.find_map(|node| ports.all().find_map(|port| in_use(node.socket(port))))
     }
 }
 

@@ -35,16 +35,18 @@ pub fn log_tail(log: &Path) -> String {
     let text = strip_str(&text).to_string();
     let lines: Vec<&str> = text.lines().collect();
     let (before, last) = lines.split_at(lines.len().saturating_sub(TAIL_LINES));
-    let is_error = |line: &&str| ERROR_MARKERS.iter().any(|word| line.contains(word));
-    let first_error = before.iter().position(is_error);
-    let first_error = first_error.and_then(|at| before.get(at..));
-    let first_error = first_error.unwrap_or_default().iter().take(ERROR_LINES);
+    let start = before.iter().position(is_error).unwrap_or(before.len());
+    let first_error = before[start..].iter().take(ERROR_LINES);
     let gap = first_error.len() > 0;
     let shown = first_error.chain(gap.then_some(&"...")).chain(last);
     shown
         .map(|line| one_line(line))
         .collect::<Vec<_>>()
         .join("\n")
+}
+
+fn is_error(line: &&str) -> bool {
+    ERROR_MARKERS.iter().any(|word| line.contains(word))
 }
 
 /// Returns the last 64 KiB of `log`, but nothing before `offset` unless the file has been cut since.
@@ -55,11 +57,9 @@ pub(super) fn tail(log: &Path, offset: u64) -> io::Result<Vec<u8>> {
     }
     let mut file = File::open(log)?;
     let length = file.metadata()?.len();
-    file.seek(SeekFrom::Start(
-        length
-            .saturating_sub(TAIL_BYTES)
-            .max(if offset <= length { offset } else { 0 }),
-    ))?;
+    let offset = if offset <= length { offset } else { 0 };
+    let start = length.saturating_sub(TAIL_BYTES).max(offset);
+    file.seek(SeekFrom::Start(start))?;
     let mut text = Vec::new();
     file.take(TAIL_BYTES).read_to_end(&mut text)?;
     Ok(text)
@@ -70,7 +70,6 @@ pub(super) fn tail(log: &Path, offset: u64) -> io::Result<Vec<u8>> {
 pub fn exit_cause(log: &str) -> String {
     let log = strip_str(log).to_string();
     let lines = Vec::from_iter(log.lines().filter(|line| !line.trim().is_empty()));
-    let is_error = |line: &&str| ERROR_MARKERS.iter().any(|word| line.contains(word));
     let Some(error) = lines.iter().rposition(is_error) else {
         let last = |line: &&str| format!("its log ends with: {}", excerpt(line));
         return lines.last().map_or("its log is empty".to_owned(), last);

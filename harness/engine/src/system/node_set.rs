@@ -2,7 +2,7 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::thread::Builder;
 use std::time::Duration;
 
@@ -16,21 +16,17 @@ use crate::session::NodeExit;
 
 const CONTAINER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// All nodes of a run.
+/// All nodes of a run. Clones share their state. The default is empty, for a server that the harness
+/// does not manage.
+#[derive(Clone, Default)]
 pub struct NodeSet {
-    members: Members,
+    processes: Vec<Node>,
+    containers: Vec<Arc<dyn AttachedNode>>,
+    /// The first unexpected exit of a container. A background thread sets it, because Docker calls
+    /// block. `None` unless the set [is attached](Self::is_attached).
+    attached_exit: Option<Arc<OnceLock<String>>>,
     instances: Instances,
     machines: MachineSetup,
-}
-
-#[derive(Clone)]
-enum Members {
-    Processes(Vec<Node>),
-    Containers {
-        containers: Vec<Arc<dyn AttachedNode>>,
-        /// The first unexpected exit. A background thread sets it, because Docker calls block.
-        unexpected_exit: Arc<Mutex<Option<String>>>,
-    },
 }
 
 impl NodeSet {
@@ -53,9 +49,8 @@ impl NodeSet {
         let nodes = layout.nodes.iter();
         let nodes = nodes.map(|spec| Node::new(system, spec, layout, lab, dir));
         Ok(NodeSet {
-            instances: Instances::default(),
-            machines: MachineSetup::default(),
-            members: Members::Processes(nodes.collect::<anyhow::Result<_>>()?),
+            processes: nodes.collect::<anyhow::Result<_>>()?,
+            ..NodeSet::default()
         })
     }
 
@@ -64,35 +59,20 @@ impl NodeSet {
     /// # Errors
     /// If the monitoring thread cannot be spawned.
     pub fn from_containers(containers: Vec<Arc<dyn AttachedNode>>) -> io::Result<NodeSet> {
-        let unexpected_exit = Arc::new(Mutex::new(None));
-        watch(containers.clone(), &unexpected_exit)?;
+        let exit = Arc::default();
+        watch(containers.clone(), &exit)?;
         Ok(NodeSet {
-            instances: Instances::default(),
-            machines: MachineSetup::default(),
-            members: Members::Containers {
-                containers,
-                unexpected_exit,
-            },
+            containers,
+            attached_exit: Some(exit),
+            ..NodeSet::default()
         })
-    }
-
-    /// Returns an empty set, for a server that the harness does not manage.
-    pub fn empty() -> NodeSet {
-        NodeSet {
-            instances: Instances::default(),
-            machines: MachineSetup::default(),
-            members: Members::Processes(Vec::new()),
-        }
     }
 
     /// Returns an empty set for a cluster that outlives the run, so that every fault must be healed.
     pub fn external() -> NodeSet {
         NodeSet {
-            members: Members::Containers {
-                containers: Vec::new(),
-                unexpected_exit: Arc::default(),
-            },
-            ..NodeSet::empty()
+            attached_exit: Some(Arc::default()),
+            ..NodeSet::default()
         }
     }
 
@@ -120,12 +100,10 @@ impl NodeSet {
     pub fn start_all(&self) -> anyhow::Result<RunningNodes> {
         // Create the guard first, so that a failure kills the nodes that have already started.
         let mut running = RunningNodes {
-            nodes: self.handle(),
+            nodes: self.clone(),
             supervisor: None,
         };
-        let Members::Processes(nodes) = &self.members else {
-            return Ok(running);
-        };
+        let nodes = &self.processes;
         std::thread::scope(|scope| {
             let prepare = |node| {
                 Builder::new().spawn_scoped(scope, move || Node::prepare(node, &self.machines))
@@ -139,7 +117,7 @@ impl NodeSet {
         })?;
         nodes
             .iter()
-            .filter(|node| !node.is_spare())
+            .filter(|node| !node.spec().is_spare)
             .try_for_each(Node::start)?;
         if let Some(first) = nodes.first() {
             running.supervisor = Some(first.system().after_start(nodes)?);
@@ -149,97 +127,73 @@ impl NodeSet {
 
     /// Returns whether the nodes may keep running after the test, as attached containers do.
     pub fn is_attached(&self) -> bool {
-        matches!(self.members, Members::Containers { .. })
+        self.attached_exit.is_some()
     }
 
     /// Returns whether this is the set of [`NodeSet::external`].
     pub(crate) fn is_external(&self) -> bool {
-        matches!(&self.members, Members::Containers { containers, .. } if containers.is_empty())
+        self.is_attached() && self.containers.is_empty()
     }
 
     /// Returns the nodes and instances as fault targets.
     pub fn targets(&self) -> Targets {
-        let mut targets: Targets = match &self.members {
-            Members::Processes(nodes) => process_targets(nodes).collect(),
-            Members::Containers { containers, .. } => containers
-                .iter()
-                .map(|node| (node.name().to_owned(), node.target()))
-                .collect(),
-        };
+        let mut targets = Targets::new();
+        for node in &self.processes {
+            targets.insert(node.name().to_owned(), Box::new(node.clone()));
+        }
+        for node in &self.containers {
+            targets.insert(node.name().to_owned(), node.target());
+        }
         for instance in self.instances.iter() {
             targets.insert(instance.name().to_owned(), Box::new(instance.clone()));
         }
         targets
     }
 
-    fn supervisors(&self) -> Vec<(&str, &Supervisor)> {
-        match &self.members {
-            Members::Processes(nodes) => nodes
-                .iter()
-                .map(|it| (it.name(), it.supervisor()))
-                .collect(),
-            Members::Containers { containers, .. } => containers
-                .iter()
-                .map(|it| (it.name(), it.supervisor()))
-                .collect(),
-        }
+    fn supervisors(&self) -> impl Iterator<Item = (&str, &Supervisor)> {
+        let processes = self.processes.iter().map(|it| (it.name(), it.supervisor()));
+        let containers = self.containers.iter();
+        processes.chain(containers.map(|it| (it.name(), it.supervisor())))
     }
 
     /// Returns each node's name and how many times it has been started.
     pub fn incarnations(&self) -> Vec<(String, u64)> {
-        let all = self.supervisors().into_iter();
-        all.map(|(name, it)| (name.to_owned(), it.incarnation()))
+        self.supervisors()
+            .map(|(name, it)| (name.to_owned(), it.incarnation()))
             .collect()
     }
 
     /// Records that the node at `index` has responded to a poll.
     pub(crate) fn responded(&self, index: usize) {
-        if let Some((_, supervisor)) = self.supervisors().get(index) {
+        if let Some((_, supervisor)) = self.supervisors().nth(index) {
             supervisor.responded();
         }
     }
 
     /// Returns the exits of damaged nodes since the last call.
     pub(crate) fn take_exits(&self) -> Vec<NodeExit> {
-        let all = self.supervisors().into_iter();
-        all.flat_map(|(_, it)| it.take_exits()).collect()
+        self.supervisors()
+            .flat_map(|(_, it)| it.take_exits())
+            .collect()
     }
 
     /// Describes the first node that exited without a fault, including the end of its log.
     pub fn unexpected_exit(&self) -> Option<String> {
-        match &self.members {
-            Members::Processes(nodes) => nodes.iter().find_map(Node::unexpected_exit),
-            Members::Containers {
-                unexpected_exit, ..
-            } => unexpected_exit
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .clone(),
+        match &self.attached_exit {
+            Some(exit) => exit.get().cloned(),
+            None => self.processes.iter().find_map(Node::unexpected_exit),
         }
     }
 
     /// Limits the size of the log files that nodes write themselves.
     pub fn trim_log_files(&self) {
-        if let Members::Processes(nodes) = &self.members {
-            nodes.iter().for_each(Node::trim_log_files);
-        }
+        self.processes.iter().for_each(Node::trim_log_files);
     }
 
     /// Returns the end of the log of the node at index `node`.
     pub fn log_tail(&self, node: usize) -> Option<String> {
-        match &self.members {
-            Members::Processes(nodes) => nodes.get(node).map(Node::log_tails),
-            Members::Containers { containers, .. } => containers.get(node)?.log_tail(),
-        }
-    }
-
-    /// Returns another handle to the same nodes.
-    pub fn handle(&self) -> NodeSet {
-        NodeSet {
-            members: self.members.clone(),
-            instances: self.instances.clone(),
-            machines: self.machines.clone(),
-        }
+        let process = self.processes.get(node).map(Node::log_tails);
+        process.or_else(|| self.containers.get(node)?.log_tail())
     }
 }
 
@@ -262,19 +216,8 @@ impl Drop for RunningNodes {
         // Stop the supervisor first, or it would react to the kills.
         self.supervisor = None;
         self.nodes.instances.end();
-        if let Members::Processes(nodes) = &self.nodes.members {
-            nodes.iter().for_each(Node::end);
-        }
+        self.nodes.processes.iter().for_each(Node::end);
     }
-}
-
-fn process_targets(nodes: &[Node]) -> impl Iterator<Item = (String, Box<dyn Target>)> {
-    nodes.iter().map(|node| {
-        (
-            node.name().to_owned(),
-            Box::new(node.clone()) as Box<dyn Target>,
-        )
-    })
 }
 
 /// A node that the engine did not start, such as a container.
@@ -291,19 +234,15 @@ pub trait AttachedNode: Send + Sync {
     fn target(&self) -> Box<dyn Target>;
 }
 
-/// Polls the containers for unexpected exits until `unexpected_exit` is dropped.
-fn watch(
-    containers: Vec<Arc<dyn AttachedNode>>,
-    unexpected_exit: &Arc<Mutex<Option<String>>>,
-) -> io::Result<()> {
-    let slot = Arc::downgrade(unexpected_exit);
+/// Polls the containers for unexpected exits until `exit` is dropped.
+fn watch(containers: Vec<Arc<dyn AttachedNode>>, exit: &Arc<OnceLock<String>>) -> io::Result<()> {
+    let slot = Arc::downgrade(exit);
     let watching = move || {
         loop {
             std::thread::sleep(CONTAINER_POLL_INTERVAL);
             let Some(slot) = slot.upgrade() else { return };
-            let found = containers.iter().find_map(|node| node.unexpected_exit());
-            if found.is_some() {
-                *slot.lock().unwrap_or_else(PoisonError::into_inner) = found;
+            if let Some(found) = containers.iter().find_map(|node| node.unexpected_exit()) {
+                slot.get_or_init(|| found);
                 return;
             }
         }

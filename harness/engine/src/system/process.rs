@@ -21,13 +21,11 @@ use super::{Layout, NodeSpec, Reaction, Supervisor, System};
 
 const REAP_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
-#[derive(Default)]
 struct Inner {
     group: Option<ProcessGroup>,
     machine: Machine,
-    is_upgraded: bool,
-    has_lost_data: bool,
-    reboots: u32,
+    /// The spec for the next start, which reflects upgrades and storage faults.
+    spec: NodeSpec,
     /// The length of the log when the process started.
     log_offset: u64,
 }
@@ -56,6 +54,12 @@ impl Node {
         let own = dir.join(&spec.name);
         fs::create_dir_all(&own)?;
         let netns = lab.map(|lab| lab.netns(&spec.name).cloned()).transpose()?;
+        let inner = Inner {
+            group: None,
+            machine: Machine::default(),
+            spec: spec.clone(),
+            log_offset: 0,
+        };
         Ok(Node {
             spec: spec.clone(),
             layout: layout.clone(),
@@ -63,7 +67,7 @@ impl Node {
             log: own.join("broker.log"),
             system: Arc::clone(system),
             supervisor: Supervisor::default(),
-            inner: Arc::default(),
+            inner: Arc::new(Mutex::new(inner)),
         })
     }
 
@@ -78,10 +82,6 @@ impl Node {
 
     pub(super) fn system(&self) -> &dyn System {
         self.system.as_ref()
-    }
-
-    pub(super) fn is_spare(&self) -> bool {
-        self.spec.is_spare
     }
 
     pub(super) fn supervisor(&self) -> &Supervisor {
@@ -155,15 +155,6 @@ impl Node {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn current_spec(&self, inner: &Inner) -> NodeSpec {
-        NodeSpec {
-            is_upgraded: inner.is_upgraded,
-            has_lost_data: inner.has_lost_data,
-            reboots: inner.reboots,
-            ..self.spec.clone()
-        }
-    }
-
     pub(super) fn start(&self) -> io::Result<()> {
         let mut inner = self.lock();
         self.spawn(&mut inner)?;
@@ -172,7 +163,7 @@ impl Node {
     }
 
     fn spawn(&self, inner: &mut Inner) -> io::Result<()> {
-        let command = self.system.command(&self.current_spec(inner), &self.layout);
+        let command = self.system.command(&inner.spec, &self.layout);
         let mut command = command.map_err(io_error)?;
         if let Some(clock) = &inner.machine.clock {
             clock.apply_to(&mut command);
@@ -180,12 +171,8 @@ impl Node {
         inner.log_offset = fs::metadata(&self.log).map_or(0, |log| log.len());
         let output = BoundedLog::capture(&mut command, &self.log)?;
         command.stdin(Stdio::null());
-        inner.group = Some(ProcessGroup::spawn(
-            self.name(),
-            command,
-            self.netns.as_ref(),
-            output,
-        )?);
+        let group = ProcessGroup::spawn(self.name(), command, self.netns.as_ref(), output)?;
+        inner.group = Some(group);
         Ok(())
     }
 
@@ -282,10 +269,7 @@ impl Target for Node {
         };
         let (bytes, spec) = {
             let inner = self.lock();
-            (
-                inner.machine.erase(&data.path, &keep)?,
-                self.current_spec(&inner),
-            )
+            (inner.machine.erase(&data.path, &keep)?, inner.spec.clone())
         };
         if keep.is_empty() {
             self.system.prepare(&spec, &self.layout).map_err(io_error)?;
@@ -295,8 +279,8 @@ impl Target for Node {
 
     fn mark_damaged(&mut self, loss: DataLoss) {
         let mut inner = self.lock();
-        inner.has_lost_data |= loss != DataLoss::None;
-        inner.reboots += u32::from(loss == DataLoss::Unsynced);
+        inner.spec.has_lost_data |= loss != DataLoss::None;
+        inner.spec.reboots += u32::from(loss == DataLoss::Unsynced);
         self.supervisor.mark_damaged();
     }
 
@@ -313,7 +297,7 @@ impl Target for Node {
     }
 
     fn upgrade(&mut self) -> io::Result<()> {
-        self.lock().is_upgraded = true;
+        self.lock().spec.is_upgraded = true;
         Ok(())
     }
 }

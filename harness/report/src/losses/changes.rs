@@ -123,12 +123,9 @@ impl Changes {
         let number = partition_number(replica.key);
         let mut add = |kind, id: i64| self.add(replica.time_ns, kind, format!("n{id}"), number);
         match (state.leader, replica.leader_id) {
-            (before, Some(now)) if before != Some(now) && state.isr.contains(&now) => {
-                add(ChangeKind::BecameLeader, now)
-            }
-            (before, Some(now)) if before != Some(now) => {
-                add(ChangeKind::BecameLeaderFromOutsideIsr, now)
-            }
+            (before, now) if before == now => {}
+            (_, Some(now)) if state.isr.contains(&now) => add(ChangeKind::BecameLeader, now),
+            (_, Some(now)) => add(ChangeKind::BecameLeaderFromOutsideIsr, now),
             (Some(before), None) => add(ChangeKind::LeftLeaderless, before),
             _ => {}
         }
@@ -156,16 +153,12 @@ pub(super) fn observed(events: &RunEvents<'_>) -> Vec<Change> {
     let mut changes = Changes::default();
     let (mut is_up, mut partitions) = (BTreeMap::new(), BTreeMap::new());
     for observation in &events.observations {
-        let kind = match (
-            is_up.insert(observation.node, observation.is_up),
-            observation.is_up,
-        ) {
-            (Some(Some(true)), Some(false)) => Some(ChangeKind::Unresponsive),
-            (Some(Some(false)), Some(true)) => Some(ChangeKind::Responsive),
-            _ => None,
-        };
-        if let Some(kind) = kind {
-            changes.add(observation.time_ns, kind, observation.node.to_owned(), None);
+        let (time_ns, node) = (observation.time_ns, observation.node);
+        let mut add = |kind| changes.add(time_ns, kind, node.to_owned(), None);
+        match (is_up.insert(node, observation.is_up), observation.is_up) {
+            (Some(Some(true)), Some(false)) => add(ChangeKind::Unresponsive),
+            (Some(Some(false)), Some(true)) => add(ChangeKind::Responsive),
+            _ => {}
         }
         for replica in &observation.replicas {
             let state = partitions

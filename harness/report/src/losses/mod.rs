@@ -118,11 +118,9 @@ impl LossReport {
         report.disks = disks.map(|disks| DiskAnalysis::new(history, verdict, disks));
         report.observed_changes = is_external(history).then(|| changes::observed(events));
         let watched = report.observed_changes.as_deref();
+        let watched = watched.filter(|_| events.faults.is_empty());
         let measures = &verdict.measures;
-        report.narrative = match (
-            watched.filter(|_| events.faults.is_empty()),
-            lost.is_empty(),
-        ) {
+        report.narrative = match (watched, lost.is_empty()) {
             (Some(all), true) => {
                 changes::summary(all, measures.leader_changes, measures.isr_shrinks)
             }

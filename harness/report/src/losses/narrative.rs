@@ -48,42 +48,7 @@ pub(super) fn with_loss(
     let finder = CauseFinder::new(events);
     let mut groups: BTreeMap<String, LossGroup<'_>> = BTreeMap::new();
     for (record, loss) in lost.iter().zip(losses) {
-        if loss.stage == LossStage::PartitionVanished {
-            let phrase = format!("because {} vanished from every node", record.key);
-            groups.entry(phrase).or_default().records += 1;
-            continue;
-        }
-        if let Some(fault) = events
-            .faults
-            .iter()
-            .find(|fault| Some(fault.id) == record.destroyed_by)
-        {
-            let phrase = format!(
-                "when {} {}",
-                and_list(&fault.targets),
-                plural(&fault.description.past_tense, fault.targets.len())
-            );
-            groups.entry(phrase).or_default().records += 1;
-            continue;
-        }
-        let cause = finder.explain(record, loss.stage, partitions.get(&record.key));
-        let (fault_id, phrase) = cause.unzip();
-        let phrase = phrase.unwrap_or_else(|| {
-            let mut active = finder.active_faults(record);
-            if active.is_empty() {
-                // The checker does not link records to the faults of a Jepsen history.
-                active.extend(
-                    events
-                        .faults
-                        .iter()
-                        .filter(|fault| fault.contains(record.acked_ns)),
-                );
-            }
-            match join(active.into_iter().map(fault_label), " and ").as_str() {
-                "" => "while no fault was active".to_owned(),
-                labels => format!("during {labels}"),
-            }
-        });
+        let (fault_id, phrase) = cause(events, &finder, partitions, record, loss.stage);
         let group = groups.entry(phrase).or_default();
         group.records += 1;
         group.incidents.extend(record.node.as_deref().zip(fault_id));
@@ -97,6 +62,37 @@ pub(super) fn with_loss(
     };
     let sentences = main.iter().map(|(phrase, group)| group.describe(phrase));
     join(sentences.chain([ending]), " ")
+}
+
+/// Describes how a record was lost, with the id of the fault on its leader that explains it, if any.
+fn cause(
+    events: &RunEvents<'_>,
+    finder: &CauseFinder<'_>,
+    partitions: &Partitions<'_>,
+    record: &LostRecord,
+    stage: LossStage,
+) -> (Option<u64>, String) {
+    if stage == LossStage::PartitionVanished {
+        let key = &record.key;
+        return (None, format!("because {key} vanished from every node"));
+    }
+    let faults = || events.faults.iter();
+    if let Some(fault) = faults().find(|fault| Some(fault.id) == record.destroyed_by) {
+        let verb = plural(&fault.description.past_tense, fault.targets.len());
+        return (None, format!("when {} {verb}", and_list(&fault.targets)));
+    }
+    if let Some((id, phrase)) = finder.explain(record, stage, partitions.get(&record.key)) {
+        return (Some(id), phrase);
+    }
+    let mut active = finder.active_faults(record);
+    if active.is_empty() {
+        // The checker does not link records to the faults of a Jepsen history.
+        active.extend(faults().filter(|fault| fault.contains(record.acked_ns)));
+    }
+    match join(active.into_iter().map(fault_label), " and ").as_str() {
+        "" => (None, "while no fault was active".to_owned()),
+        labels => (None, format!("during {labels}")),
+    }
 }
 
 /// Adapts a phrase such as "was recreated" or "lost its disk" to several nodes.

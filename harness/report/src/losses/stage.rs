@@ -101,11 +101,8 @@ pub(super) fn classify(
         if let Some(fault) = fault.filter(|fault| {
             fault.description.data_loss == DataLoss::Any || record.destroyed_by.is_some()
         }) {
-            let evidence = format!(
-                "the {} on {}",
-                fault.description.label,
-                and_list(&fault.targets)
-            );
+            let nodes = and_list(&fault.targets);
+            let evidence = format!("the {} on {nodes}", fault.description.label);
             return match fault.description.data_loss {
                 DataLoss::Unsynced => LossStage::NotSynced.because(evidence),
                 _ => LossStage::LostWithDisk.because(evidence),
@@ -115,15 +112,11 @@ pub(super) fn classify(
             let evidence = format!("no node had {} after the heal", record.key);
             return LossStage::PartitionVanished.because(evidence);
         }
-        from_followers(
-            record,
-            send_time(history, record).unwrap_or(0),
-            partition,
-            fault,
-        )
-        .or_else(|| from_disks(record, disks?))
-        .or_else(|| from_later_leader(record, partition, &reads))
-        .unwrap_or_else(|| LossStage::Unknown.because(String::new()))
+        let sent_ns = send_time(history, record).unwrap_or(0);
+        from_followers(record, sent_ns, partition, fault)
+            .or_else(|| from_disks(record, disks?))
+            .or_else(|| from_later_leader(record, partition, &reads))
+            .unwrap_or_else(|| LossStage::Unknown.because(String::new()))
     };
     lost.iter().map(classify).collect()
 }

@@ -203,20 +203,16 @@ impl<'h> RunReport<'h> {
             (None, AnyVerdict::KeyValue(verdict)) => key_value::document(context, verdict),
             (None, AnyVerdict::Model(verdict)) => model::document(context, verdict),
         };
-        let position = document
-            .sections
-            .iter()
-            .position(|section| section.title == findings::TITLE);
-        let position = position.unwrap_or(document.sections.len());
-        document.sections.splice(
-            position..position,
-            [
-                steps::section(context),
-                storage::section(context),
-                storage::clocks(context),
-                racks::section(context),
-            ],
-        );
+        let sections = &mut document.sections;
+        let position = sections.iter().position(|it| it.title == findings::TITLE);
+        let position = position.unwrap_or(sections.len());
+        let shared = [
+            steps::section(context),
+            storage::section(context),
+            storage::clocks(context),
+            racks::section(context),
+        ];
+        sections.splice(position..position, shared);
         headline::add_run_details(&mut document, context);
         document
     }

@@ -13,7 +13,7 @@ use super::metrics::{if_nonzero, problem_count};
 use super::{findings, headline};
 use crate::document::{Block, Document, Fact, Headline, Section, Status, Table};
 use crate::events::{fault_label, summarize_faults};
-use crate::numbers::{NOT_MEASURED, count, duration_ms, measured, outage_ms};
+use crate::numbers::{NOT_MEASURED, count, duration_ms, elapsed, measured, outage_ms};
 use crate::row;
 use crate::text::{join, text_if};
 
@@ -189,7 +189,7 @@ fn faults(context: &Context<'_>) -> Section {
     let mut table = Table::new(&["fault", "start", "duration"][..columns]).align_right(1..);
     for fault in faults.iter().take(context.max_rows(10)) {
         let duration = match fault.to_ns {
-            Some(to_ns) => duration_ms(to_ns.saturating_sub(fault.from_ns) as f64 / 1e6),
+            Some(to_ns) => elapsed(fault.from_ns, to_ns),
             None => "not healed".to_owned(),
         };
         table.push(row![fault_label(fault), time_link(fault.from_ns), duration]);

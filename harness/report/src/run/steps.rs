@@ -6,13 +6,14 @@ use serde_json::Value as Json;
 use super::context::{Context, Medium, omission_note, time_link};
 use crate::document::{Block, NarrowLayout, Section, Table};
 use crate::events::fault_label;
-use crate::numbers::{duration_ms, timestamp};
+use crate::numbers::{duration_ms, elapsed, timestamp};
 use crate::row;
 use crate::text::{join, text_if};
 
 const TERMINAL_STEPS_MAX: usize = 16;
 const STEPS_MAX: usize = 400;
 
+#[derive(Default)]
 struct StepRow {
     number: String,
     time_ns: u64,
@@ -30,13 +31,13 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         Vec::from_iter(steps.filter_map(|(time_ns, step)| describe(context, time_ns, step)));
     let is_brief = context.medium == Medium::Terminal;
     rows.retain(|row| row.is_disruptive || !is_brief);
-    let total = rows.len();
-    rows.truncate(if is_brief {
+    let limit = if is_brief {
         TERMINAL_STEPS_MAX
     } else {
         STEPS_MAX
-    });
-    let note = omission_note(total, rows.len(), "step", "the history");
+    };
+    let note = omission_note(rows.len(), limit, "step", "the history");
+    rows.truncate(limit);
     let body = match is_brief {
         true => Block::List(rows.iter().map(|row| line(row).into()).collect()),
         false => table(rows).into(),
@@ -45,23 +46,16 @@ pub(super) fn section(context: &Context<'_>) -> Section {
 }
 
 fn line(row: &StepRow) -> String {
-    format!(
-        "At {}, {}",
-        timestamp(row.time_ns),
-        join([&row.action, &row.result], ": ")
-    )
+    let text = join([&row.action, &row.result], ": ");
+    format!("At {}, {text}", timestamp(row.time_ns))
 }
 
 fn table(rows: Vec<StepRow>) -> Table {
     let mut table = Table::new(&["step", "start", "action", "result"]).align_right(1..2);
     table.narrow_layout = NarrowLayout::Inline;
     for step in rows {
-        table.push(row![
-            step.number,
-            time_link(step.time_ns),
-            step.action,
-            step.result
-        ]);
+        let start = time_link(step.time_ns);
+        table.push(row![step.number, start, step.action, step.result]);
     }
     table
 }
@@ -72,19 +66,15 @@ fn describe(context: &Context<'_>, end_ns: u64, step: &Json) -> Option<StepRow> 
     let mut row = StepRow {
         number: step["step"].as_str()?.to_owned(),
         time_ns: end_ns,
-        action: String::new(),
-        result: String::new(),
-        is_disruptive: false,
+        ..StepRow::default()
     };
     if let Some(id) = step.get("fault").or(step["inject"].get("id")) {
         let fault = window(id)?;
         (row.time_ns, row.action, row.is_disruptive) = (fault.from_ns, fault_label(fault), true);
         row.result = fault_result(context, fault, step.get("operation").is_some());
     } else if let Some(ids) = step["heal"].as_array() {
-        row.action = format!(
-            "heal {}",
-            join(ids.iter().filter_map(window).map(fault_label), "; ")
-        );
+        let labels = ids.iter().filter_map(window).map(fault_label);
+        row.action = format!("heal {}", join(labels, "; "));
     } else if let Some(roles) = step["assign"].as_object() {
         let each = roles
             .iter()
@@ -116,24 +106,13 @@ pub(super) fn evidence<'c>(context: &'c Context<'_>, fault: &'c FaultWindow) -> 
 
 fn fault_result(context: &Context<'_>, fault: &FaultWindow, is_operation: bool) -> String {
     let proof = evidence(context, fault);
-    let (verb, suffix) = match is_operation {
-        true => ("took", ""),
-        false => (
-            "lasted",
-            if fault.description.stops_node() {
-                " with the restart"
-            } else {
-                ""
-            },
-        ),
+    let duration = match fault.to_ns.map(|to_ns| elapsed(fault.from_ns, to_ns)) {
+        None => String::new(),
+        Some(time) if is_operation => format!("took {time}"),
+        Some(time) if fault.description.stops_node() => format!("lasted {time} with the restart"),
+        Some(time) => format!("lasted {time}"),
     };
-    let duration = fault.to_ns.map(|to_ns| {
-        format!(
-            "{verb} {}{suffix}",
-            duration_ms(to_ns.saturating_sub(fault.from_ns) as f64 / 1e6)
-        )
-    });
     // The evidence for an ordinary fault would clutter the terminal.
     let proof = text_if(is_operation || context.medium != Medium::Terminal, proof);
-    join([proof, duration.unwrap_or_default()], "; ")
+    join([proof, duration], "; ")
 }

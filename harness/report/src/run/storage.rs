@@ -46,14 +46,8 @@ fn effects(context: &Context<'_>, effect: FaultEffect) -> [Block; 2] {
     let faults = faults.filter(|fault| fault.description.effect == effect);
     let lines = faults.filter_map(|fault| {
         let evidence = Some(steps::evidence(context, fault)).filter(|it| !it.is_empty())?;
-        Some(
-            format!(
-                "At {}, {}: {evidence}",
-                timestamp(fault.from_ns),
-                fault.fault
-            )
-            .into(),
-        )
+        let time = timestamp(fault.from_ns);
+        Some(format!("At {time}, {}: {evidence}", fault.fault).into())
     });
     // A simulated fault has no evidence beyond its name.
     let is_measured = context.meta.setting("network") != Some("simulated");
@@ -80,13 +74,8 @@ fn bytes_lost(context: &Context<'_>) -> Table {
     for ((node, label), each) in losses {
         let total = each.iter().fold(0, |sum, bytes| bytes.saturating_add(sum));
         let most = each.iter().copied().max().unwrap_or(0);
-        table.push(row![
-            node,
-            label,
-            count(each.len() as u64),
-            count(total),
-            count(most)
-        ]);
+        let [times, total, most] = [each.len() as u64, total, most].map(count);
+        table.push(row![node, label, times, total, most]);
     }
     table
 }

@@ -17,13 +17,8 @@ pub(super) fn lane(series: &[(u64, u64)], axis: TimeAxis) -> Option<Lane> {
     let (mut area, mut line, mut readout) = (String::new(), String::new(), Vec::new());
     for segment in segments(series, axis) {
         let (from_ns, to_ns) = (segment.first()?.0, segment.last()?.0);
-        let point = |&(ns, lag): &(u64, u64)| {
-            format!(
-                " {:.0} {:.1}",
-                millis(ns),
-                HEIGHT * (1.0 - lag as f64 / top)
-            )
-        };
+        let y = |lag: u64| HEIGHT * (1.0 - lag as f64 / top);
+        let point = |&(ns, lag): &(u64, u64)| format!(" {:.0} {:.1}", millis(ns), y(lag));
         let points = String::from_iter(segment.iter().map(point));
         area += &format!("M{:.0} {HEIGHT}{points}V{HEIGHT}z", millis(from_ns));
         line += &format!("M{points}");

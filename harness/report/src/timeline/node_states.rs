@@ -66,12 +66,10 @@ pub(super) fn track<'e>(
         steps.push((observation.time_ns, NodeEvent::Poll(observation)));
     }
     for (f, is_running) in [("instance-start", true), ("instance-exit", false)] {
-        steps.extend(events.named(f).filter_map(|(time_ns, value)| {
-            Some((
-                time_ns,
-                NodeEvent::Instance(value["instance"].as_str()?, is_running),
-            ))
-        }));
+        for (time_ns, value) in events.named(f) {
+            let name = value["instance"].as_str();
+            steps.extend(name.map(|name| (time_ns, NodeEvent::Instance(name, is_running))));
+        }
     }
     steps.sort_by_key(|(time_ns, _)| *time_ns);
     let mut newest = NewestStates::new();

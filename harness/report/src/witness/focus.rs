@@ -4,7 +4,7 @@ use plimsoll_checkers::Finding;
 use plimsoll_checkers::history::{Mop, Op, OpType, Records, SendMop, Value, words};
 use serde_json::Value as Json;
 
-use crate::text::{join, truncate};
+use crate::text::{join, text_if, truncate};
 
 /// The number of records to show on each side of a relevant one.
 const CONTEXT_RECORDS: usize = 2;
@@ -144,10 +144,7 @@ fn txn_label(mops: &[Mop], focus: Focus<'_>) -> String {
 }
 
 fn other_label(f: &str, input: &Value, output: Option<&Value>, max_chars: usize) -> String {
-    let text = |value: &Value| match value {
-        Value::None => None,
-        value => Some(json_prefix(value, max_chars)),
-    };
+    let text = |value: &Value| (*value != Value::None).then(|| json_prefix(value, max_chars));
     match (text(input), output.and_then(text)) {
         (Some(input), Some(output)) if input != output => format!("{f} {input} \u{2192} {output}"),
         (_, Some(value)) | (Some(value), None) => format!("{f} {value}"),
@@ -219,25 +216,15 @@ fn records_excerpt(list: &[(i64, i64)], focus: Focus<'_>) -> String {
         show_around(&mut shown, 0);
         show_around(&mut shown, list.len() - 1);
     }
-    let mut text = String::new();
-    let mut skipped = false;
-    let mut written = 0;
-    for ((offset, value), shown) in list.iter().zip(shown) {
-        if !shown || written == MAX_RECORDS {
-            skipped = true;
-            continue;
-        }
-        if skipped {
-            text.push_str("\u{2026} ");
-        }
-        skipped = false;
-        written += 1;
-        text.push_str(&format!("[{offset},{}] ", words::display(*value)));
+    let positions = Vec::from_iter((0..list.len()).filter(|at| shown[*at]).take(MAX_RECORDS));
+    let (mut text, mut next) = (String::new(), 0);
+    for &at in &positions {
+        let (gap, (offset, value)) = (text_if(at > next, "\u{2026} "), list[at]);
+        text += &format!("{gap}[{offset},{}] ", words::display(value));
+        next = at + 1;
     }
-    if skipped {
-        text.push_str("\u{2026} ");
-    }
-    match list.len() > written {
+    text += &text_if(next < list.len(), "\u{2026} ");
+    match list.len() > positions.len() {
         true => format!("{text}({} records)", list.len()),
         false => text.trim_end().to_owned(),
     }

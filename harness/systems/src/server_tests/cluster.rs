@@ -69,7 +69,7 @@ pub fn with_vars(name: &str, vars: &[(&str, &str)], test: impl FnOnce(&Cluster))
             .enable_all()
             .build()
             .expect("a runtime"),
-        nodes: nodes.handle(),
+        nodes: nodes.clone(),
     };
     cluster.reconnect(&RegisterSettings::new("registers"));
     let _running = nodes.start_all().expect("the node starts");

@@ -170,8 +170,7 @@ impl Worker {
             {
                 self.unverified.push((planned, view));
             } else {
-                let result = self.nemesis.inject(&planned, &view, &mut self.targets);
-                self.report(planned.id, result.map(injected));
+                self.verify_now(&planned, &view);
             }
         }
     }
@@ -180,17 +179,28 @@ impl Worker {
     fn stop_waiting(&mut self, id: u64) {
         let waiting = self
             .unverified
-            .extract_if(.., |(planned, _)| planned.id == id)
-            .next();
-        if let Some((planned, view)) = waiting {
-            let result = self.nemesis.inject(&planned, &view, &mut self.targets);
-            self.report(id, result.map(injected));
+            .iter()
+            .position(|(planned, _)| planned.id == id);
+        if let Some((planned, view)) = waiting.map(|at| self.unverified.remove(at)) {
+            self.verify_now(&planned, &view);
         }
+    }
+
+    fn verify_now(&mut self, planned: &PlannedFault, view: &ClusterView) {
+        let injection = self.nemesis.inject(planned, view, &mut self.targets);
+        let step = injection.map(|injection| match injection {
+            Injection::Installed(verified) => FaultStep::Installed(verified),
+            Injection::Skipped(reason) => FaultStep::Skipped { reason },
+        });
+        self.report(planned.id, step);
     }
 
     fn report(&self, id: u64, result: Result<FaultStep, InjectError>) {
         // The receiver is gone only after the run has ended.
-        let _ = self.messages.send(to_message(id, result));
+        let _ = self.messages.send(match result {
+            Ok(step) => Message::Event(Event::Fault { id, step }),
+            Err(error) => Message::Failed(error.to_string()),
+        });
     }
 
     /// Heals all remaining faults, so that none persists in a cluster that outlives the run.
@@ -207,31 +217,13 @@ impl Worker {
         let before = self.nodes.incarnations();
         let healed = self.nemesis.heal(id, &mut self.targets)?;
         self.active.remove(&id);
-        let after = self.nodes.incarnations();
-        let started = after
-            .into_iter()
-            .zip(before)
-            .filter(|(a, b)| a != b)
-            .map(|(a, _)| a);
+        let mut started = self.nodes.incarnations();
+        started.retain(|node| !before.contains(node));
         Ok(FaultStep::Healed {
-            started: started.collect(),
+            started,
             links: healed.links,
             requests: healed.requests,
         })
-    }
-}
-
-fn injected(injection: Injection) -> FaultStep {
-    match injection {
-        Injection::Installed(verified) => FaultStep::Installed(verified),
-        Injection::Skipped(reason) => FaultStep::Skipped { reason },
-    }
-}
-
-fn to_message(id: u64, result: Result<FaultStep, InjectError>) -> Message {
-    match result {
-        Ok(step) => Message::Event(Event::Fault { id, step }),
-        Err(error) => Message::Failed(error.to_string()),
     }
 }
 
@@ -296,7 +288,7 @@ mod tests {
         let containers = NodeSet::from_containers(Vec::new()).expect("a thread");
         assert_eq!(healed_by(containers), [2, 1, 3]);
         assert_eq!(
-            healed_by(NodeSet::empty()),
+            healed_by(NodeSet::default()),
             [2],
             "processes end with the run"
         );
@@ -345,7 +337,7 @@ mod tests {
         let (log, calls) = channel();
         let (messages, _unread) = unbounded_channel();
         let mut injector =
-            Injector::start(Box::new(LoggingNemesis(log)), NodeSet::empty(), messages)
+            Injector::start(Box::new(LoggingNemesis(log)), NodeSet::default(), messages)
                 .expect("a thread");
         for (id, how) in (1..).zip([KillMode::Term, KillMode::Kill, KillMode::Kill]) {
             let fault = Fault::Kill(Kill {

@@ -88,7 +88,7 @@ async fn run_async(mut run: Run<'_>) -> Result<RunOutcome, HarnessError> {
         .map_err(HarnessError)?;
     let stop = StopSignals::new()
         .map_err(|e| HarnessError(format!("cannot install signal handlers: {e}")))?;
-    let injector = Injector::start(run.nemesis, run.nodes.handle(), sender.clone())
+    let injector = Injector::start(run.nemesis, run.nodes.clone(), sender.clone())
         .map_err(|e| HarnessError(format!("cannot start the nemesis thread: {e}")))?;
     (run.monitor)(&sender);
     let mut runner = Runner {

@@ -19,10 +19,10 @@ const POLL_TIMEOUT: Duration = Duration::from_millis(400);
 const NO_LEADER: i32 = -1;
 
 /// The term and node id of the newest leadership claim.
-pub(super) type SharedLeader = Arc<Mutex<(u64, i32)>>;
+type SharedLeader = Mutex<(u64, i32)>;
 
-pub(super) fn no_leader_yet() -> SharedLeader {
-    Arc::new(Mutex::new((0, NO_LEADER)))
+fn no_leader_yet() -> SharedLeader {
+    Mutex::new((0, NO_LEADER))
 }
 
 /// Returns a monitor that calls [`Client::replicas`] or [`Client::role`] on each of `nodes`.
@@ -44,10 +44,8 @@ pub fn role_monitor<C: Client>(
     Box::new(move |messages| {
         let watch_all = async move |messages: Messages| {
             for node in 0..monitor.nodes.len() {
-                spawn_supervised(
-                    messages.clone(),
-                    Arc::clone(&monitor).watch(node, messages.clone()),
-                );
+                let watch = Arc::clone(&monitor).watch(node, messages.clone());
+                spawn_supervised(messages.clone(), watch);
             }
             messages.closed().await;
         };
@@ -75,7 +73,6 @@ struct RoleMonitor<C> {
 impl<C: Client> RoleMonitor<C> {
     async fn watch(self: Arc<Self>, node: NodeIndex, messages: Messages) {
         let spec = &self.nodes[node];
-        let ids: Vec<i32> = self.nodes.iter().map(|node| node.id).collect();
         let mut connection = LazyConnection::new(Arc::clone(&self.client), spec.clone());
         let mut was_leader = false;
         while !messages.is_closed() {
@@ -100,13 +97,7 @@ impl<C: Client> RoleMonitor<C> {
                     };
                     let leader = apply_claim(&self.leader, spec.id, (was_leader, is_leader), epoch);
                     was_leader = is_leader;
-                    Some(report(
-                        &self.topic,
-                        (spec.id, is_leader),
-                        leader,
-                        &ids,
-                        start,
-                    ))
+                    Some(self.report(spec.id, is_leader, leader, start))
                 }
                 Err(ClientError::Harness(reason)) => {
                     return drop(messages.send(Message::Failed(reason.clone())));
@@ -140,6 +131,30 @@ impl<C: Client> RoleMonitor<C> {
         };
         connection.call(POLL_TIMEOUT, query).await
     }
+
+    /// Builds a report that models the system as one partition replicated on every node.
+    fn report(&self, id: i32, is_leader: bool, claim: (u64, i32), start: Instant) -> NodeReport {
+        let (epoch, leader) = claim;
+        let all: Vec<i32> = self.nodes.iter().map(|node| node.id).collect();
+        let role = if is_leader { "leader" } else { "follower" };
+        let replica = ReplicaReport {
+            topic: self.topic.clone(),
+            role: role.to_owned(),
+            leader,
+            leader_epoch: i32::try_from(epoch).unwrap_or(i32::MAX),
+            leo: -1,
+            hw: -1,
+            isr: all.clone(),
+            replicas: all,
+            ..ReplicaReport::default()
+        };
+        NodeReport {
+            node_id: id,
+            partitions: vec![replica],
+            took_ms: took_ms(start),
+            ..NodeReport::default()
+        }
+    }
 }
 
 /// Applies a node's claim unless its term is stale, and returns the current term and leader.
@@ -160,34 +175,6 @@ fn apply_claim(
         _ => {}
     }
     *current
-}
-
-/// Builds a report that models the system as one partition replicated on every node.
-fn report(
-    topic: &str,
-    (id, is_leader): (i32, bool),
-    (epoch, leader): (u64, i32),
-    all: &[i32],
-    poll_start: Instant,
-) -> NodeReport {
-    let role = if is_leader { "leader" } else { "follower" };
-    let replica = ReplicaReport {
-        topic: topic.to_owned(),
-        role: role.to_owned(),
-        leader,
-        leader_epoch: i32::try_from(epoch).unwrap_or(i32::MAX),
-        leo: -1,
-        hw: -1,
-        isr: all.to_vec(),
-        replicas: all.to_vec(),
-        ..ReplicaReport::default()
-    };
-    NodeReport {
-        node_id: id,
-        partitions: vec![replica],
-        took_ms: took_ms(poll_start),
-        ..NodeReport::default()
-    }
 }
 
 #[cfg(test)]

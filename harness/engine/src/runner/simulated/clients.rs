@@ -95,28 +95,21 @@ impl Clients {
             self.endpoints.insert(conn, endpoint);
             conn
         });
-        self.calls.insert(
-            client,
-            Call {
-                number,
-                conn,
-                unsent: Some(request),
-            },
-        );
-        (
+        let call = Call {
             number,
-            established.and_then(|_| self.flush(cluster, client, conn)),
-        )
+            conn,
+            unsent: Some(request),
+        };
+        self.calls.insert(client, call);
+        let reply = established.and_then(|_| self.flush(cluster, client, conn));
+        (number, reply)
     }
 
     /// Handles an event on a connection, and returns the reply that it completes.
     pub fn receive(&mut self, cluster: &mut Cluster, event: ClientEvent) -> Option<Event> {
         match event {
             ClientEvent::Connected(conn)
-                if self
-                    .endpoints
-                    .get(&conn)
-                    .is_none_or(|endpoint| endpoint.has_handshake) =>
+                if self.endpoints.get(&conn).is_none_or(|it| it.has_handshake) =>
             {
                 cluster.request(conn, HANDSHAKE, Request::Admin(AdminRequest::Health));
                 None
@@ -128,9 +121,7 @@ impl Clients {
             }
             ClientEvent::Response(conn, number, body) => {
                 let client = self.endpoints.get(&conn)?.client;
-                self.calls
-                    .get(&client)
-                    .filter(|call| call.number == number)?;
+                self.in_flight(client, number)?;
                 let body = body.ok_or_else(|| "no response".to_owned());
                 let result = body.and_then(|body| self.codec.decode(client, body));
                 Some(self.complete(client, result.map_err(ClientError::Indeterminate)))
@@ -146,14 +137,14 @@ impl Clients {
         client: ClientId,
         number: u64,
     ) -> Option<Event> {
-        let conn = self
-            .calls
-            .get(&client)
-            .filter(|call| call.number == number)?
-            .conn;
+        let conn = self.in_flight(client, number)?.conn;
         // A late response must not be mistaken for the next one.
         cluster.close(conn);
         self.disconnect(conn, "request timed out")
+    }
+
+    fn in_flight(&self, client: ClientId, number: u64) -> Option<&Call> {
+        self.calls.get(&client).filter(|call| call.number == number)
     }
 
     fn flush(&mut self, cluster: &mut Cluster, client: ClientId, conn: ConnId) -> Option<Event> {

@@ -19,7 +19,6 @@ use plimsoll_broker::simulation::disk::Loss;
 use plimsoll_broker::simulation::{Cluster, Side, SimEvent};
 use plimsoll_checkers::history::Op;
 use plimsoll_nemesis::faults::ClusterView;
-use plimsoll_nemesis::inject::VerifiedFault;
 use plimsoll_nemesis::schedule::PlannedFault;
 
 use self::clients::Clients;
@@ -173,15 +172,10 @@ pub fn run(run: Run<'_>) -> RunOutcome {
 
 impl Runner<'_> {
     fn run_loop(&mut self) {
-        loop {
-            while let Some(event) = self.events.pop_front() {
-                if self.end.is_some() {
-                    return;
-                }
+        while self.end.is_none() {
+            if let Some(event) = self.events.pop_front() {
                 self.step(event);
-            }
-            if self.end.is_some() {
-                return;
+                continue;
             }
             if self.dropped.load(Ordering::Relaxed) {
                 return self.fail("the simulation was canceled".to_owned());
@@ -345,19 +339,17 @@ impl Runner<'_> {
             let (id, step) = (fault, FaultStep::Skipped { reason });
             return self.events.push_back(Event::Fault { id, step });
         }
-        let view = view::now(&self.cluster, self.nemesis.names(), &observed);
+        let view = view::now(&self.cluster, self.nemesis.names(), observed);
         self.inject(&planned, &view, triggered);
     }
 
     fn inject(&mut self, planned: &PlannedFault, view: &ClusterView, triggered: bool) {
         let id = planned.id;
-        let mut step = self.nemesis.inject(&mut self.cluster, planned, view);
-        if let (Some(FaultStep::Installed(VerifiedFault { proof, .. })), false) =
-            (&mut step, triggered)
-        {
-            proof.push_str("; the trigger timed out");
+        let result = self.nemesis.inject(&mut self.cluster, planned, view);
+        let mut step = result.unwrap_or_else(|reason| FaultStep::Skipped { reason });
+        if !triggered && let FaultStep::Installed(verified) = &mut step {
+            verified.proof.push_str("; the trigger timed out");
         }
-        let step = step.unwrap_or(FaultStep::Started);
         self.events.push_back(Event::Fault { id, step });
     }
 

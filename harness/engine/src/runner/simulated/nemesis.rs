@@ -17,8 +17,6 @@ use plimsoll_nemesis::schedule::PlannedFault;
 use super::machine_faults;
 use crate::session::FaultStep;
 
-const PROOF: &str = "by construction, in virtual time";
-
 /// The state needed to heal a fault.
 #[derive(Debug)]
 enum ActiveFault {
@@ -67,36 +65,33 @@ impl Nemesis {
         self.nodes.get(name).copied().unwrap_or(-1)
     }
 
-    /// Injects a fault. Returns `None` for a shutdown, which completes later.
+    /// Injects a fault, or returns the reason to skip it. A shutdown completes later.
     pub fn inject(
         &mut self,
         cluster: &mut Cluster,
         planned: &PlannedFault,
         view: &ClusterView,
-    ) -> Option<FaultStep> {
-        let done = match &planned.fault {
-            Fault::Kill(kill) => return self.kill(cluster, planned.id, kill, view),
-            Fault::Pause(pause) => pause.selector.resolve(view).and_then(|targets| {
-                let runs = |name: &String| cluster.pause(self.id(name));
-                let paused: Vec<String> = targets.into_iter().filter(runs).collect();
+    ) -> Result<FaultStep, String> {
+        let id = planned.id;
+        match &planned.fault {
+            Fault::Kill(kill) => self.kill(cluster, id, kill, view),
+            Fault::Pause(pause) => {
+                let mut paused = pause.selector.resolve(view)?;
+                paused.retain(|name| cluster.pause(self.id(name)));
                 if paused.is_empty() {
                     return Err("no target is running".to_owned());
                 }
-                self.active
-                    .insert(planned.id, ActiveFault::Paused(paused.clone()));
-                Ok(installed(paused, Grudge::new()))
-            }),
-            Fault::Partition(partition) => self.partition(cluster, planned.id, partition, view),
-            Fault::Impair(impair) => self.impair(cluster, planned.id, impair, view),
-            Fault::Machine(machine_fault) => {
-                self.machine_fault(cluster, planned.id, machine_fault, view)
+                self.active.insert(id, ActiveFault::Paused(paused.clone()));
+                Ok(FaultStep::Installed(verified(paused)))
             }
+            Fault::Partition(partition) => self.partition(cluster, id, partition, view),
+            Fault::Impair(impair) => self.impair(cluster, id, impair, view),
+            Fault::Machine(fault) => self.machine_fault(cluster, id, fault, view),
             Fault::Request(_) => Err("request faults cannot be simulated".to_owned()),
             Fault::Operation(_) | Fault::Custom(_) => {
                 Err(format!("{} cannot be simulated", planned.fault.name()))
             }
-        };
-        Some(done.unwrap_or_else(|reason| FaultStep::Skipped { reason }))
+        }
     }
 
     fn kill(
@@ -105,20 +100,16 @@ impl Nemesis {
         id: u64,
         kill: &Kill,
         view: &ClusterView,
-    ) -> Option<FaultStep> {
-        let skipped = |reason| Some(FaultStep::Skipped { reason });
-        let targets = match kill.selector.resolve(view) {
-            Ok(targets) => targets,
-            Err(reason) => return skipped(reason),
-        };
+    ) -> Result<FaultStep, String> {
+        let targets = kill.selector.resolve(view)?;
         let runs = |name: &&String| cluster.node(self.id(name)).is_some();
         let running: Vec<String> = targets.iter().filter(runs).cloned().collect();
         if running.is_empty() {
-            return skipped(format!("no target is running: {}", targets.join(", ")));
+            return Err(format!("no target is running: {}", targets.join(", ")));
         }
         let ids: Vec<NodeId> = running.iter().map(|name| self.id(name)).collect();
         if kill.mode == KillMode::Term && ids.iter().any(|node| cluster.is_paused(*node)) {
-            return skipped("a paused node cannot shut down gracefully".to_owned());
+            return Err("a paused node cannot shut down gracefully".to_owned());
         }
         self.active.insert(id, ActiveFault::Down(running.clone()));
         let loss = match kill.mode {
@@ -132,7 +123,7 @@ impl Nemesis {
                     names: running,
                     remaining: ids,
                 });
-                return None;
+                return Ok(FaultStep::Started);
             }
         };
         for node in ids {
@@ -142,7 +133,7 @@ impl Nemesis {
             }
             cluster.kill(node, loss);
         }
-        Some(installed(running, Grudge::new()))
+        Ok(FaultStep::Installed(verified(running)))
     }
 
     fn machine_fault(
@@ -152,32 +143,23 @@ impl Nemesis {
         machine_fault: &MachineFault,
         view: &ClusterView,
     ) -> Result<FaultStep, String> {
-        let targets = machine_fault.selector.resolve(view)?;
-        let injects = |name: &String| {
-            machine_faults::inject(
-                cluster,
-                self.id(name),
-                machine_fault.kind,
-                machine_fault.selector.salt,
-            )
-        };
-        let affected: Vec<String> = targets.into_iter().filter(injects).collect();
+        let (kind, salt) = (machine_fault.kind, machine_fault.selector.salt);
+        let mut affected = machine_fault.selector.resolve(view)?;
+        affected.retain(|name| machine_faults::inject(cluster, self.id(name), kind, salt));
         if affected.is_empty() {
             return Err("the disk does not have enough data to corrupt".to_owned());
         }
         let active = ActiveFault::Machine(machine_fault.clone(), affected.clone());
         self.active.insert(id, active);
-        Ok(installed(affected, Grudge::new()))
+        Ok(FaultStep::Installed(verified(affected)))
     }
 
     /// Returns whether an active disk fault explains a fatal error on `node`.
     pub fn explains_exit(&self, node: NodeId) -> bool {
+        use MachineFaultKind::{DiskFull, IoError};
         self.active.values().any(|active| match active {
-            ActiveFault::Machine(machine_fault, names) => {
-                matches!(
-                    machine_fault.kind,
-                    MachineFaultKind::IoError | MachineFaultKind::DiskFull
-                ) && names.iter().any(|name| self.id(name) == node)
+            ActiveFault::Machine(fault, names) if matches!(fault.kind, IoError | DiskFull) => {
+                names.iter().any(|name| self.id(name) == node)
             }
             _ => false,
         })
@@ -193,12 +175,9 @@ impl Nemesis {
         for stopping in &mut self.stopping {
             stopping.remaining.retain(|remaining| *remaining != node);
         }
-        let over = self
-            .stopping
-            .iter()
-            .position(|it| it.remaining.is_empty())?;
-        let stopping = self.stopping.remove(over);
-        Some((stopping.id, installed(stopping.names, Grudge::new())))
+        let is_over = |it: &mut PendingShutdown| it.remaining.is_empty();
+        let stopping = self.stopping.extract_if(.., is_over).next()?;
+        Some((stopping.id, FaultStep::Installed(verified(stopping.names))))
     }
 
     fn partition(
@@ -213,7 +192,10 @@ impl Nemesis {
             selection.choose(partition.shape, &partition.selector, partition.plane, view)?;
         cluster.block(id, self.links(&grudge, partition.plane));
         self.active.insert(id, ActiveFault::Links);
-        Ok(installed(targets, grudge))
+        Ok(FaultStep::Installed(VerifiedFault {
+            cuts: grudge.into_iter().collect(),
+            ..verified(targets)
+        }))
     }
 
     fn impair(
@@ -231,10 +213,8 @@ impl Nemesis {
         }
         self.active.insert(id, ActiveFault::Links);
         Ok(FaultStep::Installed(VerifiedFault {
-            targets,
             impaired: grudge.into_iter().collect(),
-            proof: PROOF.to_owned(),
-            ..VerifiedFault::default()
+            ..verified(targets)
         }))
     }
 
@@ -254,11 +234,7 @@ impl Nemesis {
         let plane_links = |(from, to): &NodePair| {
             let (from, to) = (side(from), side(to));
             let planes = planes(plane).iter();
-            planes.map(move |plane| Link {
-                from,
-                to,
-                plane: *plane,
-            })
+            planes.map(move |&plane| Link { from, to, plane })
         };
         grudge.iter().flat_map(plane_links).collect()
     }
@@ -297,13 +273,12 @@ impl Nemesis {
     }
 }
 
-fn installed(targets: Vec<String>, cuts: Grudge) -> FaultStep {
-    FaultStep::Installed(VerifiedFault {
+fn verified(targets: Vec<String>) -> VerifiedFault {
+    VerifiedFault {
         targets,
-        cuts: cuts.into_iter().collect(),
-        proof: PROOF.to_owned(),
+        proof: "by construction, in virtual time".to_owned(),
         ..VerifiedFault::default()
-    })
+    }
 }
 
 fn planes(plane: Plane) -> &'static [simulation::Plane] {

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use plimsoll_broker::core::ids::NodeId;
 use plimsoll_broker::simulation::Cluster;
-use plimsoll_nemesis::faults::{ClusterView, PartitionView};
+use plimsoll_nemesis::faults::ClusterView;
 
 /// Returns `observed` with each partition's leader replaced by the current one.
 pub fn now(
     cluster: &Cluster,
     names: &BTreeMap<String, NodeId>,
-    observed: &ClusterView,
+    mut observed: ClusterView,
 ) -> ClusterView {
     let name_of = |id: NodeId| {
         let known = names.iter().find(|(_, known)| **known == id);
@@ -26,16 +26,8 @@ pub fn now(
             *known = (*known).max((epoch, leader));
         }
     }
-    let partitions = observed.partitions.iter().map(|(key, partition)| {
-        let leader = newest.get(key).and_then(|(_, leader)| name_of(*leader));
-        let view = PartitionView {
-            leader,
-            replicas: partition.replicas.clone(),
-        };
-        (key.clone(), view)
-    });
-    ClusterView {
-        partitions: partitions.collect(),
-        ..observed.clone()
+    for (key, partition) in &mut observed.partitions {
+        partition.leader = newest.get(key).and_then(|(_, leader)| name_of(*leader));
     }
+    observed
 }

@@ -23,16 +23,9 @@ pub(super) fn claims(verdict: &StoreVerdict) -> Vec<Item> {
     let deadline = duration_ms(verdict.deadline_ms as f64);
     let mut claims = Vec::new();
     for (side, clients) in sides {
-        let totals = [
-            (
-                "reads",
-                SideTotals::new(verdict, side, |stats| &stats.reads),
-            ),
-            (
-                "writes",
-                SideTotals::new(verdict, side, |stats| &stats.writes),
-            ),
-        ];
+        let reads = SideTotals::new(verdict, side, |stats| &stats.reads);
+        let writes = SideTotals::new(verdict, side, |stats| &stats.writes);
+        let totals = [("reads", reads), ("writes", writes)];
         for status in [Status::Valid, Status::Permitted] {
             let matching = totals.iter().filter(|(_, sum)| sum.status() == status);
             let shares: Vec<String> = matching

@@ -7,7 +7,7 @@ use plimsoll_checkers::stores::{
 use super::availability::MIN_YIELD;
 use crate::document::{Block, Cell, NarrowLayout, Section, Table};
 use crate::events::fault_label;
-use crate::numbers::{count, duration_ms, share};
+use crate::numbers::{count, duration_ms, elapsed, share};
 use crate::row;
 use crate::run::context::{Context, omission_note};
 use crate::text::{join, text_if};
@@ -72,8 +72,7 @@ fn period(window: &StoreWindow) -> String {
         (None, WindowKind::Recovering) => "restarting",
         (None, _) => "healed",
     };
-    let length_ms = (window.to_ns - window.from_ns) as f64 / 1e6;
-    format!("{name} ({})", duration_ms(length_ms))
+    format!("{name} ({})", elapsed(window.from_ns, window.to_ns))
 }
 
 fn side_row(period: String, stats: &SideStats) -> Vec<Cell> {

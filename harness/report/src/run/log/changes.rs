@@ -12,14 +12,9 @@ const TERMINAL_ROWS_MAX: usize = 30;
 
 /// Lists the observed changes. If the run injected faults, each row says whether one was active.
 pub(super) fn section(context: &Context<'_>) -> Section {
-    let changes = context
-        .losses
-        .observed_changes
-        .as_deref()
-        .unwrap_or_default();
-    if changes.is_empty() {
+    let Some(changes) = &context.losses.observed_changes else {
         return Section::default();
-    }
+    };
     let has_faults = !context.events.faults.is_empty();
     let columns = ["time", "change", "injected fault"];
     let mut table = Table::new(&columns[..2 + usize::from(has_faults)]).align_right(..1);
@@ -32,10 +27,7 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         let fault = change.during_fault.as_deref().unwrap_or("none");
         table.push(row![time_link(change.time_ns), change.describe(), fault]);
     }
-    let title = format!(
-        "Observed changes{}",
-        text_if(!has_faults, " (not injected)")
-    );
+    let title = "Observed changes".to_owned() + &text_if(!has_faults, " (not injected)");
     let omitted = omission_note(changes.len(), limit, "change", "verdict.json");
     Section::new(&title, vec![table.into(), omitted])
 }

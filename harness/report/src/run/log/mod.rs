@@ -40,32 +40,27 @@ pub(super) fn document(context: &Context<'_>, verdict: &Verdict) -> Document {
 }
 
 fn acks_during_faults(measures: &Measures) -> String {
+    let Some(worst) = measures.fault_windows.iter().max_by_key(|fault| fault.lost) else {
+        return String::new();
+    };
     let acks = counted(measures.acks_in_fault_windows, "acknowledgment");
-    let mut text = format!("{acks} arrived during faults.");
     let records = measures.lost.iter();
-    let lost = records
-        .filter(|record| !record.faults.is_empty() && record.destroyed_by.is_none())
-        .count() as u64;
-    match measures.fault_windows.iter().max_by_key(|fault| fault.lost) {
-        None => text.clear(),
-        Some(worst) if lost > 0 => {
-            text += &format!(
-                " {} of those records {} lost. The worst fault was {} at {}.",
-                count(lost),
-                was_or_were(lost),
-                fault_label(&worst.window),
-                timestamp(worst.window.from_ns)
-            );
-        }
-        Some(_) => {
-            text += &text_if(
-                measures.lost.iter().all(|record| record.faults.is_empty())
-                    && measures.lost_acked > 0,
-                " None was for a lost record.",
-            )
-        }
-    }
-    text
+    let mut during = records.filter(|record| !record.faults.is_empty());
+    let lost = during.clone().filter(|it| it.destroyed_by.is_none());
+    let comment = match lost.count() as u64 {
+        0 => text_if(
+            during.next().is_none() && measures.lost_acked > 0,
+            " None was for a lost record.",
+        ),
+        lost => format!(
+            " {} of those records {} lost. The worst fault was {} at {}.",
+            count(lost),
+            was_or_were(lost),
+            fault_label(&worst.window),
+            timestamp(worst.window.from_ns)
+        ),
+    };
+    format!("{acks} arrived during faults.{comment}")
 }
 
 fn questions(context: &Context<'_>) -> Section {

@@ -6,7 +6,7 @@ use crate::document::{Block, Cell, Section, Table};
 use crate::events::fault_label;
 use crate::losses::{DurationSummary, Recovery, TO_FIRST_ACK};
 use crate::meta::is_external;
-use crate::numbers::{NOT_MEASURED, after_ms, count, duration_ms, measured, outage_ms};
+use crate::numbers::{NOT_MEASURED, after_ms, count, elapsed, measured, outage_ms};
 use crate::row;
 use crate::run::context::{Context, Medium, omission_note, time_link};
 use crate::text::text_if;
@@ -119,7 +119,7 @@ fn fault_row(context: &Context<'_>, recovery: &Recovery) -> Vec<Cell> {
     row![
         fault_label(fault),
         time_link(fault.from_ns),
-        duration_ms(end_ns.saturating_sub(fault.from_ns) as f64 / 1e6),
+        elapsed(fault.from_ns, end_ns),
         count(measures.acks),
         count(led),
         delay(recovery.to_new_leader_ms, "no change") + &partial,
