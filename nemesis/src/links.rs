@@ -28,6 +28,22 @@ impl Links {
         self.requests.extend(&other.requests);
         self.replies.extend(&other.replies);
     }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Link> {
+        self.requests.iter().chain(&self.replies)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.requests.is_empty() && self.replies.is_empty()
+    }
+
+    /// Returns the links that satisfy `keep`.
+    pub(crate) fn filter(&self, keep: impl Fn(&Link) -> bool) -> Links {
+        Links {
+            requests: self.requests.iter().copied().filter(&keep).collect(),
+            replies: self.replies.iter().copied().filter(keep).collect(),
+        }
+    }
 }
 
 /// The number of packets dropped on each blocked link.

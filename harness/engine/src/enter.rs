@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context;
-use plimsoll_nemesis::lab::{Stage, launch_with, stage};
+use plimsoll_nemesis::lab::{self, Stage, stage};
 
 use crate::exit::Exit;
 use crate::forward::Forwards;
@@ -50,7 +50,7 @@ pub fn in_lab(work: impl FnOnce() -> anyhow::Result<Exit>) -> anyhow::Result<Exi
 /// If the lab cannot be created, a destination is unreachable, or the child's exit code is unknown.
 pub fn launch(args: &[OsString], forwards: &Forwards) -> anyhow::Result<Exit> {
     let relay = forwards.relay_to_host()?;
-    let code = launch_with(args, relay.as_ref().map(|it| it.variable()).as_slice())?;
+    let code = lab::launch(args, relay.as_ref().map(|it| it.variable()).as_slice())?;
     Exit::from_code(code)
         .with_context(|| format!("the lab process exited with unknown code {code}"))
 }

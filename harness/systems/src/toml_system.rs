@@ -1,6 +1,7 @@
 //! Implements [`System`] by rendering the templates of a [`Description`].
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::fs;
 use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
@@ -12,7 +13,9 @@ use anyhow::{Context, anyhow};
 use nix::sys::signal::Signal;
 use plimsoll_engine::system::{DataDir, Layout, Node, NodeSpec, Ports, System};
 
-use super::description::{FileTemplate, NodeSelector, Program, Roles, Template, check_node_path};
+use super::description::{
+    FileTemplate, NodeSelector, Program, Roles, Template, Values, check_node_path,
+};
 use super::{Description, preparation};
 use crate::failover_manager::{FailoverConfig, FailoverManager, ManagedServer};
 
@@ -52,9 +55,9 @@ pub struct TomlSystem {
     description: Description,
     nodes: Vec<NodeSpec>,
     dir: PathBuf,
-    values: BTreeMap<String, String>,
+    values: Values,
     /// The variables that differ on an upgraded node.
-    upgraded: BTreeMap<String, String>,
+    upgraded: Values,
 }
 
 impl TomlSystem {
@@ -108,7 +111,7 @@ impl TomlSystem {
     }
 
     /// Returns all template variables of `node`.
-    fn values(&self, node: &NodeSpec) -> anyhow::Result<BTreeMap<String, String>> {
+    fn values(&self, node: &NodeSpec) -> anyhow::Result<Values> {
         let mut values = self.node_values(node)?;
         for (name, list) in &self.description.lists {
             let each = self
@@ -123,7 +126,7 @@ impl TomlSystem {
     }
 
     /// Returns the variables of `node` except lists, which depend on other nodes.
-    fn node_values(&self, node: &NodeSpec) -> anyhow::Result<BTreeMap<String, String>> {
+    fn node_values(&self, node: &NodeSpec) -> anyhow::Result<Values> {
         let mut values = self.values.clone();
         if node.is_upgraded {
             values.extend(self.upgraded.clone());
@@ -137,7 +140,7 @@ impl TomlSystem {
             Roles::Controller => "controller",
         };
         let first = self.nodes.first().filter(|first| first.name != node.name);
-        let follows = first.map_or_else(String::new, |first| first.addr.to_string());
+        let follows = or_empty(first.map(|first| first.addr));
         values.extend([
             ("follows".to_owned(), follows),
             ("id".to_owned(), node.id.to_string()),
@@ -167,24 +170,19 @@ impl TomlSystem {
     }
 
     /// Builds a command from `args` and the optional arguments that are enabled.
-    fn command_with_optional_args(
+    fn build_command(
         &self,
         args: &[Template],
         node: &NodeSpec,
         to_prepare: bool,
     ) -> anyhow::Result<Command> {
         let values = self.values(node)?;
-        let has_value = |name: &str| values.get(name).is_some_and(|value| !value.is_empty());
         let optional = self.description.optional.iter();
-        let added = optional.filter(|it| it.to_prepare == to_prepare && has_value(&it.when));
+        let added =
+            optional.filter(|it| it.to_prepare == to_prepare && has_value(&values, &it.when));
         let added = added.flat_map(|it| &it.args);
-        let args: Vec<Template> = args.iter().chain(added).cloned().collect();
-        self.build_command(&args, node)
-    }
-
-    fn build_command(&self, args: &[Template], node: &NodeSpec) -> anyhow::Result<Command> {
-        let values = self.values(node)?;
-        let mut filled = args.iter().map(|arg| fill(arg, &values, "the command"));
+        let args = args.iter().chain(added);
+        let mut filled = args.map(|arg| fill(arg, &values, "the command"));
         let program = filled.next().context("the command is empty")??;
         let mut command = Command::new(program);
         for arg in filled {
@@ -216,10 +214,7 @@ impl TomlSystem {
                         .collect::<anyhow::Result<_>>()?
                 }
             };
-            let is_enabled = |values: &&BTreeMap<String, String>| {
-                let value = file.when.as_ref().map(|name| values.get(name));
-                value.is_none_or(|value| value.is_some_and(|value| !value.is_empty()))
-            };
+            let is_enabled = |values: &&Values| file.when.iter().all(|it| has_value(values, it));
             for values in contexts.iter().filter(is_enabled) {
                 let text = texts.entry(path.clone()).or_default();
                 text.push_str(&fill(&file.text, values, "file.text")?);
@@ -249,7 +244,7 @@ impl System for TomlSystem {
         let started = Instant::now();
         for args in &self.program(node).prepare {
             let remaining = limit.saturating_sub(started.elapsed());
-            let command = self.command_with_optional_args(args, node, true)?;
+            let command = self.build_command(args, node, true)?;
             preparation::run(command, &log, limit, remaining)
                 .with_context(|| format!("preparing node {}", node.name))?;
         }
@@ -257,7 +252,7 @@ impl System for TomlSystem {
     }
 
     fn command(&self, node: &NodeSpec, _: &Layout) -> anyhow::Result<Command> {
-        self.command_with_optional_args(&self.program(node).command, node, false)
+        self.build_command(&self.program(node).command, node, false)
     }
 
     fn data_dir(&self, node: &NodeSpec) -> Option<DataDir> {
@@ -316,14 +311,14 @@ impl System for TomlSystem {
     }
 }
 
-fn fill(
-    template: &Template,
-    values: &BTreeMap<String, String>,
-    what: &str,
-) -> anyhow::Result<String> {
+fn fill(template: &Template, values: &Values, what: &str) -> anyhow::Result<String> {
     template
         .fill(values)
         .map_err(|reason| anyhow!("system description: {what}: {reason}"))
+}
+
+fn has_value(values: &Values, name: &str) -> bool {
+    values.get(name).is_some_and(|value| !value.is_empty())
 }
 
 /// Returns whether `each` selects `node` when rendering a template for `current`.
@@ -348,7 +343,7 @@ fn cluster_values(
     description: &Description,
     layout: &Layout,
     settings: &ClusterSettings,
-) -> BTreeMap<String, String> {
+) -> Values {
     let ports = description.ports;
     let replication = ports.replication.unwrap_or(ports.client);
     let endpoints = |port: u16, wanted: &dyn Fn(&NodeSpec) -> bool, with_id: bool| {
@@ -363,70 +358,48 @@ fn cluster_values(
     let quorum = endpoints(controller, &|node| node.is_controller, true);
     let controllers = endpoints(controller, &|node| node.is_controller, false);
     let bootstrap = endpoints(ports.client, &|node| node.is_broker, false);
-    let port = |port: Option<u16>| port.map_or(String::new(), |port| port.to_string());
-    let pairs = [
-        ("quorum", quorum),
-        ("controllers", controllers),
-        ("bootstrap", bootstrap),
-        (
-            "first_addr",
-            layout
-                .nodes
-                .first()
-                .map_or(String::new(), |node| node.addr.to_string()),
-        ),
-        ("nodes", layout.nodes.len().to_string()),
-        ("majority", (layout.nodes.len() / 2 + 1).to_string()),
-        ("cluster_id", cluster_id(settings.seed)),
-        ("client_port", ports.client.to_string()),
-        ("replication_port", replication.to_string()),
-        ("controller_port", port(ports.controller)),
-        ("admin_port", port(ports.admin)),
-        ("admin_token", admin_token().to_owned()),
-        (
-            "session_timeout_ms",
-            settings.session_timeout_ms.to_string(),
-        ),
-        (
-            "heartbeat_ms",
-            (settings.session_timeout_ms / 4).max(1).to_string(),
-        ),
-        (
-            "replica_lag_time_max_ms",
-            settings.replica_lag_time_max_ms.to_string(),
-        ),
-        (
-            "replica_lag_max_messages",
-            settings
-                .replica_lag_max_messages
-                .map_or_else(String::new, |limit| limit.to_string()),
-        ),
-        ("min_insync", settings.min_insync.to_string()),
-        (
-            "replication_factor",
-            settings.replication_factor.to_string(),
-        ),
-        ("unclean_elections", settings.unclean_elections.to_string()),
-        ("flush", settings.flush.clone()),
-        (
-            "flush_batch",
-            match settings.flush.as_str() {
-                "batch" => "true".to_owned(),
-                _ => String::new(),
-            },
-        ),
-        ("flush_messages", settings.flush_messages.clone()),
-        ("broker_config", settings.broker_config.clone()),
-        ("elr", settings.elr.to_string()),
-        ("elr_version", String::new()),
-        ("bug", settings.bug.clone().unwrap_or_default()),
-        ("seed", settings.seed.to_string()),
-        ("version", settings.version.clone()),
-        ("java", String::new()),
-        ("jars", String::new()),
-        ("kafka_libs", String::new()),
+    let lag_max_messages = or_empty(settings.replica_lag_max_messages);
+    let flush_batch = or_empty((settings.flush == "batch").then_some(true));
+    let first_addr = or_empty(layout.nodes.first().map(|node| node.addr));
+    let pairs: &[(&str, &dyn Display)] = &[
+        ("quorum", &quorum),
+        ("controllers", &controllers),
+        ("bootstrap", &bootstrap),
+        ("first_addr", &first_addr),
+        ("nodes", &layout.nodes.len()),
+        ("majority", &(layout.nodes.len() / 2 + 1)),
+        ("cluster_id", &cluster_id(settings.seed)),
+        ("client_port", &ports.client),
+        ("replication_port", &replication),
+        ("controller_port", &or_empty(ports.controller)),
+        ("admin_port", &or_empty(ports.admin)),
+        ("admin_token", &admin_token()),
+        ("session_timeout_ms", &settings.session_timeout_ms),
+        ("heartbeat_ms", &(settings.session_timeout_ms / 4).max(1)),
+        ("replica_lag_time_max_ms", &settings.replica_lag_time_max_ms),
+        ("replica_lag_max_messages", &lag_max_messages),
+        ("min_insync", &settings.min_insync),
+        ("replication_factor", &settings.replication_factor),
+        ("unclean_elections", &settings.unclean_elections),
+        ("flush", &settings.flush),
+        ("flush_batch", &flush_batch),
+        ("flush_messages", &settings.flush_messages),
+        ("broker_config", &settings.broker_config),
+        ("elr", &settings.elr),
+        ("elr_version", &""),
+        ("bug", &or_empty(settings.bug.as_ref())),
+        ("seed", &settings.seed),
+        ("version", &settings.version),
+        ("java", &""),
+        ("jars", &""),
+        ("kafka_libs", &""),
     ];
-    pairs.map(|(name, value)| (name.to_owned(), value)).into()
+    let entry = |&(name, value): &(&str, &dyn Display)| (name.to_owned(), value.to_string());
+    pairs.iter().map(entry).collect()
+}
+
+fn or_empty(value: Option<impl Display>) -> String {
+    value.map_or_else(String::new, |value| value.to_string())
 }
 
 /// Returns the token that authorizes changes through a node's admin port. It is generated once per

@@ -39,11 +39,6 @@ impl Percent {
         Percent::new(number)
     }
 
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        reason = "between 10 and 10,000"
-    )]
     fn new(number: f64) -> Option<Percent> {
         let hundredths = (number * 100.0).round();
         (10.0..=10_000.0)
@@ -85,11 +80,6 @@ pub(super) fn parse_ms(text: &str) -> Option<u32> {
         (None, None) => return None,
     };
     let ms = (number.trim().parse::<f64>().ok()? * factor).round();
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        reason = "between 0 and 5,000"
-    )]
     (0.0..=f64::from(MAX_MS)).contains(&ms).then_some(ms as u32)
 }
 

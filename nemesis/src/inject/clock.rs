@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::error::InjectError;
 use super::kill::paused;
-use super::nemesis::{HealReport, Injection, Nemesis, VerifiedFault};
+use super::nemesis::{HealReport, Injection, Nemesis};
 use super::target::{Target, Targets, running};
 use crate::faults::{ClockChange, ClusterView, FaultKind};
 use crate::schedule::PlannedFault;
@@ -52,18 +52,11 @@ impl Nemesis for ClockNemesis {
         for (name, target) in targets.iter().filter(|(name, _)| names.contains(name)) {
             let proof =
                 apply(target.as_ref(), change).and_then(|()| read_back(target.as_ref(), change));
-            let proof = proof.map_err(|error| InjectError::NotVerified {
-                id: planned.id,
-                name: planned.fault.name(),
-                reason: format!("{name}: {error}"),
-            })?;
+            let proof = proof
+                .map_err(|error| InjectError::not_verified(planned, format!("{name}: {error}")))?;
             evidence.push(format!("{name} {proof}"));
         }
-        Ok(Injection::Installed(VerifiedFault {
-            targets: names,
-            proof: evidence.join("; "),
-            ..VerifiedFault::default()
-        }))
+        Ok(Injection::installed(names, evidence.join("; ")))
     }
 
     fn heal(&mut self, id: u64, targets: &mut Targets) -> Result<HealReport, InjectError> {

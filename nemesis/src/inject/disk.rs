@@ -6,7 +6,7 @@ use std::io;
 use super::data_loss::storage;
 use super::error::InjectError;
 use super::kill::{REAP_KILLED_MAX, is_paused};
-use super::nemesis::{HealReport, Injection, Nemesis, VerifiedFault, wrong_kind};
+use super::nemesis::{HealReport, Injection, Nemesis, wrong_kind};
 use super::target::{Target, Targets, running};
 use crate::disk::DiskFault;
 use crate::faults::{ClusterView, DataLoss, FaultKind};
@@ -44,7 +44,7 @@ impl Nemesis for DiskNemesis {
             FaultKind::DiskFull => Some(DiskFault::Full),
             FaultKind::SlowDisk => Some(DiskFault::Slow),
             FaultKind::BitFlip => None,
-            _ => return Ok(wrong_kind(&planned.fault)),
+            _ => return Ok(Injection::Skipped(wrong_kind(&planned.fault))),
         };
         let selector = planned.fault.selector();
         let names = match selector.resolve(view) {
@@ -60,11 +60,8 @@ impl Nemesis for DiskNemesis {
                 // Replicas have the same files, so each node needs its own seed.
                 None => flip_bit(target.as_mut(), selector.salt ^ (planned.id << 8) ^ index),
             };
-            let proof = result.map_err(|error| InjectError::NotVerified {
-                id: planned.id,
-                name: planned.fault.name(),
-                reason: format!("{name}: {error}"),
-            })?;
+            let proof = result
+                .map_err(|error| InjectError::not_verified(planned, format!("{name}: {error}")))?;
             if let Some(proof) = proof {
                 affected.push(name.clone());
                 evidence.push(format!("{name}: {proof}"));
@@ -73,11 +70,7 @@ impl Nemesis for DiskNemesis {
         Ok(match (names.is_empty(), affected.is_empty()) {
             (true, _) => Injection::Skipped("no target is running".to_owned()),
             (_, true) => Injection::Skipped("no target has stored a record".to_owned()),
-            _ => Injection::Installed(VerifiedFault {
-                targets: affected.clone(),
-                proof: evidence.join("; "),
-                ..VerifiedFault::default()
-            }),
+            _ => Injection::installed(affected.clone(), evidence.join("; ")),
         })
     }
 

@@ -3,6 +3,7 @@
 use std::io;
 
 use crate::lab::LabError;
+use crate::schedule::PlannedFault;
 
 /// A failure to inject, verify or heal a fault. This is a harness failure, never a finding.
 #[derive(Debug, thiserror::Error)]
@@ -50,7 +51,13 @@ pub enum InjectError {
 }
 
 impl InjectError {
-    pub(crate) fn io(operation: impl Into<String>, error: io::Error) -> InjectError {
+    pub(super) fn not_verified(planned: &PlannedFault, reason: String) -> InjectError {
+        let (id, name) = (planned.id, planned.fault.name());
+        InjectError::NotVerified { id, name, reason }
+    }
+
+    /// Creates an [`InjectError::Io`].
+    pub fn io(operation: impl Into<String>, error: io::Error) -> InjectError {
         InjectError::Io {
             operation: operation.into(),
             error,

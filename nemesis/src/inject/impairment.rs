@@ -10,8 +10,8 @@ use super::nemesis::{HealReport, ImpairedLink, Injection, Nemesis, VerifiedFault
 use super::probe::{ProbeLog, ProbePath, Probes};
 use super::probe_criteria::{find_evidence, heal_probes_now, is_healed, probe_bytes, probes_now};
 use super::target::Targets;
-use super::topology::Topology;
-use crate::faults::{ClusterView, Fault, FaultKind, Impairment, ImpairmentFault, PlanePorts};
+use super::topology::{Selection, Topology};
+use crate::faults::{ClusterView, Fault, FaultKind, Impairment, PlanePorts};
 use crate::lab::Lab;
 use crate::links::{Link, Links};
 use crate::schedule::PlannedFault;
@@ -88,58 +88,51 @@ impl ImpairmentNemesis {
     /// Returns the paths on which no other fault would distort the probes.
     fn verifiable_paths(&self, id: u64, links: &Links) -> Vec<ProbePath> {
         let others = self.installed.iter().filter(|(other, _)| **other != id);
-        let others: Vec<&Links> = others.map(|(_, (_, links))| links).collect();
-        let free = |link: &&Link| {
-            let busy = |links: &&Links| {
-                let all = links.requests.iter().chain(&links.replies);
-                all.into_iter()
-                    .any(|other| (other.from, other.to) == (link.from, link.to))
-            };
-            !self.backend.is_blocked(link) && !others.iter().any(busy)
-        };
-        ProbePath::from_links(&Links {
-            requests: links.requests.iter().filter(free).copied().collect(),
-            replies: links.replies.iter().filter(free).copied().collect(),
-        })
+        let busy = Vec::from_iter(others.flat_map(|(_, (_, links))| links.iter()));
+        ProbePath::from_links(&links.filter(|link| {
+            let overlaps = |other: &&Link| (other.from, other.to) == (link.from, link.to);
+            !self.backend.is_blocked(link) && !busy.iter().any(overlaps)
+        }))
     }
 
-    /// Impairs the links, unless this fault already did.
-    fn apply(
-        &mut self,
-        id: u64,
-        impair: &ImpairmentFault,
-        links: &Links,
-    ) -> Result<(), InjectError> {
-        let impairment = impair.impairment;
-        if self
-            .installed
-            .insert(id, (impairment, links.clone()))
-            .is_some()
-        {
-            return Ok(());
-        }
-        self.backend.impair(
-            id,
-            links,
-            impairment,
-            impair.selector.salt,
-            &self.topology.namespaces,
-        )
-    }
-
-    fn install(
+    /// Impairs the fault's links, unless it already did. The inner error says why the fault does
+    /// not apply.
+    fn impair(
         &mut self,
         planned: &PlannedFault,
-        impair: &ImpairmentFault,
-        links: Links,
+        view: &ClusterView,
+        targets: &Targets,
+    ) -> Result<Result<(Impairment, Selection), String>, InjectError> {
+        let fault @ Fault::Impair(impair) = &planned.fault else {
+            return Ok(Err(wrong_kind(&planned.fault)));
+        };
+        let (id, impairment, seed) = (planned.id, impair.impairment, impair.selector.salt);
+        let selected = match self.backend.unsupported_reason(&impairment) {
+            Some(reason) => Err(reason),
+            None => self.topology.select(impair.shape, fault, view, targets),
+        };
+        if let Ok(Selection { links, .. }) = &selected {
+            let previous = self.installed.insert(id, (impairment, links.clone()));
+            if previous.is_none() {
+                self.backend
+                    .impair(id, links, impairment, seed, &self.topology.namespaces)?;
+            }
+        }
+        Ok(selected.map(|selection| (impairment, selection)))
+    }
+
+    /// Returns the evidence that `links` are impaired. Without any, the fault is removed.
+    fn verify(
+        &mut self,
+        planned: &PlannedFault,
+        impairment: Impairment,
+        links: &Links,
     ) -> Result<String, InjectError> {
-        let (id, impairment) = (planned.id, impair.impairment);
-        self.apply(id, impair, &links)?;
-        let paths = self.verifiable_paths(id, &links);
+        let id = planned.id;
+        let paths = self.verifiable_paths(id, links);
         let evidence = |log: &ProbeLog| find_evidence(&impairment, log, Instant::now());
         let probes = |log: &ProbeLog| probes_now(&impairment, log, Instant::now());
-        let shown = self.await_evidence(paths, &impairment, evidence, probes)?;
-        match shown {
+        match self.await_evidence(paths, &impairment, evidence, probes)? {
             Ok(observations) => Ok(match observations.first() {
                 Some(first) => format!("probed {} links; first link: {first}", observations.len()),
                 None => "not probed because another fault affects the same links".to_owned(),
@@ -153,8 +146,7 @@ impl ImpairmentNemesis {
                     path.to,
                     impairment.kind().name()
                 );
-                let name = planned.fault.name();
-                Err(InjectError::NotVerified { id, name, reason })
+                Err(InjectError::not_verified(planned, reason))
             }
         }
     }
@@ -174,19 +166,7 @@ impl Nemesis for ImpairmentNemesis {
         view: &ClusterView,
         targets: &mut Targets,
     ) -> Result<bool, InjectError> {
-        let Fault::Impair(impair) = &planned.fault else {
-            return Ok(false);
-        };
-        let chosen = self
-            .topology
-            .choose(impair.shape, &impair.selector, impair.plane, view);
-        let (Ok((_, grudge)), None) = (chosen, self.backend.unsupported_reason(&impair.impairment))
-        else {
-            return Ok(false);
-        };
-        self.topology.namespaces.refresh(targets);
-        let links = self.topology.links(&grudge, impair.plane);
-        self.apply(planned.id, impair, &links).map(|()| true)
+        Ok(self.impair(planned, view, targets)?.is_ok())
     }
 
     fn inject(
@@ -195,28 +175,15 @@ impl Nemesis for ImpairmentNemesis {
         view: &ClusterView,
         targets: &mut Targets,
     ) -> Result<Injection, InjectError> {
-        let Fault::Impair(impair) = &planned.fault else {
-            return Ok(wrong_kind(&planned.fault));
-        };
-        if let Some(reason) = self.backend.unsupported_reason(&impair.impairment) {
-            return Ok(Injection::Skipped(reason));
-        }
-        let chosen = self
-            .topology
-            .choose(impair.shape, &impair.selector, impair.plane, view);
-        let (selected, grudge) = match chosen {
-            Ok(chosen) => chosen,
-            Err(reason) => return Ok(Injection::Skipped(reason)),
-        };
-        self.topology.namespaces.refresh(targets);
-        let links = self.topology.links(&grudge, impair.plane);
-        let proof = self.install(planned, impair, links)?;
-        Ok(Injection::Installed(VerifiedFault {
-            targets: selected,
-            impaired: grudge.into_iter().collect(),
-            proof,
-            ..VerifiedFault::default()
-        }))
+        Ok(match self.impair(planned, view, targets)? {
+            Ok((impairment, selection)) => Injection::Installed(VerifiedFault {
+                targets: selection.nodes,
+                impaired: selection.pairs,
+                proof: self.verify(planned, impairment, &selection.links)?,
+                ..VerifiedFault::default()
+            }),
+            Err(reason) => Injection::Skipped(reason),
+        })
     }
 
     fn heal(&mut self, id: u64, targets: &mut Targets) -> Result<HealReport, InjectError> {

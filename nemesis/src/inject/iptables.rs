@@ -2,13 +2,13 @@
 //!
 //! Each update replaces a namespace's rules atomically. The chain is removed when it becomes empty.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::net::Ipv4Addr;
 
 use super::backend::PartitionBackend;
 use super::error::InjectError;
-use super::subprocess::run_script;
+use super::subprocess::run;
 use crate::lab::Netns;
 use crate::links::{DropCounts, Link, Links};
 
@@ -30,15 +30,8 @@ impl PartitionBackend for Iptables {
         self.chained
             .retain(|addr, old| namespaces.get(addr).is_some_and(|new| new.is_same(old)));
         for (addr, netns) in namespaces {
-            let into = |links: &BTreeSet<Link>| -> Vec<Link> {
-                links
-                    .iter()
-                    .filter(|link| link.to == *addr)
-                    .copied()
-                    .collect()
-            };
-            let (requests, replies) = (into(&links.requests), into(&links.replies));
-            if requests.is_empty() && replies.is_empty() {
+            let inbound = links.filter(|link| link.to == *addr);
+            if inbound.is_empty() {
                 if self.chained.remove(addr).is_some() {
                     remove_chain(netns)?;
                 }
@@ -50,7 +43,7 @@ impl PartitionBackend for Iptables {
                     &format!("*filter\n:{CHAIN} - [0:0]\n-I INPUT -j {CHAIN}\nCOMMIT\n"),
                 )?;
             }
-            restore(netns, &script(&requests, &replies))?;
+            restore(netns, &script(&inbound))?;
         }
         Ok(())
     }
@@ -58,16 +51,8 @@ impl PartitionBackend for Iptables {
     fn read_back(&self) -> Result<DropCounts, InjectError> {
         let mut counted = DropCounts::default();
         for (addr, netns) in &self.chained {
-            let output = netns
-                .command("iptables-save")
-                .args(["-c", "-t", "filter"])
-                .output()
-                .map_err(missing)?;
-            if !output.status.success() {
-                let stderr = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-                return Err(InjectError::Iptables(stderr));
-            }
-            for line in String::from_utf8_lossy(&output.stdout).lines() {
+            let saved = iptables(netns, "iptables-save", &["-c", "-t", "filter"], "")?;
+            for line in saved.lines() {
                 let Some((rule, link, packets)) = parse_rule(line, *addr) else {
                     continue;
                 };
@@ -82,9 +67,9 @@ impl PartitionBackend for Iptables {
     }
 }
 
-fn script(requests: &[Link], replies: &[Link]) -> String {
+fn script(links: &Links) -> String {
     let mut script = format!("*filter\n:{CHAIN} - [0:0]\n");
-    for (links, side) in [(requests, "dport"), (replies, "sport")] {
+    for (links, side) in [(&links.requests, "dport"), (&links.replies, "sport")] {
         for link in links {
             let _ = writeln!(
                 script,
@@ -105,16 +90,13 @@ fn remove_chain(netns: &Netns) -> Result<(), InjectError> {
 }
 
 fn restore(netns: &Netns, script: &str) -> Result<(), InjectError> {
-    let mut command = netns.command("iptables-restore");
-    command.arg("--noflush");
-    match run_script(command, script).map_err(missing)? {
-        None => Ok(()),
-        Some(message) => Err(InjectError::Iptables(message)),
-    }
+    iptables(netns, "iptables-restore", &["--noflush"], script).map(drop)
 }
 
-fn missing(error: std::io::Error) -> InjectError {
-    InjectError::io("running iptables (Debian: apt-get install iptables)", error)
+fn iptables(netns: &Netns, tool: &str, args: &[&str], input: &str) -> Result<String, InjectError> {
+    let missing = |e| InjectError::io("running iptables (Debian: apt-get install iptables)", e);
+    let output = run(netns.command(tool).args(args), input).map_err(missing)?;
+    output.map_err(InjectError::Iptables)
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -180,7 +162,10 @@ mod tests {
             to: Ipv4Addr::new(10, 0, 0, 2),
             port,
         };
-        let text = script(&[link(9092)], &[link(9093)]);
+        let text = script(&Links {
+            requests: [link(9092)].into(),
+            replies: [link(9093)].into(),
+        });
         assert!(
             text.contains("--dport 9092 -j DROP\n") && text.contains("--sport 9093 -j DROP\n"),
             "{text}"

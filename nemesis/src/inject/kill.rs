@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use super::data_loss;
 use super::error::InjectError;
 use super::nemesis::{HealReport, Injection, Nemesis, VerifiedFault, wrong_kind};
-use super::proc_state::task_states;
+use super::process_tree::task_states;
 use super::target::{Target, Targets, running};
 use crate::faults::{ClusterView, Fault, FaultKind, Kill, KillMode};
 use crate::schedule::PlannedFault;
@@ -112,7 +112,7 @@ impl Nemesis for KillNemesis {
         targets: &mut Targets,
     ) -> Result<Injection, InjectError> {
         let Fault::Kill(kill) = &planned.fault else {
-            return Ok(wrong_kind(&planned.fault));
+            return Ok(Injection::Skipped(wrong_kind(&planned.fault)));
         };
         if !self.deadlines.contains_key(&planned.id)
             && let Err(reason) = self.signal(planned.id, kill, view, targets)?
@@ -126,11 +126,8 @@ impl Nemesis for KillNemesis {
         let running = self.down.get(&planned.id).cloned().unwrap_or_default();
         if let Some(name) = first_alive(&running, deadline, targets)? {
             let seconds = exit_limit(kill.mode).as_secs();
-            return Err(InjectError::NotVerified {
-                id: planned.id,
-                name: planned.fault.name(),
-                reason: format!("{name} is still running {seconds} s after the signal"),
-            });
+            let reason = format!("{name} is still running {seconds} s after the signal");
+            return Err(InjectError::not_verified(planned, reason));
         }
         let mut verified = VerifiedFault {
             targets: running,

@@ -25,7 +25,6 @@ mod pause;
 mod per_node;
 mod probe;
 mod probe_criteria;
-mod proc_state;
 mod process_tree;
 mod rescale;
 mod subprocess;

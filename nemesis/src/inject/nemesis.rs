@@ -100,7 +100,18 @@ pub enum Injection {
     Skipped(String),
 }
 
-/// Skips a fault that was routed to the wrong nemesis.
-pub(super) fn wrong_kind(fault: &Fault) -> Injection {
-    Injection::Skipped(format!("this nemesis does not support {}", fault.name()))
+impl Injection {
+    /// Reports a verified fault that affects no links and destroys no data.
+    pub(super) fn installed(targets: Vec<String>, proof: String) -> Injection {
+        Injection::Installed(VerifiedFault {
+            targets,
+            proof,
+            ..VerifiedFault::default()
+        })
+    }
+}
+
+/// Returns the reason to skip a fault that was routed to the wrong nemesis.
+pub(super) fn wrong_kind(fault: &Fault) -> String {
+    format!("this nemesis does not support {}", fault.name())
 }

@@ -3,14 +3,14 @@
 //! Each fault gets a traffic class in the sender's namespace. This backend does not support
 //! flapping or per-link statistics. If two impairments share a link, only the first applies.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::net::Ipv4Addr;
 
 use super::backend::ImpairmentBackend;
 use super::error::InjectError;
 use super::netns_map::NetnsMap;
-use super::subprocess::run_script;
+use super::subprocess::run;
 use crate::faults::Impairment;
 use crate::lab::Netns;
 use crate::links::{Link, Links};
@@ -96,12 +96,8 @@ fn script(sender: Ipv4Addr, active: &BTreeMap<u64, (Links, Impairment)>) -> Opti
     );
     let bare = script.len();
     for ((links, impairment), class) in active.values().zip(16..) {
-        let from = |links: &BTreeSet<Link>| -> Vec<Link> {
-            let own = links.iter().filter(|link| link.from == sender);
-            own.copied().collect()
-        };
-        let (requests, replies) = (from(&links.requests), from(&links.replies));
-        if requests.is_empty() && replies.is_empty() {
+        let outbound = links.filter(|link| link.from == sender);
+        if outbound.is_empty() {
             continue;
         }
         let _ = writeln!(
@@ -110,7 +106,7 @@ fn script(sender: Ipv4Addr, active: &BTreeMap<u64, (Links, Impairment)>) -> Opti
              qdisc add dev {DEVICE} parent 1:{class:x} handle {class:x}: netem {}",
             options(impairment)
         );
-        for (links, side) in [(requests, "dport"), (replies, "sport")] {
+        for (links, side) in [(outbound.requests, "dport"), (outbound.replies, "sport")] {
             for link in links {
                 let _ = writeln!(
                     script,
@@ -150,16 +146,12 @@ fn options(impairment: &Impairment) -> String {
 }
 
 fn tc(netns: &Netns, script: &str) -> Result<(), InjectError> {
-    let mut command = netns.command("tc");
-    command.args(["-batch", "-"]);
     let missing = |e| InjectError::io("running tc (Debian: apt-get install iproute2)", e);
-    match run_script(command, script).map_err(missing)? {
-        None => Ok(()),
-        Some(message) => {
-            let first = message.lines().next().unwrap_or_default();
-            Err(InjectError::Netem(first.to_owned()))
-        }
-    }
+    let output = run(netns.command("tc").args(["-batch", "-"]), script).map_err(missing)?;
+    let first_line = |message: String| message.lines().next().unwrap_or_default().to_owned();
+    output
+        .map(drop)
+        .map_err(|message| InjectError::Netem(first_line(message)))
 }
 
 #[cfg(test)]

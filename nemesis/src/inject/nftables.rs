@@ -11,7 +11,7 @@ use std::process::Command;
 
 use super::backend::PartitionBackend;
 use super::error::InjectError;
-use super::subprocess::run_script;
+use super::subprocess::run;
 use crate::lab::Netns;
 use crate::links::{DropCounts, Link, Links};
 
@@ -47,7 +47,7 @@ impl PartitionBackend for Nftables {
     fn apply(
         &mut self,
         links: &Links,
-        _places: &BTreeMap<Ipv4Addr, Netns>,
+        _namespaces: &BTreeMap<Ipv4Addr, Netns>,
     ) -> Result<(), InjectError> {
         let mut script = String::new();
         for (name, set) in [(REQUESTS, &links.requests), (REPLIES, &links.replies)] {
@@ -76,25 +76,15 @@ fn elements(set: &BTreeSet<Link>) -> String {
 
 fn nft(script: &str) -> Result<(), InjectError> {
     let missing = |e| InjectError::io("running nft (Debian: apt-get install nftables)", e);
-    let mut command = Command::new("nft");
-    command.args(["-f", "-"]);
-    match run_script(command, script).map_err(missing)? {
-        None => Ok(()),
-        Some(message) => Err(InjectError::Nft(message)),
-    }
+    let output = run(Command::new("nft").args(["-f", "-"]), script).map_err(missing)?;
+    output.map(drop).map_err(InjectError::Nft)
 }
 
 fn read_set(name: &str) -> Result<BTreeMap<Link, u64>, InjectError> {
-    let output = Command::new("nft")
-        .args(["-j", "list", "set", "bridge", "plimsoll", name])
-        .output()
-        .map_err(|e| InjectError::io("running nft", e))?;
-    if !output.status.success() {
-        return Err(InjectError::Nft(
-            String::from_utf8_lossy(&output.stderr).trim().to_owned(),
-        ));
-    }
-    parse_set(&output.stdout)
+    let args = ["-j", "list", "set", "bridge", "plimsoll", name];
+    let output =
+        run(Command::new("nft").args(args), "").map_err(|e| InjectError::io("running nft", e))?;
+    parse_set(output.map_err(InjectError::Nft)?.as_bytes())
         .ok_or_else(|| InjectError::Nft(format!("could not parse the set {name}")))
 }
 

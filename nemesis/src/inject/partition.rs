@@ -7,8 +7,8 @@ use super::error::InjectError;
 use super::nemesis::{HealReport, Injection, Nemesis, VerifiedFault, wrong_kind};
 use super::partition_probe::verify_partition;
 use super::target::Targets;
-use super::topology::Topology;
-use crate::faults::{ClusterView, Fault, FaultKind, Grudge, Partition, PlanePorts};
+use super::topology::{Selection, Topology};
+use crate::faults::{ClusterView, Fault, FaultKind, PlanePorts};
 use crate::lab::Lab;
 use crate::links::Links;
 use crate::schedule::PlannedFault;
@@ -44,11 +44,7 @@ impl PartitionNemesis {
     fn wanted(&self) -> Links {
         let mut all = Links::default();
         self.installed.values().for_each(|links| all.extend(links));
-        all.requests
-            .retain(|link| self.topology.namespaces.0.contains_key(&link.to));
-        all.replies
-            .retain(|link| self.topology.namespaces.0.contains_key(&link.to));
-        all
+        all.filter(|link| self.topology.namespaces.0.contains_key(&link.to))
     }
 
     /// Updates the backend to match the active faults, and returns the blocked links.
@@ -58,40 +54,35 @@ impl PartitionNemesis {
         Ok(wanted)
     }
 
-    fn install(
+    /// Blocks the fault's links. The inner error says why the fault does not apply.
+    fn block(
         &mut self,
         planned: &PlannedFault,
-        partition: &Partition,
-        grudge: Grudge,
-    ) -> Result<VerifiedFault, InjectError> {
-        let links = self.topology.links(&grudge, partition.plane);
-        let mut requests = links.requests.clone();
-        requests.retain(|link| self.topology.namespaces.0.contains_key(&link.to));
-        self.installed.insert(planned.id, links);
-        let wanted = self.apply()?;
-        match verify_partition(
-            self.backend.as_ref(),
-            &self.topology.namespaces.0,
-            &requests,
-            &wanted,
-        )? {
-            Ok(probes) => {
-                let proof = format!("all {probes} connection attempts were dropped");
-                let cuts = grudge.into_iter().collect();
-                Ok(VerifiedFault {
-                    cuts,
-                    proof,
-                    ..VerifiedFault::default()
-                })
-            }
+        view: &ClusterView,
+        targets: &Targets,
+    ) -> Result<Result<Selection, String>, InjectError> {
+        let selected = match &planned.fault {
+            fault @ Fault::Partition(it) => self.topology.select(it.shape, fault, view, targets),
+            other => Err(wrong_kind(other)),
+        };
+        if let Ok(selection) = &selected {
+            self.installed.insert(planned.id, selection.links.clone());
+            self.apply()?;
+        }
+        Ok(selected)
+    }
+
+    /// Returns the evidence that `links` are blocked. Without any, the fault is removed.
+    fn verify(&mut self, planned: &PlannedFault, links: Links) -> Result<String, InjectError> {
+        let (namespaces, wanted) = (&self.topology.namespaces.0, self.wanted());
+        let mut requests = links.requests;
+        requests.retain(|link| namespaces.contains_key(&link.to));
+        match verify_partition(self.backend.as_ref(), namespaces, &requests, &wanted)? {
+            Ok(probes) => Ok(format!("all {probes} connection attempts were dropped")),
             Err(reason) => {
                 self.installed.remove(&planned.id);
                 self.apply()?;
-                Err(InjectError::NotVerified {
-                    id: planned.id,
-                    name: planned.fault.name(),
-                    reason,
-                })
+                Err(InjectError::not_verified(planned, reason))
             }
         }
     }
@@ -108,19 +99,7 @@ impl Nemesis for PartitionNemesis {
         view: &ClusterView,
         targets: &mut Targets,
     ) -> Result<bool, InjectError> {
-        let Fault::Partition(partition) = &planned.fault else {
-            return Ok(false);
-        };
-        let Ok((_, grudge)) =
-            self.topology
-                .choose(partition.shape, &partition.selector, partition.plane, view)
-        else {
-            return Ok(false);
-        };
-        self.topology.namespaces.refresh(targets);
-        self.installed
-            .insert(planned.id, self.topology.links(&grudge, partition.plane));
-        self.apply().map(|_| true)
+        Ok(self.block(planned, view, targets)?.is_ok())
     }
 
     fn inject(
@@ -129,20 +108,15 @@ impl Nemesis for PartitionNemesis {
         view: &ClusterView,
         targets: &mut Targets,
     ) -> Result<Injection, InjectError> {
-        let Fault::Partition(partition) = &planned.fault else {
-            return Ok(wrong_kind(&planned.fault));
-        };
-        let chosen =
-            self.topology
-                .choose(partition.shape, &partition.selector, partition.plane, view);
-        let (selected, grudge) = match chosen {
-            Ok(chosen) => chosen,
-            Err(reason) => return Ok(Injection::Skipped(reason)),
-        };
-        self.topology.namespaces.refresh(targets);
-        let mut installed = self.install(planned, partition, grudge)?;
-        installed.targets = selected;
-        Ok(Injection::Installed(installed))
+        Ok(match self.block(planned, view, targets)? {
+            Ok(selection) => Injection::Installed(VerifiedFault {
+                targets: selection.nodes,
+                cuts: selection.pairs,
+                proof: self.verify(planned, selection.links)?,
+                ..VerifiedFault::default()
+            }),
+            Err(reason) => Injection::Skipped(reason),
+        })
     }
 
     fn heal(&mut self, id: u64, targets: &mut Targets) -> Result<HealReport, InjectError> {

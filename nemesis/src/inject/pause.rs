@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::error::InjectError;
-use super::nemesis::{HealReport, Injection, Nemesis, VerifiedFault, wrong_kind};
-use super::proc_state::task_states;
-use super::process_tree::has_exited;
+use super::nemesis::{HealReport, Injection, Nemesis, wrong_kind};
+use super::process_tree::{has_exited, task_states};
 use super::target::{Targets, running, signal};
 use crate::faults::{ClusterView, Fault, FaultKind};
 use crate::schedule::PlannedFault;
@@ -60,7 +59,7 @@ impl Nemesis for PauseNemesis {
         targets: &mut Targets,
     ) -> Result<Injection, InjectError> {
         let Fault::Pause(pause) = &planned.fault else {
-            return Ok(wrong_kind(&planned.fault));
+            return Ok(Injection::Skipped(wrong_kind(&planned.fault)));
         };
         let selected = match pause.selector.resolve(view) {
             Ok(selected) => selected,
@@ -71,11 +70,7 @@ impl Nemesis for PauseNemesis {
             return Ok(Injection::Skipped("no target is running".to_owned()));
         }
         if let Some(proof) = self.freeze(planned.id, &names, targets)? {
-            return Ok(Injection::Installed(VerifiedFault {
-                targets: names,
-                proof,
-                ..VerifiedFault::default()
-            }));
+            return Ok(Injection::installed(names, proof));
         }
         let tasks = self.stop(planned, &names, targets)?;
         if tasks == 0 {
@@ -86,11 +81,7 @@ impl Nemesis for PauseNemesis {
             )));
         }
         let proof = format!("all {tasks} tasks in state T");
-        Ok(Injection::Installed(VerifiedFault {
-            targets: names,
-            proof,
-            ..VerifiedFault::default()
-        }))
+        Ok(Injection::installed(names, proof))
     }
 
     fn heal(&mut self, id: u64, targets: &mut Targets) -> Result<HealReport, InjectError> {
@@ -166,7 +157,7 @@ impl PauseNemesis {
             tasks += stop_all(planned, &pids)?;
         }
         let reason = format!("new processes keep appearing on {}", names.join(", "));
-        Err(not_verified(planned, reason))
+        Err(InjectError::not_verified(planned, reason))
     }
 }
 
@@ -188,19 +179,11 @@ fn stop_all(planned: &PlannedFault, pids: &[i32]) -> Result<usize, InjectError> 
             Some(count) => tasks += count,
             None => {
                 let reason = format!("process {pid} has tasks that are not in state T");
-                return Err(not_verified(planned, reason));
+                return Err(InjectError::not_verified(planned, reason));
             }
         }
     }
     Ok(tasks)
-}
-
-fn not_verified(planned: &PlannedFault, reason: String) -> InjectError {
-    InjectError::NotVerified {
-        id: planned.id,
-        name: planned.fault.name(),
-        reason,
-    }
 }
 
 /// Waits until the thread states satisfy `wanted`. Returns the thread count, or `None` on timeout.

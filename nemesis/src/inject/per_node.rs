@@ -6,7 +6,7 @@ use std::io;
 use std::ops::{Deref, DerefMut};
 
 use super::error::InjectError;
-use super::nemesis::{HealReport, Injection, Nemesis, VerifiedFault};
+use super::nemesis::{HealReport, Injection, Nemesis};
 use super::target::{Target, Targets, running};
 use crate::faults::{ClusterView, FaultKind, FaultSpec};
 use crate::schedule::PlannedFault;
@@ -186,11 +186,7 @@ impl<F: NodeFault> Nemesis for PerNode<F> {
             .and_then(|()| self.verify(planned.id, &names, targets))
             // Roll back, but report the original error.
             .inspect_err(|_| drop(self.heal(planned.id, targets)))?;
-        Ok(Injection::Installed(VerifiedFault {
-            targets: names,
-            proof,
-            ..VerifiedFault::default()
-        }))
+        Ok(Injection::installed(names, proof))
     }
 
     fn heal(&mut self, id: u64, targets: &mut Targets) -> Result<HealReport, InjectError> {

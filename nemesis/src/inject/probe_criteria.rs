@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use super::probe::{Arrival, ProbeLog};
-use crate::faults::Impairment;
+use crate::faults::{Bandwidth, Impairment};
 
 /// The time after which an overtaken probe counts as lost. It may have been waiting for ARP.
 const OVERDUE: Duration = Duration::from_millis(30);
@@ -37,7 +37,7 @@ pub(super) fn probes_now(impairment: &Impairment, log: &ProbeLog, now: Instant) 
     let since_last = log.sent.last().map_or(Duration::MAX, |sent| now - *sent);
     match impairment {
         Impairment::Bandwidth(limit) if since_last > limit.time_for(BURST_BYTES_MIN) + BURST => {
-            burst(impairment)
+            burst(limit)
         }
         Impairment::Bandwidth(_) => 0,
         Impairment::Delay(_) | Impairment::Flapping(_) => usize::from(since_last >= PACE),
@@ -50,10 +50,7 @@ pub(super) fn probes_now(impairment: &Impairment, log: &ProbeLog, now: Instant) 
 }
 
 /// Returns the number of probes that saturates a rate-limited link for about [`BURST`].
-fn burst(impairment: &Impairment) -> usize {
-    let Impairment::Bandwidth(limit) = impairment else {
-        return 1;
-    };
+fn burst(limit: &Bandwidth) -> usize {
     let each = limit.time_for(BANDWIDTH_PROBE_BYTES).as_nanos().max(1);
     let fits = usize::try_from(BURST.as_nanos() / each).unwrap_or(BURST_PROBES_MAX);
     fits.clamp(BURST_PROBES_MIN, BURST_PROBES_MAX)
@@ -96,7 +93,7 @@ pub(super) fn find_evidence(
             (overtaken > 0).then(|| format!("{overtaken} packets were reordered"))
         }
         Impairment::Bandwidth(limit) => {
-            let minimum = limit.time_for(BANDWIDTH_PROBE_BYTES * burst(impairment)) / 2;
+            let minimum = limit.time_for(BANDWIDTH_PROBE_BYTES * burst(limit)) / 2;
             let late = latencies(log).find(|latency| *latency >= minimum)?;
             Some(format!("a packet was queued for {} ms", late.as_millis()))
         }

@@ -1,4 +1,5 @@
-//! Finds all processes of a node, so that faults also reach a server started by a wrapper script.
+//! Finds all processes of a node, so that faults also reach a server started by a wrapper script,
+//! and reads the states of their threads.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -48,7 +49,7 @@ fn members(leader: i32, processes: &BTreeMap<i32, Process>) -> Vec<i32> {
     process_tree
 }
 
-/// Reads the process table, omitting processes that exit during the scan.
+/// Reads the processes or threads in a directory of /proc, omitting those that exit meanwhile.
 fn processes(proc: &Path) -> io::Result<BTreeMap<i32, Process>> {
     let mut processes = BTreeMap::new();
     for entry in fs::read_dir(proc)? {
@@ -72,6 +73,12 @@ fn processes(proc: &Path) -> io::Result<BTreeMap<i32, Process>> {
     Ok(processes)
 }
 
+/// Returns the state letter of each thread of a process (see proc(5)).
+pub(super) fn task_states(pid: i32) -> io::Result<Vec<char>> {
+    let tasks = processes(Path::new(&format!("/proc/{pid}/task")))?;
+    Ok(tasks.values().map(|task| task.state).collect())
+}
+
 /// Returns whether an error from /proc means that the process has exited.
 pub(super) fn has_exited(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::NotFound
@@ -92,6 +99,13 @@ fn process(stat: &str) -> Option<Process> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn parses_a_command_name_with_parentheses() {
+        let state = |stat| process(stat).map(|process| process.state);
+        assert_eq!(state("12 (a) T (b)) S 1 2"), Some('S'));
+        assert_eq!(state("nonsense"), None);
+    }
 
     #[test]
     fn includes_descendants_and_group_members_but_not_zombies() {

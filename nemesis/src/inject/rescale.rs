@@ -2,7 +2,7 @@
 
 use super::error::InjectError;
 use super::kill::REAP_SHUTDOWN_MAX;
-use super::nemesis::{HealReport, Injection, Nemesis, VerifiedFault};
+use super::nemesis::{HealReport, Injection, Nemesis};
 use super::target::Targets;
 use crate::faults::{ClusterView, FaultKind, instance_name};
 use crate::schedule::PlannedFault;
@@ -37,11 +37,8 @@ impl Nemesis for RescaleNemesis {
             self.heal(planned.id, targets)?;
             return Ok(Injection::Skipped(format!("{name} exited immediately")));
         };
-        Ok(Injection::Installed(VerifiedFault {
-            targets: vec![name],
-            proof: format!("process {pid} is running"),
-            ..VerifiedFault::default()
-        }))
+        let proof = format!("process {pid} is running");
+        Ok(Injection::installed(vec![name], proof))
     }
 
     fn heal(&mut self, id: u64, targets: &mut Targets) -> Result<HealReport, InjectError> {

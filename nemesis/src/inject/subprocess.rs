@@ -1,19 +1,21 @@
-//! Runs programs that read a script from standard input.
+//! Runs the programs that configure the kernel's packet filters and queues.
 
 use std::io::{self, Write};
 use std::process::{Command, Stdio};
 
-/// Runs `command` with `script` as input. Returns its standard error if it exits with a failure.
-pub(super) fn run_script(mut command: Command, script: &str) -> io::Result<Option<String>> {
+/// Runs `command` with `input`. Returns its standard output, or its standard error if it fails.
+pub(super) fn run(command: &mut Command, input: &str) -> io::Result<Result<String, String>> {
     let mut child = command
         .stdin(Stdio::piped())
-        .stdout(Stdio::null())
+        .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()?;
     if let Some(mut stdin) = child.stdin.take() {
-        stdin.write_all(script.as_bytes())?;
+        stdin.write_all(input.as_bytes())?;
     }
     let output = child.wait_with_output()?;
-    let stderr = || String::from_utf8_lossy(&output.stderr).trim().to_owned();
-    Ok((!output.status.success()).then(stderr))
+    Ok(match output.status.success() {
+        true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+        false => Err(String::from_utf8_lossy(&output.stderr).trim().to_owned()),
+    })
 }

@@ -16,15 +16,15 @@ impl PartitionBackend for SwitchControl {
     fn apply(
         &mut self,
         links: &Links,
-        _places: &BTreeMap<Ipv4Addr, Netns>,
+        _namespaces: &BTreeMap<Ipv4Addr, Netns>,
     ) -> Result<(), InjectError> {
-        self.block(links)
-            .map_err(|e| InjectError::io("blocking links", e))
+        let blocked = self.rules().map(|mut rules| rules.block(links));
+        blocked.map_err(|e| InjectError::io("blocking links", e))
     }
 
     fn read_back(&self) -> Result<DropCounts, InjectError> {
-        self.drop_counts()
-            .map_err(|e| InjectError::io("reading drop counters", e))
+        let counts = self.rules().map(|rules| rules.drop_counts().clone());
+        counts.map_err(|e| InjectError::io("reading drop counters", e))
     }
 }
 
@@ -35,19 +35,22 @@ impl ImpairmentBackend for SwitchControl {
         links: &Links,
         impairment: Impairment,
         seed: u64,
-        _places: &NetnsMap,
+        _namespaces: &NetnsMap,
     ) -> Result<(), InjectError> {
-        SwitchControl::impair(self, id, links, impairment, seed)
+        self.rules()
+            .map(|mut rules| rules.impair(id, links, impairment, seed))
             .map_err(|e| InjectError::io("impairing links", e))
     }
 
-    fn restore(&mut self, id: u64, _places: &NetnsMap) -> Result<Vec<LinkReport>, InjectError> {
-        SwitchControl::restore(self, id).map_err(|e| InjectError::io("restoring links", e))
+    fn restore(&mut self, id: u64, _namespaces: &NetnsMap) -> Result<Vec<LinkReport>, InjectError> {
+        let reports = self.rules().map(|mut rules| rules.restore(id));
+        reports.map_err(|e| InjectError::io("restoring links", e))
     }
 
     fn is_blocked(&self, link: &Link) -> bool {
-        self.drop_counts().is_ok_and(|drop_counts| {
-            drop_counts.requests.contains_key(link) || drop_counts.replies.contains_key(link)
+        self.rules().is_ok_and(|rules| {
+            let counts = rules.drop_counts();
+            counts.requests.contains_key(link) || counts.replies.contains_key(link)
         })
     }
 }

@@ -2,11 +2,17 @@
 
 use super::link_map::LinkMap;
 use super::netns_map::NetnsMap;
-use crate::faults::{
-    ClusterView, Grudge, GrudgeShape, LinkSelection, Plane, PlanePorts, TargetSelector,
-};
+use super::target::Targets;
+use crate::faults::{ClusterView, Fault, GrudgeShape, LinkSelection, NodePair, PlanePorts};
 use crate::lab::{Lab, UNPINNED_NETNS};
 use crate::links::Links;
+
+/// The target nodes of a network fault, and its links by node name and by address.
+pub(super) struct Selection {
+    pub nodes: Vec<String>,
+    pub pairs: Vec<NodePair>,
+    pub links: Links,
+}
 
 pub(super) struct Topology {
     links: LinkMap,
@@ -34,26 +40,29 @@ impl Topology {
         }
     }
 
-    /// Returns the target nodes and the links of `shape`, or the reason to skip the fault.
-    pub fn choose(
-        &self,
+    /// Selects the links of `shape`, or returns the reason to skip the fault. On success, the
+    /// namespaces are up to date with `targets`.
+    pub fn select(
+        &mut self,
         shape: GrudgeShape,
-        selector: &TargetSelector,
-        plane: Plane,
+        fault: &Fault,
         view: &ClusterView,
-    ) -> Result<(Vec<String>, Grudge), String> {
-        let selection = LinkSelection {
+        targets: &Targets,
+    ) -> Result<Selection, String> {
+        let placement = LinkSelection {
             pinned_clients: self.pinned_clients,
             outside: (self.namespaces.has(UNPINNED_NETNS)).then_some(UNPINNED_NETNS),
         };
-        let (targets, grudge) = selection.choose(shape, selector, plane, view)?;
-        match targets.iter().find(|name| !self.links.contains(name)) {
-            Some(name) => Err(format!("{name} has no network of its own")),
-            None => Ok((targets, grudge)),
+        let plane = fault.plane().unwrap_or_default();
+        let (nodes, grudge) = placement.choose(shape, fault.selector(), plane, view)?;
+        if let Some(name) = nodes.iter().find(|name| !self.links.contains(name)) {
+            return Err(format!("{name} has no network of its own"));
         }
-    }
-
-    pub fn links(&self, grudge: &Grudge, plane: Plane) -> Links {
-        self.links.links(grudge, plane)
+        self.namespaces.refresh(targets);
+        Ok(Selection {
+            nodes,
+            links: self.links.links(&grudge, plane),
+            pairs: Vec::from_iter(grudge),
+        })
     }
 }

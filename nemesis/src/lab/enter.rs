@@ -73,5 +73,5 @@ fn launch_once(args: &[OsString]) -> Result<i32, LabError> {
             "a test can enter a lab only once; split it into separate tests".to_owned(),
         ));
     }
-    launch(args).inspect(|_| used_args().push(args.to_vec()))
+    launch(args, &[]).inspect(|_| used_args().push(args.to_vec()))
 }

@@ -1,23 +1,22 @@
 //! The launcher starts the lab, forwards signals to it and returns its exit code.
 
 use std::ffi::{CString, OsString};
-use std::io::{self, Read};
-use std::os::fd::{AsFd, AsRawFd, OwnedFd};
+use std::io::{self, PipeReader, Read};
+use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 
-use nix::errno::Errno;
-use nix::fcntl::OFlag;
 use nix::sys::signal::kill;
-use nix::unistd::{Pid, pipe2, read};
+use nix::unistd::Pid;
 
 use super::child_setup::ChildSetup;
 use super::signals::{Signals, Wakeup, wait_for_exit};
 use super::stage::{PIPE_VARIABLE, STAGE_VARIABLE};
 use super::steps::{LabError, Step};
 
-/// Runs the current executable with `args` in a new lab, and returns the runner's exit code.
+/// Runs the current executable with `args` and additional environment `variables` in a new lab, and
+/// returns the runner's exit code.
 ///
 /// The executable must call [`run_init`](super::run_init) in the init stage.
 /// [`enter`](super::enter()) handles all stages in one call.
@@ -25,19 +24,11 @@ use super::steps::{LabError, Step};
 /// # Errors
 /// Returns [`LabError::Step`] if the lab cannot be created, and [`LabError::Environment`] if the
 /// executable exits without running the init stage.
-pub fn launch(args: &[OsString]) -> Result<i32, LabError> {
-    launch_with(args, &[])
-}
-
-/// Like [`launch`], with additional environment variables for the lab.
-///
-/// # Errors
-/// The same as [`launch`].
-pub fn launch_with(args: &[OsString], variables: &[(OsString, OsString)]) -> Result<i32, LabError> {
+pub fn launch(args: &[OsString], variables: &[(OsString, OsString)]) -> Result<i32, LabError> {
     let pipe_error = |error| LabError::step(Step::Pipe, error);
     let exec_error = |error| LabError::step(Step::Exec, error);
     let (mut lifeline, init_end) = UnixStream::pair().map_err(pipe_error)?;
-    let (status_read, status_write) = pipe()?;
+    let (status_read, status_write) = io::pipe().map_err(pipe_error)?;
     let signals = Signals::for_launcher().map_err(pipe_error)?;
     let argv = argv(&std::env::current_exe().map_err(exec_error)?, args)?;
     let envp = environment(init_end.as_raw_fd(), variables)?;
@@ -75,21 +66,12 @@ fn clone_into(setup: &ChildSetup) -> Result<libc::pid_t, LabError> {
     }
 }
 
-fn pipe() -> Result<(OwnedFd, OwnedFd), LabError> {
-    pipe2(OFlag::O_CLOEXEC).map_err(|e| LabError::step(Step::Pipe, e.into()))
-}
-
 /// Reads the child's setup result. End of file means that `exec` succeeded.
-fn read_status(fd: OwnedFd) -> Result<(), LabError> {
+fn read_status(mut status: PipeReader) -> Result<(), LabError> {
     let mut report = [0u8; 5];
-    let got = loop {
-        match read(&fd, &mut report) {
-            Err(Errno::EINTR) => continue,
-            other => break other.map_err(|e| LabError::step(Step::Pipe, e.into()))?,
-        }
-    };
-    if got < report.len() {
-        return Ok(());
+    match status.read_exact(&mut report) {
+        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(()),
+        other => other.map_err(|error| LabError::step(Step::Pipe, error))?,
     }
     let step = Step::from_byte(report[0]).unwrap_or(Step::Exec);
     let errno = i32::from_ne_bytes([report[1], report[2], report[3], report[4]]);

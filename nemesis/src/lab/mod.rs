@@ -28,7 +28,7 @@ mod steps;
 pub use enter::{current_test_args, enter};
 pub use fabric::Fabric;
 pub use init::run_init;
-pub use launcher::{launch, launch_with};
+pub use launcher::launch;
 pub use netns::Netns;
 pub use network::Lab;
 pub use overlay::{Attachment, Overlay};

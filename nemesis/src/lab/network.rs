@@ -190,12 +190,7 @@ fn device(name: &str, index: u32, mac: [u8; 6]) -> Device<'_> {
 /// Describes the fabric's end of a veth pair. Its MAC address is never a destination.
 pub(super) fn port_device(name: &str, index: u32) -> Device<'_> {
     let [_, _, high, low] = index.to_be_bytes();
-    Device {
-        name,
-        index,
-        mac: [0x02, 0x01, 0, 0, high, low],
-        netns: None,
-    }
+    device(name, index, [0x02, 0x01, 0, 0, high, low])
 }
 
 #[cfg(test)]

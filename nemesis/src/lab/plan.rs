@@ -28,19 +28,9 @@ impl LabPlan {
     }
 
     pub(super) fn addresses(&self) -> impl Iterator<Item = (&str, Ipv4Addr)> {
-        let nodes = self
-            .nodes
-            .iter()
-            .zip(1u8..)
-            .map(|(n, i)| (n.as_str(), [10, 77, 1, i]));
-        let clients = self
-            .clients
-            .iter()
-            .zip(1u8..)
-            .map(|(p, i)| (p.as_str(), [10, 77, 2, i]));
-        nodes
-            .chain(clients)
-            .map(|(name, octets)| (name, Ipv4Addr::from(octets)))
+        let subnet = |subnet: u8| (1u8..).map(move |host| Ipv4Addr::new(10, 77, subnet, host));
+        let nodes = self.nodes.iter().map(String::as_str).zip(subnet(1));
+        nodes.chain(self.clients.iter().map(String::as_str).zip(subnet(2)))
     }
 }
 

@@ -54,9 +54,14 @@ impl Step {
         Step::Switch,
     ];
 
-    /// Returns a verb phrase that describes the step.
-    pub fn describe(self) -> &'static str {
-        match self {
+    pub(crate) fn from_byte(byte: u8) -> Option<Step> {
+        Step::ALL.into_iter().find(|step| *step as u8 == byte)
+    }
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
             Step::Pipe => "create the pipes to the lab's init process",
             Step::Clone => "fork into new user, pid, mount and network namespaces",
             Step::UidMap => "write the user namespace's uid and gid maps",
@@ -70,17 +75,7 @@ impl Step {
             Step::Bridge => "create the lab's bridge",
             Step::Veth => "connect each node with a veth pair",
             Step::Switch => "open packet sockets for the lab's switch",
-        }
-    }
-
-    pub(crate) fn from_byte(byte: u8) -> Option<Step> {
-        Step::ALL.into_iter().find(|step| *step as u8 == byte)
-    }
-}
-
-impl fmt::Display for Step {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.describe())
+        })
     }
 }
 

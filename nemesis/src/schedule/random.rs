@@ -286,12 +286,6 @@ impl RandomSchedule {
     }
 }
 
-#[expect(
-    clippy::cast_precision_loss,
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "timers are milliseconds far below 2^52 and multiples are positive"
-)]
 fn scale(timer_ms: u64, multiple: f64) -> u64 {
     (timer_ms as f64 * multiple).round() as u64
 }

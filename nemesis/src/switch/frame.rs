@@ -52,13 +52,7 @@ pub(super) struct Segment {
     pub from_port: u16,
     pub to_port: u16,
     /// The offset of the TCP header in the frame.
-    start: usize,
-}
-
-impl Segment {
-    pub fn start(&self) -> usize {
-        self.start
-    }
+    pub start: usize,
 }
 
 /// Parses a TCP segment. Returns `None` for other traffic, to which no rule applies.

@@ -19,16 +19,15 @@ pub use rules::{LinkReport, PacketCounts};
 pub(crate) use frame::mac_for;
 
 use std::io;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, MutexGuard};
 use std::thread::JoinHandle;
 
 use nix::sys::eventfd::{EfdFlags, EventFd};
 
 use self::forwarding::Forwarder;
+use self::rules::Rules;
 use self::shared::SharedState;
-use crate::faults::Impairment;
-use crate::links::{DropCounts, Links};
 
 /// A switch that forwards until it is dropped.
 #[derive(Debug)]
@@ -50,7 +49,7 @@ impl Switch {
             .name("switch".to_owned())
             .spawn(move || {
                 if let Err(error) = forwarder.run() {
-                    *thread_state.failure() = Some(error.to_string());
+                    thread_state.failure.get_or_init(|| error.to_string());
                 }
             })?;
         Ok(Switch {
@@ -80,37 +79,9 @@ impl Drop for Switch {
 pub struct SwitchControl(Arc<SharedState>);
 
 impl SwitchControl {
-    /// Blocks exactly `links`. Links that remain blocked keep their counters.
-    pub(crate) fn block(&self, links: &Links) -> io::Result<()> {
-        self.check_health()?;
-        self.0.rules().block(links);
-        Ok(())
-    }
-
-    /// Returns the number of packets dropped on each blocked link.
-    pub(crate) fn drop_counts(&self) -> io::Result<DropCounts> {
-        self.check_health()?;
-        Ok(self.0.rules().drop_counts().clone())
-    }
-
-    /// Impairs `links` for fault `id`. Each directed pair of addresses gets a separate random
-    /// stream derived from `seed`.
-    pub(crate) fn impair(
-        &self,
-        id: u64,
-        links: &Links,
-        impairment: Impairment,
-        seed: u64,
-    ) -> io::Result<()> {
-        self.check_health()?;
-        self.0.rules().impair(id, links, impairment, seed);
-        Ok(())
-    }
-
-    /// Removes an impairment and returns its per-link statistics.
-    pub(crate) fn restore(&self, id: u64) -> io::Result<Vec<LinkReport>> {
-        self.check_health()?;
-        Ok(self.0.rules().restore(id))
+    /// Locks the rules, unless the switch has failed.
+    pub(crate) fn rules(&self) -> io::Result<MutexGuard<'_, Rules>> {
+        self.check_health().map(|()| self.0.rules())
     }
 
     /// Returns the number of packets lost because the switch could not keep up.
@@ -123,7 +94,7 @@ impl SwitchControl {
     /// # Errors
     /// Returns the error that stopped the forwarding thread.
     pub fn check_health(&self) -> io::Result<()> {
-        match &*self.0.failure() {
+        match self.0.failure.get() {
             None => Ok(()),
             Some(reason) => Err(io::Error::other(format!(
                 "the lab's switch failed: {reason}"

@@ -1,6 +1,6 @@
 //! The switch's partition and impairment rules, and their counters.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::time::Instant;
 
@@ -8,7 +8,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::{Rng, SeedableRng};
 use serde::{Deserialize, Serialize};
 
-use super::effects::{Effect, PacketAction, new_effect};
+use super::effects::{Effect, PacketAction};
 use super::frame::Segment;
 use crate::faults::Impairment;
 use crate::links::{DropCounts, Link, Links};
@@ -42,7 +42,7 @@ pub struct LinkReport {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Rules {
+pub(crate) struct Rules {
     drop_counts: DropCounts,
     impaired: BTreeMap<u64, ImpairmentRule>,
 }
@@ -57,40 +57,38 @@ struct ImpairmentRule {
 struct LinkState {
     seed: u64,
     rng: ChaCha8Rng,
-    effect: Box<dyn Effect>,
+    effect: Effect,
     counts: PacketCounts,
 }
 
 impl Rules {
+    /// Blocks exactly `links`. Links that remain blocked keep their counters.
     pub fn block(&mut self, links: &Links) {
-        let count = |before: &BTreeMap<Link, u64>, link: &Link| {
-            (*link, before.get(link).copied().unwrap_or(0))
+        let counts = |links: &BTreeSet<Link>, before: &BTreeMap<Link, u64>| {
+            let count = |link: &Link| (*link, before.get(link).copied().unwrap_or(0));
+            BTreeMap::from_iter(links.iter().map(count))
         };
-        let requests = links.requests.iter();
-        let replies = links.replies.iter();
         self.drop_counts = DropCounts {
-            requests: requests
-                .map(|link| count(&self.drop_counts.requests, link))
-                .collect(),
-            replies: replies
-                .map(|link| count(&self.drop_counts.replies, link))
-                .collect(),
+            requests: counts(&links.requests, &self.drop_counts.requests),
+            replies: counts(&links.replies, &self.drop_counts.replies),
         };
     }
 
+    /// Returns the number of packets dropped on each blocked link.
     pub fn drop_counts(&self) -> &DropCounts {
         &self.drop_counts
     }
 
+    /// Impairs `links` for fault `id`. Each directed pair of addresses gets a separate random
+    /// stream derived from `seed`.
     pub fn impair(&mut self, id: u64, links: &Links, impairment: Impairment, seed: u64) {
         let now = Instant::now();
-        let both = links.requests.iter().chain(&links.replies);
-        let state = both.map(|link| {
+        let state = links.iter().map(|link| {
             let seed = link_seed(seed, link);
             let state = LinkState {
                 seed,
                 rng: ChaCha8Rng::seed_from_u64(seed),
-                effect: new_effect(impairment, now),
+                effect: Effect::new(impairment, now),
                 counts: PacketCounts::default(),
             };
             ((link.from, link.to), state)
@@ -100,6 +98,7 @@ impl Rules {
         self.impaired.insert(id, ImpairmentRule { links, state });
     }
 
+    /// Removes an impairment and returns its per-link statistics.
     pub fn restore(&mut self, id: u64) -> Vec<LinkReport> {
         let removed = self.impaired.remove(&id);
         let states = removed.into_iter().flat_map(|impaired| impaired.state);
@@ -114,13 +113,18 @@ impl Rules {
     }
 
     /// Returns whether an impairment applies to the segment.
-    pub fn impairs(&self, segment: &Segment) -> bool {
+    pub(super) fn impairs(&self, segment: &Segment) -> bool {
         let mut impaired = self.impaired.values();
         impaired.any(|impaired| matches(&impaired.links, segment))
     }
 
     /// Returns the action for a segment received at `now`.
-    pub fn action_for(&mut self, segment: &Segment, bytes: usize, now: Instant) -> PacketAction {
+    pub(super) fn action_for(
+        &mut self,
+        segment: &Segment,
+        bytes: usize,
+        now: Instant,
+    ) -> PacketAction {
         let mut action = PacketAction {
             copies: 1,
             due: now,

@@ -17,7 +17,7 @@ pub(super) fn segments(frame: &[u8]) -> Option<Vec<Vec<u8>>> {
     if frame.get(SEGMENT_TYPE)? & 0x7f != TCP_V4 {
         return None;
     }
-    let tcp = frame::segment(frame)?.start();
+    let tcp = frame::segment(frame)?.start;
     let size = usize::from(u16::from_ne_bytes([frame[4], frame[5]]));
     let data = tcp + usize::from(frame.get(tcp + 12)? >> 4) * 4;
     if size == 0 || data < tcp + 20 || frame.len() <= data {

@@ -2,47 +2,30 @@
 
 use std::fmt;
 
+use plimsoll_engine::choice_enum;
+
 use crate::check_version;
 
 /// The default of `retries` in kafka-clients and librdkafka.
 const LIBRARY_DEFAULT_RETRIES: u32 = i32::MAX.unsigned_abs();
 
-/// A client library with a bundled adapter.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Library {
-    /// Apache Kafka's kafka-clients.
-    Java,
-    /// Confluent's Python binding of librdkafka.
-    ConfluentKafka,
-    /// `github.com/twmb/franz-go`.
-    FranzGo,
-    /// `github.com/IBM/sarama`.
-    Sarama,
-    /// The npm package `kafkajs`.
-    KafkaJs,
+choice_enum! {
+    /// A client library with a bundled adapter.
+    Library {
+        /// Apache Kafka's kafka-clients.
+        Java = "java",
+        /// Confluent's Python binding of librdkafka.
+        ConfluentKafka = "confluent-kafka",
+        /// `github.com/twmb/franz-go`.
+        FranzGo = "franz-go",
+        /// `github.com/IBM/sarama`.
+        Sarama = "sarama",
+        /// The npm package `kafkajs`.
+        KafkaJs = "kafkajs",
+    }
 }
 
 impl Library {
-    /// Every bundled library.
-    pub const ALL: [Library; 5] = [
-        Self::Java,
-        Self::ConfluentKafka,
-        Self::FranzGo,
-        Self::Sarama,
-        Self::KafkaJs,
-    ];
-
-    /// Returns the name that `--client` accepts.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Java => "java",
-            Self::ConfluentKafka => "confluent-kafka",
-            Self::FranzGo => "franz-go",
-            Self::Sarama => "sarama",
-            Self::KafkaJs => "kafkajs",
-        }
-    }
-
     /// Accepts only exact versions, because they name cache entries and appear in reports.
     fn parse_version(self, text: &str) -> Result<String, String> {
         let version = text.strip_prefix('v').unwrap_or(text);
@@ -85,10 +68,7 @@ impl ClientChoice {
             Some((name, rest)) => (name, Some(rest)),
             None => (text, None),
         };
-        if let Some(library) = Library::ALL
-            .into_iter()
-            .find(|library| library.name() == name)
-        {
+        if let Ok(library) = name.parse::<Library>() {
             let version = rest.map(|text| library.parse_version(text)).transpose()?;
             return Ok(ClientChoice::Library(library, version));
         }
@@ -105,7 +85,7 @@ impl ClientChoice {
             }
             _ => Err(format!(
                 "unknown client \"{text}\"; use raw, exec:COMMAND, or one of {} with an optional :VERSION",
-                Library::ALL.map(Library::name).join(", ")
+                Library::NAMES.join(", ")
             )),
         }
     }
@@ -137,9 +117,7 @@ impl fmt::Display for ClientChoice {
         match self {
             ClientChoice::Raw => write!(f, "raw"),
             ClientChoice::Library(library, None) => f.write_str(library.name()),
-            ClientChoice::Library(library, Some(version)) => {
-                write!(f, "{}:{version}", library.name())
-            }
+            ClientChoice::Library(library, Some(version)) => write!(f, "{library}:{version}"),
             ClientChoice::Exec(command) => write!(f, "exec:{}", command.join(" ")),
         }
     }

@@ -36,13 +36,13 @@ impl Validator<'_> {
         match PROTOCOLS.iter().find(|(known, _)| known == name) {
             Some((_, Protocol::Nats)) if !has_admin => {
                 let reason = "\"nats\" needs ports.admin, the HTTP monitoring port";
-                self.error("speaks", speaks.span().start, reason)
+                self.error("speaks", speaks, reason)
             }
             Some((_, protocol)) => Ok(*protocol),
             None => {
                 let known = PROTOCOLS.map(|(known, _)| known).join(", ");
                 let reason = format!("unknown protocol \"{name}\"; available: {known}");
-                self.error("speaks", speaks.span().start, &reason)
+                self.error("speaks", speaks, &reason)
             }
         }
     }
@@ -62,17 +62,14 @@ impl Validator<'_> {
             } else {
                 continue;
             };
-            return self.error(&format!("{table}.{name}"), key.span().start, reason);
+            return self.error(&format!("{table}.{name}"), key, reason);
         }
         Ok(())
     }
 
     pub(super) fn jars(&self, jars: &[Spanned<String>]) -> Validated<Vec<Artifact>> {
-        let checked = jars.iter().map(|jar| match Artifact::parse(jar.get_ref()) {
-            Ok(artifact) => Ok(artifact),
-            Err(reason) => self.error("jars", jar.span().start, &reason),
-        });
-        checked.collect()
+        let parse = |jar: &Spanned<String>| self.parse("jars", jar, Artifact::parse);
+        jars.iter().map(parse).collect()
     }
 
     pub(super) fn programs(
@@ -84,16 +81,12 @@ impl Validator<'_> {
             let file = raw.file.as_ref().unwrap_or(key);
             if file.get_ref().is_empty() || file.get_ref().contains(['/', '\0']) {
                 let reason = "must be a file name; list directories in `places`";
-                return self.error(&format!("programs.{name}"), file.span().start, reason);
+                return self.error(&format!("programs.{name}"), file, reason);
             }
             for place in &raw.places {
                 if !place.get_ref().starts_with('/') || place.get_ref().matches('*').count() > 1 {
                     let reason = "must be an absolute path with at most one *";
-                    return self.error(
-                        &format!("programs.{name}.places"),
-                        place.span().start,
-                        reason,
-                    );
+                    return self.error(&format!("programs.{name}.places"), place, reason);
                 }
             }
             let places = raw.places.iter().map(|place| place.get_ref().clone());
@@ -113,10 +106,8 @@ impl Validator<'_> {
         let field = format!("programs.{}", key.get_ref());
         match (&raw.package, &raw.go) {
             (Some(_), None) => Ok(None),
-            (None, Some(module)) => GoModule::parse(module.get_ref())
-                .map(Some)
-                .or_else(|reason| self.error(&field, module.span().start, &reason)),
-            _ => self.error(&field, key.span().start, "needs either `package` or `go`"),
+            (None, Some(module)) => self.parse(&field, module, GoModule::parse).map(Some),
+            _ => self.error(&field, key, "needs either `package` or `go`"),
         }
     }
 
@@ -143,7 +134,7 @@ impl Validator<'_> {
             let is_list = |used: &&str| lists.keys().any(|key| key.get_ref() == used);
             if let Some(other) = text.names().find(is_list) {
                 let reason = format!("uses the list {{{other}}}; lists cannot be nested");
-                return self.error(&field, raw.text.span().start, &reason);
+                return self.error(&field, &raw.text, &reason);
             }
             let list = ListTemplate {
                 each: self.each(&field, &raw.each)?,

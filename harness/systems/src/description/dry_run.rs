@@ -4,8 +4,8 @@
 //! numbers.
 
 use super::ListTemplate;
+use super::raw::RawDescription;
 use super::template::{Template, Values};
-use crate::ProgramSource;
 
 /// The built-in variables, with typical values for the first node. A variable that can be empty in
 /// a real run is empty here.
@@ -67,26 +67,19 @@ const JAR_VARIABLES: [(&str, &str); 3] = [
     ("version", "1.0.0"),
 ];
 
-/// The declared dependencies that define variables.
-pub(super) struct DeclaredDependencies<'a> {
-    pub kafka: bool,
-    pub jars: bool,
-    pub programs: &'a [(String, ProgramSource)],
-}
-
 /// Returns sample values for all built-in and user-defined variables.
 pub(super) fn values(
     vars: &[(String, Template)],
     lists: &[(String, ListTemplate)],
-    needs: &DeclaredDependencies<'_>,
+    raw: &RawDescription,
 ) -> Values {
-    let kafka = KAFKA_VARIABLES.iter().filter(|_| needs.kafka);
-    let jars = JAR_VARIABLES.iter().filter(|_| needs.jars);
+    let kafka = KAFKA_VARIABLES.iter().filter(|_| raw.needs.is_some());
+    let jars = JAR_VARIABLES.iter().filter(|_| !raw.jars.is_empty());
     let known = BUILT_IN_VARIABLES.iter().chain(kafka).chain(jars);
     let mut values: Values = known
         .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
         .collect();
-    for (name, _) in needs.programs {
+    for name in raw.programs.keys().map(|key| key.get_ref()) {
         values.insert(name.clone(), format!("/bin/{name}"));
     }
     for (name, template) in vars {

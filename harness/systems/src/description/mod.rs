@@ -21,7 +21,7 @@ use plimsoll_workloads::clients::registers::StoreProtocol;
 
 pub use self::node_path::check_node_path;
 use self::raw::RawDescription;
-pub use self::template::Template;
+pub use self::template::{Template, Values};
 use self::validator::Validator;
 use super::ProgramSource;
 use super::bundled::BUILT_IN;

@@ -10,16 +10,13 @@ use toml::Spanned;
 #[serde(deny_unknown_fields)]
 pub struct RawDescription {
     pub name: Spanned<String>,
-    #[serde(default)]
     pub state: Option<Spanned<String>>,
     /// The client protocol. Defaults to Kafka.
-    #[serde(default)]
     pub speaks: Option<Spanned<String>>,
     /// A key-value store's guarantees. The last entry whose `when` variables are all non-empty
     /// applies.
     #[serde(default)]
     pub guarantees: Vec<RawGuarantees>,
-    #[serde(default)]
     pub needs: Option<Spanned<String>>,
     /// Maven artifacts as `GROUP:NAME:VERSION`. The first is the server.
     #[serde(default)]
@@ -42,12 +39,10 @@ pub struct RawDescription {
     #[serde(default)]
     pub lists: BTreeMap<Spanned<String>, RawList>,
     /// Present if the harness must manage failover.
-    #[serde(default)]
     #[serde(rename = "keeper")]
     pub failover_manager: Option<RawFailover>,
     pub node: RawNode,
     /// The commands of a dedicated controller, if different from a broker's.
-    #[serde(default)]
     pub controller: Option<RawController>,
     #[serde(default)]
     pub file: Vec<RawFile>,
@@ -74,19 +69,15 @@ pub struct RawGuarantees {
 #[serde(deny_unknown_fields)]
 pub struct RawProgram {
     /// The executable's file name. Defaults to the variable name.
-    #[serde(default)]
     pub file: Option<Spanned<String>>,
     /// The Debian package that provides it.
-    #[serde(default)]
     pub package: Option<String>,
     /// The Go module to build it from, as `MODULE@vVERSION`.
-    #[serde(default)]
     pub go: Option<Spanned<String>>,
     /// Directories to search before `PATH`. One component of each may be `*`.
     #[serde(default)]
     pub places: Vec<Spanned<String>>,
     /// The argument that prints the version.
-    #[serde(default)]
     pub version: Option<String>,
 }
 
@@ -116,22 +107,16 @@ fn comma() -> String {
 #[serde(deny_unknown_fields)]
 pub struct RawPorts {
     pub client: Spanned<u16>,
-    #[serde(default)]
     pub replication: Option<Spanned<u16>>,
-    #[serde(default)]
     pub controller: Option<Spanned<u16>>,
-    #[serde(default)]
     pub admin: Option<Spanned<u16>>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawLimits {
-    #[serde(default)]
     pub start: Option<Spanned<String>>,
-    #[serde(default)]
     pub settle: Option<Spanned<String>>,
-    #[serde(default)]
     pub start_again: Option<Spanned<String>>,
 }
 
@@ -145,17 +130,13 @@ pub struct RawNode {
     pub optional: Vec<RawOptional>,
     #[serde(default)]
     pub env: BTreeMap<String, Spanned<String>>,
-    #[serde(default)]
     pub data: Option<Spanned<String>>,
-    #[serde(default)]
     pub partition: Option<Spanned<String>>,
     #[serde(default)]
     pub record_files: Vec<String>,
     #[serde(default)]
     pub metadata: Vec<String>,
-    #[serde(default)]
     pub synced: Option<Spanned<String>>,
-    #[serde(default)]
     pub stop: Option<Spanned<String>>,
     #[serde(default)]
     pub logs: Vec<String>,
@@ -174,7 +155,6 @@ pub struct RawController {
 pub struct RawOptional {
     pub when: Spanned<String>,
     /// The target of the arguments: `command` (the default) or `prepare`.
-    #[serde(default)]
     pub to: Option<Spanned<String>>,
     pub args: Vec<Spanned<String>>,
 }
@@ -186,10 +166,8 @@ pub struct RawFile {
     #[serde(default, rename = "for")]
     pub roles: Vec<Spanned<String>>,
     /// Repeats the text with the variables of each selected node.
-    #[serde(default)]
     pub each: Option<Spanned<String>>,
     /// A variable that must be non-empty for the text to be written.
-    #[serde(default)]
     pub when: Option<Spanned<String>>,
     pub text: Spanned<String>,
 }

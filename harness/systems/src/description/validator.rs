@@ -7,7 +7,7 @@ use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::system::Ports;
 use toml::Spanned;
 
-use super::dry_run::{self, BUILT_IN_VARIABLES, DeclaredDependencies};
+use super::dry_run::{self, BUILT_IN_VARIABLES};
 use super::node_path::check_node_path;
 use super::raw::{RawDescription, RawFile, RawList, RawNode, RawPorts};
 use super::template::{Template, Values};
@@ -47,13 +47,42 @@ impl<'a> Validator<'a> {
         }
     }
 
-    pub(super) fn error<T>(&self, field: &str, at: usize, reason: &str) -> Validated<T> {
-        let before = self.text.get(..at).unwrap_or_default();
+    pub(super) fn error<T, U>(&self, field: &str, at: &Spanned<U>, reason: &str) -> Validated<T> {
+        let before = self.text.get(..at.span().start).unwrap_or_default();
         let line = before.matches('\n').count() + 1;
         Err(DescriptionError(format!(
             "{}: line {line}: {field}: {reason}",
             self.file
         )))
+    }
+
+    /// Applies `parse` to a value, and adds the value's location to its error.
+    pub(super) fn parse<T>(
+        &self,
+        field: &str,
+        text: &Spanned<String>,
+        parse: impl FnOnce(&str) -> Result<T, String>,
+    ) -> Validated<T> {
+        parse(text.get_ref()).or_else(|reason| self.error(field, text, &reason))
+    }
+
+    /// Returns the choice that `name` names.
+    fn one_of<T: Copy>(
+        &self,
+        field: &str,
+        name: &Spanned<String>,
+        choices: &[(&str, T)],
+    ) -> Validated<T> {
+        let given = name.get_ref().as_str();
+        if let Some((_, choice)) = choices.iter().find(|(known, _)| *known == given) {
+            return Ok(*choice);
+        }
+        let mut known = Vec::from_iter(choices.iter().map(|(known, _)| *known)).join(", ");
+        if let Some(last) = known.rfind(',') {
+            known.replace_range(last..=last, " or");
+        }
+        let reason = format!("unknown value \"{given}\"; use {known}");
+        self.error(field, name, &reason)
     }
 
     pub(super) fn template(&self, field: &str, text: &Spanned<String>) -> Validated<Template> {
@@ -66,14 +95,10 @@ impl<'a> Validator<'a> {
         text: &Spanned<String>,
         extra: &[&str],
     ) -> Validated<Template> {
-        let at = text.span().start;
         if text.get_ref().contains('\0') {
-            return self.error(field, at, "must not contain a NUL character");
+            return self.error(field, text, "must not contain a NUL character");
         }
-        let template = match Template::parse(text.get_ref()) {
-            Ok(template) => template,
-            Err(reason) => return self.error(field, at, &reason),
-        };
+        let template = self.parse(field, text, Template::parse)?;
         for name in template.names() {
             if !self.known.contains(name) && !extra.contains(&name) {
                 let known: Vec<&str> = self.known.iter().map(String::as_str).collect();
@@ -81,7 +106,7 @@ impl<'a> Validator<'a> {
                 let reason = format!(
                     "unknown variable {{{name}}}; available: {known}; double a brace to escape it"
                 );
-                return self.error(field, at, &reason);
+                return self.error(field, text, &reason);
             }
         }
         Ok(template)
@@ -100,28 +125,23 @@ impl<'a> Validator<'a> {
         let Some(text) = text else {
             return Ok(Duration { ms: default * 1000 });
         };
-        match parse_duration(text.get_ref()) {
-            Ok(duration) if duration.ms < MIN_LIMIT_MS => {
-                self.error(field, text.span().start, "must be 1s or more")
-            }
-            Ok(duration) => Ok(duration),
-            Err(reason) => self.error(field, text.span().start, &reason),
+        match self.parse(field, text, parse_duration)? {
+            duration if duration.ms < MIN_LIMIT_MS => self.error(field, text, "must be 1s or more"),
+            duration => Ok(duration),
         }
     }
 
     pub(super) fn description(&self, raw: RawDescription) -> Validated<Description> {
         let state = self.state(raw.state.as_ref(), raw.ports.admin.is_some())?;
-        let needs_kafka = self.needs_kafka(raw.needs.as_ref())?;
+        let needs_kafka = match &raw.needs {
+            Some(needs) => self.one_of("needs", needs, &[("kafka", true)])?,
+            None => false,
+        };
         self.check_unique_names(&raw)?;
         let (programs, jars) = (self.programs(&raw.programs)?, self.jars(&raw.jars)?);
         let vars = self.vars(&raw.vars, &raw.lists)?;
         let lists = self.lists(&raw.lists)?;
-        let needs = DeclaredDependencies {
-            kafka: needs_kafka,
-            jars: !jars.is_empty(),
-            programs: &programs,
-        };
-        let values = dry_run::values(&vars, &lists, &needs);
+        let values = dry_run::values(&vars, &lists, &raw);
         let node = raw.node;
         let controller = raw.controller.as_ref();
         Ok(Description {
@@ -175,20 +195,6 @@ impl<'a> Validator<'a> {
         })
     }
 
-    fn needs_kafka(&self, needs: Option<&Spanned<String>>) -> Validated<bool> {
-        let Some(needs) = needs else {
-            return Ok(false);
-        };
-        match needs.get_ref().as_str() {
-            "kafka" => Ok(true),
-            other => self.error(
-                "needs",
-                needs.span().start,
-                &format!("unknown value \"{other}\"; use kafka"),
-            ),
-        }
-    }
-
     fn ports(&self, raw: &RawPorts, state: State) -> Validated<Ports> {
         let given = [
             ("ports.client", Some(&raw.client)),
@@ -198,8 +204,8 @@ impl<'a> Validator<'a> {
         ];
         let given = given.map(|(field, port)| port.map(|port| (field, port)));
         let mut seen: Vec<(&str, u16)> = Vec::new();
-        for (field, port) in given.into_iter().flatten() {
-            let (at, port) = (port.span().start, *port.get_ref());
+        for (field, at) in given.into_iter().flatten() {
+            let port = *at.get_ref();
             if port == 0 {
                 return self.error(field, at, "is 0; specify the port that nodes listen on");
             }
@@ -230,9 +236,8 @@ impl<'a> Validator<'a> {
         &self,
         options: &BTreeMap<Spanned<String>, toml::Value>,
     ) -> Validated<Vec<(String, String)>> {
-        let checked = options.iter().map(|(name, value)| {
-            let at = name.span().start;
-            let name = name.get_ref();
+        let checked = options.iter().map(|(at, value)| {
+            let name = at.get_ref();
             let field = format!("options.{name}");
             if name == "system" || name == "scenario" {
                 return self.error(&field, at, "cannot be set by a system description");
@@ -274,18 +279,14 @@ impl<'a> Validator<'a> {
     ) -> Validated<Vec<Template>> {
         let templates = self.templates(field, args.get_ref())?;
         let Some((first, arg)) = templates.first().zip(args.get_ref().first()) else {
-            return self.error(
-                field,
-                args.span().start,
-                "is empty; name a program to start",
-            );
+            return self.error(field, args, "is empty; name a program to start");
         };
         if first.fill(values).is_ok_and(|program| program.is_empty()) {
             let reason = format!(
                 "\"{}\" may be empty; the first element must be the program to start",
                 arg.get_ref()
             );
-            return self.error(field, arg.span().start, &reason);
+            return self.error(field, arg, &reason);
         }
         Ok(templates)
     }
@@ -297,7 +298,7 @@ impl<'a> Validator<'a> {
         let checked = env.iter().map(|(key, value)| {
             if key.is_empty() || key.contains(['=', '\0']) {
                 let reason = format!("{key:?} is not a valid environment variable name");
-                return self.error("node.env", value.span().start, &reason);
+                return self.error("node.env", value, &reason);
             }
             Ok((key.clone(), self.template("node.env", value)?))
         });
@@ -309,27 +310,18 @@ impl<'a> Validator<'a> {
         let Some(data) = data else {
             return Ok("data".to_owned());
         };
-        match check_node_path(data.get_ref()) {
-            Ok(()) => Ok(data.into_inner()),
-            Err(reason) => self.error("node.data", data.span().start, &reason),
-        }
+        self.parse("node.data", &data, check_node_path)?;
+        Ok(data.into_inner())
     }
 
     fn state(&self, state: Option<&Spanned<String>>, has_admin: bool) -> Validated<State> {
         let Some(state) = state else {
             return Ok(State::Protocol);
         };
-        match (state.get_ref().as_str(), has_admin) {
-            ("protocol", _) => Ok(State::Protocol),
-            ("admin", true) => Ok(State::Admin),
-            ("admin", false) => {
-                self.error("state", state.span().start, "\"admin\" needs ports.admin")
-            }
-            (other, _) => self.error(
-                "state",
-                state.span().start,
-                &format!("unknown value \"{other}\"; use protocol or admin"),
-            ),
+        let choices = [("protocol", State::Protocol), ("admin", State::Admin)];
+        match self.one_of("state", state, &choices)? {
+            State::Admin if !has_admin => self.error("state", state, "\"admin\" needs ports.admin"),
+            other => Ok(other),
         }
     }
 
@@ -353,7 +345,7 @@ impl<'a> Validator<'a> {
             if let Some(later) = template.names().find(is_later) {
                 return self.error(
                     &format!("vars.{name}"),
-                    value.span().start,
+                    value,
                     &format!("uses {{{later}}} before it is defined"),
                 );
             }
@@ -363,19 +355,13 @@ impl<'a> Validator<'a> {
     }
 
     fn optional(&self, node: &RawNode) -> Validated<Vec<OptionalArgs>> {
+        let targets = [("command", false), ("prepare", true)];
         let mut all = Vec::new();
         for raw in &node.optional {
             let when = self.when("node.optional.when", &raw.when)?;
             let to_prepare = match &raw.to {
                 None => false,
-                Some(to) => match to.get_ref().as_str() {
-                    "command" => false,
-                    "prepare" => true,
-                    other => {
-                        let reason = format!("unknown value \"{other}\"; use command or prepare");
-                        return self.error("node.optional.to", to.span().start, &reason);
-                    }
-                },
+                Some(to) => self.one_of("node.optional.to", to, &targets)?,
             };
             all.push(OptionalArgs {
                 when,
@@ -392,63 +378,38 @@ impl<'a> Validator<'a> {
         if self.known.contains(name) {
             return Ok(name.clone());
         }
-        self.error(
-            field,
-            when.span().start,
-            &format!("unknown variable {name}"),
-        )
+        self.error(field, when, &format!("unknown variable {name}"))
     }
 
     pub(super) fn each(&self, field: &str, each: &Spanned<String>) -> Validated<NodeSelector> {
-        match each.get_ref().as_str() {
-            "broker" => Ok(NodeSelector::Broker),
-            "controller" => Ok(NodeSelector::Controller),
-            "other" => Ok(NodeSelector::Other),
-            other => {
-                let reason = format!("unknown value \"{other}\"; use broker, controller or other");
-                self.error(field, each.span().start, &reason)
-            }
-        }
+        let choices = [
+            ("broker", NodeSelector::Broker),
+            ("controller", NodeSelector::Controller),
+            ("other", NodeSelector::Other),
+        ];
+        self.one_of(field, each, &choices)
     }
 
     fn stop(&self, stop: Option<&Spanned<String>>) -> Validated<Signal> {
         let Some(stop) = stop else {
             return Ok(Signal::SIGTERM);
         };
-        match stop.get_ref().as_str() {
-            "SIGTERM" => Ok(Signal::SIGTERM),
-            "SIGINT" => Ok(Signal::SIGINT),
-            "SIGQUIT" => Ok(Signal::SIGQUIT),
-            other => self.error(
-                "node.stop",
-                stop.span().start,
-                &format!("unknown value \"{other}\"; use SIGTERM, SIGINT or SIGQUIT"),
-            ),
-        }
+        let signals = [Signal::SIGTERM, Signal::SIGINT, Signal::SIGQUIT];
+        self.one_of("node.stop", stop, &signals.map(|it| (it.as_str(), it)))
     }
 
     fn file(&self, raw: &RawFile, values: &Values) -> Validated<FileTemplate> {
-        let mut roles = Vec::new();
-        for role in &raw.roles {
-            roles.push(match role.get_ref().as_str() {
-                "combined" => Roles::Combined,
-                "broker" => Roles::Broker,
-                "controller" => Roles::Controller,
-                other => {
-                    return self.error(
-                        "file.for",
-                        role.span().start,
-                        &format!("unknown value \"{other}\"; use combined, broker or controller"),
-                    );
-                }
-            });
-        }
+        let choices = [
+            ("combined", Roles::Combined),
+            ("broker", Roles::Broker),
+            ("controller", Roles::Controller),
+        ];
+        let role = |name: &Spanned<String>| self.one_of("file.for", name, &choices);
+        let roles = raw.roles.iter().map(role).collect::<Validated<_>>()?;
         let path = self.template("file.path", &raw.path)?;
         // Validate the rendered path, because a variable may contain `/` or `..`.
         let filled = path.fill(values).unwrap_or_default();
-        if let Err(reason) = check_node_path(&filled) {
-            return self.error("file.path", raw.path.span().start, &reason);
-        }
+        self.parse("file.path", &raw.path, |_| check_node_path(&filled))?;
         let each = raw.each.as_ref();
         let each = each.map(|each| self.each("file.each", each)).transpose()?;
         let when = raw.when.as_ref();

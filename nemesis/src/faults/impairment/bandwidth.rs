@@ -1,7 +1,5 @@
 //! The `bandwidth` fault. Packets queue up, and are dropped when the queue is full.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 /// A rate limit for each direction of a link.
@@ -28,11 +26,6 @@ impl Bandwidth {
             let number: f64 = number.trim().parse().ok()?;
             Some((number * factor).round())
         });
-        #[expect(
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss,
-            reason = "between 64 and 1,000,000"
-        )]
         kbit.filter(|kbit| (64.0..=1e6).contains(kbit))
             .map(|kbit| Bandwidth {
                 kbit_per_s: kbit as u32,
@@ -47,11 +40,5 @@ impl Bandwidth {
         let bits = u64::try_from(bytes).unwrap_or(u64::MAX).saturating_mul(8);
         let nanos = bits.saturating_mul(1_000_000) / u64::from(self.kbit_per_s.max(1));
         std::time::Duration::from_nanos(nanos)
-    }
-}
-
-impl fmt::Display for Bandwidth {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}kbit", self.kbit_per_s)
     }
 }

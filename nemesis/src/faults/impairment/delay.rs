@@ -1,7 +1,5 @@
 //! The `delay` fault.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 use crate::faults::strength::parse_ms;
@@ -38,14 +36,5 @@ impl Delay {
                 "expected a delay from 1ms to 5s and a jitter up to the delay, such as 100ms/20ms"
                     .to_owned()
             })
-    }
-}
-
-impl fmt::Display for Delay {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.jitter_ms {
-            0 => write!(f, "{}ms", self.delay_ms),
-            jitter => write!(f, "{}ms/{jitter}ms", self.delay_ms),
-        }
     }
 }

@@ -1,7 +1,5 @@
 //! The `flapping` fault.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 use crate::faults::strength::parse_ms;
@@ -39,11 +37,5 @@ impl Flapping {
             .ok_or_else(|| {
                 "expected up and down times from 50ms to 5s, such as 300ms/300ms".to_owned()
             })
-    }
-}
-
-impl fmt::Display for Flapping {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}ms/{}ms", self.up_ms, self.down_ms)
     }
 }

@@ -117,13 +117,12 @@ impl Impairment {
 impl fmt::Display for Impairment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Impairment::Delay(inner) => inner.fmt(f),
-            Impairment::Loss(inner) => inner.fmt(f),
-            Impairment::Reorder(inner) => inner.fmt(f),
-            Impairment::Duplicate(inner) => inner.fmt(f),
-            Impairment::Corrupt(inner) => inner.fmt(f),
-            Impairment::Bandwidth(inner) => inner.fmt(f),
-            Impairment::Flapping(inner) => inner.fmt(f),
+            Self::Delay(it) if it.jitter_ms == 0 => write!(f, "{}ms", it.delay_ms),
+            Self::Delay(it) => write!(f, "{}ms/{}ms", it.delay_ms, it.jitter_ms),
+            Self::Loss(it) | Self::Duplicate(it) | Self::Corrupt(it) => it.percent.fmt(f),
+            Self::Reorder(it) => write!(f, "{}/{}ms", it.percent, it.late_ms),
+            Self::Bandwidth(it) => write!(f, "{}kbit", it.kbit_per_s),
+            Self::Flapping(it) => write!(f, "{}ms/{}ms", it.up_ms, it.down_ms),
         }
     }
 }

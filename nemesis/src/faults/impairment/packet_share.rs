@@ -1,7 +1,5 @@
 //! The strength of the `packet-loss`, `duplicate` and `corrupt` faults.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 use crate::faults::strength::Percent;
@@ -28,11 +26,5 @@ impl PacketShare {
         Percent::parse(text)
             .map(|percent| Self { percent })
             .ok_or_else(|| "expected a percentage from 0.1% to 100%, such as 5%".to_owned())
-    }
-}
-
-impl fmt::Display for PacketShare {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.percent.fmt(f)
     }
 }

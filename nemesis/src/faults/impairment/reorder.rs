@@ -1,7 +1,5 @@
 //! The `reorder` fault.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 use crate::faults::strength::{Percent, parse_ms};
@@ -38,11 +36,5 @@ impl Reorder {
             .ok_or_else(|| {
                 "expected a percentage up to 90% and an optional delay, such as 25%/10ms".to_owned()
             })
-    }
-}
-
-impl fmt::Display for Reorder {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}ms", self.percent, self.late_ms)
     }
 }

@@ -172,10 +172,7 @@ impl Nemesis for Maintenance {
         targets: &mut Targets,
     ) -> Result<Injection, InjectError> {
         if let Some(error) = self.error.take() {
-            return Err(InjectError::Io {
-                operation: planned.fault.name().to_owned(),
-                error,
-            });
+            return Err(InjectError::io(planned.fault.name(), error));
         }
         let result = match self.active.get_mut(&planned.id) {
             Some(Ok((_, progress))) => progress.finish(),
@@ -204,10 +201,7 @@ impl Nemesis for Maintenance {
                 .signal(nix::libc::SIGKILL)
                 .and_then(|()| node.wait_for_exit(self.environment.timeout))
                 .and_then(|_| node.restart());
-            restarted.map_err(|error| InjectError::Io {
-                operation: format!("restarting {name}"),
-                error,
-            })?;
+            restarted.map_err(|error| InjectError::io(format!("restarting {name}"), error))?;
         }
         Ok(HealReport::default())
     }

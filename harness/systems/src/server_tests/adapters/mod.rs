@@ -24,7 +24,7 @@ fn java_python_and_node_adapters_conform() {
 #[test]
 #[ignore = "nightly: requires Java, Maven, pip, npm and Go; the first Go build takes minutes"]
 fn nightly_all_adapters_conform_with_every_group_protocol() {
-    with_clients(&Library::ALL.map(Library::name), async |fixture| {
+    with_clients(Library::NAMES, async |fixture| {
         conforms(fixture).await;
         let probe = fixture.start("", "acks=all", "").await.expect("a producer");
         for (feature, settings) in [
