@@ -9,9 +9,7 @@ use anyhow::bail;
 use plimsoll_engine::exit::Exit;
 use plimsoll_workloads::clients::kafka::{Api, NodeApiVersions, Requirement};
 use plimsoll_workloads::clients::{BrokerMetadata, Metadata, Request, Response};
-use plimsoll_workloads::transport::{
-    Call, Connection, ConnectionContext, KnownNodes, TransportError,
-};
+use plimsoll_workloads::transport::{Connection, ConnectionContext, KnownNodes, TransportError};
 use tabled::builder::Builder;
 use tabled::settings::Style;
 
@@ -39,14 +37,9 @@ async fn query(name: &str, addr: SocketAddr) -> anyhow::Result<Exit> {
     };
     outln!("{name} supports {} Kafka APIs.\n", offer.len());
     outln!("{}\n", table(&offer));
-    let request = Request::Metadata;
-    let call = Call {
-        request,
-        timeout: TIMEOUT,
-    };
     let mut reports_controller = false;
     if offer.version(Api::Metadata).is_some() {
-        match connection.call(&call).await {
+        match connection.call(&Request::Metadata, TIMEOUT).await {
             Ok(Response::Metadata(metadata)) => {
                 reports_controller = metadata.controller.is_some();
                 print_brokers(&metadata, addr).await;

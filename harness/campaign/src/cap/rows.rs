@@ -2,7 +2,7 @@
 
 use plimsoll_spec::options::{ModeChoice, Overrides, Setting};
 use plimsoll_systems::SystemChoice;
-use plimsoll_workloads::clients::registers::Reads;
+use plimsoll_workloads::clients::registers::ReadLevel;
 
 /// One key-value store configuration.
 #[derive(Clone, Debug, PartialEq)]
@@ -17,23 +17,23 @@ pub struct Row {
 const REPLICAS: u16 = 3;
 
 /// The default schemes, from most consistent to most available.
-const SCHEMES: [(&str, Reads); 9] = [
-    ("primary-sync", Reads::Newest),
-    ("isr", Reads::Newest),
-    ("raft", Reads::Newest),
-    ("raft", Reads::Local),
-    ("quorum:W=2,R=2", Reads::Newest),
-    ("primary-async", Reads::Newest),
-    ("primary-async", Reads::Local),
-    ("quorum:W=1,R=1", Reads::Newest),
-    ("quorum:W=1,R=1,last-write-wins", Reads::Newest),
+const SCHEMES: [(&str, ReadLevel); 9] = [
+    ("primary-sync", ReadLevel::Newest),
+    ("isr", ReadLevel::Newest),
+    ("raft", ReadLevel::Newest),
+    ("raft", ReadLevel::Local),
+    ("quorum:W=2,R=2", ReadLevel::Newest),
+    ("primary-async", ReadLevel::Newest),
+    ("primary-async", ReadLevel::Local),
+    ("quorum:W=1,R=1", ReadLevel::Newest),
+    ("quorum:W=1,R=1,last-write-wins", ReadLevel::Newest),
 ];
 
 /// A replication mode and a read mode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Scheme {
     mode: ModeChoice,
-    reads: Reads,
+    reads: ReadLevel,
 }
 
 impl Scheme {
@@ -43,8 +43,8 @@ impl Scheme {
     /// If the mode is unknown or a quorum exceeds the number of replicas.
     pub fn parse(text: &str) -> Result<Scheme, String> {
         let (mode, reads) = match text.strip_suffix("/local") {
-            Some(mode) => (mode, Reads::Local),
-            None => (text, Reads::Newest),
+            Some(mode) => (mode, ReadLevel::Local),
+            None => (text, ReadLevel::Newest),
         };
         let mode = ModeChoice::parse(mode)?;
         match mode.writes.max(mode.reads) > REPLICAS {
@@ -58,8 +58,8 @@ impl Scheme {
     fn row(&self) -> Row {
         let mode = self.mode.to_string();
         let suffix = match self.reads {
-            Reads::Newest => "",
-            Reads::Local => ", local reads",
+            ReadLevel::Newest => "",
+            ReadLevel::Local => ", local reads",
         };
         Row {
             label: format!("{mode}{suffix}"),

@@ -5,7 +5,9 @@ use plimsoll_checkers::DataLoss;
 use plimsoll_checkers::stores::{GuaranteedLevel, StoreGuarantees};
 use plimsoll_clusters::BoundWorkload;
 use plimsoll_workloads::DataType;
-use plimsoll_workloads::clients::registers::{Consistency, Reads, RegisterSettings, StoreProtocol};
+use plimsoll_workloads::clients::registers::{
+    Consistency, ReadLevel, RegisterSettings, StoreProtocol,
+};
 use plimsoll_workloads::key_value::{GeneratorSettings, KeyValueConfig, KeyValueWorkload};
 use plimsoll_workloads::simulated::{KafkaCodec, KeyValueCodec};
 use plimsoll_workloads::transport::KeyValueClient;
@@ -71,7 +73,7 @@ fn key_value_config(run: Run<'_>, kind: DataType) -> KeyValueConfig {
             rate: options.rate,
             ops_per_key: ops_per_key(options.rate, options.time_limit.ms),
         },
-        reads: options.reads.into(),
+        reads: options.reads,
         request_timeout_ms: REQUEST_TIMEOUT_MS,
         mode: (protocol == StoreProtocol::Builtin).then(|| options.mode.to_string()),
         guarantees: for_reads(options.reads, guarantees),
@@ -111,10 +113,10 @@ fn ops_per_key(rate: f64, time_limit_ms: u64) -> u64 {
 }
 
 /// Weakens `guarantees` for local reads, which may be served by a lagging replica.
-fn for_reads(reads: Reads, guarantees: StoreGuarantees) -> StoreGuarantees {
+fn for_reads(reads: ReadLevel, guarantees: StoreGuarantees) -> StoreGuarantees {
     match reads {
-        Reads::Newest => guarantees,
-        Reads::Local => StoreGuarantees {
+        ReadLevel::Newest => guarantees,
+        ReadLevel::Local => StoreGuarantees {
             level: guarantees.level.min(GuaranteedLevel::Eventual),
             fresh_reads: false,
             ..guarantees
@@ -148,8 +150,8 @@ mod tests {
     #[test]
     fn local_reads_weaken_consistency_but_not_durability() {
         let raft = mode_guarantees(&ModeChoice::parse("raft").expect("a mode"), 3);
-        assert_eq!(for_reads(Reads::Newest, raft), raft);
-        let local = for_reads(Reads::Local, raft);
+        assert_eq!(for_reads(ReadLevel::Newest, raft), raft);
+        let local = for_reads(ReadLevel::Local, raft);
         assert_eq!(local.level, GuaranteedLevel::Eventual);
         assert!(!local.fresh_reads && local.keeps_acknowledged && local.converges);
     }

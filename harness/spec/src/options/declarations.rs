@@ -16,7 +16,7 @@ use plimsoll_systems::{BrokerConfig, SystemChoice};
 use plimsoll_workloads::WorkloadChoice;
 use plimsoll_workloads::app::{OutputId, RecordTemplate};
 use plimsoll_workloads::clients::Compression;
-use plimsoll_workloads::clients::registers::Reads;
+use plimsoll_workloads::clients::registers::ReadLevel;
 use plimsoll_workloads::group::Churn;
 use plimsoll_workloads::transport::Bootstrap;
 use plimsoll_workloads::txn::{AfterAbort, TxnFaults};
@@ -133,8 +133,8 @@ declare_options! {
         /// Topic that the application or the transactions write. Defaults to `output`
         Output output: String => "output", parse::topic, value("TOPIC");
         /// Consistency of key-value reads. Local reads may be stale
-        Reads reads: Reads = "newest"
-            => "reads", Reads::from_str, value("LEVEL").one_of(Reads::NAMES).tuning();
+        Reads reads: ReadLevel = "newest"
+            => "reads", ReadLevel::from_str, value("LEVEL").one_of(ReadLevel::NAMES).tuning();
         /// Operations per second. For app, group and txn: input records per second, by default 200
         Rate rate: f64 = "500" => "rate", number::<f64>(0.1..=1e6), value("OPS").common().generic();
         /// Number of clients, each with at most one operation in flight

@@ -5,7 +5,7 @@ use plimsoll_engine::duration::Duration;
 use plimsoll_systems::SystemChoice;
 use plimsoll_systems::client_library::Library;
 use plimsoll_workloads::clients::Compression;
-use plimsoll_workloads::clients::registers::Reads;
+use plimsoll_workloads::clients::registers::ReadLevel;
 use plimsoll_workloads::{DataType, WorkloadChoice};
 
 use crate::options::ModeChoice;
@@ -68,7 +68,7 @@ impl Options {
                 .or_else(|| self.txn_conflict());
         }
         if self.workload == WorkloadChoice::Log {
-            return (self.reads == Reads::Local)
+            return (self.reads == ReadLevel::Local)
                 .then(|| "`reads` requires --workload register, set or counter".to_owned());
         }
         if !self.client_config.is_empty()

@@ -12,9 +12,7 @@ use plimsoll_nemesis::inject::Targets;
 use plimsoll_nemesis::lab::{Lab, UNPINNED_NETNS};
 use plimsoll_systems::admin_token;
 use plimsoll_workloads::clients::{NewTopic, Produce, RecordFormat, Request, Response};
-use plimsoll_workloads::transport::{
-    Call, Connection, ConnectionContext, KnownNodes, TransportError,
-};
+use plimsoll_workloads::transport::{Connection, ConnectionContext, KnownNodes, TransportError};
 use serde::de::DeserializeOwned;
 use tokio::task::JoinHandle;
 
@@ -121,12 +119,8 @@ impl Cluster {
         });
         let deadline = Instant::now() + SETUP_TIMEOUT;
         for node in (0..self.names.len()).cycle() {
-            let call = Call {
-                request: request.clone(),
-                timeout: Duration::from_secs(3),
-            };
             let response = Connection::new(Arc::clone(&self.wiring), 0, node)
-                .call(&call)
+                .call(&request, Duration::from_secs(3))
                 .await;
             if matches!(response, Ok(Response::TopicCreated { code: 0 | 36, .. })) {
                 return Ok(());
@@ -182,14 +176,10 @@ impl Cluster {
             timeout_ms: 15_000,
             sequence: None,
         });
-        let call = Call {
-            request,
-            timeout: SEND_TIMEOUT,
-        };
         let mut connection = Connection::new(Arc::clone(&self.wiring), client, node);
         PendingSend {
             value,
-            response: tokio::spawn(async move { connection.call(&call).await }),
+            response: tokio::spawn(async move { connection.call(&request, SEND_TIMEOUT).await }),
         }
     }
 

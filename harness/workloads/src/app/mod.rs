@@ -10,9 +10,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
-use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::Header;
-use plimsoll_checkers::pipeline::{AppSettings, PipelineChecker};
+use plimsoll_checkers::pipeline::AppSettings;
 use plimsoll_engine::session::Phase;
 use plimsoll_engine::system::Launch;
 use plimsoll_engine::tasks::LocalFuture;
@@ -127,10 +126,6 @@ impl App {
 }
 
 impl Subject for App {
-    fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![Box::new(PipelineChecker)]
-    }
-
     fn start(self: Rc<Self>, cx: &PipelineContext) -> Result<Launch> {
         let (command, bootstrap) = (self.config.command.clone(), cx.config.bootstrap.clone());
         Ok(Launch::new(move |_| shell(&command, &bootstrap)))

@@ -78,20 +78,6 @@ pub struct Fetch {
     pub max_bytes: i32,
 }
 
-/// The partitions that a log end offset or log directory request covers.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LogEnds {
-    /// Partition indexes.
-    pub partitions: Vec<i32>,
-}
-
-/// A request for a replica's high watermarks.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct HighWatermarks {
-    /// `(partition, fetch offset)` pairs. Fetching at the log end offset transfers no records.
-    pub from: Vec<(i32, i64)>,
-}
-
 /// The state of a broker's log directories.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogDirs {
@@ -145,16 +131,17 @@ pub enum Request {
         /// Whether to include the partitions of every topic that the client may describe.
         topics: bool,
     },
-    /// Fetches the log end offsets of a leader or follower.
-    LogEnds(LogEnds),
+    /// Fetches the log end offsets of these partitions from a leader or follower.
+    LogEnds(Vec<i32>),
     /// Fetches the log start offset of one partition.
     LogStart(i32),
-    /// Fetches the high watermarks of a leader or follower.
-    HighWatermarks(HighWatermarks),
+    /// Fetches the high watermarks of a leader or follower, given `(partition, fetch offset)` pairs.
+    /// Fetching at the log end offset transfers no records.
+    HighWatermarks(Vec<(i32, i64)>),
     /// Fetches the leader of the KRaft controller quorum.
     DescribeQuorum,
-    /// Fetches partition sizes and offline log directories.
-    LogDirs(LogEnds),
+    /// Fetches the sizes of these partitions, and the offline log directories.
+    LogDirs(Vec<i32>),
     /// Fetches the effective configuration of a node or the topic.
     DescribeConfigs(ConfigResource),
     /// Fetches the cluster's finalized feature levels.
@@ -176,7 +163,7 @@ pub enum Request {
     /// Reads records with their contents, and transaction markers.
     FetchLog(Fetch),
     /// Fetches from a leader the offsets at which a consumer's view of the log ends.
-    ConsumerEnds(LogEnds, records::Isolation),
+    ConsumerEnds(Vec<i32>, records::Isolation),
     /// Observes a group.
     Group(groups::GroupRequest),
 }

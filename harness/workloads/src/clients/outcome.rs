@@ -4,6 +4,9 @@
 //! was appended. Every other error, including an unrecognized code, is `info`.
 
 use plimsoll_checkers::history::Outcome;
+use plimsoll_engine::ClientError;
+
+use super::Response;
 
 /// Error codes that a broker returns before appending, for any `acks`: too few in-sync replicas,
 /// invalid or oversized input, and sequence or epoch violations.
@@ -66,10 +69,18 @@ pub fn name(code: i16) -> String {
     known.to_owned()
 }
 
+/// Returns the offset of a batch that was sent with `acks=all`, or else its outcome and error.
+pub(crate) fn base_offset(result: Result<Response, ClientError>) -> Result<i64, (Outcome, String)> {
+    match result {
+        Ok(Response::Produced { code: 0, offset }) => Ok(offset),
+        Ok(Response::Produced { code, .. }) => Err((produce_outcome(code, -1), name(code))),
+        Ok(_) => Err((Outcome::Info, "unexpected response type".to_owned())),
+        Err(error) => Err((error.outcome(), error.message().to_owned())),
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use plimsoll_engine::ClientError;
-
     use super::*;
 
     #[test]

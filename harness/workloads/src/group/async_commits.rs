@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::member::COMMIT;
-use plimsoll_checkers::history::{Op, OpType, Process, Value};
+use plimsoll_checkers::history::{Op, OpType, Outcome, Process, Value};
+use plimsoll_engine::session::record::kind_of;
 use plimsoll_engine::tasks::TaskContext;
 
 use crate::clients::library::{Adapter, AdapterError, PartitionOffset, Ticket};
@@ -62,11 +63,7 @@ impl AsyncCommits {
     }
 
     fn complete(&mut self, process: u64, error: Option<&AdapterError>) {
-        let kind = match error {
-            None => OpType::Ok,
-            Some(error) if error.certain => OpType::Fail,
-            Some(_) => OpType::Info,
-        };
+        let kind = kind_of(error.map_or(Outcome::Ok, AdapterError::outcome));
         let error = error.map(ToString::to_string);
         self.tasks.record(Op {
             error,

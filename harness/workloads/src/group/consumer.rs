@@ -54,11 +54,7 @@ impl<'a> Consumer<'a> {
 
     /// Consumes until the member decides to leave or its client becomes unusable.
     pub async fn run(mut self) -> Result<()> {
-        let member = &mut *self.member;
-        member
-            .adapter
-            .subscribe(&[&member.cx.config.input.name])
-            .await?;
+        self.member.subscribe().await?;
         loop {
             let has_records = self.poll().await?;
             let action = has_records.then(|| self.due_action()).flatten();

@@ -9,10 +9,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::Result;
-use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::Header;
 use plimsoll_checkers::history::member::GroupSettings;
-use plimsoll_checkers::pipeline::PipelineChecker;
 use plimsoll_engine::system::Launch;
 use plimsoll_engine::tasks::LocalFuture;
 use serde_json::json;
@@ -37,10 +35,6 @@ pub struct GroupSubject {
 }
 
 impl Subject for GroupSubject {
-    fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![Box::new(PipelineChecker)]
-    }
-
     fn start(self: Rc<Self>, cx: &PipelineContext) -> Result<Launch> {
         Ok(self.supervisor.start(cx, Rc::clone(&self)))
     }

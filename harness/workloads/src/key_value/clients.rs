@@ -9,12 +9,11 @@ use plimsoll_engine::session::{ClientPlan, NodeIndex, Side, TimerKind};
 
 use super::op::{Op, OpStage, add_element};
 use super::outcome::{Completion, classify};
-use super::{Cx, KeyValueWorkload, Reply};
+use super::{Cx, KeyValueWorkload, MS, Reply};
 use crate::DataType;
 use crate::clients::registers::{ReadLevel, RegisterOp, RegisterRequest, RegisterResponse};
 use crate::key_value::generator::Action;
 
-const MS: u64 = 1_000_000;
 /// The pause after an unsuccessful operation.
 const PAUSE_NS: u64 = 20 * MS;
 /// The number of compare-and-set conflicts after which an add fails.
@@ -49,14 +48,9 @@ impl Client {
 }
 
 impl KeyValueWorkload {
-    fn brokers(&self, cx: &Cx) -> usize {
-        let brokers = cx.settings.nodes.iter().filter(|node| node.is_broker);
-        brokers.count().max(1)
-    }
-
     /// Chooses the node for an operation's first request.
     fn node_for(&mut self, client: usize, is_read: bool, cx: &Cx) -> NodeIndex {
-        let count = self.brokers(cx);
+        let count = cx.settings.brokers().count().max(1);
         let client = &mut self.clients[client];
         client.turn += 1;
         match (client.plan.side, client.leader) {
@@ -99,15 +93,11 @@ impl KeyValueWorkload {
             let late = Err(ClientError::Failed("timed out before sending".to_owned()));
             return self.handle_response(client, op, late, cx);
         }
-        cx.send(
-            client,
-            op.node,
-            RegisterRequest {
-                key: op.key.clone(),
-                op: op.request.clone(),
-            },
-            left_ms,
-        );
+        let request = RegisterRequest {
+            key: op.key.clone(),
+            op: op.request.clone(),
+        };
+        cx.send(client, op.node, request, left_ms);
         self.clients[client].op = Some(op);
     }
 
@@ -140,7 +130,7 @@ impl KeyValueWorkload {
         response: &Reply,
         cx: &Cx,
     ) -> Option<NodeIndex> {
-        let count = self.brokers(cx);
+        let count = cx.settings.brokers().count().max(1);
         let unsent = matches!(response, Err(ClientError::Failed(_)));
         let is_redirect = matches!(response, Ok(RegisterResponse::NotLeader(_)));
         let tried_leader = self.clients[client].leader == Some(op.node);
@@ -228,10 +218,6 @@ impl KeyValueWorkload {
                 cx.timers.set(TimerKind::Client(client), resume_ns);
             }
         }
-    }
-
-    pub(super) fn mark_free(&mut self, client: usize) {
-        self.free.push(client);
     }
 
     /// Completes the client's open operation as if its response had been lost.

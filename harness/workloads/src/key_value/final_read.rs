@@ -99,25 +99,15 @@ impl KeyValueWorkload {
 
     fn read(&self, node: NodeIndex, key: String, level: ReadLevel, cx: &mut Cx) {
         let op = RegisterOp::Read(level);
-        cx.send(
-            self.setup_client() + 1 + node,
-            node,
-            RegisterRequest { key, op },
-            TIMEOUT_MS,
-        );
+        let client = self.setup_client() + 1 + node;
+        cx.send(client, node, RegisterRequest { key, op }, TIMEOUT_MS);
     }
 
     /// Sends a strong read for the next key, or ends the round if no key or node is left.
     fn confirm(&mut self, cx: &mut Cx) {
-        let next = self
-            .final_read
-            .confirmed
-            .and_then(|it| self.final_read.keys.get(it));
-        let node = self
-            .final_read
-            .replicas
-            .keys()
-            .nth(self.final_read.nodes_skipped);
+        let state = &self.final_read;
+        let next = state.confirmed.and_then(|it| state.keys.get(it));
+        let node = state.replicas.keys().nth(state.nodes_skipped);
         match (next.cloned(), node.copied()) {
             (Some(key), Some(node)) => self.read(node, key, ReadLevel::Newest, cx),
             (Some(_), None) => self.finish_round(false, cx),

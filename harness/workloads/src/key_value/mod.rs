@@ -138,7 +138,7 @@ impl Workload for KeyValueWorkload {
 
     fn on_timer(&mut self, client: ClientId, cx: &mut Cx) {
         if client < self.clients.len() {
-            self.mark_free(client);
+            self.free.push(client);
         } else if client == self.setup_client() {
             self.send_setup_request(cx);
         } else {

@@ -1,6 +1,6 @@
 //! Classifies completed operations and records them in the history.
 
-use plimsoll_checkers::history::{Op as Line, OpType, Outcome, Process, Value};
+use plimsoll_checkers::history::{Op as Line, OpType, Outcome, Process};
 use plimsoll_engine::ClientError;
 use plimsoll_engine::session::record;
 use serde_json::{Value as Json, json};
@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use super::op::{Op, OpStage, parse_value, union};
 use super::{Cx, KeyValueWorkload};
 use crate::DataType;
-use crate::clients::registers::{ReadLevel, RegisterResponse};
+use crate::clients::registers::RegisterResponse;
 use crate::key_value::generator::Action;
 
 /// The result of an operation.
@@ -32,21 +32,17 @@ pub fn classify(op: &Op, response: Result<RegisterResponse, ClientError>) -> Com
         version: None,
         error,
     };
+    let ok = |values, version| Completion {
+        outcome: Outcome::Ok,
+        values,
+        version,
+        error: None,
+    };
     match response {
         Ok(RegisterResponse::Read {
             values, version, ..
-        }) if op.is_read() => Completion {
-            outcome: Outcome::Ok,
-            values,
-            version,
-            error: None,
-        },
-        Ok(RegisterResponse::Written { version, .. }) => Completion {
-            outcome: Outcome::Ok,
-            values: Vec::new(),
-            version,
-            error: None,
-        },
+        }) if op.is_read() => ok(values, version),
+        Ok(RegisterResponse::Written { version, .. }) => ok(Vec::new(), version),
         // A CAS mismatch is a normal response, so it does not count as an error.
         Ok(RegisterResponse::Mismatch) if matches!(op.action, Action::Cas(_)) => failed(true, None),
         Ok(RegisterResponse::Mismatch) => {
@@ -68,19 +64,12 @@ pub fn classify(op: &Op, response: Result<RegisterResponse, ClientError>) -> Com
 impl KeyValueWorkload {
     fn line(&self, client: usize, op: &Op, kind: OpType, value: Json, cx: &Cx) -> Line {
         let client = &self.clients[client];
-        let value = match value {
-            Json::Null => Value::None,
-            value => Value::Other(value),
-        };
-        let mut line = Line::new(Process::Client(client.process), kind, op.f(), value);
+        let mut line = Line::new(Process::Client(client.process), kind, op.f(), value.into());
         line.client = Some(client.plan.name.clone());
         line.node = Some(cx.cluster.name(op.node).to_owned());
         line.extra.insert("key".to_owned(), json!(op.key));
         if op.is_read() {
-            let level = match self.config.reads {
-                ReadLevel::Newest => "newest",
-                ReadLevel::Local => "local",
-            };
+            let level = self.config.reads.name();
             line.extra.insert("level".to_owned(), json!(level));
         }
         line
@@ -139,7 +128,7 @@ impl KeyValueWorkload {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clients::registers::RegisterOp;
+    use crate::clients::registers::{ReadLevel, RegisterOp};
 
     fn op(action: Action, step: OpStage) -> Op {
         Op {

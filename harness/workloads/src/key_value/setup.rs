@@ -8,23 +8,19 @@ use super::{Cx, KeyValueConfig, KeyValueWorkload, MS, Reply};
 use crate::clients::registers::{ReadLevel, RegisterOp, RegisterRequest, RegisterResponse};
 use crate::clients::{Response, outcome};
 use crate::key_value::generator::Generator;
+use crate::log::TOPIC_ALREADY_EXISTS;
 
 const RETRY_NS: u64 = 20 * MS;
 const TIMEOUT_MS: u64 = 3_000;
-const TOPIC_EXISTS: i16 = 36;
 /// A key that no workload uses.
 const PROBE_KEY: &str = "ready";
 
-/// A step that must succeed before the clients start.
+/// A request that must succeed before the clients start.
 #[derive(Clone, Debug)]
-enum Task {
-    Create,
-    Write {
-        key: String,
-        value: &'static str,
-    },
-    /// Checks that the node responds to a read.
-    Probe(NodeIndex),
+struct Task {
+    /// The node whose response is checked. Without one, the nodes are tried in turn.
+    probes: Option<NodeIndex>,
+    request: RegisterRequest,
 }
 
 /// The progress of setup.
@@ -52,12 +48,20 @@ impl Setup {
     }
 
     pub fn new(config: &KeyValueConfig, settings: &SessionSettings) -> Setup {
-        let first = Generator::initial(config.workload.kind).into_iter();
         let brokers = settings.nodes.iter().enumerate();
         let brokers = brokers.filter(|(_, node)| node.is_broker);
-        let mut tasks = VecDeque::from([Task::Create]);
-        tasks.extend(brokers.map(|(node, _)| Task::Probe(node)));
-        tasks.extend(first.map(|(key, value)| Task::Write { key, value }));
+        let task = |probes, key: &str, op| {
+            let key = key.to_owned();
+            let request = RegisterRequest { key, op };
+            Task { probes, request }
+        };
+        let (replicas, read) = (config.replicas, RegisterOp::Read(ReadLevel::Newest));
+        let mut tasks = VecDeque::from([task(None, PROBE_KEY, RegisterOp::Create { replicas })]);
+        tasks.extend(brokers.map(|(node, _)| task(Some(node), PROBE_KEY, read.clone())));
+        for (key, value) in Generator::initial(config.workload.kind) {
+            let (value, context) = (value.to_owned(), None);
+            tasks.push_back(task(None, &key, RegisterOp::Write { value, context }));
+        }
         Setup {
             tasks,
             attempts: 0,
@@ -74,56 +78,35 @@ impl KeyValueWorkload {
 
     /// Sends the request for the current task.
     pub(super) fn send_setup_request(&mut self, cx: &mut Cx) {
-        let Some(task) = self.setup.tasks.front().cloned() else {
+        let Some(Task { probes, request }) = self.setup.tasks.front().cloned() else {
             return;
         };
         self.setup.attempts += 1;
         let next_node = self.setup.attempts % cx.settings.nodes.len().max(1);
-        let (client, timeout_ms) = (self.setup_client(), TIMEOUT_MS);
-        self.setup.last_node = match task {
-            Task::Probe(node) => node,
-            Task::Create | Task::Write { .. } => next_node,
-        };
-        let node = self.setup.last_node;
-        let (key, op) = match task {
-            Task::Create => (
-                PROBE_KEY.to_owned(),
-                RegisterOp::Create {
-                    replicas: self.config.replicas,
-                },
-            ),
-            Task::Probe(_) => (PROBE_KEY.to_owned(), RegisterOp::Read(ReadLevel::Newest)),
-            Task::Write { key, value } => {
-                self.keys.insert(key.clone());
-                let (value, context) = (value.to_owned(), None);
-                (key, RegisterOp::Write { value, context })
-            }
-        };
-        cx.send(client, node, RegisterRequest { key, op }, timeout_ms);
-    }
-
-    pub(super) fn on_setup_response(&mut self, response: Reply, cx: &mut Cx) {
-        let is_probe = matches!(self.setup.tasks.front(), Some(Task::Probe(_)));
-        let reason = match response {
-            // A redirect also proves that the node is serving.
-            Ok(RegisterResponse::NotLeader(_)) if is_probe => None,
-            Ok(RegisterResponse::NotLeader(reason) | RegisterResponse::Error { reason, .. }) => {
-                Some(reason)
-            }
-            Ok(_) => None,
-            Err(error) => Some(error.message().to_owned()),
-        };
-        self.after_setup_attempt(reason, cx);
+        let node = probes.unwrap_or(next_node);
+        self.setup.last_node = node;
+        if let RegisterOp::Write { .. } = request.op {
+            self.keys.insert(request.key.clone());
+        }
+        cx.send(self.setup_client(), node, request, TIMEOUT_MS);
     }
 
     /// Moves to the next task, or schedules a retry after an error.
-    fn after_setup_attempt(&mut self, reason: Option<String>, cx: &mut Cx) {
+    pub(super) fn on_setup_response(&mut self, response: Reply, cx: &mut Cx) {
         if cx.phase() != Phase::Setup {
             return;
         }
-        let Some(reason) = reason else {
-            self.setup.tasks.pop_front();
-            return self.send_setup_request(cx);
+        let task = self.setup.tasks.front();
+        let is_probe = task.is_some_and(|it| it.probes.is_some());
+        let reason = match response {
+            // A probe accepts a redirect, which also proves that the node is serving.
+            Ok(RegisterResponse::NotLeader(reason)) if !is_probe => reason,
+            Ok(RegisterResponse::Error { reason, .. }) => reason,
+            Err(error) => error.message().to_owned(),
+            Ok(_) => {
+                self.setup.tasks.pop_front();
+                return self.send_setup_request(cx);
+            }
         };
         let name = cx.cluster.name(self.setup.last_node);
         self.setup.last = format!("{name}: {reason}");
@@ -137,19 +120,13 @@ impl KeyValueWorkload {
 pub fn topic_creation_result(response: Response) -> RegisterResponse {
     let reason = match response {
         Response::TopicCreated {
-            code: 0 | TOPIC_EXISTS,
+            code: 0 | TOPIC_ALREADY_EXISTS,
             ..
         } => {
-            return RegisterResponse::Written {
-                version: None,
-                context: None,
-            };
+            return RegisterResponse::written(None);
         }
         Response::TopicCreated { code, message } => format!("{}: {message}", outcome::name(code)),
         _ => "unexpected response type".to_owned(),
     };
-    RegisterResponse::Error {
-        is_definite: false,
-        reason,
-    }
+    RegisterResponse::error(false, reason)
 }

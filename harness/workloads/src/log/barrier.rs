@@ -3,12 +3,12 @@
 //! The send is retried until it is acknowledged, so duplicates are expected. The checker compares
 //! replicas up to the barrier.
 
-use plimsoll_checkers::history::{OpType, Outcome};
-use plimsoll_engine::session::{ClientId, NodeIndex, TimerKind, key};
+use plimsoll_checkers::history::{Op, OpType, SendMop};
+use plimsoll_engine::session::ClientId;
 
-use super::final_phases::{PendingOp, RETRY_NS};
+use super::final_phases::{PendingOp, retry_later};
 use super::{Cx, LogWorkload, Reply, record};
-use crate::clients::{Produce, RecordFormat, Request, Response, outcome};
+use crate::clients::{Produce, RecordFormat, Request, outcome};
 
 const BARRIER_TIMEOUT_MS: i32 = 3000;
 const ACKS_ALL: i16 = -1;
@@ -16,21 +16,17 @@ const ACKS_ALL: i16 = -1;
 impl LogWorkload {
     pub(super) fn send_barrier(&mut self, partition: i32, cx: &mut Cx) {
         let client = self.barrier_client(partition);
-        let Some((node, leader_epoch)) = self.current_leader(partition, cx) else {
-            return cx
-                .timers
-                .set(TimerKind::Client(client), cx.now_ns + RETRY_NS);
+        let Some((node, _)) = self.current_leader(partition, cx) else {
+            return retry_later(client, cx);
         };
-        let process = cx.new_process();
-        self.final_phases.open.insert(
-            client,
-            PendingOp {
-                process,
-                node,
-                leader_epoch,
-            },
-        );
-        self.record_barrier(partition, process, node, OpType::Invoke, (None, None), cx);
+        let op = PendingOp {
+            process: cx.new_process(),
+            partition,
+            node,
+        };
+        self.final_phases.open.insert(client, op);
+        let line = self.barrier_line(op, OpType::Invoke, None, None, cx);
+        cx.record(line);
         let request = Request::Produce(Produce {
             partition,
             value: barrier_value(partition),
@@ -47,71 +43,44 @@ impl LogWorkload {
         cx.send(client, node, request, timeout_ms);
     }
 
-    pub(super) fn record_barrier(
+    pub(super) fn barrier_line(
         &self,
-        partition: i32,
-        process: u64,
-        node: NodeIndex,
+        op: PendingOp,
         kind: OpType,
-        (offset, error): (Option<i64>, Option<String>),
-        cx: &mut Cx,
-    ) {
-        let key = key(&self.config.topic.name, partition);
-        let client = format!("barrier-{key}");
-        let node = cx.cluster.name(node);
+        offset: Option<i64>,
+        error: Option<String>,
+        cx: &Cx,
+    ) -> Op {
+        let (key, value) = (self.key(op.partition), barrier_value(op.partition));
         let actor = record::Actor {
-            process,
-            client: &client,
-            node: Some(node),
+            process: op.process,
+            client: format!("barrier-{key}"),
+            node: Some(cx.cluster.name(op.node).to_owned()),
         };
-        let value = barrier_value(partition);
-        let mut line = record::send(&actor, kind, "barrier", &key, value, offset);
-        line.acks = Some(ACKS_ALL);
-        line.error = error;
-        cx.record(line);
+        let barrier = SendMop { key, offset, value };
+        let line = record::send(actor, kind, "barrier", barrier, ACKS_ALL);
+        Op { error, ..line }
     }
 
     pub(super) fn barrier_reply(
         &mut self,
         client: ClientId,
-        partition: i32,
-        open: &PendingOp,
+        op: PendingOp,
         result: Reply,
         cx: &mut Cx,
     ) {
-        let (outcome, offset, error) = match result {
-            Ok(Response::Produced { code: 0, offset }) => (Outcome::Ok, Some(offset), None),
-            Ok(Response::Produced { code, .. }) => (
-                outcome::produce_outcome(code, ACKS_ALL),
-                None,
-                Some(outcome::name(code)),
-            ),
-            Ok(_) => (
-                Outcome::Info,
-                None,
-                Some("unexpected response type".to_owned()),
-            ),
-            Err(error) => (error.outcome(), None, Some(error.message().to_owned())),
+        let (kind, offset, error) = match outcome::base_offset(result) {
+            Ok(offset) => (OpType::Ok, Some(offset), None),
+            Err((outcome, error)) => (record::kind_of(outcome), None, Some(error)),
         };
-        let kind = record::kind_of(outcome);
-        self.record_barrier(
-            partition,
-            open.process,
-            open.node,
-            kind,
-            (offset, error),
-            cx,
-        );
-        match offset {
-            Some(offset) => {
-                self.final_phases.barriers.insert(partition, offset);
-                if self.final_phases.barriers.len() == self.partitions() {
-                    self.start_final_reads(cx);
-                }
-            }
-            None => cx
-                .timers
-                .set(TimerKind::Client(client), cx.now_ns + RETRY_NS),
+        let line = self.barrier_line(op, kind, offset, error, cx);
+        cx.record(line);
+        let Some(offset) = offset else {
+            return retry_later(client, cx);
+        };
+        self.final_phases.barriers.insert(op.partition, offset);
+        if self.final_phases.barriers.len() == self.partitions() {
+            self.start_final_reads(cx);
         }
     }
 }

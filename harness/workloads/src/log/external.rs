@@ -3,7 +3,7 @@
 //! Such a cluster may keep a broker down, or let only leaders serve reads. The final read then
 //! covers the replicas that can be read, and the history names the others.
 
-use plimsoll_engine::session::{ClientId, NodeIndex, Phase, TimerKind, key};
+use plimsoll_engine::session::{ClientId, NodeIndex, Phase, TimerKind};
 use serde_json::json;
 
 use super::{Cx, LogWorkload, MS, record};
@@ -93,7 +93,7 @@ impl LogWorkload {
     }
 
     fn record_unread(&self, partition: i32, node: NodeIndex, reason: &str, cx: &mut Cx) {
-        let value = json!({ "key": key(&self.config.topic.name, partition),
+        let value = json!({ "key": self.key(partition),
             "node": cx.cluster.name(node), "reason": reason });
         cx.record(record::nemesis("replica-unread", value));
     }

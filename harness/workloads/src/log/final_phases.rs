@@ -5,20 +5,19 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::OpType;
-use plimsoll_engine::session::{Agreement, ClientId, NodeIndex, Phase};
+use plimsoll_engine::session::{Agreement, ClientId, NodeIndex, Phase, TimerKind};
 
 use super::seek::SeekingFetch;
-use super::{Cx, LogWorkload, Reply, record};
+use super::{Cx, LogWorkload, MS, Reply, record};
 
-const MS: u64 = 1_000_000;
-pub(super) const RETRY_NS: u64 = 100 * MS;
+const RETRY_NS: u64 = 100 * MS;
 
 /// A barrier send or final poll in flight.
-#[derive(Clone, Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct PendingOp {
     pub(super) process: u64,
+    pub(super) partition: i32,
     pub(super) node: NodeIndex,
-    pub(super) leader_epoch: i32,
 }
 
 /// The progress of reading one replica up to the barrier.
@@ -46,12 +45,6 @@ pub struct FinalPhases {
     pub(super) barriers: BTreeMap<i32, i64>,
     pub(super) reads: BTreeMap<ClientId, FinalRead>,
     pub(super) open: BTreeMap<ClientId, PendingOp>,
-}
-
-impl FinalPhases {
-    pub fn begin(&mut self, deadline_ns: u64) {
-        self.deadline_ns = deadline_ns;
-    }
 }
 
 impl LogWorkload {
@@ -100,10 +93,8 @@ impl LogWorkload {
             return;
         };
         match self.final_client_target(client) {
-            (partition, None) => self.barrier_reply(client, partition, &open, result, cx),
-            (partition, Some(node)) => {
-                self.final_step(client, partition, node, &open, result, cx);
-            }
+            (_, None) => self.barrier_reply(client, open, result, cx),
+            (_, Some(_)) => self.final_step(client, open, result, cx),
         }
     }
 
@@ -134,33 +125,20 @@ impl LogWorkload {
     pub(super) fn give_up_settling(&mut self, cx: &mut Cx) {
         let limit = "the settle limit was reached".to_owned();
         for (client, open) in std::mem::take(&mut self.final_phases.open) {
-            match self.final_client_target(client) {
-                (partition, None) => {
-                    let result = (None, Some(limit.clone()));
-                    self.record_barrier(
-                        partition,
-                        open.process,
-                        open.node,
-                        OpType::Info,
-                        result,
-                        cx,
-                    );
-                }
-                (partition, Some(node)) => {
-                    let name = self.final_name(partition, node, cx);
-                    let node = Some(cx.cluster.name(node));
-                    let actor = record::Actor {
-                        process: open.process,
-                        client: &name,
-                        node,
-                    };
-                    let line = record::poll_fail(&actor, limit.clone());
-                    cx.record(line);
-                }
-            }
+            let line = match self.final_client_target(client) {
+                (_, None) => self.barrier_line(open, OpType::Info, None, Some(limit.clone()), cx),
+                (_, Some(_)) => record::poll_fail(self.final_reader(open, cx), limit.clone()),
+            };
+            cx.record(line);
         }
         if !self.final_phases.settled {
             self.record_unsettled(cx);
         }
     }
+}
+
+/// Schedules another attempt at a barrier send or final poll.
+pub(super) fn retry_later(client: ClientId, cx: &mut Cx) {
+    cx.timers
+        .set(TimerKind::Client(client), cx.now_ns + RETRY_NS);
 }

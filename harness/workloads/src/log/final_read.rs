@@ -3,12 +3,12 @@
 
 use std::ops::ControlFlow;
 
-use plimsoll_engine::session::{ClientId, NodeIndex, TimerKind, key};
+use plimsoll_engine::session::ClientId;
 
-use super::final_phases::{FinalRead, PendingOp, RETRY_NS};
-use super::seek::SeekingFetch;
+use super::final_phases::{FinalRead, PendingOp, retry_later};
+use super::seek::{SeekingFetch, into_fetched};
 use super::{Cx, LogWorkload, Reply, record};
-use crate::clients::{Fetch, Request, Response, outcome};
+use crate::clients::{Fetch, Request};
 
 const READ_WAIT_MS: i32 = 100;
 const READ_BYTES: i32 = 1024 * 1024;
@@ -46,63 +46,47 @@ impl LogWorkload {
             return;
         };
         let Some((leader, leader_epoch)) = self.current_leader(partition, cx) else {
-            return cx
-                .timers
-                .set(TimerKind::Client(client), cx.now_ns + RETRY_NS);
+            return retry_later(client, cx);
         };
-        let known = self
-            .final_phases
-            .reads
-            .get(&client)
-            .cloned()
-            .unwrap_or_default();
-        let process = known.process.unwrap_or_else(|| cx.new_process());
-        self.final_phases.open.insert(
-            client,
-            PendingOp {
-                process,
-                node,
-                leader_epoch,
-            },
-        );
-        let name = self.final_name(partition, node, cx);
-        let key = key(&self.config.topic.name, partition);
-        let node_name = cx.cluster.name(node);
-        let actor = record::Actor {
-            process,
-            client: &name,
-            node: Some(node_name),
+        let Some(read) = self.final_phases.reads.get_mut(&client) else {
+            return;
         };
-        cx.record(record::poll_invoke(&actor, &key, known.position, true));
         let fetch = Fetch {
             partition,
-            offset: known.position,
+            offset: read.position,
             leader_epoch,
             any_replica: node != leader,
             exact_replica: true,
             max_wait_ms: READ_WAIT_MS,
             max_bytes: READ_BYTES,
         };
-        if let Some(read) = self.final_phases.reads.get_mut(&client) {
-            read.process = Some(process);
-            read.poll = Some(SeekingFetch::new(fetch.clone()));
-        }
+        read.poll = Some(SeekingFetch::new(fetch.clone()));
+        let op = PendingOp {
+            process: *read.process.get_or_insert_with(|| cx.new_process()),
+            partition,
+            node,
+        };
+        self.final_phases.open.insert(client, op);
+        let (reader, key) = (self.final_reader(op, cx), self.key(partition));
+        cx.record(record::poll_invoke(reader, key, fetch.offset, true));
         cx.send(client, node, Request::Fetch(fetch), READ_TIMEOUT_MS);
     }
 
-    pub(super) fn final_name(&self, partition: i32, node: NodeIndex, cx: &Cx) -> String {
-        let key = key(&self.config.topic.name, partition);
-        format!("final-{}-{key}", cx.cluster.name(node))
+    pub(super) fn final_reader(&self, op: PendingOp, cx: &Cx) -> record::Actor {
+        let node = cx.cluster.name(op.node);
+        record::Actor {
+            process: op.process,
+            client: format!("final-{node}-{}", self.key(op.partition)),
+            node: Some(node.to_owned()),
+        }
     }
 
     /// Handles a response, which either ends the poll or moves it to the log start offset.
     pub(super) fn final_step(
         &mut self,
         client: ClientId,
-        partition: i32,
-        node: NodeIndex,
-        open: &PendingOp,
-        result: Reply,
+        op: PendingOp,
+        reply: Reply,
         cx: &mut Cx,
     ) {
         let Some(FinalRead {
@@ -113,85 +97,46 @@ impl LogWorkload {
         else {
             return;
         };
-        match poll.step(result) {
+        let reply = match poll.step(reply) {
             ControlFlow::Continue(request) => {
-                self.final_phases.open.insert(client, open.clone());
-                cx.send(client, node, request, READ_TIMEOUT_MS);
+                self.final_phases.open.insert(client, op);
+                return cx.send(client, op.node, request, READ_TIMEOUT_MS);
             }
-            ControlFlow::Break(result) => {
-                *position = poll.fetch.offset;
-                self.final_reply(client, partition, node, open, result, cx);
+            ControlFlow::Break(reply) => reply,
+        };
+        *position = poll.fetch.offset;
+        let fetch = poll.fetch.clone();
+        let reader = self.final_reader(op, cx);
+        match into_fetched(reply) {
+            Ok(fetched) => {
+                let info = self.read_info(op.node, &fetch, &fetched, true, cx);
+                let (key, next) = (self.key(op.partition), fetched.next_offset);
+                cx.record(record::poll_ok(reader, key, fetched, info));
+                self.advance_read(client, op.partition, next, cx);
+            }
+            Err(error) => {
+                cx.record(record::poll_fail(reader, error.clone()));
+                if !self.skip_unreadable_replica(client, &error, cx) {
+                    retry_later(client, cx);
+                }
             }
         }
-    }
-
-    fn final_reply(
-        &mut self,
-        client: ClientId,
-        partition: i32,
-        node: NodeIndex,
-        open: &PendingOp,
-        result: Reply,
-        cx: &mut Cx,
-    ) {
-        let name = self.final_name(partition, node, cx);
-        let node_name = cx.cluster.name(node).to_owned();
-        let actor = record::Actor {
-            process: open.process,
-            client: &name,
-            node: Some(&node_name),
-        };
-        let error = match result {
-            Ok(Response::Fetched { code: 0, fetched }) => {
-                let from = self
-                    .final_phases
-                    .reads
-                    .get(&client)
-                    .map_or(0, |read| read.position);
-                let info = self.read_info(node, from, open.leader_epoch, &fetched, true, cx);
-                let next = fetched.next_offset;
-                let key = key(&self.config.topic.name, partition);
-                let line = record::poll_ok(&actor, &key, fetched, info);
-                cx.record(line);
-                return self.advance_read(client, partition, next, cx);
-            }
-            Ok(Response::Fetched { code, .. }) => outcome::name(code),
-            Ok(_) => "unexpected response type".to_owned(),
-            Err(error) => error.message().to_owned(),
-        };
-        cx.record(record::poll_fail(&actor, error.clone()));
-        if self.skip_unreadable_replica(client, &error, cx) {
-            return;
-        }
-        cx.timers
-            .set(TimerKind::Client(client), cx.now_ns + RETRY_NS);
     }
 
     /// Moves the read position to `next` and polls again unless it is past the barrier.
-    pub(super) fn advance_read(
-        &mut self,
-        client: ClientId,
-        partition: i32,
-        next: i64,
-        cx: &mut Cx,
-    ) {
-        let barrier = self
-            .final_phases
-            .barriers
-            .get(&partition)
-            .copied()
-            .unwrap_or(i64::MAX);
-        let reads = &self.final_phases.reads;
-        if reads.get(&client).is_some_and(|read| next > read.position) {
+    fn advance_read(&mut self, client: ClientId, partition: i32, next: i64, cx: &mut Cx) {
+        let Some(read) = self.final_phases.reads.get_mut(&client) else {
+            return;
+        };
+        let barrier = self.final_phases.barriers.get(&partition);
+        let done = barrier.is_some_and(|barrier| next > *barrier);
+        let previous = std::mem::replace(&mut read.position, next);
+        (read.done, read.failing_since) = (done, None);
+        if next > previous {
             self.extend_deadline(cx);
         }
-        if let Some(read) = self.final_phases.reads.get_mut(&client) {
-            read.position = next;
-            read.failing_since = None;
-            read.done = next > barrier;
-            if !read.done && cx.now_ns < self.final_phases.deadline_ns {
-                self.poll_replica(client, cx);
-            }
+        if !done && cx.now_ns < self.final_phases.deadline_ns {
+            self.poll_replica(client, cx);
         }
     }
 }

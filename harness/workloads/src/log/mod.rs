@@ -226,7 +226,7 @@ impl LogWorkload {
     fn make_free(&mut self, worker: usize, cx: &mut Cx) {
         let needs_identity = self.config.send.idempotent
             && self.config.send.mode == SendMode::Direct
-            && self.workers[worker].is_producer()
+            && self.workers[worker].plan.role == Role::Producer
             && self.workers[worker].identity.is_none();
         if needs_identity && cx.phase().runs_clients() {
             return self.request_producer_id(worker, cx);
@@ -263,12 +263,8 @@ impl LogWorkload {
             free.swap_remove(position);
         }
         match action {
-            Action::Send { partition, value } => {
-                self.start_send(worker, partition, value, cx);
-            }
-            Action::Poll { partition, from } => {
-                self.start_poll(worker, partition, from, cx);
-            }
+            Action::Send { partition, value } => self.start_send(worker, partition, value, cx),
+            Action::Poll { partition, from } => self.start_poll(worker, partition, from, cx),
         }
     }
 
@@ -288,16 +284,13 @@ impl LogWorkload {
 
     fn start_settle_limit(&mut self, cx: &mut Cx) {
         let deadline = cx.now_ns + cx.settings.settle_limit_ms * MS;
-        self.final_phases.begin(deadline);
+        self.final_phases.deadline_ns = deadline;
         cx.timers.set(TimerKind::Phase, deadline);
     }
 
-    /// Returns the history key of each partition.
-    fn keys(&self) -> Vec<String> {
-        let topic = &self.config.topic;
-        (0..topic.partitions)
-            .map(|partition| key(&topic.name, partition))
-            .collect()
+    /// Returns a partition's name in the history.
+    fn key(&self, partition: i32) -> String {
+        key(&self.config.topic.name, partition)
     }
 
     fn stop_clients(&mut self, cx: &mut Cx) {

@@ -6,12 +6,12 @@
 use std::ops::ControlFlow;
 
 use plimsoll_checkers::history::ReadInfo;
-use plimsoll_engine::session::{NodeIndex, key};
+use plimsoll_engine::session::NodeIndex;
 
-use super::seek::SeekingFetch;
+use super::seek::{OFFSET_OUT_OF_RANGE, SeekingFetch, into_fetched};
 use super::worker::{PollOp, WorkerState};
 use super::{Cx, LogWorkload, Reply, SendMode, record};
-use crate::clients::{Fetch, Request, Response, outcome};
+use crate::clients::{Fetch, Fetched, Request, Response};
 use crate::log::generator::ReadFrom;
 
 /// How long a broker may wait for new records.
@@ -31,22 +31,13 @@ impl LogWorkload {
         cx: &mut Cx,
     ) {
         let target = self.read_target(worker, partition, from, cx);
-        let node = target.map(|(node, _)| cx.cluster.name(node).to_owned());
-        let offset = self.workers[worker]
-            .positions
-            .get(&partition)
-            .copied()
-            .unwrap_or(0);
-        let key = key(&self.config.topic.name, partition);
-        let line = record::poll_invoke(&self.actor(worker, node.as_deref()), &key, offset, false);
-        cx.record(line);
+        let actor = self.actor(worker, target.map(|(node, _)| node), cx);
+        let position = self.workers[worker].positions.get(&partition);
+        let (key, offset) = (self.key(partition), position.copied().unwrap_or(0));
+        cx.record(record::poll_invoke(actor, key, offset, false));
         let Some((node, leader_epoch)) = target else {
-            return self.fail_poll(
-                worker,
-                None,
-                "no replica in the client's metadata".to_owned(),
-                cx,
-            );
+            let error = "no replica in the client's metadata".to_owned();
+            return self.fail_poll(worker, None, error, cx);
         };
         let record_size = i32::try_from(self.config.send.format.size.unwrap_or(0)).unwrap_or(0);
         let fetch = Fetch {
@@ -97,41 +88,27 @@ impl LogWorkload {
             ControlFlow::Break(result) => result,
         };
         let fetch = op.read.fetch;
-        let fetched = match result {
-            Ok(Response::Fetched { code: 0, fetched }) => fetched,
-            Ok(Response::Fetched { code, .. }) => {
-                if code != 1 {
-                    self.schedule_refresh(self.workers[worker].side, cx);
-                }
-                return self.fail_poll(worker, Some(op.node), outcome::name(code), cx);
-            }
-            Ok(_) => {
-                let error = "unexpected response type".to_owned();
-                return self.fail_poll(worker, Some(op.node), error, cx);
-            }
-            Err(error) => {
-                self.schedule_refresh(self.workers[worker].side, cx);
-                return self.fail_poll(worker, Some(op.node), error.message().to_owned(), cx);
-            }
+        let may_be_misrouted = match &result {
+            Ok(Response::Fetched { code, .. }) => !matches!(*code, 0 | OFFSET_OUT_OF_RANGE),
+            other => other.is_err(),
+        };
+        if may_be_misrouted {
+            self.schedule_refresh(self.workers[worker].side, cx);
+        }
+        let fetched = match into_fetched(result) {
+            Ok(fetched) => fetched,
+            Err(error) => return self.fail_poll(worker, Some(op.node), error, cx),
         };
         self.workers[worker]
             .positions
             .insert(fetch.partition, fetched.next_offset);
         cx.cluster
             .delivered(fetch.partition, fetched.next_offset, cx.now_ns);
-        let mut read = self.read_info(
-            op.node,
-            fetch.offset,
-            fetch.leader_epoch,
-            &fetched,
-            false,
-            cx,
-        );
+        let mut read = self.read_info(op.node, &fetch, &fetched, false, cx);
         self.keep_new_batches(fetch.partition, &mut read);
-        let node = cx.cluster.name(op.node);
-        let key = key(&self.config.topic.name, fetch.partition);
-        let line = record::poll_ok(&self.actor(worker, Some(node)), &key, fetched, read);
-        cx.record(line);
+        let actor = self.actor(worker, Some(op.node), cx);
+        let key = self.key(fetch.partition);
+        cx.record(record::poll_ok(actor, key, fetched, read));
         cx.stats.reads += 1;
         self.make_free(worker, cx);
     }
@@ -154,8 +131,7 @@ impl LogWorkload {
         error: String,
         cx: &mut Cx,
     ) {
-        let node = node.map(|node| cx.cluster.name(node));
-        let line = record::poll_fail(&self.actor(worker, node), error);
+        let line = record::poll_fail(self.actor(worker, node, cx), error);
         cx.record(line);
         self.workers[worker].state = WorkerState::Paused;
         self.pause(worker, cx);
@@ -164,9 +140,8 @@ impl LogWorkload {
     pub(super) fn read_info(
         &self,
         node: NodeIndex,
-        from: i64,
-        leader_epoch: i32,
-        fetched: &crate::clients::Fetched,
+        fetch: &Fetch,
+        fetched: &Fetched,
         is_final: bool,
         cx: &Cx,
     ) -> ReadInfo {
@@ -175,12 +150,12 @@ impl LogWorkload {
             .node(node)
             .filter(|_| !fetched.is_replica_unknown);
         ReadInfo {
-            from,
+            from: fetch.offset,
             hw: fetched.high_watermark,
             log_start: fetched.log_start,
             replica: replica.map_or(-1, |node| node.id),
             incarnation: cx.cluster.incarnation(node),
-            leader_epoch,
+            leader_epoch: fetch.leader_epoch,
             is_final,
             batches: match self.config.send.mode {
                 // One record per batch and no producer id: the headers would add nothing.

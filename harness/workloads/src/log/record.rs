@@ -7,38 +7,28 @@ use crate::clients::Fetched;
 
 /// The process and client that perform an operation, and the node that serves it.
 #[derive(Clone, Debug)]
-pub struct Actor<'a> {
+pub struct Actor {
     pub process: u64,
-    pub client: &'a str,
-    pub node: Option<&'a str>,
+    pub client: String,
+    pub node: Option<String>,
 }
 
-fn op(actor: &Actor<'_>, kind: OpType, f: &str, value: Value) -> Op {
+fn op(actor: Actor, kind: OpType, f: &str, value: Value) -> Op {
     let mut op = Op::new(Process::Client(actor.process), kind, f, value);
-    op.client = Some(actor.client.to_owned());
-    op.node = actor.node.map(str::to_owned);
+    op.client = Some(actor.client);
+    op.node = actor.node;
     op
 }
 
 /// Builds the invocation or completion of a send or barrier.
-pub fn send(
-    actor: &Actor<'_>,
-    kind: OpType,
-    f: &str,
-    key: &str,
-    value: i64,
-    offset: Option<i64>,
-) -> Op {
-    let mop = SendMop {
-        key: key.to_owned(),
-        offset,
-        value,
-    };
-    op(actor, kind, f, Value::Send(vec![mop]))
+pub fn send(actor: Actor, kind: OpType, f: &str, record: SendMop, acks: i16) -> Op {
+    let mut op = op(actor, kind, f, Value::Send(vec![record]));
+    op.acks = Some(acks);
+    op
 }
 
 /// Builds a poll invocation. It includes the offset because a failed poll's completion does not.
-pub fn poll_invoke(actor: &Actor<'_>, key: &str, from: i64, is_final: bool) -> Op {
+pub fn poll_invoke(actor: Actor, key: String, from: i64, is_final: bool) -> Op {
     let mut op = op(actor, OpType::Invoke, "poll", Value::Poll(None));
     let read = ReadInfo {
         from,
@@ -49,19 +39,19 @@ pub fn poll_invoke(actor: &Actor<'_>, key: &str, from: i64, is_final: bool) -> O
         is_final,
         ..ReadInfo::default()
     };
-    op.reads = [(key.to_owned(), read)].into_iter().collect();
+    op.reads = [(key, read)].into_iter().collect();
     op
 }
 
-pub fn poll_fail(actor: &Actor<'_>, error: String) -> Op {
+pub fn poll_fail(actor: Actor, error: String) -> Op {
     let mut op = op(actor, OpType::Fail, "poll", Value::Poll(None));
     op.error = Some(error);
     op
 }
 
-pub fn poll_ok(actor: &Actor<'_>, key: &str, fetched: Fetched, read: ReadInfo) -> Op {
-    let records = [(key.to_owned(), fetched.records)].into_iter().collect();
+pub fn poll_ok(actor: Actor, key: String, fetched: Fetched, read: ReadInfo) -> Op {
+    let records = [(key.clone(), fetched.records)].into_iter().collect();
     let mut op = op(actor, OpType::Ok, "poll", Value::Poll(Some(records)));
-    op.reads = [(key.to_owned(), read)].into_iter().collect();
+    op.reads = [(key, read)].into_iter().collect();
     op
 }

@@ -6,9 +6,9 @@
 use std::ops::ControlFlow::{self, Break, Continue};
 
 use super::Reply;
-use crate::clients::{Fetch, Fetched, Request, Response};
+use crate::clients::{Fetch, Fetched, Request, Response, outcome};
 
-const OFFSET_OUT_OF_RANGE: i16 = 1;
+pub const OFFSET_OUT_OF_RANGE: i16 = 1;
 /// Retention can overtake a read again between two requests.
 const SEEKS_MAX: u8 = 3;
 
@@ -57,6 +57,16 @@ impl SeekingFetch {
         self.seeks += 1;
         self.fetch.offset = log_start;
         Continue(Request::Fetch(self.fetch.clone()))
+    }
+}
+
+/// Returns the records of a completed poll, or its error.
+pub fn into_fetched(reply: Reply) -> Result<Fetched, String> {
+    match reply {
+        Ok(Response::Fetched { code: 0, fetched }) => Ok(fetched),
+        Ok(Response::Fetched { code, .. }) => Err(outcome::name(code)),
+        Ok(_) => Err("unexpected response type".to_owned()),
+        Err(error) => Err(error.message().to_owned()),
     }
 }
 

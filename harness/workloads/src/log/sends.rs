@@ -2,9 +2,9 @@
 //!
 //! The [`outcome`] module classifies errors. Retries are recorded as attempts of the operation.
 
-use plimsoll_checkers::history::{Attempt, OpType, Outcome};
+use plimsoll_checkers::history::{Attempt, Op, OpType, Outcome, SendMop};
 use plimsoll_engine::ClientError;
-use plimsoll_engine::session::{TimerKind, key};
+use plimsoll_engine::session::{NodeIndex, TimerKind};
 use rand::RngExt;
 
 use super::worker::{Identity, SendOp, WorkerState};
@@ -43,15 +43,7 @@ impl LogWorkload {
             node: None,
             sent_ns: cx.now_ns,
         };
-        let mut line = record::send(
-            &self.actor(worker, None),
-            OpType::Invoke,
-            "send",
-            &key(&self.config.topic.name, partition),
-            value,
-            None,
-        );
-        line.acks = Some(self.config.send.acks);
+        let line = self.send_line(worker, &op, OpType::Invoke, None, cx);
         cx.record(line);
         self.attempt(worker, op, cx);
     }
@@ -130,16 +122,7 @@ impl LogWorkload {
         cx: &mut Cx,
     ) {
         let outcome = op.outcome(result.outcome);
-        let node = op.node.map(|node| cx.cluster.name(node).to_owned());
-        let mut line = record::send(
-            &self.actor(worker, node.as_deref()),
-            record::kind_of(outcome),
-            "send",
-            &key(&self.config.topic.name, op.partition),
-            op.value,
-            result.offset,
-        );
-        line.acks = Some(self.config.send.acks);
+        let mut line = self.send_line(worker, op, record::kind_of(outcome), result.offset, cx);
         line.error = result.error;
         line.attempts = match self.config.send.mode {
             // An empty list means that the number of attempts is unknown.
@@ -218,12 +201,25 @@ impl LogWorkload {
         }
     }
 
-    pub(super) fn actor<'a>(&'a self, worker: usize, node: Option<&'a str>) -> record::Actor<'a> {
+    fn send_line(
+        &self,
+        worker: usize,
+        op: &SendOp,
+        kind: OpType,
+        offset: Option<i64>,
+        cx: &Cx,
+    ) -> Op {
+        let (key, value) = (self.key(op.partition), op.value);
+        let (actor, acks) = (self.actor(worker, op.node, cx), self.config.send.acks);
+        record::send(actor, kind, "send", SendMop { key, offset, value }, acks)
+    }
+
+    pub(super) fn actor(&self, worker: usize, node: Option<NodeIndex>, cx: &Cx) -> record::Actor {
         let worker = &self.workers[worker];
         record::Actor {
             process: worker.process,
-            client: &worker.plan.name,
-            node,
+            client: worker.plan.name.clone(),
+            node: node.map(|node| cx.cluster.name(node).to_owned()),
         }
     }
 }

@@ -50,11 +50,8 @@ impl LogWorkload {
     /// Records the partitions that did not settle and any stale leaders.
     pub(super) fn record_unsettled(&mut self, cx: &mut Cx) {
         let agreement = cx.cluster.agreement();
-        let keys = self.keys().into_iter().zip(0..);
-        let unsettled: Vec<String> = keys
-            .filter(|(_, p)| !agreement.contains_key(p))
-            .map(|(key, _)| key)
-            .collect();
+        let unsettled = (0..self.config.topic.partitions).filter(|it| !agreement.contains_key(it));
+        let unsettled = Vec::from_iter(unsettled.map(|partition| self.key(partition)));
         let value = json!({ "settled": false, "unsettled": unsettled,
             "two_leaders": cx.cluster.older_leaders() });
         cx.record(record::nemesis("settled", value));

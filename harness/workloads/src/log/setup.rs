@@ -2,10 +2,9 @@
 
 use plimsoll_engine::session::{ClientId, NodeIndex, Phase, TimerKind, key};
 
-use super::{CreationError, Cx, LogWorkload, Reply, TopicCreation};
+use super::{CreationError, Cx, LogWorkload, MS, Reply, TopicCreation};
 use crate::clients::{Metadata, Request, Response, outcome};
 
-const MS: u64 = 1_000_000;
 const RETRY_NS: u64 = 15 * MS;
 const TIMEOUT_MS: u64 = 3000;
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::{Attempt, Outcome};
-use plimsoll_engine::session::{ClientPlan, NodeIndex, Role};
+use plimsoll_engine::session::{ClientPlan, NodeIndex};
 
 use super::seek::SeekingFetch;
 use crate::clients::Sequence;
@@ -113,10 +113,6 @@ impl Worker {
             identity,
             positions,
         }
-    }
-
-    pub fn is_producer(&self) -> bool {
-        self.plan.role == Role::Producer
     }
 
     /// Returns whether the worker has no open operation.

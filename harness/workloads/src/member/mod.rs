@@ -20,7 +20,6 @@ pub use self::supervisor::{MemberConfig, Supervisor};
 use crate::clients::library::{
     Adapter, AdapterError, ConsumedRecord, Feature, Hello, TopicPartition,
 };
-use crate::clients::parse_number;
 use crate::pipeline::PipelineContext;
 
 const EXIT_CHECK_INTERVAL: Duration = Duration::from_millis(50);
@@ -52,6 +51,11 @@ pub(crate) struct Member {
 }
 
 impl Member {
+    /// Subscribes to the input topic.
+    pub async fn subscribe(&mut self) -> Result<(), AdapterError> {
+        self.adapter.subscribe(&[&self.cx.config.input.name]).await
+    }
+
     /// Returns the member's partitions, each with the number of the event that assigned it.
     pub fn assignment(&self) -> BTreeMap<TopicPartition, u64> {
         self.assignment.borrow().partitions.clone()
@@ -102,14 +106,9 @@ pub(crate) fn complete<T>(
 pub(crate) fn polled(records: &[ConsumedRecord]) -> Records {
     let mut polled = Records::new();
     for record in records {
-        let id = record
-            .payload
-            .as_ref()
-            .and_then(|text| parse_number(text.as_bytes()));
+        let entry = (record.offset, record.id().unwrap_or(-1));
         let partition = polled.entry(key(&record.topic, record.partition));
-        partition
-            .or_default()
-            .push((record.offset, id.unwrap_or(-1)));
+        partition.or_default().push(entry);
     }
     polled
 }

@@ -84,13 +84,11 @@ async fn await_subject(cx: &PipelineContext, feeder: &Feeder) -> Result<Result<(
         if state.as_ref().is_some_and(is_rebalancing) {
             rebalanced = Instant::now();
         }
-        let lag = lag(&position.committed, &feeder.end_offsets());
         let status = Status {
             waited: start.elapsed(),
             quiet: moved.elapsed(),
             stable: rebalanced.elapsed(),
-            lag,
-            is_consumed: cx.subject.is_drained(cx, lag == 0),
+            lag: lag(&position.committed, &feeder.end_offsets()),
             has_open_transactions: cx.has_open_transactions(),
             has_later_stages: state
                 .iter()
@@ -154,7 +152,6 @@ struct Status {
     /// The time since the group was rebalancing.
     stable: Duration,
     lag: i64,
-    is_consumed: bool,
     has_open_transactions: bool,
     /// The group also reads other topics, such as the repartition topics of Kafka Streams.
     has_later_stages: bool,
@@ -176,7 +173,7 @@ impl Status {
             limit / 6
         };
         let required = share.max(QUIET_IF_MISSING);
-        let is_caught_up = self.is_consumed && !self.has_open_transactions;
+        let is_caught_up = self.lag == 0 && !self.has_open_transactions;
         if is_caught_up && (self.is_complete || self.quiet.min(self.stable) >= required) {
             return Some(Ok(()));
         }
@@ -201,7 +198,6 @@ impl Status {
     fn obstacle(&self) -> String {
         match self.lag {
             1.. => format!("the consumer lag was still {}", self.lag),
-            _ if !self.is_consumed => "the input was not fully consumed".to_owned(),
             _ if self.has_open_transactions => "a transaction was still open".to_owned(),
             _ if self.stable < self.quiet => "the group was still rebalancing".to_owned(),
             _ => "the output was still growing".to_owned(),
@@ -220,7 +216,6 @@ mod tests {
             waited: quiet,
             quiet,
             stable: quiet,
-            is_consumed: true,
             ..Status::default()
         };
         edit(&mut status);
@@ -246,8 +241,8 @@ mod tests {
 
     #[test]
     fn outlasts_the_default_session_timeout_and_commit_interval() {
-        assert_eq!(decide(45 + 30, |it| it.is_consumed = false), None);
-        assert_eq!(decide(90, |it| it.is_consumed = false), Some(false));
+        assert_eq!(decide(45 + 30, |it| it.lag = 1), None);
+        assert_eq!(decide(90, |it| it.lag = 1), Some(false));
     }
 
     #[test]
@@ -259,7 +254,7 @@ mod tests {
     #[test]
     fn complete_output_replaces_commits_but_not_the_end_of_a_transaction() {
         assert_eq!(
-            decide(90, |it| (it.is_complete, it.is_consumed) = (true, false)),
+            decide(90, |it| (it.is_complete, it.lag) = (true, 1)),
             Some(true)
         );
         assert_eq!(

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use plimsoll_checkers::history::pipeline::{FEEDER, Offsets};
 use plimsoll_checkers::history::{Outcome, SendMop, Value, record_key};
-use plimsoll_engine::ClientError;
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::tasks::ClientProcess;
 use rand::SeedableRng;
@@ -18,7 +17,7 @@ use tokio::time::sleep;
 
 use super::{PipelineContext, Record};
 use crate::clients::records::ProduceBatch;
-use crate::clients::{Request, Response, outcome};
+use crate::clients::{Request, outcome};
 use crate::pacing::next_due_ns;
 
 /// Ids that wait for one partition. Further ids are skipped, which limits the burst after an outage.
@@ -257,7 +256,7 @@ impl PartitionWriter {
             compression: cx.config.format.compression,
             timeout_ms: REPLICATION_TIMEOUT_MS,
         });
-        match base_offset(cx.input.call(node, request, REQUEST_TIMEOUT).await) {
+        match outcome::base_offset(cx.input.call(node, request, REQUEST_TIMEOUT).await) {
             Ok(base) => {
                 op.ok(value(Some(base)));
                 let end = base.saturating_add_unsigned(ids.len() as u64);
@@ -273,17 +272,6 @@ impl PartitionWriter {
                 outcome
             }
         }
-    }
-}
-
-fn base_offset(result: Result<Response, ClientError>) -> Result<i64, (Outcome, String)> {
-    match result {
-        Ok(Response::Produced { code: 0, offset }) => Ok(offset),
-        Ok(Response::Produced { code, .. }) => {
-            Err((outcome::produce_outcome(code, -1), outcome::name(code)))
-        }
-        Ok(_) => Err((Outcome::Info, "unexpected response type".to_owned())),
-        Err(error) => Err((error.outcome(), error.message().to_owned())),
     }
 }
 

@@ -1,8 +1,8 @@
 //! The workload under `app`, `group` and `txn`: feeds an input topic to client processes, observes
 //! their group, waits for them to drain, and reads the input and the output.
 //!
-//! A [`Subject`] supplies the processes and the checkers. The workload's own connections are never
-//! partitioned, and it never joins the group.
+//! A [`Subject`] supplies the processes. The workload's own connections are never partitioned, and
+//! it never joins the group.
 
 mod context;
 mod drain;
@@ -20,6 +20,7 @@ use std::rc::Rc;
 use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::Header;
 use plimsoll_checkers::history::pipeline::{Consuming, Observation, PipelineInfo};
+use plimsoll_checkers::pipeline::PipelineChecker;
 use plimsoll_engine::session::{Phase, key};
 use plimsoll_engine::system::Instances;
 use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
@@ -54,7 +55,7 @@ pub struct PipelineConfig {
 pub struct PipelineWorkload {
     /// The settings.
     pub config: Rc<PipelineConfig>,
-    /// The processes under test and their checkers.
+    /// The processes under test.
     pub subject: Rc<dyn Subject>,
     /// The instances in which the subject runs. The workload starts them.
     pub instances: Instances,
@@ -91,7 +92,7 @@ impl PipelineWorkload {
 
 impl AsyncWorkload for PipelineWorkload {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        self.subject.checkers()
+        vec![Box::new(PipelineChecker)]
     }
 
     fn describe(&self, header: &mut Header) {

@@ -3,7 +3,6 @@
 use std::rc::Rc;
 
 use anyhow::Result;
-use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::Header;
 use plimsoll_engine::system::Launch;
 use plimsoll_engine::tasks::LocalFuture;
@@ -13,9 +12,6 @@ use crate::clients::parse_number;
 
 /// The client processes that a pipeline tests. Any error is a harness failure.
 pub trait Subject: 'static {
-    /// Returns the checkers. It is called once, after the run.
-    fn checkers(&self) -> Vec<Box<dyn Checker>>;
-
     /// Spawns the subject's tasks and returns the command of its instances. They must keep
     /// consuming and committing until [`after_drain`](Self::after_drain).
     ///
@@ -54,11 +50,6 @@ pub trait Subject: 'static {
     /// Returns the input ids that have a result outside the output topic.
     fn sink_ids<'a>(&'a self, _cx: &'a PipelineContext) -> LocalFuture<'a, Result<Vec<i64>>> {
         Box::pin(async { Ok(Vec::new()) })
-    }
-
-    /// Returns whether all input is consumed, given whether all of it is committed.
-    fn is_drained(&self, _cx: &PipelineContext, committed_all: bool) -> bool {
-        committed_all
     }
 
     /// Runs before the final read, even if the drain timed out. It must limit its own duration.

@@ -11,7 +11,7 @@ use plimsoll_engine::{Client, ClientError};
 
 use crate::clients::groups::{GroupRequest, GroupResponse};
 use crate::clients::records::Isolation;
-use crate::clients::{LogEnds, NewTopic, PartitionMetadata, Request, Response};
+use crate::clients::{NewTopic, PartitionMetadata, Request, Response};
 use crate::transport::{Connection, KafkaClient};
 
 /// The timeout of a request that is repeated anyway.
@@ -116,8 +116,7 @@ impl Topic {
 
     /// Returns the end offsets of those `partitions` that `node` leads.
     pub async fn ends(&self, node: NodeIndex, partitions: &[i32], isolation: Isolation) -> Offsets {
-        let partitions = partitions.to_vec();
-        let request = Request::ConsumerEnds(LogEnds { partitions }, isolation);
+        let request = Request::ConsumerEnds(partitions.to_vec(), isolation);
         match self.call(node, request, POLL_TIMEOUT).await {
             Ok(Response::Offsets(offsets)) => self.named(offsets),
             _ => Offsets::new(),

@@ -5,8 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
-use plimsoll_broker::core::messages::{self, ClientRequest, ClientResponse};
+use plimsoll_broker::core::messages::{self, ClientRequest};
 use plimsoll_broker::kafka::decode::{self, Decoded, Header};
 use plimsoll_broker::kafka::encode;
 use plimsoll_engine::runner::simulated::Codec;
@@ -73,26 +72,6 @@ impl KafkaCodec {
             (_, other) => Err(format!("the broker core does not handle {other:?}")),
         }
     }
-
-    /// Encodes a response as the broker and decodes it as the client.
-    fn transcode_response(
-        &self,
-        pending: &PendingRequest,
-        response: ClientResponse,
-    ) -> Result<Response, String> {
-        let bytes: Bytes =
-            encode::response(&pending.header, response).map_err(|e| e.to_string())?;
-        let (header, frame) = (&pending.header, &bytes[LENGTH_BYTES..]);
-        let correlation = header.correlation_id;
-        let read = kafka::decode(
-            &pending.request,
-            header.version,
-            &self.topic,
-            correlation,
-            frame,
-        );
-        read.map_err(|e| e.to_string())
-    }
 }
 
 impl Codec for KafkaCodec {
@@ -119,11 +98,14 @@ impl Codec for KafkaCodec {
         client: ClientId,
         response: messages::Response,
     ) -> Result<Payload, String> {
-        match (self.pending.get(&client), response) {
-            (Some(pending), messages::Response::Client(response)) => {
-                Ok(Box::new(self.transcode_response(pending, response)?))
-            }
-            _ => Err("unexpected response type".to_owned()),
-        }
+        let (Some(PendingRequest { request, header }), messages::Response::Client(response)) =
+            (self.pending.get(&client), response)
+        else {
+            return Err("unexpected response type".to_owned());
+        };
+        let bytes = encode::response(header, response).map_err(|e| e.to_string())?;
+        let (correlation, frame) = (header.correlation_id, &bytes[LENGTH_BYTES..]);
+        let decoded = kafka::decode(request, header.version, &self.topic, correlation, frame);
+        Ok(Box::new(decoded.map_err(|e| e.to_string())?))
     }
 }

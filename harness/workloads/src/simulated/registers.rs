@@ -96,9 +96,6 @@ fn from_broker_response(response: messages::RegisterResponse) -> RegisterRespons
         messages::RegisterResponse::Failed {
             is_definite,
             reason,
-        } => RegisterResponse::Error {
-            is_definite,
-            reason,
-        },
+        } => RegisterResponse::error(is_definite, reason),
     }
 }

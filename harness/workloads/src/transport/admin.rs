@@ -12,7 +12,7 @@ use plimsoll_engine::signals::ShutdownSignals;
 use plimsoll_engine::system::NodeSet;
 use tokio::runtime::Runtime;
 
-use super::{Call, Connection, ConnectionContext, KnownNodes, Security, TransportError};
+use super::{Connection, ConnectionContext, KnownNodes, Security, TransportError};
 use crate::clients::{ConfigEntry, ConfigResource, NewTopic, PartitionMetadata, Request, Response};
 use crate::log::{CreationError, TopicCreation};
 
@@ -102,7 +102,7 @@ impl<'a> Admin<'a> {
     pub fn await_broker(&mut self, node: NodeIndex, id: i32) -> Result<i32, AdminError> {
         let mut first_response = None;
         loop {
-            match self.call(node, Request::Metadata)? {
+            match self.call(node, &Request::Metadata)? {
                 Ok(Response::Metadata(metadata)) => {
                     let ids = self.shared.nodes.match_brokers(&metadata.brokers);
                     let reported = ids.into_iter().find(|(_, node_id)| *node_id == id);
@@ -206,7 +206,7 @@ impl<'a> Admin<'a> {
         };
         let mut unanswered = 0;
         for node in (0..brokers).cycle() {
-            let result = self.call(node, Request::CreateTopic(topic.clone()))?;
+            let result = self.call(node, &Request::CreateTopic(topic.clone()))?;
             unanswered += usize::from(matches!(result, Err(ClientError::Indeterminate(_))));
             match creation.interpret(&topic.name, result) {
                 Ok(()) => break,
@@ -233,7 +233,7 @@ impl<'a> Admin<'a> {
         request: &Request,
     ) -> Result<Option<Response>, AdminError> {
         for _ in 0..OPTIONAL_ATTEMPTS {
-            if let Ok(response) = self.send(node, request.clone())? {
+            if let Ok(response) = self.send(node, request)? {
                 return Ok(Some(response));
             }
         }
@@ -244,7 +244,7 @@ impl<'a> Admin<'a> {
     fn call(
         &mut self,
         node: NodeIndex,
-        request: Request,
+        request: &Request,
     ) -> Result<Result<Response, ClientError>, AdminError> {
         match self.send(node, request)? {
             Ok(response) => Ok(Ok(response)),
@@ -257,21 +257,17 @@ impl<'a> Admin<'a> {
     fn send(
         &mut self,
         node: NodeIndex,
-        request: Request,
+        request: &Request,
     ) -> Result<Result<Response, TransportError>, AdminError> {
         if let Some(exited) = self.nodes.unexpected_exit() {
             return Err(AdminError::Failed(exited));
         }
-        let call = Call {
-            request,
-            timeout: REQUEST_TIMEOUT,
-        };
         let connection = &mut self.connections[node];
         let result = self.runtime.block_on(async {
             tokio::select! {
                 biased;
                 () = self.signals.first() => Err(Interrupted),
-                result = connection.call(&call) => Ok(result),
+                result = connection.call(request, REQUEST_TIMEOUT) => Ok(result),
             }
         })?;
         if result.is_err() {

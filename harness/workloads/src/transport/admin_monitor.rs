@@ -16,48 +16,30 @@ const FIRST_POLL_EVERY: Duration = Duration::from_millis(20);
 /// Size limit for a response. A thousand partitions take about 256 KiB.
 const REPORT_BYTES_MAX: usize = 1 << 20;
 
-/// Polls one node until the receiver of `messages` is dropped.
-pub(super) async fn watch(node: NodeIndex, addr: SocketAddr, messages: Messages) {
-    let client = match reqwest::Client::builder()
-        .no_proxy()
-        .timeout(POLL_TIMEOUT)
+/// Polls one node until the receiver of `messages` is dropped. An error is a harness failure.
+async fn watch(node: NodeIndex, addr: SocketAddr, messages: &Messages) -> Result<(), String> {
+    let builder = reqwest::Client::builder().no_proxy().timeout(POLL_TIMEOUT);
+    let client = builder
         .build()
-    {
-        Ok(client) => client,
-        Err(e) => {
-            let reason = format!("cannot create the admin API client: {e}");
-            let _ = messages.send(Message::Failed(reason));
-            return;
-        }
-    };
+        .map_err(|e| format!("cannot create the admin API client: {e}"))?;
     let url = format!("http://{addr}/replicas");
-    let mut has_responded = false;
+    let mut interval = FIRST_POLL_EVERY;
     loop {
-        let started = Instant::now();
         let report = match poll(&client, &url).await {
-            Ok(report) => Some(NodeReport {
-                took_ms: took_ms(started),
-                ..report
-            }),
-            Err(PollError::Node) => None,
-            Err(PollError::Harness(reason)) => {
-                let _ = messages.send(Message::Failed(reason));
-                return;
-            }
+            Ok(report) => report,
+            Err(error) => match local_cause(&error) {
+                Some(cause) => return Err(format!("the harness cannot watch its nodes: {cause}")),
+                None => None,
+            },
         };
-        has_responded |= report.is_some();
-        if messages
-            .send(Message::Event(Event::Node { node, report }))
-            .is_err()
-        {
-            return;
+        if report.is_some() {
+            interval = POLL_EVERY;
         }
-        tokio::time::sleep(if has_responded {
-            POLL_EVERY
-        } else {
-            FIRST_POLL_EVERY
-        })
-        .await;
+        let event = Event::Node { node, report };
+        if messages.send(Message::Event(event)).is_err() {
+            return Ok(());
+        }
+        tokio::time::sleep(interval).await;
     }
 }
 
@@ -65,38 +47,28 @@ pub(super) async fn watch(node: NodeIndex, addr: SocketAddr, messages: Messages)
 pub fn admin_monitor(addrs: Vec<SocketAddr>) -> Monitor {
     Box::new(move |messages| {
         for (node, addr) in addrs.into_iter().enumerate() {
-            tokio::spawn(watch(node, addr, messages.clone()));
+            let messages = messages.clone();
+            tokio::spawn(async move {
+                if let Err(reason) = watch(node, addr, &messages).await {
+                    let _ = messages.send(Message::Failed(reason));
+                }
+            });
         }
     })
 }
 
-/// The reason a poll returned no report.
-enum PollError {
-    /// The node's response was missing, malformed or too large.
-    Node,
-    /// The harness ran out of a local resource.
-    Harness(String),
-}
-
-impl From<reqwest::Error> for PollError {
-    fn from(error: reqwest::Error) -> PollError {
-        match local_cause(&error) {
-            Some(cause) => {
-                PollError::Harness(format!("the harness cannot watch its nodes: {cause}"))
-            }
-            None => PollError::Node,
-        }
-    }
-}
-
-async fn poll(client: &reqwest::Client, url: &str) -> Result<NodeReport, PollError> {
+/// Returns `None` if the node's response is malformed or too large.
+async fn poll(client: &reqwest::Client, url: &str) -> reqwest::Result<Option<NodeReport>> {
+    let started = Instant::now();
     let mut response = client.get(url).send().await?.error_for_status()?;
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await? {
         body.extend_from_slice(&chunk);
         if body.len() > REPORT_BYTES_MAX {
-            return Err(PollError::Node);
+            return Ok(None);
         }
     }
-    serde_json::from_slice(&body).map_err(|_| PollError::Node)
+    let report = serde_json::from_slice::<NodeReport>(&body).ok();
+    let took_ms = took_ms(started);
+    Ok(report.map(|report| NodeReport { took_ms, ..report }))
 }

@@ -13,7 +13,7 @@ use plimsoll_nemesis::lab::Netns;
 use tokio::net::TcpSocket;
 use tokio::time::{Instant, timeout_at};
 
-use super::error::{TransportError, harness_error, is_local_exhaustion};
+use super::error::{TransportError, io_error, lost, not_sent};
 use super::known_nodes::{BrokerIdMap, KnownNodes, translate_ids};
 use super::security::{Endpoint, Security};
 use super::socket::{CONNECT_MAX, connect, is_invalid_length, read_frame};
@@ -44,14 +44,6 @@ pub struct ConnectionContext {
     pub topic: String,
     /// The TLS and SASL settings.
     pub security: Security,
-}
-
-/// A request and its timeout.
-pub struct Call {
-    /// The request to send.
-    pub request: Request,
-    /// The time limit, including connection setup unless the cluster has its own [`Security`].
-    pub timeout: Duration,
 }
 
 /// One client's connection to one node, opened when it is first used.
@@ -89,29 +81,37 @@ impl Connection {
         }
     }
 
-    /// Sends a request and waits for the response.
+    /// Sends a request and waits for the response. `timeout` includes connection setup unless the
+    /// cluster has its own [`Security`].
     ///
     /// # Errors
     /// See [`TransportError`]. After [`TransportError::Connection`], call [`close`](Self::close) before reuse.
-    pub async fn call(&mut self, call: &Call) -> Result<Response, TransportError> {
-        let deadline = self.ensure_connected(call.timeout).await?;
-        let version = self.version(&call.request)?;
-        let bytes = self.encode(&call.request, version)?;
-        if !call.request.expects_response() {
-            self.write(&bytes, deadline).await?;
+    pub async fn call(
+        &mut self,
+        request: &Request,
+        timeout: Duration,
+    ) -> Result<Response, TransportError> {
+        let deadline = self.ensure_connected(timeout).await?;
+        let version = self.version(request)?;
+        let bytes = self.encode(request, version)?;
+        if !request.expects_response() {
+            let Some(stream) = &mut self.stream else {
+                return Err(not_sent("no connection"));
+            };
+            stream.send(&bytes, deadline).await?;
             return Ok(Response::Written);
         }
         let framed = self.exchange(&bytes, deadline).await?;
         let (topic, correlation) = (&self.shared.topic, self.correlation);
-        let decode = |()| kafka::decode(&call.request, version, topic, correlation, &self.frame);
-        let (api, versions) = (Api::for_request(&call.request), &self.shared.versions);
+        let decode = |()| kafka::decode(request, version, topic, correlation, &self.frame);
+        let (api, versions) = (Api::for_request(request), &self.shared.versions);
         // The request is not repeated here: the broker may have applied it.
         let mut response = framed.and_then(decode).map_err(|error| {
             versions.failed(self.node, api, version, &error.0);
             ClientError::Indeterminate(format!("{api:?} v{version}: {error}"))
         })?;
         versions.worked(self.node, api);
-        if let Some(denial) = self.shared.security.denial(&call.request, &response, topic) {
+        if let Some(denial) = self.shared.security.denial(request, &response, topic) {
             return Err(TransportError::Rejected(denial));
         }
         self.observe(&mut response);
@@ -193,29 +193,20 @@ impl Connection {
         }
     }
 
-    async fn write(&mut self, bytes: &[u8], deadline: Instant) -> Result<(), TransportError> {
-        let Some(stream) = &mut self.stream else {
-            return Err(ClientError::Failed("no connection".to_owned()).into());
-        };
-        stream.send(bytes, deadline).await
-    }
-
     /// Writes a request; the response is then in `self.frame`, unless its length was malformed.
     async fn exchange(
         &mut self,
         bytes: &[u8],
         deadline: Instant,
     ) -> Result<Result<(), Malformed>, TransportError> {
-        self.write(bytes, deadline).await?;
-        let lost = |e: String| TransportError::Connection(ClientError::Indeterminate(e));
         let Some(stream) = &mut self.stream else {
-            return Err(lost("no connection".to_owned()));
+            return Err(not_sent("no connection"));
         };
+        stream.send(bytes, deadline).await?;
         match timeout_at(deadline, read_frame(stream, &mut self.frame)).await {
-            Err(_) => Err(lost("timed out waiting for the response".to_owned())),
-            Ok(Err(e)) if is_local_exhaustion(&e) => Err(harness_error("read a response", &e)),
+            Err(_) => Err(lost("timed out waiting for the response")),
             Ok(Err(e)) if is_invalid_length(&e) => Ok(Err(Malformed(e.to_string()))),
-            Ok(Err(e)) => Err(lost(format!("connection lost: {e}"))),
+            Ok(Err(e)) => Err(io_error("read a response", &e)),
             Ok(Ok(())) => Ok(Ok(())),
         }
     }
@@ -255,7 +246,7 @@ impl Connection {
         }
         self.close();
         let addr = self.shared.nodes.addr(self.node);
-        let addr = addr.ok_or_else(|| ClientError::Failed("no such node".to_owned()))?;
+        let addr = addr.ok_or_else(|| not_sent("no such node"))?;
         let host = self.shared.nodes.host(self.node);
         let endpoint = Endpoint {
             host: &host.unwrap_or_else(|| addr.ip().to_string()),
@@ -279,12 +270,12 @@ impl Connection {
 
     /// Sends ApiVersions. Errors are definite, because the caller's request has not been sent.
     async fn negotiate_versions(&mut self, deadline: Instant) -> Result<(), TransportError> {
-        let not_sent =
-            |reason: &str| ClientError::Failed(format!("ApiVersions handshake failed: {reason}"));
         self.correlation = self.correlation.wrapping_add(1);
         let bytes = api_versions::encode(self.correlation, CLIENT).map_err(ClientError::Failed)?;
         let framed = match self.exchange(&bytes, deadline).await {
-            Err(TransportError::Connection(error)) => return Err(not_sent(error.message()).into()),
+            Err(error @ TransportError::Connection(_)) => {
+                return Err(not_sent(format!("ApiVersions handshake failed: {error}")));
+            }
             other => other?,
         };
         let node_versions =

@@ -49,6 +49,24 @@ impl From<ClientError> for TransportError {
     }
 }
 
+/// Returns an error for a request that may have been applied.
+pub fn lost(reason: impl Into<String>) -> TransportError {
+    ClientError::Indeterminate(reason.into()).into()
+}
+
+/// Returns an error for a request of which no byte was written.
+pub fn not_sent(reason: impl Into<String>) -> TransportError {
+    ClientError::Failed(reason.into()).into()
+}
+
+/// Classifies an error in the action `what`, after part of the request may have been written.
+pub fn io_error(what: &str, error: &io::Error) -> TransportError {
+    match is_local_exhaustion(error) {
+        true => harness_error(what, error),
+        false => lost(format!("connection lost: {error}")),
+    }
+}
+
 /// Returns a harness failure for the action `what`.
 pub fn harness_error(what: &str, error: &io::Error) -> TransportError {
     TransportError::Harness(format!("the harness could not {what}: {error}"))

@@ -11,7 +11,7 @@ use plimsoll_engine::session::{ClientId, NodeIndex, Payload};
 use plimsoll_engine::system::{Layout, NodeSpec};
 use plimsoll_engine::{Client, ClientError};
 
-use super::connection::{Call, Connection, ConnectionContext, REMOTE_TIMEOUT};
+use super::connection::{Connection, ConnectionContext, REMOTE_TIMEOUT};
 use super::directory::BROKERS_MAX;
 use super::error::TransportError;
 use super::kafka_monitor::BrokerMonitor;
@@ -91,8 +91,8 @@ impl Client for KafkaClient {
         timeout: Duration,
     ) -> Result<Response, ClientError> {
         let result = match self.shared.nodes.directory() {
-            Some(_) => call_remote(connection, request, timeout).await,
-            None => connection.call(&Call { request, timeout }).await,
+            Some(_) => call_remote(connection, &request, timeout).await,
+            None => connection.call(&request, timeout).await,
         };
         if let Err(TransportError::Connection(_)) = result {
             connection.close();
@@ -119,12 +119,12 @@ pub fn kafka_monitor(client: KafkaClient) -> Monitor {
 /// Connects first, because TLS and SASL can take longer than the request's timeout.
 async fn call_remote(
     connection: &mut Connection,
-    request: Request,
+    request: &Request,
     timeout: Duration,
 ) -> Result<Response, TransportError> {
     connection.api_versions(REMOTE_TIMEOUT).await?;
     let timeout = timeout.max(REMOTE_TIMEOUT_MIN);
-    connection.call(&Call { request, timeout }).await
+    connection.call(request, timeout).await
 }
 
 /// Sends the producers' records through a client library, if any, and other requests directly.

@@ -12,10 +12,10 @@ use plimsoll_engine::runner::real::{Message, Messages, took_ms};
 use plimsoll_engine::session::{Event, NodeIndex, NodeReport, ReplicaReport};
 
 use super::ConnectionContext;
-use super::connection::{Call, Connection, REMOTE_TIMEOUT};
+use super::connection::{Connection, REMOTE_TIMEOUT};
 use super::error::TransportError;
 use crate::clients::kafka::Api;
-use crate::clients::{HighWatermarks, LogDirs, LogEnds, PartitionMetadata, Request, Response};
+use crate::clients::{LogDirs, PartitionMetadata, Request, Response};
 
 /// How often a broker is polled.
 #[derive(Clone, Copy)]
@@ -88,11 +88,8 @@ impl BrokerMonitor {
         loop {
             let report = self.poll().await;
             let node = self.node;
-            if self
-                .messages
-                .send(Message::Event(Event::Node { node, report }))
-                .is_err()
-            {
+            let event = Event::Node { node, report };
+            if self.messages.send(Message::Event(event)).is_err() {
                 return;
             }
             tokio::time::sleep(self.pace.interval).await;
@@ -141,14 +138,7 @@ impl BrokerMonitor {
 
     /// Returns the partitions that list this broker as a replica in its metadata.
     async fn hosted_partitions(&mut self) -> Option<Vec<PartitionMetadata>> {
-        let metadata = match send(
-            &self.messages,
-            self.pace,
-            &mut self.connection,
-            Request::Metadata,
-        )
-        .await
-        {
+        let metadata = match self.send(Request::Metadata).await {
             Some(Response::Metadata(metadata)) => Some(metadata),
             _ => None,
         };
@@ -171,14 +161,10 @@ impl BrokerMonitor {
             return None;
         }
         let partitions = hosted.iter().map(|partition| partition.partition).collect();
-        let ends = Request::LogEnds(LogEnds { partitions });
-        let Response::Offsets(leo) =
-            send(&self.messages, self.pace, &mut self.connection, ends).await?
-        else {
+        let Response::Offsets(leo) = self.send(Request::LogEnds(partitions)).await? else {
             return None;
         };
-        let marks = Request::HighWatermarks(HighWatermarks { from: leo.clone() });
-        let hw = match send(&self.messages, self.pace, &mut self.connection, marks).await {
+        let hw = match self.send(Request::HighWatermarks(leo.clone())).await {
             Some(Response::Offsets(hw)) => hw,
             _ => Vec::new(),
         };
@@ -199,11 +185,8 @@ impl BrokerMonitor {
         if self.known.is_empty() {
             return;
         }
-        let partitions = self.known.clone();
-        let dirs = Request::LogDirs(LogEnds { partitions });
-        if let Some(Response::LogDirs(dirs)) =
-            send(&self.messages, self.pace, &mut self.slow_connection, dirs).await
-        {
+        let request = Request::LogDirs(self.known.clone());
+        if let Some(Response::LogDirs(dirs)) = self.send(request).await {
             self.dirs = dirs;
         }
     }
@@ -211,41 +194,25 @@ impl BrokerMonitor {
     /// Refreshes the active controller, which becomes unknown if the request fails. A broker
     /// without DescribeQuorum, as in ZooKeeper mode, reports the controller in Metadata.
     async fn poll_controller(&mut self) {
-        self.controller = match send(
-            &self.messages,
-            self.pace,
-            &mut self.slow_connection,
-            Request::DescribeQuorum,
-        )
-        .await
-        {
+        self.controller = match self.send(Request::DescribeQuorum).await {
             Some(Response::Quorum { leader }) => leader,
             _ if self.slow_connection.lacks(Api::DescribeQuorum) => self.metadata_controller,
             _ => None,
         };
     }
-}
 
-/// Sends a request. A harness failure or an incompatible broker ends the run.
-async fn send(
-    messages: &Messages,
-    pace: Pace,
-    connection: &mut Connection,
-    request: Request,
-) -> Option<Response> {
-    let call = Call {
-        request,
-        timeout: pace.timeout,
-    };
-    match connection.call(&call).await {
-        Ok(response) => return Some(response),
-        Err(TransportError::Connection(_)) => connection.close(),
-        Err(TransportError::Unsupported(_)) => {}
-        Err(
-            TransportError::Harness(reason)
-            | TransportError::Incompatible(reason)
-            | TransportError::Rejected(reason),
-        ) => drop(messages.send(Message::Failed(reason))),
+    /// Sends a request. A harness failure or an incompatible broker ends the run.
+    async fn send(&mut self, request: Request) -> Option<Response> {
+        let connection = match request {
+            Request::DescribeQuorum | Request::LogDirs(_) => &mut self.slow_connection,
+            _ => &mut self.connection,
+        };
+        match connection.call(&request, self.pace.timeout).await {
+            Ok(response) => return Some(response),
+            Err(TransportError::Connection(_)) => connection.close(),
+            Err(TransportError::Unsupported(_)) => {}
+            Err(fatal) => drop(self.messages.send(Message::Failed(fatal.to_string()))),
+        }
+        None
     }
-    None
 }

@@ -21,7 +21,7 @@ mod version_fallback;
 
 pub use admin::{Admin, AdminError};
 pub use admin_monitor::admin_monitor;
-pub use connection::{Call, Connection, ConnectionContext};
+pub use connection::{Connection, ConnectionContext};
 pub use endpoint::Bootstrap;
 pub use error::TransportError;
 pub use kafka_client::{KafkaClient, LogTransport, kafka_monitor};

@@ -6,12 +6,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use plimsoll_engine::ClientError;
 use tokio::io::AsyncReadExt;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::{Instant, timeout_at};
 
-use super::error::{TransportError, harness_error, is_local_exhaustion};
+use super::error::{TransportError, io_error, lost, not_sent};
 use super::socket::{connect, is_reusable, write};
 use crate::clients::registers::{Progress, Protocol, RegisterRequest, RegisterResponse};
 
@@ -61,7 +60,7 @@ impl RegisterConnection {
         let bytes = self.protocol.encode(request);
         match self.exchange(bytes, deadline).await? {
             Progress::Response(response) => Ok(response),
-            _ => Err(lost("unexpected handshake response".to_owned())),
+            _ => Err(lost("unexpected handshake response")),
         }
     }
 
@@ -78,10 +77,8 @@ impl RegisterConnection {
         // Handshake errors are definite, because the caller's request has not been sent.
         match self.exchange(handshake, deadline).await {
             Ok(Progress::Ready) => Ok(()),
-            Ok(_) => Err(not_sent(
-                "unexpected response during the handshake".to_owned(),
-            )),
-            Err(TransportError::Connection(error)) => Err(not_sent(error.message().to_owned())),
+            Ok(_) => Err(not_sent("unexpected response during the handshake")),
+            Err(TransportError::Connection(error)) => Err(not_sent(error.message())),
             Err(other) => Err(other),
         }
     }
@@ -93,7 +90,7 @@ impl RegisterConnection {
         deadline: Instant,
     ) -> Result<Progress, TransportError> {
         let Some(stream) = &mut self.stream else {
-            return Err(not_sent("no connection".to_owned()));
+            return Err(not_sent("no connection"));
         };
         write(stream, &bytes, deadline).await?;
         loop {
@@ -103,7 +100,7 @@ impl RegisterConnection {
                     // An earlier request of this operation was sent, so errors are indeterminate.
                     let sent = write(stream, &more, deadline).await;
                     sent.map_err(|error| match error {
-                        TransportError::Connection(error) => lost(error.message().to_owned()),
+                        TransportError::Connection(error) => lost(error.message()),
                         other => other,
                     })?;
                     continue;
@@ -111,22 +108,11 @@ impl RegisterConnection {
                 progress => return Ok(progress),
             }
             match timeout_at(deadline, stream.read_buf(&mut self.received)).await {
-                Err(_) => return Err(lost("timed out waiting for the response".to_owned())),
-                Ok(Ok(0)) => return Err(lost("the node closed the connection".to_owned())),
+                Err(_) => return Err(lost("timed out waiting for the response")),
+                Ok(Ok(0)) => return Err(lost("the node closed the connection")),
                 Ok(Ok(_)) => {}
-                Ok(Err(e)) if is_local_exhaustion(&e) => {
-                    return Err(harness_error("read a response", &e));
-                }
-                Ok(Err(e)) => return Err(lost(format!("connection lost: {e}"))),
+                Ok(Err(e)) => return Err(io_error("read a response", &e)),
             }
         }
     }
-}
-
-fn lost(reason: String) -> TransportError {
-    TransportError::Connection(ClientError::Indeterminate(reason))
-}
-
-fn not_sent(reason: String) -> TransportError {
-    TransportError::Connection(ClientError::Failed(reason))
 }

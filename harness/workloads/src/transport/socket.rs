@@ -4,12 +4,11 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use plimsoll_engine::ClientError;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::{Instant, timeout_at};
 
-use super::error::{TransportError, harness_error, is_local_exhaustion};
+use super::error::{TransportError, harness_error, is_local_exhaustion, lost, not_sent};
 
 /// Size limit for a Kafka response.
 const FRAME_BYTES_MAX: usize = 64 * 1024 * 1024;
@@ -34,7 +33,7 @@ pub async fn connect(
         Ok(Err(e)) => format!("not connected: {e}"),
         Err(_) => "connect timed out".to_owned(),
     };
-    Err(ClientError::Failed(reason).into())
+    Err(not_sent(reason))
 }
 
 /// Returns whether an idle connection is still open and has no unsolicited bytes.
@@ -65,10 +64,11 @@ pub async fn write(
             Ok(Err(e)) => format!("connection lost: {e}"),
             Err(_) => "timed out writing the request".to_owned(),
         };
-        return Err(TransportError::Connection(match begun {
-            true => ClientError::Indeterminate(reason),
-            false => ClientError::Failed(reason),
-        }));
+        return Err(if begun {
+            lost(reason)
+        } else {
+            not_sent(reason)
+        });
     }
     Ok(())
 }

@@ -4,13 +4,12 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 
-use plimsoll_engine::ClientError;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 use tokio_rustls::client::TlsStream;
 
-use super::error::{TransportError, harness_error, is_local_exhaustion};
+use super::error::{TransportError, io_error, lost};
 use super::socket;
 
 pub enum Stream<S = TcpStream> {
@@ -47,15 +46,9 @@ impl Stream {
             stream.write_all(bytes).await?;
             stream.flush().await
         };
-        let reason = match timeout_at(deadline, write).await {
-            Ok(Ok(())) => return Ok(()),
-            Ok(Err(e)) if is_local_exhaustion(&e) => {
-                return Err(harness_error("write a request", &e));
-            }
-            Ok(Err(e)) => format!("connection lost: {e}"),
-            Err(_) => "timed out writing the request".to_owned(),
-        };
-        Err(ClientError::Indeterminate(reason).into())
+        let written = timeout_at(deadline, write).await;
+        let written = written.map_err(|_| lost("timed out writing the request"))?;
+        written.map_err(|e| io_error("write a request", &e))
     }
 }
 

@@ -13,10 +13,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::Result;
-use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::Header;
 use plimsoll_checkers::history::txn::{READ_COMMITTED, READ_UNCOMMITTED, TxnSettings};
-use plimsoll_checkers::pipeline::PipelineChecker;
 use plimsoll_engine::system::Launch;
 use plimsoll_engine::tasks::LocalFuture;
 use serde_json::json;
@@ -84,10 +82,6 @@ impl TxnSubject {
 }
 
 impl Subject for TxnSubject {
-    fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![Box::new(PipelineChecker)]
-    }
-
     fn start(self: Rc<Self>, cx: &PipelineContext) -> Result<Launch> {
         for index in 0..self.readers.len() {
             let (subject, context) = (Rc::clone(&self), cx.clone());

@@ -31,10 +31,7 @@ pub(super) async fn run(subject: &TxnSubject, member: &mut Member) -> Result<()>
         }
         sleep(POLL_INTERVAL).await;
     }
-    member
-        .adapter
-        .subscribe(&[&member.cx.config.input.name])
-        .await?;
+    member.subscribe().await?;
     let instance = member.incarnation.instance.name().to_owned();
     let mut transactions = member.cx.tasks.process(&instance);
     loop {

@@ -10,7 +10,6 @@ use plimsoll_engine::session::key;
 use crate::clients::library::{
     Adapter, AdapterError, ConsumedRecord, ErrorKind, NewRecord, PartitionOffset,
 };
-use crate::clients::parse_number;
 
 /// Each partition costs a round trip.
 const PARTITIONS_MAX: usize = 3;
@@ -37,16 +36,10 @@ impl Transaction {
         let first = serial.get() as usize;
         let (mut records, mut positions) = (Vec::new(), BTreeMap::new());
         for (index, input) in inputs.iter().enumerate() {
-            let id = input
-                .payload
-                .as_ref()
-                .and_then(|text| parse_number(text.as_bytes()));
             // No input has id 0, so a corrupt record is reported as an unexpected output.
-            let id = id
-                .filter(|id| (0..INPUT_ID_LIMIT).contains(id))
-                .unwrap_or(0);
+            let id = input.id().filter(|id| (0..INPUT_ID_LIMIT).contains(id));
             serial.set(serial.get() + 1);
-            let value = output_value(serial.get(), id);
+            let value = output_value(serial.get(), id.unwrap_or(0));
             let step = index * partitions.min(PARTITIONS_MAX) / inputs.len();
             records.push(NewRecord {
                 topic: Some(topic.to_owned()),
@@ -126,16 +119,10 @@ impl Transaction {
     }
 
     fn record_attempt(&mut self, time: u64, error: Option<&AdapterError>) {
-        let outcome = match error {
-            None => Outcome::Ok,
-            Some(error) if error.certain => Outcome::Fail,
-            Some(_) => Outcome::Info,
-        };
-        let error = error.map(|error| error.message.clone());
         self.attempts.push(Attempt {
             node: "coordinator".to_owned(),
-            outcome,
-            error,
+            outcome: error.map_or(Outcome::Ok, AdapterError::outcome),
+            error: error.map(|error| error.message.clone()),
             time,
         });
     }

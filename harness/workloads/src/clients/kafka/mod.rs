@@ -6,7 +6,6 @@
 
 mod apis;
 pub(crate) mod batch;
-mod encode;
 mod framing;
 mod reader;
 
@@ -14,7 +13,7 @@ pub use apis::api_versions::{self, NodeApiVersions};
 pub(crate) use apis::sasl;
 pub use apis::{Api, Requirement};
 pub use batch::{encode_batch, number, read_batches};
-pub use encode::encode;
+use bytes::Bytes;
 pub use framing::RequestContext;
 pub use reader::{Malformed, Reader};
 
@@ -22,6 +21,22 @@ use super::{Request, Response};
 
 /// Kafka's debugging replica ID. Followers also serve requests that carry it.
 const DEBUGGING_REPLICA_ID: i32 = -2;
+
+/// Encodes `request` in the negotiated `version`.
+///
+/// # Errors
+/// If the version is unsupported, the request is too large or compression fails.
+pub fn encode(
+    request: &Request,
+    version: i16,
+    context: RequestContext<'_>,
+) -> Result<Bytes, String> {
+    let key = Api::for_request(request).key();
+    let (correlation, client) = (context.correlation, context.client);
+    framing::framed(key, version, correlation, client, |body| {
+        apis::encode(request, context, body, version)
+    })
+}
 
 /// Decodes the response to `request`. `frame` excludes the length prefix.
 ///

@@ -30,10 +30,6 @@ impl<'a> Reader<'a> {
         Ok(reader)
     }
 
-    pub(super) fn remaining(&self) -> usize {
-        self.bytes.len()
-    }
-
     pub(super) fn take(&mut self, count: usize) -> Result<&'a [u8], Malformed> {
         if count > self.bytes.len() {
             let remaining = self.bytes.len();
@@ -107,6 +103,18 @@ impl<'a> Reader<'a> {
         self.check_count(count, element_bytes_min)
     }
 
+    /// Reads the length of an array that must not be empty. `error` describes an empty one.
+    pub(super) fn non_empty(
+        &mut self,
+        element_bytes_min: usize,
+        error: &str,
+    ) -> Result<(), Malformed> {
+        match self.count(element_bytes_min)? {
+            0 => Err(Malformed(error.to_owned())),
+            _ => Ok(()),
+        }
+    }
+
     /// Reads and checks a compact array length, which is encoded as length + 1 (KIP-482).
     pub(super) fn compact_count(&mut self, element_bytes_min: usize) -> Result<usize, Malformed> {
         let count = usize::try_from(self.varint()?.saturating_sub(1)).unwrap_or(usize::MAX);
@@ -114,7 +122,7 @@ impl<'a> Reader<'a> {
     }
 
     fn check_count(&self, count: usize, element_bytes_min: usize) -> Result<usize, Malformed> {
-        let remaining = self.remaining();
+        let remaining = self.bytes.len();
         if count > remaining / element_bytes_min.max(1) {
             return Err(Malformed(format!(
                 "{count} elements do not fit in {remaining} bytes"

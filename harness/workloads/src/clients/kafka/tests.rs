@@ -24,8 +24,7 @@ use super::*;
 use crate::clients::groups::{CoordinatorKey, GroupRequest, GroupResponse};
 use crate::clients::records::{LogEntry, Record};
 use crate::clients::{
-    ConfigResource, Fetch, HighWatermarks, LogDirs, LogEnds, NewTopic, Produce, RecordFormat,
-    Request, Response, Sequence,
+    ConfigResource, Fetch, LogDirs, NewTopic, Produce, RecordFormat, Request, Response, Sequence,
 };
 
 /// Encodes `message` in every supported version and passes each decoded response to `check`.
@@ -234,12 +233,12 @@ fn decodes_offsets_and_omits_partitions_with_errors() {
         .with_partitions(vec![partition(0, 0, 17), partition(1, 6, -1)]);
     let message = ListOffsetsResponse::default().with_topics(vec![topic]);
     let partitions = vec![0, 1];
-    let query = Request::LogEnds(LogEnds { partitions });
+    let query = Request::LogEnds(partitions);
     in_every_version(&query, &message, |_, response| {
         assert_eq!(response, Response::Offsets(vec![(0, 17)]));
     });
     let from = vec![(0, 17)];
-    let query = Request::HighWatermarks(HighWatermarks { from });
+    let query = Request::HighWatermarks(from);
     in_every_version(&query, &fetch_response(Vec::new()), |_, response| {
         assert_eq!(response, Response::Offsets(vec![(0, 12)]));
     });
@@ -271,9 +270,7 @@ fn decodes_partition_sizes_and_offline_log_dirs() {
     };
     let message = DescribeLogDirsResponse::default()
         .with_results(vec![dir("/a", 0).with_topics(vec![topic]), dir("/b", 56)]);
-    let query = Request::LogDirs(LogEnds {
-        partitions: vec![0, 1],
-    });
+    let query = Request::LogDirs(vec![0, 1]);
     in_every_version(&query, &message, |_, response| {
         let dirs = LogDirs {
             bytes: vec![(0, 4096), (1, 10)],
@@ -381,11 +378,9 @@ fn every_request() -> [Request; 18] {
         Request::Metadata,
         Request::InitProducerId,
         Request::DescribeQuorum,
-        Request::LogEnds(LogEnds {
-            partitions: partitions.clone(),
-        }),
-        Request::HighWatermarks(HighWatermarks { from: vec![(0, 1)] }),
-        Request::LogDirs(LogEnds { partitions }),
+        Request::LogEnds(partitions.clone()),
+        Request::HighWatermarks(vec![(0, 1)]),
+        Request::LogDirs(partitions),
         Request::DescribeConfigs(ConfigResource::Topic),
         Request::Features,
         Request::Cluster { topics: true },

@@ -1,5 +1,6 @@
 //! The errors of an adapter: whether the request took effect, and what the caller can do next.
 
+use plimsoll_checkers::history::Outcome;
 use plimsoll_engine::system::excerpt;
 use serde::Deserialize;
 
@@ -42,6 +43,14 @@ pub struct AdapterError {
 }
 
 impl AdapterError {
+    /// Returns the outcome of the request that ended with this error.
+    pub(crate) fn outcome(&self) -> Outcome {
+        match self.certain {
+            true => Outcome::Fail,
+            false => Outcome::Info,
+        }
+    }
+
     pub(super) fn indeterminate(kind: ErrorKind, message: String) -> Self {
         Self {
             kind,

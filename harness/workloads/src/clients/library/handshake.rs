@@ -26,12 +26,8 @@ pub struct Hello {
 /// An optional part of the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Feature {
-    /// Record keys.
-    Key,
     /// Record values other than a decimal number.
     Payload,
-    /// Canceling a send.
-    Cancel,
     /// Subscribing, polling, committing and rewinding.
     Group,
     /// Committing offsets without blocking.
@@ -46,17 +42,13 @@ pub enum Feature {
     StaticMembership,
     /// The transactional producer (KIP-98).
     Transactions,
-    /// Transactional offset commits that carry the member's generation (KIP-447).
-    GroupFencing,
 }
 
 impl Feature {
     /// Returns the name in the handshake and a description for errors.
     fn names(self) -> (&'static str, &'static str) {
         match self {
-            Self::Key => ("key", "record keys"),
             Self::Payload => ("payload", "record payloads"),
-            Self::Cancel => ("cancel", "canceling a send"),
             Self::Group => ("group", "consumer groups"),
             Self::AsyncCommit => ("async_commit", "asynchronous commits"),
             Self::Seek => ("seek", "seeking"),
@@ -64,7 +56,6 @@ impl Feature {
             Self::ConsumerProtocol => ("consumer_protocol", "the consumer protocol (KIP-848)"),
             Self::StaticMembership => ("static_membership", "static membership (KIP-345)"),
             Self::Transactions => ("transactions", "transactions"),
-            Self::GroupFencing => ("group_fencing", "fencing by group generation (KIP-447)"),
         }
     }
 }

@@ -4,6 +4,7 @@ use plimsoll_engine::system::excerpt;
 use serde::{Deserialize, Serialize};
 
 use super::AdapterError;
+use crate::clients::parse_number;
 
 /// A partition of a topic.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -38,6 +39,13 @@ pub struct ConsumedRecord {
     pub key: Option<String>,
     /// The value, unless it is null.
     pub payload: Option<String>,
+}
+
+impl ConsumedRecord {
+    /// Returns the number in the record's value, unless the value is null or corrupt.
+    pub(crate) fn id(&self) -> Option<i64> {
+        parse_number(self.payload.as_ref()?.as_bytes())
+    }
 }
 
 /// A record to send.

@@ -66,34 +66,19 @@ struct Delivered {
 /// If the line is not JSON or is neither a ready message nor a delivery report.
 pub fn parse_line(line: &str, one_attempt: bool) -> Result<ProducerMessage, String> {
     let read: Line = serde_json::from_str(line).map_err(|e| e.to_string())?;
-    match read {
-        Line {
-            ready: Some(_),
-            supports,
-            ..
-        } => Ok(ProducerMessage::Ready { supports }),
-        Line {
-            id: Some(id),
-            ok: Some(Delivered { offset }),
-            error: None,
-            ..
-        } => Ok(ProducerMessage::DeliveryReport {
-            id,
-            result: Ok(delivered(offset)),
-        }),
-        Line {
-            id: Some(id),
-            error: Some(error),
-            ok: None,
-            code,
-            certain,
-            ..
-        } => Ok(ProducerMessage::DeliveryReport {
-            id,
-            result: failed(error, code.filter(|_| one_attempt), certain),
-        }),
-        _ => Err("expected \"ready\", or \"id\" with either \"ok\" or \"error\"".to_owned()),
+    if read.ready.is_some() {
+        let supports = read.supports;
+        return Ok(ProducerMessage::Ready { supports });
     }
+    let code = read.code.filter(|_| one_attempt);
+    let (id, result) = match (read.id, read.ok, read.error) {
+        (Some(id), Some(Delivered { offset }), None) => (id, Ok(delivered(offset))),
+        (Some(id), None, Some(error)) => (id, failed(error, code, read.certain)),
+        _ => {
+            return Err("expected \"ready\", or \"id\" with either \"ok\" or \"error\"".to_owned());
+        }
+    };
+    Ok(ProducerMessage::DeliveryReport { id, result })
 }
 
 /// Converts a successful delivery. It may lack an offset with `acks=0` or after deduplication.

@@ -4,7 +4,7 @@ use bytes::BytesMut;
 use serde_json::{Value as Json, json};
 
 use super::http::{self, percent_encode};
-use super::{OpKind, Progress, Protocol, ReadLevel, RegisterOp, RegisterRequest, RegisterResponse};
+use super::{OpKind, Progress, Protocol, RegisterOp, RegisterRequest, RegisterResponse};
 
 /// Protocol state for one connection to a built-in broker.
 pub struct Builtin {
@@ -26,13 +26,7 @@ impl Protocol for Builtin {
         self.pending = OpKind::from_op(&request.op);
         let path = format!("/registers/{}/{}", self.topic, percent_encode(&request.key));
         match &request.op {
-            RegisterOp::Read(level) => {
-                let level = match level {
-                    ReadLevel::Newest => "newest",
-                    ReadLevel::Local => "local",
-                };
-                http::request("GET", &format!("{path}?read={level}"), None)
-            }
+            RegisterOp::Read(level) => http::request("GET", &format!("{path}?read={level}"), None),
             RegisterOp::Write { value, context } => {
                 let mut body = json!({ "value": value });
                 if let Some(context) = context {
@@ -91,6 +85,7 @@ impl Builtin {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::clients::registers::ReadLevel;
 
     fn respond(op: RegisterOp, status: &str, body: &str) -> RegisterResponse {
         let mut protocol = Builtin::new("registers");

@@ -42,15 +42,9 @@ impl Etcd {
             return Ok(self.classify_error(status, body));
         }
         let header = &body["header"];
-        let revision = || RegisterResponse::Written {
-            version: number(&header["revision"]),
-            context: None,
-        };
+        let revision = || RegisterResponse::written(number(&header["revision"]));
         Ok(match self.pending {
-            OpKind::Create => RegisterResponse::Written {
-                version: None,
-                context: None,
-            },
+            OpKind::Create => RegisterResponse::written(None),
             OpKind::Write => revision(),
             // The gateway omits fields that are false.
             OpKind::Cas if body["succeeded"].as_bool() == Some(true) => revision(),
@@ -69,10 +63,7 @@ impl Etcd {
             || body["code"].as_u64() == Some(INVALID_ARGUMENT)
             || error.is_some_and(|error| NEVER_PROPOSED.contains(&error));
         let reason = error.map_or_else(|| format!("status {status}"), str::to_owned);
-        RegisterResponse::Error {
-            is_definite,
-            reason,
-        }
+        RegisterResponse::error(is_definite, reason)
     }
 }
 
@@ -126,11 +117,8 @@ fn read(found: &Json) -> Result<RegisterResponse, String> {
         let text = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
         text.ok_or_else(|| format!("value is not base64-encoded UTF-8: {value}"))
     });
-    Ok(RegisterResponse::Read {
-        values: value.transpose()?.into_iter().collect(),
-        version: number(&found["mod_revision"]),
-        context: None,
-    })
+    let version = number(&found["mod_revision"]);
+    Ok(RegisterResponse::read(value.transpose()?, version))
 }
 
 /// Parses a 64-bit integer, which the gateway encodes as a JSON string.

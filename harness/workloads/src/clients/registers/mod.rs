@@ -12,7 +12,6 @@ mod zookeeper;
 
 use bytes::BytesMut;
 use plimsoll_engine::choice_enum;
-use serde::Serialize;
 
 use self::builtin::Builtin;
 use self::cassandra::Cassandra;
@@ -25,10 +24,10 @@ use self::zookeeper::{SrvrCommand, Zookeeper};
 
 choice_enum! {
     /// The consistency level of key-value reads.
-    Reads {
-        /// Return the newest value or an error.
+    ReadLevel {
+        /// The strongest read that the store offers: the newest value or an error.
         Newest = "newest",
-        /// Return the contacted node's value, which may be stale.
+        /// The contacted node's local value, which may be stale.
         Local = "local",
     }
 }
@@ -92,25 +91,6 @@ pub fn protocol_for_roles(store: StoreProtocol, settings: &RegisterSettings) -> 
     match store {
         StoreProtocol::Zookeeper => Box::new(SrvrCommand),
         other => protocol(other, settings),
-    }
-}
-
-/// The consistency level of a single read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum ReadLevel {
-    /// The strongest read that the store offers.
-    Newest,
-    /// The contacted node's local value, which may be stale.
-    Local,
-}
-
-impl From<Reads> for ReadLevel {
-    fn from(reads: Reads) -> ReadLevel {
-        match reads {
-            Reads::Newest => ReadLevel::Newest,
-            Reads::Local => ReadLevel::Local,
-        }
     }
 }
 
@@ -218,6 +198,30 @@ pub enum RegisterResponse {
         /// The error message.
         reason: String,
     },
+}
+
+impl RegisterResponse {
+    /// Returns the result of a read from a store without siblings.
+    fn read(value: Option<String>, version: Option<u64>) -> Self {
+        Self::Read {
+            values: Vec::from_iter(value),
+            version,
+            context: None,
+        }
+    }
+
+    /// Returns the result of a write to a store without siblings.
+    pub(crate) fn written(version: Option<u64>) -> Self {
+        let context = None;
+        Self::Written { version, context }
+    }
+
+    pub(crate) fn error(is_definite: bool, reason: String) -> Self {
+        Self::Error {
+            is_definite,
+            reason,
+        }
+    }
 }
 
 /// The result of passing received bytes to a [`Protocol`].

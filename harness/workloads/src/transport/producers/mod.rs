@@ -54,15 +54,9 @@ pub struct LibraryPlan {
 /// All producer processes of a run.
 #[derive(Default)]
 pub(super) struct Producers {
-    /// The index of each client's process.
-    process_by_client: BTreeMap<ClientId, usize>,
-    processes: Vec<ProcessHandle>,
-}
-
-/// The queue and task of one process.
-struct ProcessHandle {
-    queue: UnboundedSender<(ClientId, Produce)>,
-    task: JoinHandle<()>,
+    /// The queue of each client's process.
+    queues: BTreeMap<ClientId, UnboundedSender<(ClientId, Produce)>>,
+    tasks: Vec<JoinHandle<()>>,
 }
 
 impl Producers {
@@ -72,54 +66,45 @@ impl Producers {
         network: &ClientNetwork,
         messages: &Messages,
     ) -> Result<Producers, String> {
-        let mut names: Vec<String> = Vec::new();
+        let mut producers = Producers::default();
+        let mut queue_by_namespace = BTreeMap::<String, UnboundedSender<_>>::new();
         let mut started = Vec::new();
-        let mut process_by_client = BTreeMap::new();
         for client in &plan.clients {
             let netns = network.netns(*client);
             let name = netns.map_or("local", |netns| netns.name());
-            let known = names.iter().position(|known| known == name);
-            process_by_client.insert(*client, known.unwrap_or(names.len()));
-            if known.is_none() {
-                started.push(Process::start(plan, name, netns)?);
-                names.push(name.to_owned());
+            if !queue_by_namespace.contains_key(name) {
+                let (queue, receiver) = unbounded_channel();
+                started.push((Process::start(plan, name, netns)?, receiver));
+                queue_by_namespace.insert(name.to_owned(), queue);
             }
+            let queue = queue_by_namespace[name].clone();
+            producers.queues.insert(*client, queue);
         }
         let deadline = Instant::now() + READY_TIMEOUT;
-        let mut processes = Vec::new();
-        for mut process in started {
-            process.handshake(plan, deadline).await?;
-            let (queue, receiver) = unbounded_channel();
+        for (mut process, receiver) in started {
+            process.handshake(deadline).await?;
             let task = tokio::spawn(process.serve(receiver, messages.clone()));
-            processes.push(ProcessHandle { queue, task });
+            producers.tasks.push(task);
         }
-        Ok(Producers {
-            process_by_client,
-            processes,
-        })
+        Ok(producers)
     }
 
     /// Returns whether the library sends the records of `client`.
     pub fn serves(&self, client: ClientId) -> bool {
-        self.process_by_client.contains_key(&client)
+        self.queues.contains_key(&client)
     }
 
     pub fn send(&self, client: ClientId, produce: Produce) {
-        let process = self.process_by_client.get(&client);
-        if let Some(process) = process.and_then(|index| self.processes.get(*index)) {
+        if let Some(queue) = self.queues.get(&client) {
             // If the process has exited, its task has already reported the failure.
-            let _ = process.queue.send((client, produce));
+            let _ = queue.send((client, produce));
         }
     }
 
     /// Closes each process's stdin and waits briefly for it to exit.
     pub async fn stop(self) {
-        let mut tasks = Vec::new();
-        for process in self.processes {
-            drop(process.queue);
-            tasks.push(process.task);
-        }
-        for task in tasks {
+        drop(self.queues);
+        for task in self.tasks {
             let _ = timeout(EXIT_TIMEOUT, task).await;
         }
     }

@@ -27,9 +27,7 @@ type SendQueue = UnboundedReceiver<(ClientId, Produce)>;
 
 pub(super) struct Process {
     name: String,
-    one_attempt: bool,
-    report_limit: Duration,
-    cancel_after_ms: Option<u64>,
+    plan: LibraryPlan,
     child: LibraryChild,
     stdin: ChildStdin,
     lines: Lines<ChildStdout>,
@@ -40,9 +38,7 @@ impl Process {
         let (child, stdin, stdout) = LibraryChild::spawn(plan, name, netns)?;
         Ok(Process {
             name: name.to_owned(),
-            one_attempt: plan.one_attempt,
-            report_limit: plan.report_limit,
-            cancel_after_ms: plan.cancel_after_ms,
+            plan: plan.clone(),
             child,
             stdin,
             lines: Lines::new(stdout, LINE_MAX),
@@ -50,8 +46,8 @@ impl Process {
     }
 
     /// Sends the configuration and waits for the ready line.
-    pub async fn handshake(&mut self, plan: &LibraryPlan, deadline: Instant) -> Result<(), String> {
-        let mut line = serde_json::to_vec(&plan.hello).map_err(|e| e.to_string())?;
+    pub async fn handshake(&mut self, deadline: Instant) -> Result<(), String> {
+        let mut line = serde_json::to_vec(&self.plan.hello).map_err(|e| e.to_string())?;
         line.push(b'\n');
         // If the process has already exited, the read below reports it.
         let _ = self.stdin.write_all(&line).await;
@@ -59,13 +55,13 @@ impl Process {
             Err(_) => return Err(self.fail("did not become ready")),
             Ok(Ok(Some(first))) => first,
             Ok(Ok(None)) => {
-                let exit = self.exit_description().await;
+                let exit = exit_description(&mut self.child.process).await;
                 return Err(self.fail(&format!("exited before it was ready{exit}")));
             }
             Ok(Err(reason)) => return Err(self.fail(&reason)),
         };
-        match parse_line(&first, self.one_attempt) {
-            Ok(ProducerMessage::Ready { supports }) => check_support(plan, &supports),
+        match parse_line(&first, self.plan.one_attempt) {
+            Ok(ProducerMessage::Ready { supports }) => check_support(&self.plan, &supports),
             _ => Err(self.fail(&format!(
                 "printed this instead of a ready line: {}",
                 excerpt(&self.child.log.redact(&first))
@@ -75,7 +71,7 @@ impl Process {
 
     /// Forwards records and delivery reports until the queue closes or the process fails.
     pub async fn serve(mut self, mut queue: SendQueue, messages: Messages) {
-        let mut open = OpenSends::new(self.cancel_after_ms);
+        let mut open = OpenSends::new(self.plan.cancel_after_ms);
         let ended = self.exchange(&mut queue, &mut open, &messages).await;
         if let Err(what) = ended {
             let _ = messages.send(Message::Failed(self.fail(&what)));
@@ -108,7 +104,7 @@ impl Process {
                 },
                 line = self.lines.next() => match line? {
                     Some(line) => {
-                        let reply = open.on_line(&line, self.one_attempt)?;
+                        let reply = open.on_line(&line, self.plan.one_attempt)?;
                         let _ = messages.send(Message::Event(reply));
                     }
                     None => {
@@ -116,13 +112,9 @@ impl Process {
                         return Err(format!("exited unexpectedly{exit}"));
                     }
                 },
-                _ = check.tick() => open.check(Instant::now(), self.report_limit)?,
+                _ = check.tick() => open.check(Instant::now(), self.plan.report_limit)?,
             }
         }
-    }
-
-    async fn exit_description(&mut self) -> String {
-        exit_description(&mut self.child.process).await
     }
 
     /// Kills the process and describes its failure.

@@ -8,14 +8,14 @@ mod membership;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use plimsoll_engine::ClientError;
 use plimsoll_engine::runner::real::Monitor;
 use plimsoll_engine::system::{Layout, NodeSpec};
 
 use super::connection::REMOTE_TIMEOUT;
 use super::directory::{Broker, Directory};
 use super::endpoint::{Bootstrap, Endpoint};
-use super::{AdminError, Call, Connection, ConnectionContext, KnownNodes, TransportError};
+use super::error::{lost, not_sent};
+use super::{AdminError, Connection, ConnectionContext, KnownNodes, TransportError};
 use crate::clients::{BrokerMetadata, ClusterMetadata, Metadata, Request, Response, outcome};
 
 /// The metadata of all topics can be large.
@@ -257,7 +257,7 @@ impl RemoteCluster {
                 result => return result,
             }
         }
-        Err(rejection.unwrap_or_else(|| ClientError::Indeterminate(errors.join("; ")).into()))
+        Err(rejection.unwrap_or_else(|| lost(errors.join("; "))))
     }
 
     async fn call(
@@ -268,7 +268,7 @@ impl RemoteCluster {
     ) -> Result<Response, TransportError> {
         let broker = Broker {
             id: -1,
-            addr: Some(endpoint.resolve().await.map_err(ClientError::Failed)?),
+            addr: Some(endpoint.resolve().await.map_err(not_sent)?),
             endpoint: Some(endpoint.clone()),
         };
         let context = ConnectionContext {
@@ -278,18 +278,14 @@ impl RemoteCluster {
             versions: Default::default(),
             ..self.context.clone()
         };
-        let call = Call {
-            request: request.clone(),
-            timeout: match request {
-                Request::Cluster { topics: true } => ALL_TOPICS_TIMEOUT,
-                _ => REMOTE_TIMEOUT,
-            },
+        let timeout = match request {
+            Request::Cluster { topics: true } => ALL_TOPICS_TIMEOUT,
+            _ => REMOTE_TIMEOUT,
         };
-        let result = Connection::new(Arc::new(context), 0, 0).call(&call).await;
+        let mut connection = Connection::new(Arc::new(context), 0, 0);
+        let result = connection.call(request, timeout).await;
         result.map_err(|error| match error {
-            TransportError::Connection(error) => {
-                ClientError::Indeterminate(format!("{endpoint}: {}", error.message())).into()
-            }
+            TransportError::Connection(_) => lost(format!("{endpoint}: {error}")),
             other => other,
         })
     }

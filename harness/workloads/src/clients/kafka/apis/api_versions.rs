@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
+use kafka_protocol::protocol::Encodable;
 
 use super::{Api, Requirement, Versions};
 use crate::clients::kafka::framing::framed;
@@ -17,8 +18,6 @@ const UNSUPPORTED_VERSION: i16 = 35;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeApiVersions {
     versions: BTreeMap<i16, Versions>,
-    /// The highest mutually supported version of each API in `Api::ALL`.
-    negotiated: [Option<i16>; Api::ALL.len()],
     /// The reason why the node cannot be tested, if any.
     incompatibility: Option<String>,
 }
@@ -26,15 +25,8 @@ pub struct NodeApiVersions {
 impl NodeApiVersions {
     /// Negotiates versions from the node's ranges, which are indexed by API key.
     pub fn new(versions: BTreeMap<i16, Versions>) -> NodeApiVersions {
-        let negotiated = Api::ALL.map(|api| {
-            let (low, high) = versions.get(&(api.key() as i16))?;
-            let (min, max) = api.supported_versions();
-            let common = *high.min(&max);
-            (common >= *low.max(&min)).then_some(common)
-        });
         let mut node_versions = NodeApiVersions {
             versions,
-            negotiated,
             incompatibility: None,
         };
         let needed = Api::ALL
@@ -50,7 +42,10 @@ impl NodeApiVersions {
 
     /// Returns the highest version of `api` that both sides support.
     pub fn version(&self, api: Api) -> Option<i16> {
-        self.negotiated.get(api as usize).copied().flatten()
+        let (low, high) = self.versions(api)?;
+        let (min, max) = api.supported_versions();
+        let common = high.min(max);
+        (common >= low.max(min)).then_some(common)
     }
 
     /// Returns the node's inclusive version range for `api`.
@@ -95,19 +90,9 @@ impl NodeApiVersions {
 /// # Errors
 /// If the client ID is too long.
 pub fn encode(correlation: i32, client: &str) -> Result<Bytes, String> {
-    framed(
-        ApiKey::ApiVersions,
-        VERSION,
-        correlation,
-        client,
-        |body: &mut BytesMut| {
-            kafka_protocol::protocol::Encodable::encode(
-                &ApiVersionsRequest::default(),
-                body,
-                VERSION,
-            )
-        },
-    )
+    framed(ApiKey::ApiVersions, VERSION, correlation, client, |body| {
+        ApiVersionsRequest::default().encode(body, VERSION)
+    })
 }
 
 /// Decodes an ApiVersions response. `frame` excludes the length prefix.

@@ -29,11 +29,7 @@ pub fn request(new: &NewTopic) -> CreateTopicsRequest {
 
 pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
     let _throttle_ms = reader.i32()?;
-    if reader.count(6)? == 0 {
-        return Err(Malformed(
-            "the CreateTopics response has no topic".to_owned(),
-        ));
-    }
+    reader.non_empty(6, "the CreateTopics response has no topic")?;
     reader.string()?;
     let code = reader.i16()?;
     Ok(Response::TopicCreated {

@@ -16,11 +16,7 @@ pub fn request(topic: &str) -> DeleteTopicsRequest {
 
 pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
     let _throttle_ms = reader.i32()?;
-    if reader.count(4)? == 0 {
-        return Err(Malformed(
-            "the DeleteTopics response has no topic".to_owned(),
-        ));
-    }
+    reader.non_empty(4, "the DeleteTopics response has no topic")?;
     reader.string()?;
     Ok(Response::TopicDeleted {
         code: reader.i16()?,

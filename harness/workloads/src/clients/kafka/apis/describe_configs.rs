@@ -35,9 +35,7 @@ pub fn request(resource: ConfigResource, topic: &str) -> DescribeConfigsRequest 
 
 pub fn response(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malformed> {
     let _throttle_ms = reader.i32()?;
-    if reader.count(11)? == 0 {
-        return Err(Malformed("the response lists no resource".to_owned()));
-    }
+    reader.non_empty(11, "the response lists no resource")?;
     let code = reader.i16()?;
     let (_message, _kind, _name) = (reader.string()?, reader.i8()?, reader.string()?);
     let entries = (0..reader.count(11)?).map(|_| entry(reader, version));

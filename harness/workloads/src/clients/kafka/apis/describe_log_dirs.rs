@@ -6,16 +6,16 @@ use kafka_protocol::messages::describe_log_dirs_request::{
 
 use super::{Versions, topic_name};
 use crate::clients::kafka::reader::{Malformed, Reader};
-use crate::clients::{LogDirs, LogEnds, Response};
+use crate::clients::{LogDirs, Response};
 
 pub const VERSIONS: Versions = (0, 1);
 /// `kafka-protocol` cannot encode version 0, which has the same layout as version 1.
 pub const ENCODER_VERSION: i16 = 1;
 
-pub fn request(query: &LogEnds, topic: &str) -> DescribeLogDirsRequest {
+pub fn request(partitions: &[i32], topic: &str) -> DescribeLogDirsRequest {
     let topic = DescribableLogDirTopic::default()
         .with_topic(topic_name(topic))
-        .with_partitions(query.partitions.clone());
+        .with_partitions(partitions.to_vec());
     DescribeLogDirsRequest::default().with_topics(Some(vec![topic]))
 }
 

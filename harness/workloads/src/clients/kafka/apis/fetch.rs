@@ -12,7 +12,7 @@ use crate::clients::kafka::batch::read_entries;
 use crate::clients::kafka::reader::{Malformed, Reader};
 use crate::clients::kafka::{DEBUGGING_REPLICA_ID, read_batches};
 use crate::clients::records::LogSlice;
-use crate::clients::{Fetch, Fetched, HighWatermarks, Response};
+use crate::clients::{Fetch, Fetched, Response};
 
 /// Version 4 introduced the v2 record batch format (Kafka 0.11).
 pub const VERSIONS: Versions = (4, 11);
@@ -53,8 +53,8 @@ pub fn request(
 }
 
 /// Builds a request that returns high watermarks and, at the log end offset, no records.
-pub fn empty_request(query: &HighWatermarks, topic: &str) -> FetchRequest {
-    let partitions = query.from.iter().map(|(partition, offset)| {
+pub fn empty_request(from: &[(i32, i64)], topic: &str) -> FetchRequest {
+    let partitions = from.iter().map(|(partition, offset)| {
         FetchPartition::default()
             .with_partition(*partition)
             .with_current_leader_epoch(-1)
@@ -160,13 +160,11 @@ fn only_partition<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Partition
             ..Partition::default()
         });
     }
-    if reader.count(6)? > 0 {
-        reader.string()?;
-        if reader.count(30)? > 0 {
-            return partition(reader, version);
-        }
-    }
-    Err(Malformed("the Fetch response has no partition".to_owned()))
+    let missing = "the Fetch response has no partition";
+    reader.non_empty(6, missing)?;
+    reader.string()?;
+    reader.non_empty(30, missing)?;
+    partition(reader, version)
 }
 
 pub fn high_watermarks(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malformed> {

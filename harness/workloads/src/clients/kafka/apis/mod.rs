@@ -119,45 +119,34 @@ impl Api {
 
     /// Returns the API key.
     pub fn key(self) -> ApiKey {
-        match self {
-            Api::Metadata => ApiKey::Metadata,
-            Api::CreateTopics => ApiKey::CreateTopics,
-            Api::DeleteTopics => ApiKey::DeleteTopics,
-            Api::Produce => ApiKey::Produce,
-            Api::Fetch => ApiKey::Fetch,
-            Api::ListOffsets => ApiKey::ListOffsets,
-            Api::InitProducerId => ApiKey::InitProducerId,
-            Api::DescribeQuorum => ApiKey::DescribeQuorum,
-            Api::DescribeLogDirs => ApiKey::DescribeLogDirs,
-            Api::DescribeConfigs => ApiKey::DescribeConfigs,
-            Api::ApiVersions => ApiKey::ApiVersions,
-            Api::ListGroups => ApiKey::ListGroups,
-            Api::FindCoordinator => ApiKey::FindCoordinator,
-            Api::OffsetFetch => ApiKey::OffsetFetch,
-            Api::DescribeGroups => ApiKey::DescribeGroups,
-            Api::ConsumerGroupDescribe => ApiKey::ConsumerGroupDescribe,
-        }
+        self.key_and_versions().0
     }
 
     /// Returns the inclusive version range that the client supports.
     pub fn supported_versions(self) -> Versions {
+        self.key_and_versions().1
+    }
+
+    fn key_and_versions(self) -> (ApiKey, Versions) {
         match self {
-            Api::Metadata => metadata::VERSIONS,
-            Api::CreateTopics => create_topics::VERSIONS,
-            Api::DeleteTopics => delete_topics::VERSIONS,
-            Api::Produce => produce::VERSIONS,
-            Api::Fetch => fetch::VERSIONS,
-            Api::ListOffsets => list_offsets::VERSIONS,
-            Api::InitProducerId => init_producer_id::VERSIONS,
-            Api::DescribeQuorum => describe_quorum::VERSIONS,
-            Api::DescribeLogDirs => describe_log_dirs::VERSIONS,
-            Api::DescribeConfigs => describe_configs::VERSIONS,
-            Api::ApiVersions => features::VERSIONS,
-            Api::ListGroups => groups::LIST_VERSIONS,
-            Api::FindCoordinator => groups::FIND_VERSIONS,
-            Api::OffsetFetch => groups::OFFSETS_VERSIONS,
-            Api::DescribeGroups => groups::CLASSIC_VERSIONS,
-            Api::ConsumerGroupDescribe => groups::CONSUMER_VERSIONS,
+            Api::Metadata => (ApiKey::Metadata, metadata::VERSIONS),
+            Api::CreateTopics => (ApiKey::CreateTopics, create_topics::VERSIONS),
+            Api::DeleteTopics => (ApiKey::DeleteTopics, delete_topics::VERSIONS),
+            Api::Produce => (ApiKey::Produce, produce::VERSIONS),
+            Api::Fetch => (ApiKey::Fetch, fetch::VERSIONS),
+            Api::ListOffsets => (ApiKey::ListOffsets, list_offsets::VERSIONS),
+            Api::InitProducerId => (ApiKey::InitProducerId, init_producer_id::VERSIONS),
+            Api::DescribeQuorum => (ApiKey::DescribeQuorum, describe_quorum::VERSIONS),
+            Api::DescribeLogDirs => (ApiKey::DescribeLogDirs, describe_log_dirs::VERSIONS),
+            Api::DescribeConfigs => (ApiKey::DescribeConfigs, describe_configs::VERSIONS),
+            Api::ApiVersions => (ApiKey::ApiVersions, features::VERSIONS),
+            Api::ListGroups => (ApiKey::ListGroups, groups::LIST_VERSIONS),
+            Api::FindCoordinator => (ApiKey::FindCoordinator, groups::FIND_VERSIONS),
+            Api::OffsetFetch => (ApiKey::OffsetFetch, groups::OFFSETS_VERSIONS),
+            Api::DescribeGroups => (ApiKey::DescribeGroups, groups::CLASSIC_VERSIONS),
+            Api::ConsumerGroupDescribe => {
+                (ApiKey::ConsumerGroupDescribe, groups::CONSUMER_VERSIONS)
+            }
         }
     }
 
@@ -213,10 +202,9 @@ pub(super) fn encode(
             fetch::request(read, topic, version, context.follower_fetch_rejected)
                 .encode(out, version)
         }
-        Request::HighWatermarks(query) => fetch::empty_request(query, topic).encode(out, version),
-        Request::LogEnds(query) => {
-            list_offsets::request(&query.partitions, topic, list_offsets::LATEST)
-                .encode(out, version)
+        Request::HighWatermarks(from) => fetch::empty_request(from, topic).encode(out, version),
+        Request::LogEnds(partitions) => {
+            list_offsets::request(partitions, topic, list_offsets::LATEST).encode(out, version)
         }
         Request::LogStart(partition) => {
             list_offsets::request(&[*partition], topic, list_offsets::EARLIEST).encode(out, version)
@@ -229,14 +217,12 @@ pub(super) fn encode(
         Request::ProduceBatch(batch) => {
             produce::batch_request(batch, topic, timestamp_ms)?.encode(out, version)
         }
-        Request::ConsumerEnds(query, isolation) => {
-            list_offsets::consumer_request(&query.partitions, topic, *isolation)
-                .encode(out, version)
+        Request::ConsumerEnds(partitions, isolation) => {
+            list_offsets::consumer_request(partitions, topic, *isolation).encode(out, version)
         }
         Request::Group(request) => groups::encode(request, topic, out, version),
-        Request::LogDirs(query) => {
-            describe_log_dirs::request(query, topic).encode(out, describe_log_dirs::ENCODER_VERSION)
-        }
+        Request::LogDirs(partitions) => describe_log_dirs::request(partitions, topic)
+            .encode(out, describe_log_dirs::ENCODER_VERSION),
     }
 }
 

@@ -66,15 +66,9 @@ fn compress(batch: Bytes, count: i32, compression: Compression) -> io::Result<By
 
 /// Decodes the response up to the base offset. This prefix is the same in all supported versions.
 pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
-    if reader.count(6)? == 0 {
-        return Err(Malformed("the Produce response has no topic".to_owned()));
-    }
+    reader.non_empty(6, "the Produce response has no topic")?;
     reader.string()?;
-    if reader.count(22)? == 0 {
-        return Err(Malformed(
-            "the Produce response has no partition".to_owned(),
-        ));
-    }
+    reader.non_empty(22, "the Produce response has no partition")?;
     reader.i32()?;
     let code = reader.i16()?;
     Ok(Response::Produced {

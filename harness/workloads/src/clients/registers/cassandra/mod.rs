@@ -134,10 +134,7 @@ impl Cassandra {
                 && self.pending == OpKind::Write;
         Ok(match self.step {
             PendingRequest::Startup => return Err(message),
-            _ => Progress::Response(RegisterResponse::Error {
-                is_definite: nothing_written,
-                reason: message,
-            }),
+            _ => Progress::Response(RegisterResponse::error(nothing_written, message)),
         })
     }
 
@@ -168,14 +165,8 @@ impl Cassandra {
         }
         if self.pending == OpKind::Read {
             let text = cell.map(String::from_utf8).transpose();
-            return Ok(Progress::Response(RegisterResponse::Read {
-                values: text
-                    .map_err(|_| "value is not UTF-8")?
-                    .into_iter()
-                    .collect(),
-                version: None,
-                context: None,
-            }));
+            let text = text.map_err(|_| "value is not UTF-8")?;
+            return Ok(Progress::Response(RegisterResponse::read(text, None)));
         }
         // The first column of a conditional update's result is `[applied]`.
         Ok(match (cell.as_deref(), self.step) {
@@ -239,8 +230,7 @@ impl Protocol for Cassandra {
 }
 
 fn written() -> Progress {
-    let (version, context) = (None, None);
-    Progress::Response(RegisterResponse::Written { version, context })
+    Progress::Response(RegisterResponse::written(None))
 }
 
 #[cfg(test)]

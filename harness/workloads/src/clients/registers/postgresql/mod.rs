@@ -95,10 +95,6 @@ impl Postgresql {
         if let Some(error) = error {
             return self.classify_error(error);
         }
-        let written = |version| RegisterResponse::Written {
-            version,
-            context: None,
-        };
         Ok(Progress::Response(match (self.step, self.pending) {
             (PendingRequest::Startup, _) => return Ok(Progress::Ready),
             (PendingRequest::CountStandbys, _) if is_standby => not_leader(),
@@ -113,17 +109,17 @@ impl Postgresql {
                     reason: format!("{streaming} of {} standbys are streaming", self.standbys),
                 }
             }
-            (PendingRequest::Statement, OpKind::Create) => written(None),
+            (PendingRequest::Statement, OpKind::Create) => RegisterResponse::written(None),
             (PendingRequest::Statement, OpKind::Read) if is_standby && !self.any_server => {
                 not_leader()
             }
-            (PendingRequest::Statement, OpKind::Read) => RegisterResponse::Read {
-                values: column(1).into_iter().collect(),
-                version: number(2),
-                context: None,
-            },
+            (PendingRequest::Statement, OpKind::Read) => {
+                RegisterResponse::read(column(1), number(2))
+            }
             (PendingRequest::Statement, OpKind::Cas) if row.is_none() => RegisterResponse::Mismatch,
-            (PendingRequest::Statement, OpKind::Write | OpKind::Cas) => written(number(0)),
+            (PendingRequest::Statement, OpKind::Write | OpKind::Cas) => {
+                RegisterResponse::written(number(0))
+            }
             (PendingRequest::Statement, OpKind::Role) => RegisterResponse::Role {
                 is_leader: column(0).as_deref() == Some("f"),
                 epoch: number(1),

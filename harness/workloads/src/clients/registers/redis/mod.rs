@@ -63,26 +63,24 @@ impl Redis {
     }
 
     fn interpret(&self, reply: Frame) -> Result<RegisterResponse, String> {
-        let written = RegisterResponse::Written {
-            version: None,
-            context: None,
-        };
+        let written = RegisterResponse::written(None);
         Ok(match (self.pending, reply) {
             (_, Frame::Error(reason)) => self.classify_error(reason),
-            (OpKind::Read, Frame::BulkString(value)) => read(vec![
-                String::from_utf8(value).map_err(|_| "value is not UTF-8")?,
-            ]),
-            (OpKind::Read, Frame::Null) => read(Vec::new()),
+            (OpKind::Read, Frame::BulkString(value)) => {
+                let value = String::from_utf8(value).map_err(|_| "value is not UTF-8")?;
+                RegisterResponse::read(Some(value), None)
+            }
+            (OpKind::Read, Frame::Null) => RegisterResponse::read(None, None),
             (OpKind::Write, Frame::SimpleString(status)) if status == b"OK" => written,
             (OpKind::Cas, Frame::Integer(1)) => written,
             (OpKind::Cas, Frame::Integer(0)) => RegisterResponse::Mismatch,
-            (OpKind::Role | OpKind::Create, Frame::Array(role)) => self.role(&role, written),
+            (OpKind::Role | OpKind::Create, Frame::Array(role)) => self.role(&role),
             (op, _) => return Err(format!("unexpected reply to {op:?}")),
         })
     }
 
     /// Interprets a `ROLE` reply. A primary sends `master`, its offset and its connected replicas.
-    fn role(&self, role: &[Frame], ready: RegisterResponse) -> RegisterResponse {
+    fn role(&self, role: &[Frame]) -> RegisterResponse {
         let is_leader = matches!(role.first(), Some(Frame::BulkString(name)) if name == b"master");
         let connected = match role.get(2) {
             Some(Frame::Array(replicas)) => replicas.len(),
@@ -96,7 +94,7 @@ impl Redis {
                 is_definite: true,
                 reason: format!("{connected} of {} replicas are connected", self.replicas),
             },
-            OpKind::Create => ready,
+            OpKind::Create => RegisterResponse::written(None),
             _ => RegisterResponse::Role {
                 is_leader,
                 epoch: None,
@@ -110,10 +108,7 @@ impl Redis {
             return RegisterResponse::NotLeader(reason);
         }
         let is_definite = self.pending.is_read_only() || DEFINITE_ERRORS.contains(&word);
-        RegisterResponse::Error {
-            is_definite,
-            reason,
-        }
+        RegisterResponse::error(is_definite, reason)
     }
 
     /// Combines the result of a write with the reply to its `WAIT`.
@@ -181,14 +176,6 @@ impl Protocol for Redis {
             return Ok(Progress::Response(response));
         }
         Ok(Progress::Incomplete)
-    }
-}
-
-fn read(values: Vec<String>) -> RegisterResponse {
-    RegisterResponse::Read {
-        values,
-        version: None,
-        context: None,
     }
 }
 
@@ -292,9 +279,12 @@ mod tests {
         let get = || RegisterOp::Read(ReadLevel::Local);
         assert_eq!(
             respond(0, get(), "$2\r\n17\r\n"),
-            read(vec!["17".to_owned()])
+            RegisterResponse::read(Some("17".to_owned()), None)
         );
-        assert_eq!(respond(0, get(), "$-1\r\n"), read(Vec::new()));
+        assert_eq!(
+            respond(0, get(), "$-1\r\n"),
+            RegisterResponse::read(None, None)
+        );
     }
 
     #[test]

@@ -31,8 +31,7 @@ pub struct Header {
 
 fn framed(body: &[u8]) -> Vec<u8> {
     let mut frame = Vec::with_capacity(body.len() + 4);
-    frame.put_u32(u32::try_from(body.len()).unwrap_or(u32::MAX));
-    frame.extend_from_slice(body);
+    put(&mut frame, body);
     frame
 }
 
@@ -55,35 +54,29 @@ pub fn connect() -> Vec<u8> {
     framed(&body)
 }
 
-/// A request within a session.
+/// A request about one znode within a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request<'a> {
-    Create {
-        path: &'a str,
-        data: &'a str,
-    },
-    GetData {
-        path: &'a str,
-    },
-    SetData {
-        path: &'a str,
-        data: &'a str,
-        version: i32,
-    },
-    Sync {
-        path: &'a str,
-    },
+    Create { data: &'a str },
+    GetData,
+    SetData { data: &'a str, version: i32 },
+    Sync,
 }
 
 impl Request<'_> {
     /// Encodes the request as a frame. The server echoes `xid` in its response.
-    pub fn encode(self, xid: i32) -> Vec<u8> {
+    pub fn encode(self, xid: i32, path: &str) -> Vec<u8> {
         let mut body = Vec::new();
         body.put_i32(xid);
+        body.put_i32(match self {
+            Request::Create { .. } => 1,
+            Request::GetData => 4,
+            Request::SetData { .. } => 5,
+            Request::Sync => 9,
+        });
+        put(&mut body, path.as_bytes());
         match self {
-            Request::Create { path, data } => {
-                body.put_i32(1);
-                put(&mut body, path.as_bytes());
+            Request::Create { data } => {
                 put(&mut body, data.as_bytes());
                 let acl_count = 1;
                 body.put_i32(acl_count);
@@ -93,26 +86,15 @@ impl Request<'_> {
                 let persistent = 0;
                 body.put_i32(persistent);
             }
-            Request::GetData { path } => {
-                body.put_i32(4);
-                put(&mut body, path.as_bytes());
+            Request::GetData => {
                 let watch = 0;
                 body.put_u8(watch);
             }
-            Request::SetData {
-                path,
-                data,
-                version,
-            } => {
-                body.put_i32(5);
-                put(&mut body, path.as_bytes());
+            Request::SetData { data, version } => {
                 put(&mut body, data.as_bytes());
                 body.put_i32(version);
             }
-            Request::Sync { path } => {
-                body.put_i32(9);
-                put(&mut body, path.as_bytes());
-            }
+            Request::Sync => {}
         }
         framed(&body)
     }

@@ -55,32 +55,22 @@ impl Zookeeper {
     fn send(&mut self, step: PendingRequest, request: Request<'_>) -> Vec<u8> {
         self.step = step;
         self.xid = self.xid.wrapping_add(1).max(1);
-        request.encode(self.xid)
+        request.encode(self.xid, &self.path)
     }
 
     fn read(&mut self) -> Vec<u8> {
-        let path = self.path.clone();
-        self.send(PendingRequest::Read, Request::GetData { path: &path })
+        self.send(PendingRequest::Read, Request::GetData)
     }
 
     /// Encodes `setData` with the operation's value, conditional on `version`.
     fn write(&mut self, version: i32) -> Vec<u8> {
-        let (path, data) = (self.path.clone(), self.new_value());
-        let (path, data) = (&path, &data);
-        self.send(
-            PendingRequest::Write,
-            Request::SetData {
-                path,
-                data,
-                version,
-            },
-        )
+        let data = &self.new_value();
+        self.send(PendingRequest::Write, Request::SetData { data, version })
     }
 
     fn create_key(&mut self) -> Vec<u8> {
-        let (path, data) = (self.path.clone(), self.new_value());
-        let (path, data) = (&path, &data);
-        self.send(PendingRequest::CreateKey, Request::Create { path, data })
+        let data = &self.new_value();
+        self.send(PendingRequest::CreateKey, Request::Create { data })
     }
 
     fn new_value(&self) -> String {
@@ -126,11 +116,10 @@ impl Zookeeper {
                 Progress::Send(self.write(found.version))
             }
             (RegisterOp::Cas { .. }, _) => Progress::Response(RegisterResponse::Mismatch),
-            (_, found) => Progress::Response(RegisterResponse::Read {
-                version: found.as_ref().map(|found| found.mzxid),
-                values: found.map(|found| found.text).into_iter().collect(),
-                context: None,
-            }),
+            (_, found) => {
+                let (value, version) = found.map(|it| (it.text, it.mzxid)).unzip();
+                Progress::Response(RegisterResponse::read(value, version))
+            }
         }
     }
 }
@@ -148,16 +137,12 @@ impl Protocol for Zookeeper {
             RegisterOp::Read(ReadLevel::Local) => self.read(),
             RegisterOp::Write { .. } => self.write(ANY_VERSION),
             RegisterOp::Read(ReadLevel::Newest) | RegisterOp::Cas { .. } => {
-                let path = self.path.clone();
-                self.send(PendingRequest::Sync, Request::Sync { path: &path })
+                self.send(PendingRequest::Sync, Request::Sync)
             }
             // A session cannot query the server's role. `SrvrCommand` does that.
             RegisterOp::Create { .. } | RegisterOp::Role => {
-                let (path, data) = (self.parent.clone(), "");
-                self.send(
-                    PendingRequest::CreateParent,
-                    Request::Create { path: &path, data },
-                )
+                self.path.clone_from(&self.parent);
+                self.send(PendingRequest::CreateParent, Request::Create { data: "" })
             }
         }
     }
@@ -178,8 +163,7 @@ impl Protocol for Zookeeper {
 }
 
 fn written(version: Option<u64>) -> Progress {
-    let context = None;
-    Progress::Response(RegisterResponse::Written { version, context })
+    Progress::Response(RegisterResponse::written(version))
 }
 
 #[cfg(test)]
