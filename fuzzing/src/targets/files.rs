@@ -72,8 +72,8 @@ pub const RESULT_FILES: Target = Target {
     name: "result-files",
     seeds: || {
         let texts = [
-            r#"{"run":1,"cell":"a","seed":7,"status":"valid","attempted":1,"acked":1,"lost_acked":0,"faults":1,"writes_unavailable_ms":0,"wall_ms":1,"run_rss_kib":1,"soak_rss_kib":1,"disk_bytes":1,"at_ms":1,"started_utc":"","replay":""}"#,
-            r#"{"plimsoll":"0","options":["nodes=3"],"shard":"1/2","first_seed":1,"runs_max":9,"finished":true,"runs":9,"acked":1,"simulated_ms":1,"took_ms":1,"cpu_ms":1,"unknown":0,"first_unknown":null,"failing":null}"#,
+            r#"{"nth":1,"run":1,"cell":"a","seed":7,"status":"valid","attempted":1,"acked":1,"lost_acked":0,"faults":1,"writes_unavailable_ms":0,"wall_ms":1,"run_rss_kib":1,"soak_rss_kib":1,"disk_bytes":1,"at_ms":1,"started_utc":"","replay":""}"#,
+            r#"{"plimsoll":"0","started_utc":"","options":["nodes=3"],"shard":"1/2","first_seed":1,"runs_max":9,"finished":true,"runs":9,"acked":1,"simulated_ms":1,"took_ms":1,"cpu_ms":1,"unknown":0,"first_unknown":null,"failing":null}"#,
             r#"{"nodes":{"n1":{"partitions":{"log-0":[[0,17,3]]},"n2":{"unreadable":["x"]}}}}"#,
             r#"{"file":"nodes/n1/broker.log","bytes":10,"crc32c":[7]}"#,
         ];

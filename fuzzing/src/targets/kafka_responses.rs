@@ -30,7 +30,7 @@ use plimsoll_broker::record::batch::BatchBuilder;
 use plimsoll_workloads::clients::groups::{CoordinatorKey, GroupRequest};
 use plimsoll_workloads::clients::kafka::{self, Api, api_versions};
 use plimsoll_workloads::clients::{
-    ConfigResource, Fetch, HighWatermarks, LogEnds, NewTopic, Produce, RecordFormat, Request,
+    ConfigResource, Fetch, NewTopic, Produce, RecordFormat, Request,
 };
 
 use crate::{HeapLimit, Target};
@@ -55,7 +55,7 @@ const TOPIC: &str = "log";
 /// One of each request that the harness sends to a Kafka broker.
 static KAFKA_REQUESTS: LazyLock<[Request; 17]> = LazyLock::new(|| {
     let partitions = vec![0];
-    let ends = LogEnds { partitions };
+
     let from = vec![(0, 1)];
     let fetch = Fetch {
         partition: 0,
@@ -68,10 +68,10 @@ static KAFKA_REQUESTS: LazyLock<[Request; 17]> = LazyLock::new(|| {
     };
     [
         Request::Metadata,
-        Request::LogEnds(ends.clone()),
-        Request::HighWatermarks(HighWatermarks { from }),
+        Request::LogEnds(partitions.clone()),
+        Request::HighWatermarks(from),
         Request::DescribeQuorum,
-        Request::LogDirs(ends),
+        Request::LogDirs(partitions),
         Request::CreateTopic(NewTopic {
             name: TOPIC.to_owned(),
             partitions: 1,

@@ -107,16 +107,11 @@ impl FromStr for Shard {
     fn from_str(text: &str) -> Result<Shard, String> {
         let parsed = text.split_once('/').and_then(|(number, count)| {
             let (number, count): (u64, u64) = (number.parse().ok()?, count.parse().ok()?);
-            ((1..=SHARDS_MAX).contains(&count) && number <= count).then_some((number, count))
+            let number = if number == 0 { count } else { number };
+            ((1..=SHARDS_MAX).contains(&count) && number <= count)
+                .then_some(Shard { number, count })
         });
-        match parsed {
-            Some((0, count)) => Ok(Shard {
-                number: count,
-                count,
-            }),
-            Some((number, count)) => Ok(Shard { number, count }),
-            None => Err("expected a shard number and a shard count, such as 1/4".to_owned()),
-        }
+        parsed.ok_or_else(|| "expected a shard number and a shard count, such as 1/4".to_owned())
     }
 }
 

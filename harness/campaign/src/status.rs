@@ -8,7 +8,7 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::escape::printable;
 
-use crate::engine::{Manifest, Progress};
+use crate::engine::{Manifest, Progress, entries};
 use crate::{audit, compare, soak};
 
 const RESULTS: &str = "results";
@@ -53,11 +53,7 @@ pub fn run(dir: Option<PathBuf>, follow: bool) -> anyhow::Result<Exit> {
 
 /// Returns the newest campaign directory. Directory names start with a timestamp.
 fn newest() -> Option<PathBuf> {
-    let paths = std::fs::read_dir(RESULTS)
-        .ok()?
-        .flatten()
-        .map(|entry| entry.path());
-    paths
+    entries(Path::new(RESULTS))
         .filter(|path| !path.is_symlink() && read_progress(path).is_ok())
         .max()
 }

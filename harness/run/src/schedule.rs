@@ -120,7 +120,7 @@ pub fn fault_goal(run: Run<'_>) -> Option<FaultGoal> {
     }
     let has = |kind| options.faults.kinds.contains(&kind);
     let at_leaders = options.fault_target == TargetRole::Leader && options.replication_factor > 1;
-    let partitions = has(FaultKind::Partition).then(|| options.fault_plane);
+    let partitions = has(FaultKind::Partition).then_some(options.fault_plane);
     let forces_failover = |kind: &FaultKind| {
         kind.disables_node()
             && !(run.cluster.capabilities.has_virtual_time && kind.affects_machine())

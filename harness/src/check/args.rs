@@ -8,6 +8,7 @@ use plimsoll_broker::small_file;
 use plimsoll_checkers::guarantees::{Acks, Guarantees};
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::models::{FailedCas, Model, ModelOverrides};
+use plimsoll_report::text::join;
 use plimsoll_spec::STRICT_REQUIRES_ACKS;
 use plimsoll_spec::options::Format;
 use serde_json::Value as Json;
@@ -161,29 +162,19 @@ impl CheckArgs {
 
     /// Returns a command line that repeats this check.
     pub(super) fn command_line(&self, file: &Path) -> String {
-        let mut parts = vec!["plimsoll check".to_owned(), file.display().to_string()];
-        parts.extend(self.model.map(|model| format!("--model {}", model.name())));
-        parts.extend(
-            self.independent
-                .map(|enabled| format!("--independent={enabled}")),
-        );
-        parts.extend(
+        let (initial, guarantees) = (self.initial.as_ref(), self.guarantees.as_ref());
+        let parts = [
+            Some(format!("plimsoll check {}", file.display())),
+            self.model.map(|model| format!("--model {}", model.name())),
+            self.independent.map(|it| format!("--independent={it}")),
             self.failed_cas
-                .map(|meaning| format!("--failed-cas {}", meaning.name())),
-        );
-        parts.extend(
-            self.initial
-                .as_ref()
-                .map(|initial| format!("--initial '{initial}'")),
-        );
-        parts.extend(
-            self.guarantees
-                .as_ref()
-                .map(|path| format!("--guarantees {}", path.display())),
-        );
-        parts.extend(self.strict.then(|| "--strict".to_owned()));
-        parts.extend(self.stream.then(|| "--stream".to_owned()));
-        parts.join(" ")
+                .map(|it| format!("--failed-cas {}", it.name())),
+            initial.map(|initial| format!("--initial '{initial}'")),
+            guarantees.map(|path| format!("--guarantees {}", path.display())),
+            self.strict.then(|| "--strict".to_owned()),
+            self.stream.then(|| "--stream".to_owned()),
+        ];
+        join(parts.into_iter().flatten(), " ")
     }
 }
 

@@ -38,7 +38,7 @@ pub(super) fn command(args: &CheckArgs, files: &[PathBuf]) -> Exit {
         match args.format {
             Format::Human => say!("{}", line(file, tag(exit, has_loss), output)),
             Format::Json => {
-                if let Err(exit) = print_json(&json_line(&object(file, output))) {
+                if let Err(exit) = print_json(&json_line(file, output)) {
                     return exit;
                 }
             }
@@ -88,28 +88,17 @@ fn first_sentence(report: &str) -> String {
     report[..ends].replace('\n', " ")
 }
 
-fn object(file: &Path, output: Result<String, CheckError>) -> Json {
+/// Formats a verdict, or the reason that there is none, as one line of JSON with the file's name.
+pub(super) fn json_line(file: &Path, output: Result<String, CheckError>) -> String {
     let read = output
         .map_err(|error| error.to_string())
-        .and_then(|output| serde_json::from_str(&output).map_err(|error| error.to_string()));
-    let mut object = read.unwrap_or_else(|error| error_object(&error));
+        .and_then(|output| {
+            serde_json::from_str::<Json>(&output).map_err(|error| error.to_string())
+        });
+    let mut object =
+        read.unwrap_or_else(|error| json!({"valid": Validity::Unknown, "error": error}));
     object["file"] = json!(file.display().to_string());
-    object
-}
-
-fn error_object(error: &str) -> Json {
-    json!({"valid": Validity::Unknown, "error": error})
-}
-
-fn json_line(object: &Json) -> String {
     printable_json(&object.to_string()) + "\n"
-}
-
-/// Returns the JSON line for a file that could not be checked.
-pub(super) fn error_line(file: &Path, error: &CheckError) -> String {
-    let mut object = error_object(&error.to_string());
-    object["file"] = json!(file.display().to_string());
-    json_line(&object)
 }
 
 fn summary(exits: &[Exit], permitted: usize) -> String {

@@ -18,7 +18,7 @@ use super::args::CheckArgs;
 use super::error::CheckError;
 use super::load::{evidence_dir, load};
 use super::notes::InputNotes;
-use super::output::{CheckOutput, report, run_meta};
+use super::output::{CheckOutput, CheckedHistory};
 use super::streaming;
 
 /// Verifies the run directory, checks the history and renders the report.
@@ -27,10 +27,11 @@ pub fn run(args: &CheckArgs, file: &Path, screen: Screen) -> Result<CheckOutput,
         reject_overwrite(file, page)?;
     }
     let missing = verify_run_dir(file)?;
-    let mut result = match streaming::run(args, file, screen)? {
-        Some(result) => result,
-        None => check_in_memory(args, file, screen)?,
+    let checked = match streaming::run(args, file)? {
+        Some(checked) => checked,
+        None => check_in_memory(args, file)?,
     };
+    let mut result = checked.render(args, file, screen);
     if let (Some(first), Format::Human) = (missing.first(), args.format) {
         let (count, first) = (missing.len(), first.display());
         let note =
@@ -50,23 +51,23 @@ pub fn verify_run_dir(file: &Path) -> Result<Vec<PathBuf>, CheckError> {
 }
 
 /// Loads the entire history and checks it.
-pub(super) fn check_in_memory(
-    args: &CheckArgs,
-    file: &Path,
-    screen: Screen,
-) -> Result<CheckOutput, CheckError> {
+pub(super) fn check_in_memory(args: &CheckArgs, file: &Path) -> Result<CheckedHistory, CheckError> {
     let loaded = load(file, None)?;
     let history = &loaded.history;
     let selection = ModelSelection::new(history, loaded.format, args.model_overrides())
         .map_err(CheckError::malformed(file))?;
     let verdict = verdict(args, file, history, selection)?;
-    let mut meta = run_meta(args, file, history);
-    if let (AnyVerdict::Log(_), Some(dir)) = (&verdict, evidence_dir(file)) {
-        meta.disks = evidence::DiskEvidence::load(&dir)?;
-    }
-    let mut result = report(args, history, verdict, meta, screen);
-    result.add_notes(&InputNotes::new(&loaded, selection), args.format, screen);
-    Ok(result)
+    let disks = match (&verdict, evidence_dir(file)) {
+        (AnyVerdict::Log(_), Some(dir)) => evidence::DiskEvidence::load(&dir)?,
+        _ => None,
+    };
+    Ok(CheckedHistory {
+        notes: InputNotes::new(&loaded, selection),
+        history: loaded.history,
+        verdict,
+        disks,
+        caveat: String::new(),
+    })
 }
 
 fn verdict(

@@ -188,13 +188,9 @@ fn has_other_histories(dir: &Path) -> bool {
 /// Returns whether a file appears to be a history. For the ambiguous extensions `.txt` and `.log`,
 /// this also inspects the first bytes.
 pub(super) fn looks_like_history(path: &Path) -> bool {
-    let Some(name) = path.file_name().and_then(|name| name.to_str()) else {
+    let Some(bare) = uncompressed_name(path) else {
         return false;
     };
-    let bare = COMPRESSION_SUFFIXES
-        .iter()
-        .find_map(|suffix| name.strip_suffix(suffix));
-    let bare = bare.unwrap_or(name);
     if RUN_DIR_MARKERS.contains(&bare) || !path.is_file() {
         return false;
     }
@@ -203,6 +199,13 @@ pub(super) fn looks_like_history(path: &Path) -> bool {
         Some("txt" | "log") => starts_like_history(path),
         _ => false,
     }
+}
+
+/// Returns the name of a file without its `.zst` or `.gz`.
+pub fn uncompressed_name(path: &Path) -> Option<&str> {
+    let name = path.file_name()?.to_str()?;
+    let mut suffixes = COMPRESSION_SUFFIXES.iter();
+    suffixes.find_map(|it| name.strip_suffix(it)).or(Some(name))
 }
 
 fn starts_like_history(path: &Path) -> bool {

@@ -21,18 +21,18 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_report::Screen;
 use plimsoll_spec::options::Format;
 
+use self::error::CheckError;
 use self::output::print_json;
 
 pub use self::args::CheckArgs;
-pub use self::error::CheckError;
 pub use self::file::verify_run_dir;
-pub use self::load::load;
+pub use self::load::{load, uncompressed_name};
 
 /// Runs the subcommand. Human-readable output goes to stderr and JSON to stdout.
 pub fn command(args: &CheckArgs) -> Exit {
     let files = match inputs::expand(&args.files) {
         Ok(files) => files,
-        Err(error) => return report_error(args, args.files.first(), &error),
+        Err(error) => return report_error(args, args.files.first(), error),
     };
     match files.as_slice() {
         [file] => check_single(args, file),
@@ -46,11 +46,11 @@ pub fn command(args: &CheckArgs) -> Exit {
 }
 
 /// Reports an error. With `--format json`, also prints it as an object on stdout.
-fn report_error(args: &CheckArgs, file: Option<&PathBuf>, error: &CheckError) -> Exit {
+fn report_error(args: &CheckArgs, file: Option<&PathBuf>, error: CheckError) -> Exit {
     say!("plimsoll: {error}");
     if args.format == Format::Json {
         let file = file.map_or(Path::new(""), PathBuf::as_path);
-        if let Err(exit) = print_json(&batch::error_line(file, error)) {
+        if let Err(exit) = print_json(&batch::json_line(file, Err(error))) {
             return exit;
         }
     }
@@ -60,7 +60,7 @@ fn report_error(args: &CheckArgs, file: Option<&PathBuf>, error: &CheckError) ->
 fn check_single(args: &CheckArgs, file: &PathBuf) -> Exit {
     let result = match file::run(args, file, Screen::stderr()) {
         Ok(result) => result,
-        Err(error) => return report_error(args, Some(file), &error),
+        Err(error) => return report_error(args, Some(file), error),
     };
     match args.format {
         // A closed stderr must not change the exit code.

@@ -6,12 +6,16 @@ use std::path::Path;
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::{AnyVerdict, Validity};
 use plimsoll_engine::exit::Exit;
+use plimsoll_report::evidence::DiskEvidence;
+use plimsoll_report::text::text_if;
 use plimsoll_report::{RunMeta, RunReport, Screen};
 use plimsoll_spec::options::Format;
 
 use super::args::CheckArgs;
 use super::error::CheckError;
 use super::notes::InputNotes;
+
+const NO_GUARANTEES: &str = "The history specifies no guarantees, so every loss is a violation.\n";
 
 /// The result of checking one history.
 #[derive(Debug)]
@@ -26,59 +30,49 @@ pub struct CheckOutput {
     pub html_error: Option<CheckError>,
 }
 
-impl CheckOutput {
-    /// Adds the notes about the input to the output.
-    pub(super) fn add_notes(&mut self, notes: &InputNotes, format: Format, screen: Screen) {
-        match format {
-            Format::Human => self.output.push_str(&notes.text(screen.columns)),
-            Format::Json => self.output = notes.prepend_to(&self.output),
+/// A verdict that has not been rendered yet.
+pub(super) struct CheckedHistory {
+    pub history: History,
+    pub verdict: AnyVerdict,
+    pub disks: Option<DiskEvidence>,
+    /// Lines for the human-readable report that say what the check left out.
+    pub caveat: String,
+    pub notes: InputNotes,
+}
+
+impl CheckedHistory {
+    /// Renders the verdict in the requested format, and writes the page for `--html`.
+    pub fn render(self, args: &CheckArgs, file: &Path, screen: Screen) -> CheckOutput {
+        let mut meta = RunMeta::from_history(&self.history, &file.display().to_string());
+        meta.disks = self.disks;
+        // If the history has no command that repeats the run, this invocation is used.
+        let replay = meta.replay.as_ref();
+        if replay.is_none_or(|replay| replay.starts_with("plimsoll check")) {
+            meta.replay = Some(args.command_line(file));
         }
-    }
-}
-
-/// Returns the report metadata. If the history has no replay command, this invocation is used.
-pub(super) fn run_meta(args: &CheckArgs, file: &Path, history: &History) -> RunMeta {
-    let mut meta = RunMeta::from_history(history, &file.display().to_string());
-    if meta
-        .replay
-        .as_ref()
-        .is_none_or(|replay| replay.starts_with("plimsoll check"))
-    {
-        meta.replay = Some(args.command_line(file));
-    }
-    meta
-}
-
-/// Renders the verdict in the requested format, and writes the page for `--html`.
-pub(super) fn report(
-    args: &CheckArgs,
-    history: &History,
-    verdict: AnyVerdict,
-    meta: RunMeta,
-    screen: Screen,
-) -> CheckOutput {
-    let lacks_guarantees = matches!(verdict, AnyVerdict::Log(_))
-        && history.header().is_none()
-        && args.guarantees.is_none();
-    let mut report = RunReport::new(history, verdict, meta);
-    let written = args.html.as_ref().map(|path| report.write_html(path));
-    CheckOutput {
-        validity: report.verdict().valid(),
-        permitted_loss: report.verdict().has_permitted_loss(),
-        output: match args.format {
-            Format::Json => report.json() + "\n",
-            Format::Human if lacks_guarantees => {
-                report.terminal(screen)
-                    + "The history specifies no guarantees, so every loss is a violation.\n"
-            }
-            Format::Human => report.terminal(screen),
-        },
-        html_error: written
-            .and_then(Result::err)
-            .map(|error| CheckError::Unwritable {
-                path: error.path,
-                source: error.source,
-            }),
+        let lacks_guarantees = matches!(self.verdict, AnyVerdict::Log(_))
+            && self.history.header().is_none()
+            && args.guarantees.is_none();
+        let mut report = RunReport::new(&self.history, self.verdict, meta);
+        let written = args.html.as_ref().map(|path| report.write_html(path));
+        CheckOutput {
+            validity: report.verdict().valid(),
+            permitted_loss: report.verdict().has_permitted_loss(),
+            output: match args.format {
+                Format::Json => self.notes.prepend_to(&(report.json() + "\n")),
+                Format::Human => {
+                    let strict = text_if(lacks_guarantees, NO_GUARANTEES);
+                    let notes = self.notes.text(screen.columns);
+                    report.terminal(screen) + &strict + &self.caveat + &notes
+                }
+            },
+            html_error: written
+                .and_then(Result::err)
+                .map(|error| CheckError::Unwritable {
+                    path: error.path,
+                    source: error.source,
+                }),
+        }
     }
 }
 

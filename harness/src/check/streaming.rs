@@ -15,14 +15,14 @@ use plimsoll_checkers::stores::is_store;
 use plimsoll_checkers::stream::{Accuracy, LogStream, StreamReader, StreamResult};
 use plimsoll_checkers::{check, evaluate};
 use plimsoll_report::escape::printable;
-use plimsoll_report::{Screen, evidence, unmeasured_by_stream};
-use plimsoll_spec::options::Format;
+use plimsoll_report::text::text_if;
+use plimsoll_report::{evidence, unmeasured_by_stream};
 
 use super::args::CheckArgs;
 use super::error::CheckError;
 use super::load::{describe_truncation, evidence_dir, history_path, root_cause};
 use super::notes::InputNotes;
-use super::output::{CheckOutput, report, run_meta};
+use super::output::CheckedHistory;
 use super::source::Chunks;
 
 /// File sizes in bytes from which the streaming checker is the default.
@@ -32,22 +32,18 @@ const LARGE_PLAIN_BYTES: u64 = 64 << 20;
 const MAX_FULL_CHECK_BYTES: u64 = 2 << 30;
 
 /// Checks `file`. Returns `None` if the full checker must load the entire history.
-pub(super) fn run(
-    args: &CheckArgs,
-    file: &Path,
-    screen: Screen,
-) -> Result<Option<CheckOutput>, CheckError> {
+pub(super) fn run(args: &CheckArgs, file: &Path) -> Result<Option<CheckedHistory>, CheckError> {
     let path = history_path(file);
     // Only a regular file can be read twice.
     if !args.allows_streaming() || !path.is_file() {
         Ok(None)
     } else if args.stream || is_large(&path) {
-        check_file(args, file, Accuracy::VerdictOnly, screen)
+        check_file(args, file, Accuracy::VerdictOnly)
     } else if evidence_dir(file).is_some_and(|dir| dir.join(evidence::FILE).exists()) {
         Ok(None)
     } else {
         // The full checker reports any error.
-        Ok(check_file(args, file, Accuracy::Exact, screen).unwrap_or(None))
+        Ok(check_file(args, file, Accuracy::Exact).unwrap_or(None))
     }
 }
 
@@ -66,8 +62,7 @@ fn check_file(
     args: &CheckArgs,
     file: &Path,
     accuracy: Accuracy,
-    screen: Screen,
-) -> Result<Option<CheckOutput>, CheckError> {
+) -> Result<Option<CheckedHistory>, CheckError> {
     let Some((streamed, is_loadable, is_truncated)) = stream(file, accuracy)? else {
         return Ok(None);
     };
@@ -78,7 +73,7 @@ fn check_file(
         return Ok(None);
     }
     if !is_loadable && !streamed.suspicions.is_empty() {
-        return check_suspect_partitions(args, file, &streamed, partial, screen);
+        return check_suspect_partitions(args, file, &streamed, partial);
     }
     let Some((findings, history)) = streamed.conclude(accuracy) else {
         return Ok(None);
@@ -96,19 +91,14 @@ fn check_file(
     if accuracy == Accuracy::VerdictOnly {
         verdict.unmeasured = unmeasured_by_stream(&verdict, has_nemesis_ops);
     }
-    let meta = run_meta(args, file, &history);
-    let mut result = report(args, &history, verdict.into(), meta, screen);
-    if args.format == Format::Human && !has_nemesis_ops {
-        result
-            .output
-            .push_str("Checked in streaming mode: recovery from faults was not measured.\n");
-    }
-    result.add_notes(
-        &InputNotes::from_selection(selection, partial),
-        args.format,
-        screen,
-    );
-    Ok(Some(result))
+    let caveat = "Checked in streaming mode: recovery from faults was not measured.\n";
+    Ok(Some(CheckedHistory {
+        history,
+        verdict: verdict.into(),
+        disks: None,
+        caveat: text_if(!has_nemesis_ops, caveat),
+        notes: InputNotes::from_selection(selection, partial),
+    }))
 }
 
 /// Streams the file. Returns the result, whether the full checker can load the file, and whether it
@@ -158,8 +148,7 @@ fn check_suspect_partitions(
     file: &Path,
     streamed: &StreamResult,
     partial: Option<String>,
-    screen: Screen,
-) -> Result<Option<CheckOutput>, CheckError> {
+) -> Result<Option<CheckedHistory>, CheckError> {
     let keys: Vec<String> = streamed
         .suspicions
         .iter()
@@ -170,12 +159,12 @@ fn check_suspect_partitions(
     }
     let unreadable = CheckError::unreadable(file);
     let mut reader = HistoryReader::for_partitions(keys.iter().cloned());
-    let mut started = false;
-    for chunk in Chunks::open(&history_path(file)).map_err(unreadable)? {
+    let chunks = Chunks::open(&history_path(file)).map_err(unreadable)?;
+    for (index, chunk) in chunks.enumerate() {
         let chunk = chunk.map_err(unreadable)?;
-        let from = match std::mem::replace(&mut started, true) {
-            false => text_start(&chunk.bytes).map_err(CheckError::malformed(file))?,
-            true => 0,
+        let from = match index {
+            0 => text_start(&chunk.bytes).map_err(CheckError::malformed(file))?,
+            _ => 0,
         };
         reader
             .push_bytes(&chunk.bytes[from..])
@@ -185,20 +174,17 @@ fn check_suspect_partitions(
     let selection = ModelSelection::new(&history, FileFormat::JsonLines, args.model_overrides());
     let selection = selection.map_err(CheckError::malformed(file))?;
     let guarantees = args.guarantees(&history)?;
-    let meta = run_meta(args, file, &history);
     let mut verdict = evaluate(check(&history), &guarantees);
     verdict.unmeasured = vec!["partitions without a finding"];
-    let mut result = report(args, &history, verdict.into(), meta, screen);
-    if args.format == Format::Human {
-        result.output.push_str(&format!(
-            "Checked in streaming mode: the counts cover only the suspect partitions ({}).\n",
-            printable(&keys.join(", "))
-        ));
-    }
-    result.add_notes(
-        &InputNotes::from_selection(selection, partial),
-        args.format,
-        screen,
+    let caveat = format!(
+        "Checked in streaming mode: the counts cover only the suspect partitions ({}).\n",
+        printable(&keys.join(", "))
     );
-    Ok(Some(result))
+    Ok(Some(CheckedHistory {
+        history,
+        verdict: verdict.into(),
+        disks: None,
+        caveat,
+        notes: InputNotes::from_selection(selection, partial),
+    }))
 }

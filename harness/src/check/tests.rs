@@ -306,15 +306,16 @@ fn the_fast_path_produces_the_same_report_as_the_full_check() {
             format,
             ..args(&path)
         };
-        let streamed = streaming::run(&args, &path, Screen::PLAIN).expect("a readable file");
+        let streamed = streaming::run(&args, &path).expect("a readable file");
         let streamed = streamed.expect("the fast path applies");
-        let full = file::check_in_memory(&args, &path, Screen::PLAIN).expect("a readable history");
+        let full = file::check_in_memory(&args, &path).expect("a readable history");
+        let [streamed, full] = [streamed, full].map(|it| it.render(&args, &path, Screen::PLAIN));
         assert_eq!(streamed.output, full.output);
         assert_eq!(streamed.validity, Validity::Valid);
     }
     // A changed record is an anomaly, which requires the full checker.
     std::fs::write(&path, log.replacen("[0,1]", "[0,7]", 1)).expect("a writable file");
-    let streamed = streaming::run(&args(&path), &path, Screen::PLAIN);
+    let streamed = streaming::run(&args(&path), &path);
     assert!(matches!(streamed, Ok(None)));
 }
 

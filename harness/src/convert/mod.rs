@@ -4,15 +4,14 @@
 
 mod write;
 
-use std::io;
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, anyhow, ensure};
 use clap::{Args, ValueEnum};
 use plimsoll_checkers::formats::Format;
 use plimsoll_engine::exit::Exit;
-use thiserror::Error;
 
-use crate::check::{CheckError, load, verify_run_dir};
+use crate::check::{load, uncompressed_name, verify_run_dir};
 
 /// Arguments of `plimsoll convert`.
 #[derive(Debug, Clone, Args)]
@@ -73,31 +72,6 @@ impl InputFormat {
     }
 }
 
-/// An error that prevents the conversion.
-#[derive(Debug, Error)]
-pub enum ConvertError {
-    /// The input cannot be loaded.
-    #[error(transparent)]
-    Input(#[from] CheckError),
-    /// The output format cannot be inferred.
-    #[error("cannot infer the format of {}; use --to, or the extension .jsonl or .edn", .0.display())]
-    UnknownFormat(PathBuf),
-    /// The output exists and `--force` was not given.
-    #[error("{} exists; use --force to replace it", .0.display())]
-    Exists(PathBuf),
-    /// The output is a device, pipe or directory.
-    #[error("cannot replace {}: not a regular file; write to - and redirect instead", .0.display())]
-    NotAFile(PathBuf),
-    /// The output could not be written.
-    #[error("cannot write {}: {source}", path.display())]
-    Unwritable {
-        /// The file.
-        path: PathBuf,
-        /// The underlying error.
-        source: io::Error,
-    },
-}
-
 /// Runs the subcommand.
 pub fn command(args: &ConvertArgs) -> Exit {
     match convert(args) {
@@ -114,19 +88,22 @@ pub fn command(args: &ConvertArgs) -> Exit {
     }
 }
 
-fn convert(args: &ConvertArgs) -> Result<usize, ConvertError> {
+fn convert(args: &ConvertArgs) -> anyhow::Result<usize> {
     let format = args.to.or_else(|| format_from_extension(&args.output));
-    let format = format.ok_or_else(|| ConvertError::UnknownFormat(args.output.clone()))?;
+    let name = args.output.display();
+    let format = format.with_context(|| {
+        format!("cannot infer the format of {name}; use --to, or the extension .jsonl or .edn")
+    })?;
     let mut output = args.output.clone();
     if !is_stdout(&output) && output.symlink_metadata().is_ok() {
-        if !args.force {
-            return Err(ConvertError::Exists(output));
-        }
+        ensure!(args.force, "{name} exists; use --force to replace it");
         // Replace the target of a symbolic link, not the link.
         output = std::fs::canonicalize(&output).unwrap_or(output);
-        if !output.is_file() {
-            return Err(ConvertError::NotAFile(output));
-        }
+        ensure!(
+            output.is_file(),
+            "cannot replace {}: not a regular file; write to - and redirect instead",
+            output.display()
+        );
     }
     verify_run_dir(&args.input)?;
     let loaded = load(&args.input, args.from.map(InputFormat::format))?;
@@ -138,10 +115,7 @@ fn convert(args: &ConvertArgs) -> Result<usize, ConvertError> {
         true => write::to_stdout(&history, format),
         false => write::to_file(&history, format, &output),
     };
-    written.map_err(|source| ConvertError::Unwritable {
-        path: args.output.clone(),
-        source,
-    })?;
+    written.map_err(|error| anyhow!("cannot write {name}: {error}"))?;
     Ok(history.ops().len())
 }
 
@@ -151,13 +125,7 @@ fn is_stdout(path: &Path) -> bool {
 
 /// Infers the format from the file extension, ignoring `.zst` and `.gz`.
 fn format_from_extension(path: &Path) -> Option<OutputFormat> {
-    let name = path.file_name()?.to_str()?;
-    let suffixes = [".zst", ".gz"];
-    let name = suffixes
-        .iter()
-        .find_map(|extension| name.strip_suffix(extension))
-        .unwrap_or(name);
-    match name.rsplit_once('.')?.1 {
+    match uncompressed_name(path)?.rsplit_once('.')?.1 {
         "jsonl" | "json" => Some(OutputFormat::Jsonl),
         "edn" => Some(OutputFormat::Edn),
         _ => None,

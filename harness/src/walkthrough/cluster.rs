@@ -232,7 +232,11 @@ mod tests {
         for mode in ["raft", "isr", "primary-sync"] {
             let mode = ModeChoice::parse(mode).expect("a mode");
             let mut cluster = RegisterCluster::new(&mode, &[]).expect("a cluster");
-            assert_eq!(cluster.write(1, "new"), Outcome::Written);
+            let (value, context) = ("new".to_owned(), None);
+            assert_eq!(
+                cluster.execute(1, RegisterOperation::Write { value, context }),
+                Outcome::Written
+            );
             cluster.wait(500);
             let all_killed = NODES
                 .iter()
@@ -246,7 +250,7 @@ mod tests {
                 let now_ms = cluster.simulation.now_ns() / MS;
                 assert!(now_ms < STARTUP_TIMEOUT_MS, "{mode}: reads did not recover");
                 for node in NODES {
-                    match cluster.read(node, ReadLevel::Local) {
+                    match cluster.execute(node, RegisterOperation::Read(ReadLevel::Local)) {
                         Outcome::Values(values) => {
                             assert_eq!(values, ["new"], "{mode}: n{node}");
                             responses += 1;

@@ -5,10 +5,9 @@ use std::path::Path;
 
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::numbers::outage_ms;
-use serde::Deserialize;
 
 use super::gate::{Status, Summary, Thresholds};
-use super::output::JSON_FILE;
+use super::stored::{JSON_FILE, StoredAudit};
 use crate::engine::read_text;
 
 /// The results of an earlier audit, by incident.
@@ -18,25 +17,13 @@ pub type Baseline = BTreeMap<String, Summary>;
 const DOWNTIME_FACTOR: u64 = 2;
 const DOWNTIME_MARGIN_MS: u64 = 3000;
 
-#[derive(Deserialize)]
-struct AuditFile {
-    incidents: Vec<Entry>,
-}
-
-#[derive(Deserialize)]
-struct Entry {
-    name: String,
-    #[serde(flatten)]
-    summary: Summary,
-}
-
 /// Reads an audit's directory, or its `audit.json`.
 pub fn read(path: &Path) -> Result<Baseline, UsageError> {
     let file = match path.is_dir() {
         true => path.join(JSON_FILE),
         false => path.to_owned(),
     };
-    let parsed = read_text(&file).and_then(|text| Ok(serde_json::from_str::<AuditFile>(&text)?));
+    let parsed = read_text(&file).and_then(|text| Ok(serde_json::from_str::<StoredAudit>(&text)?));
     let audit = parsed.map_err(|error| {
         UsageError(format!(
             "--baseline {}: {error:#}; pass the directory of an audit, or its {JSON_FILE}",

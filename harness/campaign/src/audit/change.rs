@@ -5,11 +5,12 @@ use std::fmt;
 
 use plimsoll_clusters::capabilities;
 use plimsoll_engine::duration::Duration;
+use plimsoll_report::text::and_list;
 use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::config_names::{
     BROKER_FLUSH, BROKER_SESSION, MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS, ZOOKEEPER_SESSION,
 };
-use plimsoll_spec::options::{Acks, FlushPolicy, Key, Options, Overrides, Setting};
+use plimsoll_spec::options::{Acks, FlushPolicy, Key, Overrides, Setting};
 
 use serde::{Deserialize, Serialize};
 
@@ -90,8 +91,8 @@ impl Change {
 
     /// Returns where the setting of `setup` comes from. A discovered cluster provides the topic settings
     /// that no option sets.
-    pub fn scope(self, setup: &Overrides, options: &Options) -> Scope {
-        let (name, _) = self.property();
+    pub fn scope(self, setup: &Overrides) -> Scope {
+        let (name, options) = (self.property().0, setup.options());
         let is_given = self.option().is_some_and(|it| setup.contains(it.key()))
             || options.topic_config.iter().any(|(other, _)| other == name);
         match self {
@@ -100,7 +101,7 @@ impl Change {
             Self::OffsetsReplicationFactor(_)
             | Self::BrokerSessionMs(_)
             | Self::ZookeeperSessionMs(_) => Scope::Broker,
-            _ if capabilities(options).is_discovered && !is_given => Scope::Broker,
+            _ if capabilities(&options).is_discovered && !is_given => Scope::Broker,
             _ => Scope::Topic,
         }
     }
@@ -171,22 +172,13 @@ pub fn combine(changes: &[Change]) -> Vec<Change> {
 
 /// Formats changes as `a=1 and b=2`.
 pub fn describe(changes: &[Change]) -> String {
-    let mut texts = Vec::from_iter(changes.iter().map(Change::to_string));
-    match texts.pop() {
-        Some(last) if texts.is_empty() => last,
-        Some(last) => format!("{} and {last}", texts.join(", ")),
-        None => String::new(),
-    }
+    and_list(&Vec::from_iter(changes.iter().map(Change::to_string)))
 }
 
 /// Returns the options of `setup` with the changes, except those that need a [`compose_override`].
 /// `facts` describe the unchanged setup.
-pub fn apply(
-    changes: &[Change],
-    setup: &Overrides,
-    options: &Options,
-    facts: &ClusterFacts,
-) -> Overrides {
+pub fn apply(changes: &[Change], setup: &Overrides, facts: &ClusterFacts) -> Overrides {
+    let options = &setup.options();
     let is_discovered = capabilities(options).is_discovered;
     let mut changed = setup.clone();
     // In a cluster that plimsoll configures, these would follow the replication factor unnoticed.
@@ -206,7 +198,7 @@ pub fn apply(
         .flatten()
         .filter(|_| adds_replicas && has_isr && !is_discovered);
     for change in unchanged.chain(changes.iter().copied()) {
-        if is_discovered && change.scope(setup, options) == Scope::Broker {
+        if is_discovered && change.scope(setup) == Scope::Broker {
             continue;
         }
         let (name, value) = change.property();
@@ -227,37 +219,30 @@ pub fn apply(
 pub fn compose_override(
     changes: &[Change],
     setup: &Overrides,
-    options: &Options,
     services: &BTreeMap<String, String>,
 ) -> Option<String> {
-    let changes = changes
-        .iter()
-        .filter(|it| it.scope(setup, options) == Scope::Broker);
+    let changes = changes.iter().filter(|it| it.scope(setup) == Scope::Broker);
     let settings =
         Vec::from_iter(changes.filter_map(|it| Some((it.broker_name()?, it.property().1))));
-    let service = |(service, prefix): (&String, &String)| {
-        let variable = |(name, value): &(&str, String)| {
-            format!(
-                "      {prefix}{}: \"{value}\"\n",
-                name.to_uppercase().replace('.', "_")
-            )
-        };
-        let variables = String::from_iter(settings.iter().map(variable));
-        format!("  {service}:\n    environment:\n{variables}")
-    };
-    (!settings.is_empty() && !services.is_empty()).then(|| {
-        format!(
-            "services:\n{}",
-            String::from_iter(services.iter().map(service))
-        )
-    })
+    if settings.is_empty() || services.is_empty() {
+        return None;
+    }
+    let mut file = "services:\n".to_owned();
+    for (service, prefix) in services {
+        file += &format!("  {service}:\n    environment:\n");
+        for (name, value) in &settings {
+            let variable = name.to_uppercase().replace('.', "_");
+            file += &format!("      {prefix}{variable}: \"{value}\"\n");
+        }
+    }
+    Some(file)
 }
 
 /// Returns the changes as properties, under a comment for each scope.
-pub fn properties(changes: &[Change], setup: &Overrides, options: &Options) -> String {
+pub fn properties(changes: &[Change], setup: &Overrides) -> String {
     let mut scopes: BTreeMap<Scope, String> = BTreeMap::new();
     for change in changes {
-        let (scope, (name, value)) = (change.scope(setup, options), change.property());
+        let (scope, (name, value)) = (change.scope(setup), change.property());
         let name = change
             .broker_name()
             .filter(|_| scope == Scope::Broker)

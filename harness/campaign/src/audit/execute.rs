@@ -103,25 +103,20 @@ impl<'a> Executor<'a> {
     fn changed_setup(&self, trial: &Trial, known: &Measurements) -> anyhow::Result<Overrides> {
         let (setup, changes) = (&self.dir.manifest.overrides, &trial.changes);
         let options = setup.options();
-        let changed = change::apply(changes, setup, &options, &known.facts);
+        let changed = change::apply(changes, setup, &known.facts);
         let needs_file = capabilities(&options).is_discovered
-            && changes
-                .iter()
-                .any(|it| it.scope(setup, &options) == Scope::Broker);
+            && changes.iter().any(|it| it.scope(setup) == Scope::Broker);
         if !needs_file {
             return Ok(changed);
         }
-        let text = change::compose_override(changes, setup, &options, &known.services);
+        let text = change::compose_override(changes, setup, &known.services);
         let text = text.ok_or_else(|| {
             unsupported("the containers do not take their settings from KAFKA_ variables")
         })?;
         let name = change::describe(changes)
             .replace(", ", "+")
             .replace(" and ", "+");
-        let name = format!(
-            "{}.override.yml",
-            name.chars().take(200).collect::<String>()
-        );
+        let name = format!("{name:.200}.override.yml");
         self.dir.write(&name, &text)?;
         let file = self.dir.path().join(name).display().to_string();
         let files = Vec::from_iter(options.compose_override.into_iter().chain([file]));
@@ -141,15 +136,12 @@ impl<'a> Executor<'a> {
         let is_hopeless = self.failed_starts >= FAILED_STARTS_MAX;
         let (run_dir, outcome) = match result {
             RunResult::Finished(run) => {
-                let run_dir = run
-                    .dir
-                    .file_name()
-                    .map(|name| format!("runs/{}", name.display()));
-                (
-                    run_dir,
-                    Measurements::new(*run)
-                        .map_or_else(Outcome::Error, |run| check_changes(trial, run)),
-                )
+                let name = run.dir.file_name();
+                let run_dir = name.map(|name| format!("runs/{}", name.display()));
+                match Measurements::new(*run) {
+                    Ok(run) => (run_dir, check_changes(trial, run)),
+                    Err(reason) => (run_dir, Outcome::Error(reason)),
+                }
             }
             RunResult::Unsupported(reason) => (None, Outcome::NotApplicable(reason)),
             RunResult::Usage(reason) if is_hopeless => bail!(UsageError(reason)),

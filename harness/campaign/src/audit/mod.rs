@@ -18,6 +18,7 @@ mod progress;
 mod remedy;
 mod report;
 mod result;
+mod stored;
 mod subject;
 #[cfg(test)]
 mod tests;
@@ -131,5 +132,5 @@ fn complete(mut dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
         let path = shell_quote(&dir.path().to_string_lossy());
         say!("Resume:  plimsoll audit --resume {path}");
     }
-    Ok(result.exit())
+    Ok(Exit::from_validity(result.valid))
 }

@@ -13,10 +13,9 @@ use super::junit;
 use super::manifest::AuditDir;
 use super::report::{Medium, OVERRIDE_FILE, PROPERTIES_FILE, Report};
 use super::result::AuditResult;
+use super::stored::JSON_FILE;
 use crate::engine::print_json;
 
-/// The result in the form that `--baseline` reads.
-pub const JSON_FILE: &str = "audit.json";
 /// The width that the table needs for its full column names.
 const WIDE_COLUMNS: usize = 100;
 

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use plimsoll_report::numbers::duration_ms;
+use plimsoll_report::text::text_if;
 
 use super::catalog::weight;
 use super::change::describe;
@@ -26,10 +27,8 @@ pub fn line(manifest: &AuditManifest, records: &[TrialRecord], planned: &[Trial]
         outcome(manifest, last)
     );
     if let Some(ms) = estimate_ms(records, &left) {
-        let qualifier = match left.iter().any(|it| it.changes.is_empty()) && manifest.reruns {
-            true => " before reruns",
-            false => "",
-        };
+        let may_rerun = left.iter().any(|it| it.changes.is_empty()) && manifest.reruns;
+        let qualifier = text_if(may_rerun, " before reruns");
         line += &match ms.div_ceil(1000) {
             seconds @ ..90 => format!("; about {seconds} s left{qualifier}"),
             seconds => format!("; about {} min left{qualifier}", seconds.div_ceil(60)),
@@ -39,13 +38,8 @@ pub fn line(manifest: &AuditManifest, records: &[TrialRecord], planned: &[Trial]
 }
 
 fn outcome(manifest: &AuditManifest, record: &TrialRecord) -> String {
-    let Trial {
-        incident, changes, ..
-    } = &record.trial;
-    let with = match changes.is_empty() {
-        true => String::new(),
-        false => format!(" with {}", describe(changes)),
-    };
+    let (incident, changes) = (&record.trial.incident, &record.trial.changes);
+    let with = text_if(!changes.is_empty(), format!(" with {}", describe(changes)));
     let status = Summary::new(&[record], 1, &manifest.thresholds).status;
     format!(
         "{incident}{with}: {} ({})",

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers::Validity;
-use plimsoll_engine::exit::Exit;
 use plimsoll_spec::options::Options;
 use serde::Serialize;
 
@@ -50,7 +49,7 @@ pub struct IncidentResult {
 }
 
 /// What to do about a failed incident.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 pub struct Recommendation {
     /// Whether the incident was rerun with `changes` and survived, and a broker crash got no worse.
     pub verified: bool,
@@ -81,10 +80,6 @@ fn as_properties<S: serde::Serializer>(changes: &[Change], out: S) -> Result<S::
 }
 
 impl AuditResult {
-    pub fn exit(&self) -> Exit {
-        Exit::from_validity(self.valid)
-    }
-
     /// Returns the number of incidents with this status.
     pub fn count(&self, status: Status) -> u64 {
         let incidents = self.incidents.iter();
@@ -240,14 +235,7 @@ impl<'a> Trials<'a> {
 
     /// Adds one candidate after another, until the incident survives or a rerun is inconclusive.
     fn try_in_order(&mut self, incident: &str, candidates: &[Change]) -> Recommendation {
-        let mut recommendation = Recommendation {
-            verified: false,
-            changes: Vec::new(),
-            advice: None,
-            attempts: Vec::new(),
-            cost: None,
-            with_all_changes: None,
-        };
+        let mut recommendation = Recommendation::default();
         for count in 1..=candidates.len() {
             let changes = change::combine(&candidates[..count]);
             let rerun = self

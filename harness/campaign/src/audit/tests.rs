@@ -276,7 +276,7 @@ fn a_change_replaces_the_users_value_and_nothing_else() {
         Change::ReplicationFactor(3),
         Change::SyncBatches,
     ];
-    let changed = change::apply(&changes, &setup, &setup.options(), &facts);
+    let changed = change::apply(&changes, &setup, &facts);
     assert_eq!(
         changed.flags().trim(),
         "--system kafka --replication-factor 3 --client-config linger.ms=5 \
@@ -287,9 +287,8 @@ fn a_change_replaces_the_users_value_and_nothing_else() {
 #[test]
 fn a_compose_override_has_only_the_settings_that_come_from_the_file() {
     let setup = overrides("system=compose:x.yml topic-config=min.insync.replicas=1");
-    let options = setup.options();
     let services = BTreeMap::from([("a".to_owned(), "KAFKA_CFG_".to_owned())]);
-    let file = |changes: &[Change]| change::compose_override(changes, &setup, &options, &services);
+    let file = |changes: &[Change]| change::compose_override(changes, &setup, &services);
     assert_eq!(file(&[Change::MinInsync(2), Change::AcksAll]), None);
     assert_eq!(
         file(&[Change::MinInsync(2), Change::SyncBatches]).unwrap(),

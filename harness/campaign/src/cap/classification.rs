@@ -1,9 +1,9 @@
 //! Classifies a scheme as consistent (CP) or available (AP) from its measurements.
 
 use plimsoll_checkers::Validity;
+use plimsoll_engine::choice_enum;
 use plimsoll_report::numbers::{count, counted, duration_ms};
 use plimsoll_report::text::{join, text_if};
-use serde::Serialize;
 
 use super::figures::{Figures, PartitionFigures, Share, SideAvailability};
 
@@ -15,41 +15,25 @@ const UNAVAILABLE: f64 = 0.6;
 /// Availability up to this share is not mentioned in descriptions.
 const NEGLIGIBLE: f64 = 0.05;
 
-/// The property that a store preserved during a network partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub enum CapClass {
-    /// The minority side rejected requests, and there were no anomalies.
-    #[serde(rename = "CP")]
-    Consistent,
-    /// The minority side accepted writes.
-    #[serde(rename = "AP")]
-    Available,
-    /// The minority side served only reads.
-    #[serde(rename = "CP writes, AP reads")]
-    Mixed,
-    /// The minority side served only reads, and acknowledged writes can be lost.
-    #[serde(rename = "lossy writes, AP reads")]
-    LossyWrites,
-    /// The minority side rejected requests, and there were anomalies.
-    #[serde(rename = "neither")]
-    Neither,
-    /// The run does not support any classification.
-    #[serde(rename = "unknown")]
-    Unknown,
+choice_enum! {
+    /// The property that a store preserved during a network partition.
+    CapClass {
+        /// The minority side rejected requests, and there were no anomalies.
+        Consistent = "CP",
+        /// The minority side accepted writes.
+        Available = "AP",
+        /// The minority side served only reads.
+        Mixed = "CP writes, AP reads",
+        /// The minority side served only reads, and acknowledged writes can be lost.
+        LossyWrites = "lossy writes, AP reads",
+        /// The minority side rejected requests, and there were anomalies.
+        Neither = "neither",
+        /// The run does not support any classification.
+        Unknown = "unknown",
+    }
 }
 
 impl CapClass {
-    pub fn name(self) -> &'static str {
-        match self {
-            CapClass::Consistent => "CP",
-            CapClass::Available => "AP",
-            CapClass::Mixed => "CP writes, AP reads",
-            CapClass::Neither => "neither",
-            CapClass::LossyWrites => "lossy writes, AP reads",
-            CapClass::Unknown => "unknown",
-        }
-    }
-
     /// Classifies a scheme by its minority-side availability and its anomalies.
     pub fn classify(figures: &Figures) -> CapClass {
         let served = |share: fn(&SideAvailability) -> Share| minority_served(figures, share);

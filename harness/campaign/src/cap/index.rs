@@ -4,14 +4,14 @@ use std::path::Path;
 
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::replace;
-use plimsoll_report::index::{Entry, Outcome};
+use plimsoll_report::index::Entry;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_spec::options::{Key, Setting};
 
 use super::options::CapOptions;
 use super::rows::Row;
-use crate::index::{outcome, read_json, system_names};
+use crate::index::fields::{outcome, read_json, system_names};
 
 /// A comparison has no manifest, and `cap.json` has neither the options nor the verdict.
 const FILE: &str = "cap-summary.json";
@@ -45,13 +45,5 @@ pub fn save(dir: &Path, options: &CapOptions, rows: &[Row], exit: Exit, is_finis
 }
 
 pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
-    let stored = read_json(&dir.join(FILE))?;
-    Ok(stored.or_else(|| {
-        dir.join("cap.html").exists().then(|| Entry {
-            link: Some("cap.html".to_owned()),
-            outcome: Outcome::Unknown,
-            summary: "The verdict was not recorded; see the report".to_owned(),
-            ..Entry::default()
-        })
-    }))
+    read_json(&dir.join(FILE))
 }

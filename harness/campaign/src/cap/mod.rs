@@ -21,7 +21,6 @@ use plimsoll_engine::run_dir::RunDir;
 pub(crate) use self::index::index_entry;
 pub use self::options::CapOptions;
 pub use self::rows::Scheme;
-use self::run::RowResult;
 use crate::engine::interrupt_flag;
 
 /// Runs every row and writes the reports.
@@ -36,7 +35,8 @@ pub fn run(options: &CapOptions) -> anyhow::Result<Exit> {
     let statuses: Vec<Option<Validity>> = if options.rtt_ms.is_empty() {
         let results = run::run_partitions(options, &rows, dir.path(), &interrupted)?;
         output::publish_partitions(options, dir.path(), &results)?;
-        results.iter().map(RowResult::status).collect()
+        let figures = results.into_iter().map(|result| result.figures.ok());
+        figures.map(|it| Some(it?.valid)).collect()
     } else {
         let (curves, statuses) = latency::measure(options, &rows, dir.path(), &interrupted)?;
         output::publish_latency(options, dir.path(), &rows, &curves)?;

@@ -13,7 +13,7 @@ use super::latency::Curve;
 use super::options::CapOptions;
 use super::report;
 use super::rows::Row;
-use super::run::{RowOutcome, RowResult, command};
+use super::run::{RowResult, command};
 use crate::engine::print_json;
 
 /// Reports how each row behaved during the network partitions.
@@ -71,14 +71,14 @@ fn publish(format: Format, dir: &Path, document: &Document, json: &Value) -> any
 }
 
 fn row_json(result: &RowResult) -> Value {
-    match &result.outcome {
-        RowOutcome::Figures(figures) => json!({
+    match &result.figures {
+        Ok(figures) => json!({
             "scheme": result.row.label,
-            "choice": CapClass::classify(figures),
+            "choice": CapClass::classify(figures).name(),
             "description": describe(figures),
             "figures": figures,
         }),
-        RowOutcome::Failed(reason) => json!({ "scheme": result.row.label, "error": reason }),
+        Err(reason) => json!({ "scheme": result.row.label, "error": reason }),
     }
 }
 

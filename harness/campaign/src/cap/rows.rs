@@ -17,16 +17,16 @@ pub struct Row {
 const REPLICAS: u16 = 3;
 
 /// The default schemes, from most consistent to most available.
-const SCHEMES: [(&str, ReadLevel); 9] = [
-    ("primary-sync", ReadLevel::Newest),
-    ("isr", ReadLevel::Newest),
-    ("raft", ReadLevel::Newest),
-    ("raft", ReadLevel::Local),
-    ("quorum:W=2,R=2", ReadLevel::Newest),
-    ("primary-async", ReadLevel::Newest),
-    ("primary-async", ReadLevel::Local),
-    ("quorum:W=1,R=1", ReadLevel::Newest),
-    ("quorum:W=1,R=1,last-write-wins", ReadLevel::Newest),
+const SCHEMES: [&str; 9] = [
+    "primary-sync",
+    "isr",
+    "raft",
+    "raft/local",
+    "quorum:W=2,R=2",
+    "primary-async",
+    "primary-async/local",
+    "quorum:W=1,R=1",
+    "quorum:W=1,R=1,last-write-wins",
 ];
 
 /// A replication mode and a read mode.
@@ -70,10 +70,9 @@ impl Scheme {
 
 /// Returns a row for each scheme and system, or the default rows if both are empty.
 pub fn rows(schemes: &[Scheme], systems: &[SystemChoice]) -> Vec<Row> {
-    let defaults = SCHEMES.into_iter().filter_map(|(mode, reads)| {
-        let mode = ModeChoice::parse(mode).ok()?;
-        Some(Scheme { mode, reads }.row())
-    });
+    let defaults = SCHEMES
+        .into_iter()
+        .filter_map(|text| Some(Scheme::parse(text).ok()?.row()));
     let third_party = systems.iter().map(|system| Row {
         label: system.to_string(),
         overrides: Overrides::default().with(Setting::System(system.clone())),

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use anyhow::Context;
-use plimsoll_checkers::Validity;
 use plimsoll_clusters::{ResolvedSystem, resolve};
 use plimsoll_engine::run_dir::replace;
 use plimsoll_run::simulated::Simulation;
@@ -15,28 +14,13 @@ use super::options::CapOptions;
 use super::rows::Row;
 use crate::engine::{Pool, run_child};
 
-/// A row's measurements, or the reason that it has none.
-pub enum RowOutcome {
-    Figures(Box<Figures>),
-    Failed(String),
-}
-
 /// A completed row.
 pub struct RowResult {
     pub row: Row,
-    pub outcome: RowOutcome,
+    /// The measurements, or the reason that there are none.
+    pub figures: Result<Figures, String>,
     /// The name of the run's directory in `runs/`. Simulated runs have none.
     pub run: Option<String>,
-}
-
-impl RowResult {
-    /// Returns the run's status, or `None` if the harness failed.
-    pub fn status(&self) -> Option<Validity> {
-        match &self.outcome {
-            RowOutcome::Figures(figures) => Some(figures.valid),
-            RowOutcome::Failed(_) => None,
-        }
-    }
 }
 
 /// Runs each row under the network partitions in `cuts.toml`. Interrupted rows are omitted.
@@ -56,13 +40,10 @@ pub fn run_partitions(
         }
         let verdict = run_row(options, row, &scenario, interrupted);
         let run = verdict.as_ref().ok().and_then(run_dir_name);
-        let outcome = match verdict.and_then(|verdict| Figures::from_verdict(&verdict)) {
-            Ok(figures) => RowOutcome::Figures(Box::new(figures)),
-            Err(error) => RowOutcome::Failed(first_line(&error)),
-        };
+        let figures = verdict.and_then(|verdict| Figures::from_verdict(&verdict));
         Ok(RowResult {
             row: row.clone(),
-            outcome,
+            figures: figures.map_err(|error| first_line(&error)),
             run,
         })
     })

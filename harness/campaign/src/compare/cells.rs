@@ -3,6 +3,7 @@
 use plimsoll_checkers::guarantees::{self, Replication};
 use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::usage::UsageError;
+use plimsoll_report::text::join;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Acks;
 use serde::{Serialize, Serializer};
@@ -102,16 +103,11 @@ impl Cell {
     /// Returns the scenario's title, or the kinds and target of the random faults.
     fn fault_schedule(&self) -> String {
         let options = self.spec.options();
-        let kinds: Vec<&str> = options
-            .faults
-            .kinds
-            .iter()
-            .map(|kind| kind.name())
-            .collect();
+        let kinds = join(options.faults.kinds.iter().map(|kind| kind.name()), ", ");
         match (self.spec.scenario(), kinds.is_empty()) {
             (Some(scenario), _) => scenario.title.clone(),
             (None, true) => "none".to_owned(),
-            (None, false) => format!("{} (target: {})", kinds.join(", "), options.fault_target),
+            (None, false) => format!("{kinds} (target: {})", options.fault_target),
         }
     }
 
@@ -127,12 +123,8 @@ impl Cell {
         if axes.is_empty() {
             return format!("acks={}, min-insync={}", options.acks, options.min_insync());
         }
-        let pairs: Vec<String> = axes
-            .iter()
-            .zip(&self.values)
-            .map(|(axis, value)| format!("{axis}={value}"))
-            .collect();
-        pairs.join(", ")
+        let pairs = axes.iter().zip(&self.values);
+        join(pairs.map(|(axis, value)| format!("{axis}={value}")), ", ")
     }
 }
 

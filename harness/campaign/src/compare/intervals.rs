@@ -78,14 +78,14 @@ pub fn mean_outage(runs: &[&RunVerdict], time_limit_ms: f64) -> Option<Interval>
 
 pub fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
     let values: Vec<f64> = values.collect();
-    (!values.is_empty()).then(|| values.iter().sum::<f64>() / as_number(values.len()))
+    (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64)
 }
 
 /// Returns the 95% upper bound on the probability of an event that occurred in none of `runs`.
 pub fn zero_event_bound(runs: usize) -> f64 {
     match runs {
         0 => 1.0,
-        runs => 1.0 - 0.05_f64.powf(1.0 / as_number(runs)),
+        runs => 1.0 - 0.05_f64.powf(1.0 / runs as f64),
     }
 }
 
@@ -122,7 +122,7 @@ pub fn paired(differences: &[f64]) -> Option<Interval> {
     if differences.len() < 2 {
         return None;
     }
-    let count = as_number(differences.len());
+    let count = differences.len() as f64;
     let point = differences.iter().sum::<f64>() / count;
     let squares: f64 = differences
         .iter()
@@ -153,7 +153,7 @@ fn bootstrap(runs: &[(f64, f64)]) -> (f64, f64) {
 
 /// Returns the standard error of the ratio estimator.
 fn standard_error(runs: &[(f64, f64)], ratio: f64) -> f64 {
-    let count = as_number(runs.len());
+    let count = runs.len() as f64;
     let whole: f64 = runs.iter().map(|run| run.1).sum();
     let squares: f64 = runs
         .iter()
@@ -173,20 +173,9 @@ fn student_t(freedom: usize) -> f64 {
     TABLE
         .get(freedom.saturating_sub(1))
         .copied()
-        .unwrap_or(1.960 + 2.4 / as_number(freedom))
+        .unwrap_or(1.960 + 2.4 / freedom as f64)
 }
 
-#[expect(clippy::cast_precision_loss, reason = "a count of runs")]
-pub fn as_number(count: usize) -> f64 {
-    count as f64
-}
-
-#[expect(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    clippy::cast_precision_loss,
-    reason = "an index into a short vector"
-)]
 fn quantile(sorted: &[f64], q: f64) -> f64 {
     let last = sorted.len().saturating_sub(1);
     let index = (q * last as f64).round() as usize;

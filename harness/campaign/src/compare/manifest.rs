@@ -32,7 +32,6 @@ pub struct RunRecord {
     /// The index of `seed` among the shard's seeds.
     pub run: usize,
     pub seed: u64,
-    #[serde(alias = "folder")]
     pub run_dir: Option<String>,
     pub verdict: RunVerdict,
 }
@@ -104,7 +103,7 @@ mod tests {
     fn resumes_a_stored_plan_and_removes_only_unfinished_runs() -> anyhow::Result<()> {
         let out = tempfile::tempdir()?;
         let plan = r#"{"plimsoll": "0.1.0", "started_utc": "2026-01-01T00:00:00Z", "runs": 4,
-            "shard": "1/2", "options": ["acks=1", "acks=all", "scenario=a b"]}"#;
+            "shard": "1/2", "finished": false, "options": ["acks=1", "acks=all", "scenario=a b"]}"#;
         fs::write(out.path().join("plan.json"), plan)?;
         let dir = CompareDir::resume(out.path(), |_| {})?;
         assert_eq!(

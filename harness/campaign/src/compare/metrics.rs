@@ -1,17 +1,6 @@
 //! The measurements of the `app`, `group` and `txn` workloads, such as consumer lag.
 
-use plimsoll_checkers::models::Unit;
-use serde::{Deserialize, Serialize};
-
-use super::run_verdict::RunVerdict;
-
-/// One element of a verdict's `metrics`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct StoredMetric {
-    pub label: String,
-    pub value: Option<u64>,
-    pub unit: Unit,
-}
+use super::run_verdict::{RunVerdict, StoredMetric};
 
 /// Returns each metric's mean over the runs that measured it, in order of first occurrence.
 pub fn means(runs: &[&RunVerdict]) -> Vec<StoredMetric> {
@@ -34,6 +23,8 @@ pub fn means(runs: &[&RunVerdict]) -> Vec<StoredMetric> {
 
 #[cfg(test)]
 mod tests {
+    use plimsoll_checkers::models::Unit;
+
     use super::*;
 
     #[test]

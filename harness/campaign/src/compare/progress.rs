@@ -32,6 +32,7 @@ pub fn progress(dir: &Path) -> anyhow::Result<Progress> {
             record.seed
         )
     });
+    let incomplete = manifest.header.incomplete_shards.iter();
     Ok(Progress {
         headline: format!(
             "comparison of {}{}, {state}: {} of at most {} runs done{}",
@@ -39,12 +40,7 @@ pub fn progress(dir: &Path) -> anyhow::Result<Progress> {
             manifest.header.shard.label_suffix(),
             records.len(),
             cells * comparison.seeds.len(),
-            manifest
-                .header
-                .incomplete_shards
-                .iter()
-                .map(|message| format!(". {message}"))
-                .collect::<String>()
+            String::from_iter(incomplete.map(|message| format!(". {message}")))
         ),
         runs: runs.collect(),
         is_running,

@@ -1,6 +1,7 @@
 //! The result of a comparison, from which all of its reports are rendered.
 
 use plimsoll_engine::exit::Exit;
+use serde::Deserialize;
 
 use super::advice;
 use super::cells::Cell;
@@ -27,7 +28,7 @@ impl ComparisonResult {
         let (comparison, manifest) = (state.comparison, &state.dir.manifest);
         let summarize = |(index, cell): (usize, &Cell)| {
             let verdicts = state.schedule.verdicts(index);
-            let runs = Vec::from_iter(verdicts.values().copied());
+            let runs = Vec::from_iter(verdicts.values());
             let run_dir = |run: &usize| state.run_dirs.get(&(index, *run)).cloned();
             let is_partial = interrupted && runs.len() < comparison.seeds.len();
             CellSummary {
@@ -63,17 +64,27 @@ impl ComparisonResult {
             runs: cell.runs,
             invalid: cell.invalid,
             unknown: cell.unknown,
+            failed_runs: cell.failed_runs,
         });
         exit(&Vec::from_iter(counts), &self.failures, &self.manifest)
     }
 }
 
+/// The part of `compare.json` that merging and the results index read.
+#[derive(Default, Deserialize)]
+pub struct StoredResult {
+    pub recommendation: String,
+    pub failures: Vec<String>,
+    pub cells: Vec<RunCounts>,
+}
+
 /// The runs of one configuration, by verdict.
-#[derive(serde::Deserialize)]
+#[derive(Deserialize)]
 pub struct RunCounts {
     runs: u64,
     invalid: u64,
     unknown: u64,
+    pub failed_runs: u64,
 }
 
 /// Returns a comparison's exit code. A violation takes precedence, and permitted loss is not a failure.

@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::StoredVerdict;
 use plimsoll_checkers::guarantees::Guarantees;
+use plimsoll_checkers::models::Unit;
 use serde::{Deserialize, Serialize};
-
-use super::metrics::StoredMetric;
 
 pub type RunVerdict = StoredVerdict<WorkloadFigures>;
 
@@ -22,16 +21,23 @@ pub struct WorkloadFigures {
     pub loss_report: Option<LossFigures>,
     /// The default time limit depends on the cluster's timers.
     pub time_limit_ms: Option<u64>,
-    #[serde(alias = "promise")]
     pub guarantees: Option<Guarantees>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<StoredMetric>,
 }
 
+/// One element of a verdict's `metrics`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct StoredMetric {
+    pub label: String,
+    pub value: Option<u64>,
+    pub unit: Unit,
+}
+
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Outages {
     /// Outages by client location. Empty if all clients share one.
-    #[serde(default, alias = "by_place")]
+    #[serde(default)]
     pub by_location: BTreeMap<String, LocationOutages>,
 }
 
@@ -97,15 +103,10 @@ mod tests {
     fn reads_a_verdict_with_the_old_field_names() {
         let old = json!({
             "valid": true, "permitted": [], "violations": [], "anomaly_counts": {},
-            "anomalies_omitted": 0, "counts": {}, "promise": Guarantees::unspecified(),
+            "anomalies_omitted": 0, "counts": {},
             "looked_for": [{"anomaly": "duplicate", "definition": "", "found": 0, "violations": 0}],
-            "unavailable": {"by_place": {"n1": {"writes": {"worst_ms": 7}}}},
         });
         let verdict: RunVerdict = serde_json::from_value(old).expect("a verdict");
         assert_eq!(verdict.checked_anomalies.len(), 1);
-        let figures = verdict.detail.0;
-        assert_eq!(figures.guarantees, Some(Guarantees::unspecified()));
-        let outages = figures.unavailable.expect("outages");
-        assert_eq!(outages.by_location["n1"].writes.worst_ms, 7);
     }
 }

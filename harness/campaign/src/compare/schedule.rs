@@ -6,36 +6,27 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use plimsoll_engine::choice_enum;
 use serde::Serialize;
 
 use super::intervals::{lost_share, mean_outage};
 use super::run_verdict::{RunVerdict, actual_time_limit_ms};
 
-/// The reason that a cell has no more runs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum StopReason {
-    /// It reached `--runs`.
-    Runs,
-    /// Its intervals were narrow enough.
-    Precision,
-    /// The time budget expired.
-    Budget,
-    /// Some shards stopped early or are missing.
-    Shards,
-    /// A signal ended the comparison.
-    Interrupted,
-}
-
-impl StopReason {
-    pub fn name(self) -> &'static str {
-        match self {
-            StopReason::Runs => "runs",
-            StopReason::Precision => "precision",
-            StopReason::Budget => "budget",
-            StopReason::Shards => "shards",
-            StopReason::Interrupted => "interrupted",
-        }
+choice_enum! {
+    /// The reason that a cell has no more runs.
+    #[derive(Serialize)]
+    #[serde(rename_all = "lowercase")]
+    StopReason {
+        /// It reached `--runs`.
+        Runs = "runs",
+        /// Its intervals were narrow enough.
+        Precision = "precision",
+        /// The time budget expired.
+        Budget = "budget",
+        /// Some shards stopped early or are missing.
+        Shards = "shards",
+        /// A signal ended the comparison.
+        Interrupted = "interrupted",
     }
 }
 
@@ -104,15 +95,11 @@ impl Schedule {
 
     /// Records a verdict, and stops the cell if it has reached the target precision.
     pub fn finished(&mut self, cell: usize, run: usize, verdict: RunVerdict) {
-        let limits = self.limits;
-        let Some(cell) = self.cells.get_mut(cell) else {
-            return;
-        };
+        let (limits, cell) = (self.limits, &mut self.cells[cell]);
         cell.started.insert(run);
         cell.verdicts.insert(run, verdict);
         let enough = cell.verdicts.len() >= limits.min_runs;
         if let Some(precision) = limits.precision.filter(|_| enough)
-            && cell.stopped.is_none()
             && cell.is_open(self.runs)
             && cell.width() <= precision
         {
@@ -121,16 +108,12 @@ impl Schedule {
     }
 
     /// Returns a cell's verdicts by run index.
-    pub fn verdicts(&self, cell: usize) -> BTreeMap<usize, &RunVerdict> {
-        let cell = self.cells.get(cell).into_iter();
-        cell.flat_map(|cell| &cell.verdicts)
-            .map(|(run, verdict)| (*run, verdict))
-            .collect()
+    pub fn verdicts(&self, cell: usize) -> &BTreeMap<usize, RunVerdict> {
+        &self.cells[cell].verdicts
     }
 
     pub fn stopped(&self, cell: usize) -> StopReason {
-        let stopped = self.cells.get(cell).and_then(|cell| cell.stopped);
-        stopped.unwrap_or(StopReason::Runs)
+        self.cells[cell].stopped.unwrap_or(StopReason::Runs)
     }
 
     /// Returns the number of verdicts so far and the expected total.

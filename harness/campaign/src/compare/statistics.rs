@@ -6,14 +6,16 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers::{Latency, Validity};
+use plimsoll_engine::choice_enum;
 use plimsoll_report::numbers::counted;
+use plimsoll_report::text::join;
 use serde::{Serialize, Serializer};
 
 use super::breakdown::Breakdown;
 use super::cells::{Cell, CellSettings};
 use super::intervals::{Interval, conclusive, lost_share, mean, mean_outage, zero_event_bound};
-use super::metrics::{self, StoredMetric};
-use super::run_verdict::{RunVerdict, losses, sent_without_acks};
+use super::metrics;
+use super::run_verdict::{RunVerdict, StoredMetric, losses, sent_without_acks};
 use super::schedule::StopReason;
 use super::sums::Sums;
 
@@ -71,13 +73,14 @@ pub struct PerRun {
     pub unavailable_ms_each: Vec<Option<u64>>,
 }
 
-/// A configuration's guarantee for acknowledged writes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LossGuarantee {
-    NoLoss,
-    LossPermitted,
-    NothingAcknowledged,
-    Unknown,
+choice_enum! {
+    /// A configuration's guarantee for acknowledged writes.
+    LossGuarantee {
+        NoLoss = "no acknowledged loss",
+        LossPermitted = "acknowledged loss is permitted",
+        NothingAcknowledged = "nothing is acknowledged",
+        Unknown = "unknown",
+    }
 }
 
 impl CellSummary {
@@ -144,8 +147,7 @@ impl CellSummary {
             (runs, lossy, _) => format!("{label} in {lossy} of {}", counted(runs, "run")),
         }];
         if !self.violations.is_empty() {
-            let names: Vec<&str> = self.violations.iter().map(String::as_str).collect();
-            parts.push(format!("VIOLATED: {}", names.join(", ")));
+            parts.push(format!("VIOLATED: {}", join(&self.violations, ", ")));
         }
         if self.unknown > 0 {
             parts.push(format!("{} unknown", self.unknown));
@@ -197,20 +199,11 @@ impl LossGuarantee {
             None => Self::Unknown,
         }
     }
-
-    pub fn text(self) -> &'static str {
-        match self {
-            Self::NoLoss => "no acknowledged loss",
-            Self::LossPermitted => "acknowledged loss is permitted",
-            Self::NothingAcknowledged => "nothing is acknowledged",
-            Self::Unknown => "unknown",
-        }
-    }
 }
 
 impl Serialize for LossGuarantee {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self.text())
+        serializer.serialize_str(self.name())
     }
 }
 

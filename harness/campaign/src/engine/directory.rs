@@ -105,16 +105,12 @@ impl<M: Resumable> CampaignDir<M> {
 
     /// Removes the run directories that have no verdict.
     pub fn remove_unfinished_runs(&self) {
-        for run in fs::read_dir(self.runs_dir())
-            .into_iter()
-            .flatten()
-            .flatten()
-        {
-            let is_run = run.file_type().is_ok_and(|kind| kind.is_dir())
-                && has_timestamp(&run.file_name().to_string_lossy());
-            if is_run && !run.path().join("verdict.json").exists() {
+        for run in entries(&self.runs_dir()) {
+            let name = run.file_name().unwrap_or_default().to_string_lossy();
+            let is_run = run.is_dir() && !run.is_symlink() && has_timestamp(&name);
+            if is_run && !run.join("verdict.json").exists() {
                 // A leftover directory only wastes space.
-                let _ = fs::remove_dir_all(run.path());
+                let _ = fs::remove_dir_all(&run);
             }
         }
     }
@@ -147,6 +143,12 @@ impl<M: Resumable> CampaignDir<M> {
         self.manifest.header_mut().finished = !interrupted;
         self.manifest.write(&self.path)
     }
+}
+
+/// Lists the paths in `dir`. A directory that cannot be read counts as empty.
+pub fn entries(dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+    entries.map(|entry| entry.path())
 }
 
 /// Returns whether `name` starts like that of a run directory, as in `20260101T000000Z-`.

@@ -17,16 +17,14 @@ pub struct Header {
     /// The version of plimsoll that started the campaign.
     #[serde(rename = "plimsoll")]
     pub version: String,
-    /// The start time in RFC 3339 format. Empty in searches from earlier versions.
-    #[serde(default)]
+    /// The start time in RFC 3339 format.
     pub started_utc: String,
     #[serde(default, skip_serializing_if = "Shard::is_whole")]
     pub shard: Shard,
     /// Whether the campaign ran to completion.
-    #[serde(default)]
     pub finished: bool,
     /// After a merge, sentences that list the missing and unfinished shards.
-    #[serde(default, alias = "lacks", skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub incomplete_shards: Vec<String>,
 }
 

@@ -12,7 +12,7 @@ mod pool;
 mod shards;
 
 pub use self::child::{ChildRun, child_spec, run_child, run_tests};
-pub(crate) use self::directory::{CampaignDir, Progress, Resumable, parse_log, read_log};
+pub(crate) use self::directory::{CampaignDir, Progress, Resumable, entries, parse_log, read_log};
 pub use self::interrupt::interrupt_flag;
 pub(crate) use self::manifest::{
     Header, Identity, Manifest, millis, read_text, run_limit_identity,

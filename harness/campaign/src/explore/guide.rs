@@ -19,11 +19,8 @@ pub struct Guide {
 impl Guide {
     /// Returns a mutated schedule for odd seeds, and `random` for even seeds or an empty corpus.
     pub fn next(&self, seed: u64, random: Vec<PlannedFault>, end_ms: u64) -> Vec<PlannedFault> {
-        let nth = |number: u64| {
-            let count = u64::try_from(self.corpus.len()).unwrap_or(1).max(1);
-            self.corpus
-                .get(usize::try_from(number % count).unwrap_or(0))
-        };
+        let count = self.corpus.len().max(1) as u64;
+        let nth = |number: u64| self.corpus.get((number % count) as usize);
         let mixed = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         let (Some(base), Some(other)) = (nth(mixed >> 8), nth(mixed >> 32)) else {
             return random;

@@ -21,7 +21,6 @@ pub struct SearchManifest {
     pub overrides: Overrides,
     pub first_seed: u64,
     /// The maximum number of runs across all shards.
-    #[serde(alias = "runs_most")]
     pub runs_max: Option<u64>,
     #[serde(flatten)]
     pub totals: SearchTotals,
@@ -34,7 +33,6 @@ pub struct FailingRun {
     pub seed: u64,
     pub command: String,
     /// The run directory, relative to the manifest's directory.
-    #[serde(alias = "folder")]
     pub run_dir: Option<PathBuf>,
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::Context;
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::numbers::counted;
+use plimsoll_report::text::text_if;
 use plimsoll_spec::options::Format;
 use serde_json::json;
 
@@ -71,10 +72,7 @@ fn print_summary(merged: &SearchManifest, out: &Path) {
             counted(totals.unknown, "run")
         );
     }
-    let scope = if merged.header.finished || totals.unknown > 0 {
-        ""
-    } else {
-        " in these runs"
-    };
+    let is_partial = !merged.header.finished && totals.unknown == 0;
+    let scope = text_if(is_partial, " in these runs");
     say!("merge: {}{scope}", totals.conclusion());
 }

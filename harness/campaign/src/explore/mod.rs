@@ -90,9 +90,9 @@ fn replay(
     violation: &Violation,
     mut manifest: SearchManifest,
 ) -> anyhow::Result<Exit> {
-    let (out, seed) = (&spec.options().out, violation.seed);
+    let (out, seed) = (&spec.options().out, violation.job.seed);
     let mut overrides = spec.given().clone().with(Setting::Seed(seed));
-    if let Some(schedule) = &violation.schedule {
+    if let Some(schedule) = &violation.job.schedule {
         overrides.set(Setting::Scenario(write_scenario(out, seed, schedule)?));
     }
     manifest.failing = Some(FailingRun {

@@ -7,22 +7,20 @@ use plimsoll_report::numbers::{counted, labeled, sum_measured};
 use plimsoll_run::simulated::{Outcome, RunSummary};
 use serde::{Deserialize, Serialize};
 
-/// The inputs of one run. See [`Violation`] for the fields.
-pub struct SearchJob {
+/// The inputs of one run.
+#[derive(Clone, Debug)]
+pub(super) struct SearchJob {
+    /// The run's position within its shard, starting at 0.
     pub index: u64,
     pub seed: u64,
+    /// The fault schedule, unless the seed determines it.
     pub schedule: Option<Vec<PlannedFault>>,
 }
 
 /// A run that violated a guarantee.
 #[derive(Clone, Debug)]
 pub struct Violation {
-    /// The run's position within its shard, starting at 0.
-    pub index: u64,
-    /// The run's seed.
-    pub seed: u64,
-    /// The fault schedule, unless the seed determines it.
-    pub schedule: Option<Vec<PlannedFault>>,
+    pub(super) job: SearchJob,
     /// The names of the forbidden anomalies that occurred.
     pub anomalies: Vec<&'static str>,
 }
@@ -118,11 +116,7 @@ impl SearchTotals {
 
 impl SearchResult {
     pub(super) fn add(&mut self, job: SearchJob, run: RunSummary) {
-        let SearchJob {
-            index,
-            seed,
-            schedule,
-        } = job;
+        let seed = job.seed;
         let mut totals = SearchTotals {
             runs: 1,
             acked: run.totals.acked,
@@ -141,17 +135,9 @@ impl SearchResult {
                 }
             }
             Outcome::Invalid(anomalies) => {
-                if self
-                    .violation
-                    .as_ref()
-                    .is_none_or(|first| index < first.index)
-                {
-                    self.violation = Some(Violation {
-                        index,
-                        seed,
-                        schedule,
-                        anomalies,
-                    });
+                let first = self.violation.as_ref();
+                if first.is_none_or(|first| job.index < first.job.index) {
+                    self.violation = Some(Violation { job, anomalies });
                 }
             }
             Outcome::Failed(reason) => totals.failed = Some(format!("seed {seed}: {reason}")),

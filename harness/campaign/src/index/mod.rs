@@ -7,6 +7,7 @@
 //! To list another kind of campaign, add its function to `READERS` and call [`update_or_warn`] when
 //! the campaign ends.
 
+pub(crate) mod fields;
 mod run;
 #[cfg(test)]
 mod tests;
@@ -17,14 +18,12 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
 
-use anyhow::{Context, bail, ensure};
-use plimsoll_engine::exit::Exit;
+use anyhow::{Context, bail};
 use plimsoll_engine::run_dir::replace;
 use plimsoll_report::index::{self, Entry, Outcome};
 use plimsoll_report::text::join;
-use plimsoll_spec::options::{Key, Overrides};
-use serde::de::DeserializeOwned;
 
+use crate::engine::Manifest;
 use crate::{audit, cap, compare, explore, soak};
 
 /// The name of the page.
@@ -37,7 +36,6 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(30);
 /// Timestamps are coarse, so a result this recent could change again without a new timestamp.
 const RECENT: Duration = Duration::from_secs(2);
 const TEXT_CHARS_MAX: usize = 300;
-pub(crate) const BUILT_IN: &str = "built-in broker";
 
 /// Describes the result at a path, or returns `None` if it is of another kind. The entry's link is
 /// relative to that path.
@@ -45,10 +43,10 @@ type Reader = fn(&Path) -> anyhow::Result<Option<Entry>>;
 
 const READERS: [(&str, Reader); 6] = [
     ("test", run::entry),
-    ("audit", audit::index_entry),
-    ("soak", soak::index_entry),
-    ("compare", compare::index_entry),
-    ("explore", explore::index_entry),
+    ("audit", |path| campaign(audit::index_entry, path)),
+    ("soak", |path| campaign(soak::index_entry, path)),
+    ("compare", |path| campaign(compare::index_entry, path)),
+    ("explore", |path| campaign(explore::index_entry, path)),
     ("cap", cap::index_entry),
 ];
 
@@ -204,6 +202,15 @@ fn read_entry(out: &Path, name: String) -> Option<Entry> {
     Some(Entry { name, ..entry })
 }
 
+/// Calls `describe` with the manifest at `path`, if there is one of its kind.
+fn campaign<M: Manifest>(
+    describe: fn(&Path, M) -> anyhow::Result<Entry>,
+    path: &Path,
+) -> anyhow::Result<Option<Entry>> {
+    let entry = M::exists(path).then(|| describe(path, M::read(path)?));
+    entry.transpose()
+}
+
 /// Converts the prefix of a name such as `20260102T030405Z-cap-1` to RFC 3339.
 fn start_time_in(name: &str) -> Option<String> {
     let parts = [0..4, 4..6, 6..11, 11..13, 13..16].map(|range| name.get(range));
@@ -213,54 +220,4 @@ fn start_time_in(name: &str) -> Option<String> {
         year?, month?, day_and_hour?, minute?, second?
     );
     humantime::parse_rfc3339(&time).is_ok().then_some(time)
-}
-
-/// Parses `file`, or returns `None` if it does not exist.
-pub(crate) fn read_json<T: DeserializeOwned>(file: &Path) -> anyhow::Result<Option<T>> {
-    if !file.exists() {
-        return Ok(None);
-    }
-    // Opening a FIFO would block.
-    ensure!(file.is_file(), "{} is not a regular file", file.display());
-    Ok(Some(serde_json::from_slice(&fs::read(file)?)?))
-}
-
-/// Returns the first of `names` that exists in `dir`.
-pub(crate) fn first_existing(dir: &Path, names: &[&str]) -> Option<String> {
-    let name = names.iter().find(|name| dir.join(name).exists())?;
-    Some((*name).to_owned())
-}
-
-/// Returns the outcome of a campaign. A finding counts even if the campaign did not finish.
-pub(crate) fn outcome(exit: Exit, is_finished: bool) -> Outcome {
-    match exit {
-        Exit::Violation => Outcome::Invalid,
-        Exit::MissedCanary => Outcome::MissedCanary,
-        Exit::HarnessFailure | Exit::Usage => Outcome::HarnessFailure,
-        _ if !is_finished => Outcome::Incomplete,
-        Exit::Unknown => Outcome::Unknown,
-        Exit::Valid => Outcome::Valid,
-    }
-}
-
-/// Names the distinct values of `--system`, in which `None` is the default.
-pub(crate) fn system_names(values: impl IntoIterator<Item = Option<impl AsRef<str>>>) -> String {
-    let name = |value: Option<&str>| {
-        value
-            .filter(|it| *it != "builtin")
-            .unwrap_or(BUILT_IN)
-            .to_owned()
-    };
-    let names = values
-        .into_iter()
-        .map(|value| name(value.as_ref().map(AsRef::as_ref)));
-    join(std::collections::BTreeSet::from_iter(names), ", ")
-}
-
-/// Formats the options that the index has no other column for.
-pub(crate) fn settings(overrides: &Overrides) -> String {
-    let shown = overrides
-        .clone()
-        .without(&[Key::System, Key::Out, Key::Format]);
-    shown.flags().trim_start().to_owned()
 }

@@ -12,7 +12,7 @@ use plimsoll_spec::options::{Key, Overrides, Setting};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use super::{BUILT_IN, first_existing, read_json, settings, system_names};
+use super::fields::{BUILT_IN, first_existing, read_json, settings, system_names};
 
 const HEADER_BYTES_MAX: u64 = 1 << 20;
 

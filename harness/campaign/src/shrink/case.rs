@@ -141,15 +141,6 @@ impl Case {
         self
     }
 
-    /// Returns a copy with `change` applied to one fault.
-    pub fn with_fault(&self, index: usize, change: impl FnOnce(&mut PlannedFault)) -> Case {
-        let mut candidate = self.clone();
-        if let Some(fault) = candidate.faults.get_mut(index) {
-            change(fault);
-        }
-        candidate
-    }
-
     /// Returns the time of the last fault event, in milliseconds.
     pub fn ends_ms(&self) -> u64 {
         let faults = self.faults.iter();

@@ -57,17 +57,18 @@ impl Reducer<'_, '_> {
         Ok(reproducing.is_some())
     }
 
-    /// Adopts the first candidate that reproduces the anomaly.
-    fn try_candidates(
+    /// Applies each value to the case, and adopts the first result that reproduces the anomaly.
+    fn try_values<T>(
         &mut self,
-        candidates: impl IntoIterator<Item = Case>,
-    ) -> anyhow::Result<bool> {
-        for candidate in candidates {
-            if self.try_candidate(candidate)? {
-                return Ok(true);
+        values: impl IntoIterator<Item = T>,
+        apply: impl Fn(Case, T) -> Case,
+    ) -> anyhow::Result<()> {
+        for value in values {
+            if self.try_candidate(apply(self.case.clone(), value))? {
+                break;
             }
         }
-        Ok(false)
+        Ok(())
     }
 
     /// Shortens the time limit.
@@ -77,10 +78,7 @@ impl Reducer<'_, '_> {
         let shares = [limit / 8, limit / 4, limit / 2, after_faults, limit * 3 / 4];
         let shorter = shares.map(|ms| ms.div_ceil(100) * 100).into_iter();
         let shorter = shorter.filter(|ms| (TIME_MS_MIN..limit).contains(ms));
-        let cases: Vec<Case> = shorter
-            .map(|ms| self.case.clone().with_time_limit(ms))
-            .collect();
-        self.try_candidates(cases).map(drop)
+        self.try_values(shorter, Case::with_time_limit)
     }
 
     /// Removes faults in chunks of decreasing size (delta debugging; Zeller and Hildebrandt 2002).
@@ -102,110 +100,84 @@ impl Reducer<'_, '_> {
     }
 
     fn reduce_settings(&mut self) -> anyhow::Result<()> {
-        let current = self.case.clone();
-        let fewer = [1, 2]
-            .into_iter()
-            .filter(|n| *n < current.options.partitions);
-        self.try_candidates(fewer.map(|count| current.clone().with_partitions(count)))?;
-        let current = self.case.clone();
-        let fewer = [2, 3].into_iter().filter(|n| *n < current.options.nodes);
-        self.try_candidates(fewer.map(|count| current.clone().with_nodes(count)))?;
-        let current = self.case.clone();
-        let fewer = CLIENTS
-            .into_iter()
-            .filter(|n| *n < current.options.concurrency);
-        self.try_candidates(fewer.map(|count| {
-            let mut fewer = current.clone();
-            fewer.options.concurrency = count;
-            fewer
-        }))?;
-        let current = self.case.clone();
-        let slower = RATES
-            .into_iter()
-            .filter(|rate| *rate < current.options.rate);
-        self.try_candidates(slower.map(|rate| {
-            let mut slower = current.clone();
-            slower.options.rate = rate;
-            slower
-        }))?;
-        Ok(())
+        let options = self.case.options.clone();
+        let fewer = [1, 2].into_iter().filter(|n| *n < options.partitions);
+        self.try_values(fewer, Case::with_partitions)?;
+        let fewer = [2, 3].into_iter().filter(|n| *n < options.nodes);
+        self.try_values(fewer, Case::with_nodes)?;
+        let fewer = CLIENTS.into_iter().filter(|n| *n < options.concurrency);
+        self.try_values(fewer, |mut case, count| {
+            case.options.concurrency = count;
+            case
+        })?;
+        let slower = RATES.into_iter().filter(|rate| *rate < options.rate);
+        self.try_values(slower, |mut case, rate| {
+            case.options.rate = rate;
+            case
+        })
     }
 
     fn simplify_faults(&mut self) -> anyhow::Result<()> {
         for index in 0..self.case.faults.len() {
-            let current = self.case.clone();
-            let fault = &current.faults[index];
-            if fault.fault.selector().trigger.is_some() {
-                self.try_candidate(
-                    current
-                        .with_fault(index, |planned| planned.fault.selector_mut().trigger = None),
-                )?;
+            let selector = self.case.faults[index].fault.selector().clone();
+            if selector.trigger.is_some() {
+                let mut untriggered = self.case.clone();
+                untriggered.faults[index].fault.selector_mut().trigger = None;
+                self.try_candidate(untriggered)?;
             }
-            if fault.fault.selector().role == TargetRole::Random {
+            if selector.role == TargetRole::Random {
                 self.name_target(index)?;
             }
             self.simplify_shape(index)?;
-            let current = self.case.clone();
-            let lasts_ms = current.faults[index].lasts_ms;
+            let lasts_ms = self.case.faults[index].lasts_ms;
             let shorter = DURATIONS_MS.into_iter().chain([lasts_ms / 200 * 100]);
             let shorter = shorter.filter(|ms| (100..lasts_ms).contains(ms));
-            self.try_candidates(
-                shorter.map(|ms| current.with_fault(index, |planned| planned.lasts_ms = ms)),
-            )?;
+            self.try_values(shorter, |mut case, ms| {
+                case.faults[index].lasts_ms = ms;
+                case
+            })?;
         }
         Ok(())
     }
 
     /// Replaces a random target with the leader or a named node.
     fn name_target(&mut self, index: usize) -> anyhow::Result<()> {
-        let current = self.case.clone();
-        let nodes = (1..=current.options.nodes).map(|n| TargetRole::Node(format!("n{n}")));
+        let nodes = (1..=self.case.options.nodes).map(|n| TargetRole::Node(format!("n{n}")));
         let named = std::iter::once(TargetRole::Leader).chain(nodes);
-        let named = named.map(|target| {
-            current.with_fault(index, |planned| {
-                let selector = planned.fault.selector_mut();
-                (selector.role, selector.salt) = (target, 0);
-            })
-        });
-        self.try_candidates(named).map(drop)
+        self.try_values(named, |mut case, target| {
+            let selector = case.faults[index].fault.selector_mut();
+            (selector.role, selector.salt) = (target, 0);
+            case
+        })
     }
 
     /// Replaces a complex network partition with the isolation of one node.
     fn simplify_shape(&mut self, index: usize) -> anyhow::Result<()> {
-        let current = self.case.clone();
-        let is_simple = match &current.faults[index].fault {
-            Fault::Partition(partition) => partition.shape == GrudgeShape::IsolateOne,
-            _ => true,
-        };
-        if is_simple {
-            return Ok(());
+        let mut simple = self.case.clone();
+        if let Fault::Partition(partition) = &mut simple.faults[index].fault
+            && partition.shape != GrudgeShape::IsolateOne
+        {
+            partition.shape = GrudgeShape::IsolateOne;
+            self.try_candidate(simple)?;
         }
-        let simple = current.with_fault(index, |planned| {
-            if let Fault::Partition(partition) = &mut planned.fault {
-                partition.shape = GrudgeShape::IsolateOne;
-            }
-        });
-        self.try_candidate(simple).map(drop)
+        Ok(())
     }
 
     /// Shortens the idle time before each fault.
     fn reduce_gaps(&mut self) -> anyhow::Result<()> {
         for index in 0..self.case.faults.len() {
-            let current = self.case.clone();
-            let before = index
-                .checked_sub(1)
-                .map_or(0, |before| current.faults[before].at_ms);
-            let gap = current.faults[index].at_ms - before;
+            let faults = &self.case.faults;
+            let before = faults[..index].last().map_or(0, |before| before.at_ms);
+            let gap = faults[index].at_ms - before;
             // A real cluster needs time to elect its first leaders.
             let min_ms = if index == 0 { FIRST_MS_MIN } else { 0 };
             let smaller = GAPS_MS.into_iter();
             let smaller = smaller.filter(|ms| (min_ms..gap).contains(ms));
-            self.try_candidates(smaller.map(|ms| {
-                let mut earlier = current.clone();
+            self.try_values(smaller, |mut earlier, ms| {
                 let later = earlier.faults.iter_mut().skip(index);
                 later.for_each(|planned| planned.at_ms -= gap - ms);
                 earlier
-            }))?;
+            })?;
         }
         Ok(())
     }

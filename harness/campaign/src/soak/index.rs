@@ -8,14 +8,15 @@ use serde::Deserialize;
 
 use super::ledger::Outcomes;
 use super::manifest::{SUITE_FILE, SoakManifest};
-use crate::engine::{Manifest, read_text};
-use crate::index::{first_existing, outcome, read_json, system_names};
+use crate::engine::read_text;
+use crate::index::fields::{first_existing, outcome, read_json, system_names};
 
 #[derive(Default, Deserialize)]
 struct StoredSummary {
     headline: String,
     #[serde(flatten)]
     outcomes: Outcomes,
+    missed_canary: bool,
     cells: Vec<StoredCell>,
 }
 
@@ -24,42 +25,28 @@ struct StoredCell {
     writes_unavailable_ms_max: Option<u64>,
 }
 
-pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
-    if !SoakManifest::exists(dir) {
-        return Ok(None);
-    }
-    let SoakManifest {
-        header,
-        suite,
-        seed,
-        options,
-        ..
-    } = SoakManifest::read(dir)?;
+pub fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<Entry> {
+    let (header, suite, options) = (manifest.header, manifest.suite, manifest.options);
     let summary: StoredSummary = read_json(&dir.join("summary.json"))?.unwrap_or_default();
     let file: toml::Table = toml::from_str(&read_text(&dir.join(SUITE_FILE))?)?;
     let title = file.get("title").and_then(toml::Value::as_str);
+    let (outcomes, cells) = (summary.outcomes, summary.cells.iter());
     let point = TrendPoint {
         suite: title.unwrap_or(&suite).to_owned(),
-        valid: summary.outcomes.valid,
-        invalid: summary.outcomes.invalid,
-        inconclusive: summary
-            .outcomes
-            .unknown
-            .saturating_add(summary.outcomes.harness_failures),
-        outage_ms_max: summary
-            .cells
-            .iter()
-            .filter_map(|it| it.writes_unavailable_ms_max)
-            .max(),
+        valid: outcomes.valid,
+        invalid: outcomes.invalid,
+        inconclusive: outcomes.unknown.saturating_add(outcomes.harness_failures),
+        outage_ms_max: cells.filter_map(|it| it.writes_unavailable_ms_max).max(),
     };
-    Ok(Some(Entry {
+    Ok(Entry {
         link: first_existing(dir, &["summary.html", "summary.md"]),
-        outcome: outcome(summary.outcomes.exit(), header.finished),
+        outcome: outcome(outcomes.exit(summary.missed_canary), header.finished),
         system: options
             .get(Key::System)
             .map_or_else(|| systems(&file), |it| system_names([Some(it.text())])),
         settings: format!(
-            "suite {suite}, seed {seed}{}{}",
+            "suite {suite}, seed {}{}{}",
+            manifest.seed,
             header.shard.label_suffix(),
             options.clone().without(&[Key::System]).flags()
         ),
@@ -68,7 +55,7 @@ pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
         trend: header.shard.is_whole().then_some(point),
         started: header.started_utc,
         ..Entry::default()
-    }))
+    })
 }
 
 fn systems(suite: &toml::Table) -> String {
@@ -87,18 +74,7 @@ fn systems(suite: &toml::Table) -> String {
 
 #[cfg(test)]
 mod tests {
-    use plimsoll_engine::exit::Exit;
-
     use super::*;
-
-    #[test]
-    fn reads_a_summary_with_the_old_field_names() {
-        let old = r#"{"headline":"","valid":1,"invalid":0,"unknown":0,"test_bed_failures":2,
-            "blind":true,"cells":[]}"#;
-        let summary: StoredSummary = serde_json::from_str(old).expect("a summary");
-        assert_eq!(summary.outcomes.harness_failures, 2);
-        assert_eq!(summary.outcomes.exit(), Exit::MissedCanary);
-    }
 
     #[test]
     fn a_run_inherits_or_replaces_the_system_of_the_suite() {

@@ -16,7 +16,7 @@ use crate::engine::{millis, run_child};
 pub struct Job<'a> {
     /// The backoff before the run starts.
     pub delay: Duration,
-    /// The run's index in the plan, or the canary's round.
+    /// The run's index in the run order, or the canary's round.
     run: u64,
     name: String,
     seed: u64,

@@ -13,7 +13,7 @@ use super::record::{Record, RunStatus};
 
 /// Returns the content of `junit.xml`.
 pub fn render(ledger: &Ledger) -> std::io::Result<String> {
-    let cells = ledger.cells.iter().filter(|cell| cell.runs > 0);
+    let cells = ledger.cells.iter().filter(|cell| cell.outcomes.runs > 0);
     let mut suites = Vec::from_iter(cells.map(|cell| cell_suite(cell, ledger)));
     if !ledger.canaries.is_empty() {
         suites.push(TestSuite {
@@ -26,8 +26,7 @@ pub fn render(ledger: &Ledger) -> std::io::Result<String> {
 }
 
 fn cell_suite(cell: &CellTally, ledger: &Ledger) -> TestSuite {
-    let permitted = cell.count(RunStatus::PermittedLoss);
-    let valid = cell.count(RunStatus::Valid) + permitted;
+    let (valid, permitted) = (cell.outcomes.valid, cell.outcomes.permitted_losses);
     let passed = (valid > 0).then(|| TestCase {
         class: cell.name.clone(),
         name: format!(
@@ -45,8 +44,8 @@ fn cell_suite(cell: &CellTally, ledger: &Ledger) -> TestSuite {
         name: cell.name.clone(),
         duration: Some(Duration::from_millis(cell.wall_ms)),
         properties: vec![
-            ("runs".into(), cell.runs.to_string()),
-            ("invalid".into(), cell.count(RunStatus::Invalid).to_string()),
+            ("runs".into(), cell.outcomes.runs.to_string()),
+            ("invalid".into(), cell.outcomes.invalid.to_string()),
         ],
         cases: passed.into_iter().chain(others).collect(),
         ..TestSuite::default()

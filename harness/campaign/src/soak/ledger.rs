@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::numbers::sum_measured;
+use serde::{Deserialize, Serialize};
 
 use super::record::{CanaryTrial, Record, RunStatus};
 use super::series::Series;
@@ -13,55 +14,85 @@ use crate::shard::Shard;
 /// The number of recent violations, and of inconclusive runs, that are kept for the summary.
 const RECENT_MAX: usize = 200;
 
-/// One cell's runs.
-#[derive(Clone, Debug, Default)]
+/// The number of runs by status.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct Outcomes {
+    pub runs: u64,
+    /// Includes the runs with permitted losses.
+    pub valid: u64,
+    pub permitted_losses: u64,
+    pub invalid: u64,
+    pub unknown: u64,
+    pub harness_failures: u64,
+}
+
+impl Outcomes {
+    fn add(&mut self, status: RunStatus) {
+        self.runs += 1;
+        self.permitted_losses += u64::from(status == RunStatus::PermittedLoss);
+        match status {
+            RunStatus::Valid | RunStatus::PermittedLoss => self.valid += 1,
+            RunStatus::Invalid => self.invalid += 1,
+            RunStatus::Unknown => self.unknown += 1,
+            RunStatus::HarnessFailure => self.harness_failures += 1,
+        }
+    }
+
+    /// Returns whether there were runs and none produced a verdict.
+    pub fn only_failures(&self) -> bool {
+        self.runs > 0 && self.harness_failures == self.runs
+    }
+
+    /// Returns the exit code. Isolated harness failures do not fail a soak, but it needs at least
+    /// one conclusive run to pass.
+    pub fn exit(&self, missed_canary: bool) -> Exit {
+        if self.invalid > 0 {
+            Exit::Violation
+        } else if missed_canary {
+            Exit::MissedCanary
+        } else if self.valid > 0 {
+            Exit::Valid
+        } else if self.unknown == 0 && self.harness_failures > 0 {
+            Exit::HarnessFailure
+        } else {
+            Exit::Unknown
+        }
+    }
+}
+
+/// The runs of a cell, or of all cells. It is serialized into `summary.json`.
+#[derive(Clone, Debug, Default, Serialize)]
 pub struct CellTally {
     pub name: String,
-    pub runs: u64,
-    pub by_status: BTreeMap<RunStatus, u64>,
-    pub attempted: Option<u64>,
+    #[serde(flatten)]
+    pub outcomes: Outcomes,
+    attempted: Option<u64>,
     pub acked: Option<u64>,
-    pub lost_acked: Option<u64>,
-    /// Acknowledged writes of the runs that measured loss.
-    pub acked_verified: u64,
-    pub faults: Option<u64>,
+    lost_acked: Option<u64>,
+    /// The share of acknowledged writes that were lost, over the runs that measured loss.
+    pub lost_share: Option<f64>,
+    faults: Option<u64>,
     pub writes_unavailable_ms_max: Option<u64>,
+    /// Acknowledged writes of the runs that measured loss.
+    #[serde(skip)]
+    acked_verified: u64,
+    #[serde(skip)]
     pub wall_ms: u64,
     /// Wall-clock time of the runs that passed.
+    #[serde(skip)]
     pub passed_wall_ms: u64,
 }
 
 impl CellTally {
-    pub fn count(&self, status: RunStatus) -> u64 {
-        self.by_status.get(&status).copied().unwrap_or(0)
-    }
-
-    /// Returns the share of acknowledged writes that were lost, over the runs that measured loss.
-    pub fn lost_share(&self) -> Option<f64> {
-        let lost = self.lost_acked.filter(|_| self.acked_verified > 0)?;
-        Some(lost as f64 / self.acked_verified as f64)
-    }
-
-    /// Adds another cell's runs to these.
-    pub fn merge(&mut self, other: &CellTally) {
-        self.runs += other.runs;
-        for (status, count) in &other.by_status {
-            *self.by_status.entry(*status).or_default() += count;
+    fn new(name: &str) -> CellTally {
+        CellTally {
+            name: name.to_owned(),
+            ..CellTally::default()
         }
-        self.attempted = sum_measured([self.attempted, other.attempted]);
-        self.acked = sum_measured([self.acked, other.acked]);
-        self.lost_acked = sum_measured([self.lost_acked, other.lost_acked]);
-        self.faults = sum_measured([self.faults, other.faults]);
-        self.writes_unavailable_ms_max =
-            (self.writes_unavailable_ms_max).max(other.writes_unavailable_ms_max);
-        self.acked_verified += other.acked_verified;
-        self.wall_ms += other.wall_ms;
-        self.passed_wall_ms += other.passed_wall_ms;
     }
 
     fn add(&mut self, record: &Record) {
-        self.runs += 1;
-        *self.by_status.entry(record.status).or_default() += 1;
+        self.outcomes.add(record.status);
         self.attempted = sum_measured([self.attempted, record.attempted]);
         self.acked = sum_measured([self.acked, record.acked]);
         self.lost_acked = sum_measured([self.lost_acked, record.lost_acked]);
@@ -71,15 +102,17 @@ impl CellTally {
         if let (Some(acked), Some(_)) = (record.acked, record.lost_acked) {
             self.acked_verified += acked;
         }
+        let lost = self.lost_acked.filter(|_| self.acked_verified > 0);
+        self.lost_share = lost.map(|lost| lost as f64 / self.acked_verified as f64);
         self.wall_ms += record.wall_ms;
-        if matches!(record.status, RunStatus::Valid | RunStatus::PermittedLoss) {
+        if record.status.is_valid() {
             self.passed_wall_ms += record.wall_ms;
         }
     }
 }
 
 /// One canary's rounds.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub struct CanaryTally {
     pub bug: String,
     pub caught: u64,
@@ -137,6 +170,8 @@ struct Round {
 #[derive(Clone, Debug, Default)]
 pub struct Ledger {
     pub cells: Vec<CellTally>,
+    /// The sum of `cells`.
+    pub total: CellTally,
     pub canaries: Vec<CanaryTally>,
     pub violations: VecDeque<Record>,
     pub violations_count: u64,
@@ -158,10 +193,7 @@ pub struct Ledger {
 impl Ledger {
     /// Creates an empty ledger that hands out only the runs and rounds of `shard`.
     pub fn new(suite: &Suite, shard: Shard) -> Ledger {
-        let cells = suite.cells.iter().map(|cell| CellTally {
-            name: cell.name.clone(),
-            ..CellTally::default()
-        });
+        let cells = suite.cells.iter().map(|cell| CellTally::new(&cell.name));
         let canaries = suite.canaries.iter().map(|canary| CanaryTally {
             bug: canary.bug.clone(),
             trials_allowed: canary.trials,
@@ -169,6 +201,7 @@ impl Ledger {
         });
         Ledger {
             cells: cells.collect(),
+            total: CellTally::new("all"),
             canaries: canaries.collect(),
             runs: CompletedSet::new(shard),
             rounds: CompletedSet::new(shard),
@@ -194,15 +227,16 @@ impl Ledger {
         self.taken_runs.remove(&record.run);
         if let Some(cell) = self.cells.iter_mut().find(|cell| cell.name == record.cell) {
             cell.add(record);
+            self.total.add(record);
         }
         match record.status {
             RunStatus::Valid | RunStatus::PermittedLoss => {}
             RunStatus::Invalid => {
                 self.violations_count += 1;
-                push_recent(&mut self.violations, record, self.lines);
+                push_recent(&mut self.violations, record);
             }
             RunStatus::Unknown | RunStatus::HarnessFailure => {
-                push_recent(&mut self.inconclusive, record, self.lines)
+                push_recent(&mut self.inconclusive, record)
             }
         }
     }
@@ -258,80 +292,21 @@ impl Ledger {
         self.runs.first_free(&self.taken_runs)
     }
 
-    pub fn runs(&self) -> u64 {
-        self.cells.iter().map(|cell| cell.runs).sum()
-    }
-
-    pub fn count(&self, status: RunStatus) -> u64 {
-        self.cells.iter().map(|cell| cell.count(status)).sum()
-    }
-
-    /// Counts the runs that are neither UNKNOWN nor failed.
-    pub fn conclusive(&self) -> u64 {
-        self.runs() - self.count(RunStatus::Unknown) - self.count(RunStatus::HarnessFailure)
-    }
-
     /// Returns whether any canary round ended without detecting its bug.
     pub fn missed_canary(&self) -> bool {
         self.canaries.iter().any(|canary| canary.missed > 0)
     }
 
     pub fn exit(&self) -> Exit {
-        let outcomes = Outcomes {
-            valid: self.count(RunStatus::Valid) + self.count(RunStatus::PermittedLoss),
-            invalid: self.count(RunStatus::Invalid),
-            unknown: self.count(RunStatus::Unknown),
-            harness_failures: self.count(RunStatus::HarnessFailure),
-            missed_canary: self.missed_canary(),
-        };
-        outcomes.exit()
-    }
-
-    /// Returns whether there were runs and none produced a verdict.
-    pub fn only_failures(&self) -> bool {
-        self.runs() > 0 && self.count(RunStatus::HarnessFailure) == self.runs()
+        self.total.outcomes.exit(self.missed_canary())
     }
 }
 
-/// The totals that determine a soak's exit code, under their names in `summary.json`.
-#[derive(Default, serde::Deserialize)]
-pub struct Outcomes {
-    pub valid: u64,
-    pub invalid: u64,
-    pub unknown: u64,
-    #[serde(alias = "test_bed_failures")]
-    pub harness_failures: u64,
-    #[serde(alias = "blind")]
-    pub missed_canary: bool,
-}
-
-impl Outcomes {
-    /// Returns the exit code. Isolated harness failures do not fail a soak, but it needs at least
-    /// one conclusive run to pass.
-    pub fn exit(&self) -> Exit {
-        if self.invalid > 0 {
-            Exit::Violation
-        } else if self.missed_canary {
-            Exit::MissedCanary
-        } else if self.valid > 0 {
-            Exit::Valid
-        } else if self.unknown == 0 && self.harness_failures > 0 {
-            Exit::HarnessFailure
-        } else {
-            Exit::Unknown
-        }
-    }
-}
-
-fn push_recent(latest: &mut VecDeque<Record>, record: &Record, line: u64) {
+fn push_recent(latest: &mut VecDeque<Record>, record: &Record) {
     if latest.len() == RECENT_MAX {
         latest.pop_front();
     }
-    // Records from earlier versions have no line number.
-    latest.push_back(Record {
-        nth: line,
-        ..record.clone()
-    });
+    latest.push_back(record.clone());
 }
 
 #[cfg(test)]
@@ -399,7 +374,7 @@ mod tests {
         );
         ledger.add(&passed(2, "a"));
         assert_eq!(ledger.take_run(), 6);
-        assert_eq!(ledger.runs(), 4);
+        assert_eq!(ledger.total.outcomes.runs, 4);
     }
 
     #[test]
@@ -433,7 +408,10 @@ mod tests {
         ledger.add(&trial(1, 1, false, RunStatus::Valid));
         ledger.add(&trial(1, 2, false, RunStatus::Valid));
         assert!(ledger.missed_canary());
-        assert_eq!((ledger.runs(), ledger.violations_count), (0, 0));
+        assert_eq!(
+            (ledger.total.outcomes.runs, ledger.violations_count),
+            (0, 0)
+        );
     }
 
     #[test]

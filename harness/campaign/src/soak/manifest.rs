@@ -67,7 +67,6 @@ pub struct SoakManifest {
     #[serde(flatten)]
     pub header: Header,
     pub suite: String,
-    #[serde(default)]
     pub options: Overrides,
     pub seed: u64,
     pub time_limit_ms: u64,

@@ -11,10 +11,10 @@ mod ledger;
 mod manifest;
 mod memory;
 mod merge;
-mod plan;
 mod progress;
 mod record;
 mod retention;
+mod run_order;
 mod scheduler;
 mod series;
 mod suite;
@@ -25,6 +25,7 @@ use std::sync::atomic::Ordering;
 use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::numbers::counted;
+use plimsoll_report::text::text_if;
 
 pub(crate) use self::index::index_entry;
 pub(crate) use self::manifest::SoakManifest;
@@ -78,10 +79,7 @@ fn open(options: &SoakOptions) -> anyhow::Result<(Suite, SoakDir)> {
 
 fn print_banner(dir: &SoakDir, suite: &Suite, completed: u64) {
     let manifest = &dir.manifest;
-    let title = match suite.title.is_empty() {
-        true => String::new(),
-        false => format!(" ({})", suite.title),
-    };
+    let title = text_if(!suite.title.is_empty(), format!(" ({})", suite.title));
     say!("soak: suite {}{title}", manifest.suite);
     if manifest.options.iter().any(|it| !it.is_custom()) {
         say!("soak: every run has{}", manifest.options.flags());

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::ledger::Ledger;
 use super::manifest::{SoakManifest, read_suite};
-use super::summary::{self, Summary};
+use super::summary;
 use crate::engine::{Manifest, Progress, read_log};
 
 /// Returns the progress of the soak in `dir`.
@@ -18,16 +18,6 @@ pub fn progress(dir: &Path) -> anyhow::Result<Progress> {
         runs.push(summary::progress(&ledger, &record));
     }
     let is_running = SoakManifest::is_running(dir);
-    let summary = Summary {
-        title: &suite.title,
-        manifest: &manifest,
-        dir,
-        ledger: &ledger,
-        elapsed_ms: ledger.at_ms,
-        kept: 0,
-        thinned: 0,
-        stopped: false,
-    };
     let state = if is_running { "running" } else { "not running" };
     Ok(Progress {
         headline: format!(
@@ -35,7 +25,7 @@ pub fn progress(dir: &Path) -> anyhow::Result<Progress> {
             manifest.suite,
             manifest.header.shard.label_suffix(),
             ledger.at_ms / 60_000,
-            summary.headline()
+            summary::headline(&ledger, &manifest)
         ),
         runs,
         is_running,

@@ -6,7 +6,7 @@ use plimsoll_checkers::{StoredVerdict, Validity};
 use serde::{Deserialize, Serialize};
 
 /// The outcome of a run.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RunStatus {
     Valid,
@@ -16,7 +16,6 @@ pub enum RunStatus {
     Unknown,
     /// The run has no verdict, which says nothing about the system under test.
     #[default]
-    #[serde(alias = "test-bed")]
     HarnessFailure,
 }
 
@@ -29,6 +28,10 @@ impl RunStatus {
             RunStatus::Unknown => "unknown",
             RunStatus::HarnessFailure => "harness failure",
         }
+    }
+
+    pub fn is_valid(self) -> bool {
+        matches!(self, RunStatus::Valid | RunStatus::PermittedLoss)
     }
 
     pub fn has_verdict(self) -> bool {
@@ -52,16 +55,14 @@ pub struct CanaryTrial {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Record {
     /// The line number in `soak.jsonl`, starting at 1. Reports identify runs by this number.
-    #[serde(default)]
     pub nth: u64,
-    /// The run's index in the plan, or the canary's round.
+    /// The run's index in the run order, or the canary's round.
     pub run: u64,
     /// The cell's name, or the canary's.
     pub cell: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub canary: Option<CanaryTrial>,
     pub seed: u64,
-    #[serde(alias = "ending")]
     pub status: RunStatus,
     /// The main violation, or the reason that the run is inconclusive.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -90,7 +91,7 @@ pub struct Record {
     pub at_ms: u64,
     pub started_utc: String,
     /// The run directory relative to the soak's, if it was kept.
-    #[serde(alias = "folder", default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dir: Option<String>,
     pub replay: String,
 }
@@ -175,21 +176,6 @@ pub(super) mod tests {
             dir: None,
             replay: format!("plimsoll test --seed {}", 100 + run),
         }
-    }
-
-    #[test]
-    fn reads_a_record_with_the_old_field_names() {
-        let record = Record {
-            status: RunStatus::HarnessFailure,
-            dir: Some("runs/1".to_owned()),
-            ..passed(0, "a")
-        };
-        let old = serde_json::to_string(&record)
-            .expect("JSON")
-            .replace(r#""status":"harness-failure""#, r#""ending":"test-bed""#)
-            .replace(r#""dir""#, r#""folder""#);
-        assert!(old.contains("test-bed") && old.contains("folder"), "{old}");
-        assert_eq!(serde_json::from_str(&old).ok(), Some(record));
     }
 
     #[test]

@@ -4,11 +4,13 @@
 //! large, the oldest kept runs are *thinned*: their least useful files are deleted.
 
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::{fs, io};
 
 use plimsoll_engine::run_dir::MANIFEST;
 use plimsoll_spec::options::CONFIG_FILE;
+
+use crate::engine::entries;
 
 pub const RUNNING: &str = "running";
 const KEPT: &str = "kept";
@@ -124,14 +126,6 @@ pub fn remove(path: &Path) {
     }
 }
 
-fn entries(dir: &Path) -> impl Iterator<Item = PathBuf> {
-    fs::read_dir(dir)
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|entry| entry.path())
-}
-
 fn size(path: &Path) -> u64 {
     match fs::symlink_metadata(path) {
         Ok(metadata) if metadata.is_dir() => entries(path).map(|entry| size(&entry)).sum(),
@@ -142,6 +136,8 @@ fn size(path: &Path) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use std::path::PathBuf;
+
     use super::*;
 
     fn keep_run(dir: &Path, name: &str) -> io::Result<PathBuf> {

@@ -10,8 +10,8 @@ use plimsoll_report::render::paint;
 use super::job::Job;
 use super::ledger::Ledger;
 use super::manifest::SoakDir;
-use super::plan::Plan;
 use super::record::{Record, RunStatus};
+use super::run_order::RunOrder;
 use super::suite::{CanaryInterval, Suite};
 use super::summary::{self, Summary};
 use super::{memory, retention};
@@ -28,7 +28,7 @@ pub struct SoakScheduler<'a> {
     pub ledger: Ledger,
     suite: &'a Suite,
     dir: &'a SoakDir,
-    plan: Plan,
+    order: RunOrder,
     start: Instant,
     /// The running time before the soak was resumed.
     earlier_ms: u64,
@@ -46,7 +46,7 @@ impl<'a> SoakScheduler<'a> {
             ledger,
             suite,
             dir,
-            plan: Plan::new(
+            order: RunOrder::new(
                 dir.manifest.seed,
                 suite.cells.iter().map(|cell| cell.weight),
             ),
@@ -93,7 +93,7 @@ impl<'a> SoakScheduler<'a> {
             round,
             canary,
             trial,
-            self.plan.canary_seed(round, trial.into()),
+            self.order.canary_seed(round, trial.into()),
         ))
     }
 
@@ -150,8 +150,8 @@ impl<'a> Scheduler for SoakScheduler<'a> {
             let run = (runs_started < runs_max).then(|| self.ledger.take_run())?;
             Some(Job::for_cell(
                 run,
-                &self.suite.cells[self.plan.cell(run)],
-                self.plan.run_seed(run),
+                &self.suite.cells[self.order.cell(run)],
+                self.order.run_seed(run),
             ))
         })?;
         job.delay = delay;
@@ -167,7 +167,8 @@ impl<'a> Scheduler for SoakScheduler<'a> {
             RunStatus::HarnessFailure => self.consecutive_failures + 1,
             _ => 0,
         };
-        if self.ledger.only_failures() && self.ledger.runs() >= INITIAL_FAILURES_MAX {
+        let outcomes = self.ledger.total.outcomes;
+        if outcomes.only_failures() && outcomes.runs >= INITIAL_FAILURES_MAX {
             say!(
                 "soak: stopping because no run produced a verdict; last error: {}",
                 record.finding
@@ -184,7 +185,7 @@ impl<'a> Scheduler for SoakScheduler<'a> {
 /// last trial missed the bug.
 fn should_keep(record: &Record) -> bool {
     match &record.canary {
-        None => !matches!(record.status, RunStatus::Valid | RunStatus::PermittedLoss),
+        None => !record.status.is_valid(),
         Some(trial) => {
             record.status == RunStatus::HarnessFailure
                 || (!trial.caught && trial.trial >= trial.trials_max)

@@ -5,31 +5,19 @@ use plimsoll_report::numbers::median;
 const SAMPLES_MAX: usize = 1024;
 
 /// A series with exact first, last and maximum values. Long series are downsampled for the median.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Series {
     first: Option<u64>,
     last: u64,
     max: u64,
     count: u64,
-    stride: u64,
+    /// Each halving doubles the distance between samples.
+    halvings: u32,
     samples: Vec<u64>,
 }
 
-impl Default for Series {
-    fn default() -> Series {
-        Series {
-            first: None,
-            last: 0,
-            max: 0,
-            count: 0,
-            stride: 1,
-            samples: Vec::new(),
-        }
-    }
-}
-
 /// The summary of a [`Series`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct SeriesStats {
     pub first: u64,
     pub median: u64,
@@ -42,17 +30,13 @@ impl Series {
         self.first.get_or_insert(value);
         self.last = value;
         self.max = self.max.max(value);
-        if self.count.is_multiple_of(self.stride) {
+        if self.count.is_multiple_of(1 << self.halvings) {
             self.samples.push(value);
         }
         self.count += 1;
         if self.samples.len() > SAMPLES_MAX {
-            self.stride *= 2;
-            let mut nth = 0;
-            self.samples.retain(|_| {
-                nth += 1;
-                nth % 2 == 1
-            });
+            self.halvings += 1;
+            self.samples = self.samples.iter().copied().step_by(2).collect();
         }
     }
 

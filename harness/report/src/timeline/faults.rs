@@ -119,14 +119,15 @@ fn pack(
         };
         let is_free = |&(kind, free): &(&str, f64)| kind == texture && free <= extent.0;
         let row = rows.iter().position(is_free).unwrap_or(rows.len());
-        rows.resize(rows.len().max(row + 1), (texture, 0.0));
-        rows[row].1 = extent.1 + SPACING_PX;
-        placements.push(Placement {
+        let placement = Placement {
             row,
             side,
             label,
             extent,
-        });
+        };
+        rows.resize(rows.len().max(row + 1), (texture, 0.0));
+        rows[row].1 = placement.extent.1 + SPACING_PX;
+        placements.push(placement);
     }
     placements
 }

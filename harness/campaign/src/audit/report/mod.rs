@@ -15,7 +15,7 @@ use plimsoll_systems::SystemChoice;
 use super::catalog::incident_names;
 use super::gate::{Status, Summary};
 use super::manifest::AuditManifest;
-use super::result::AuditResult;
+use super::result::{AuditResult, IncidentResult};
 
 /// The verified changes as a compose file.
 pub const OVERRIDE_FILE: &str = "recommended.override.yml";
@@ -84,9 +84,11 @@ pub struct Report<'a> {
 impl Report<'_> {
     pub fn document(&self, medium: Medium) -> Document {
         let mut document = Document::new(self.headline());
+        let incidents = self.result.incidents.iter();
+        let rows = incidents.map(|it| (it.name.clone(), &it.summary));
         document.summary = vec![
             Block::Settings(self.settings()),
-            self.table(medium).into(),
+            summary_table("incident", rows, medium).into(),
             Block::Note(self.legend(medium)),
             Block::List(self.explanations()),
         ];
@@ -97,7 +99,7 @@ impl Report<'_> {
             Section::new("Notes", vec![Block::List(notes.collect())]),
         ];
         if matches!(medium, Medium::Markdown | Medium::Html) {
-            let describe = |it: &super::result::IncidentResult| Fact::new(&it.name, &it.title);
+            let describe = |it: &IncidentResult| Fact::new(&it.name, &it.title);
             let titles = Block::Facts(self.result.incidents.iter().map(describe).collect());
             let repeat = Block::Command("Repeat".to_owned(), self.replay());
             document
@@ -203,12 +205,6 @@ impl Report<'_> {
         facts
     }
 
-    fn table(&self, medium: Medium) -> Table {
-        let rows = self.result.incidents.iter();
-        let rows = rows.map(|it| (it.name.clone(), &it.summary));
-        summary_table("incident", rows, medium)
-    }
-
     fn legend(&self, medium: Medium) -> String {
         let legend =
             format!("Downtime is that of the worst partition. {NOT_MEASURED} means not measured.");
@@ -223,7 +219,7 @@ impl Report<'_> {
 
     /// Lists the reason for each failure, regression and gap.
     fn explanations(&self) -> Vec<Item> {
-        let explain = |incident: &super::result::IncidentResult| {
+        let explain = |incident: &IncidentResult| {
             let summary = &incident.summary;
             let (status, mut text) = match summary.status {
                 Status::Survived => (document::Status::Invalid, incident.regression.clone()?),

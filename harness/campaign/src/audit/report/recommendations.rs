@@ -2,6 +2,7 @@
 
 use plimsoll_report::document::{self, Block, Item};
 use plimsoll_report::numbers::counted;
+use plimsoll_report::text::text_if;
 use plimsoll_spec::options::{Overrides, shell_quote};
 
 use super::{Medium, OVERRIDE_FILE, Report, downtime, latency, summary_table};
@@ -16,12 +17,9 @@ const COST_NOTE: &str =
 impl Report<'_> {
     pub(super) fn recommendations(&self, medium: Medium) -> Vec<Block> {
         let mut blocks = Vec::new();
-        let has_cost = |it: &IncidentResult| {
-            it.recommendation
-                .as_ref()
-                .is_some_and(|it| it.cost.is_some())
-        };
-        if self.result.incidents.iter().any(has_cost) {
+        let incidents = self.result.incidents.iter();
+        let mut all = incidents.filter_map(|it| it.recommendation.as_ref());
+        if all.any(|it| it.cost.is_some()) {
             blocks.push(Block::Note(COST_NOTE.to_owned()));
         }
         for incident in &self.result.incidents {
@@ -35,25 +33,16 @@ impl Report<'_> {
     /// Returns the verified changes that a compose file can make.
     pub fn compose_override(&self) -> Option<String> {
         let services = &self.result.setup.as_ref()?.services;
-        change::compose_override(
-            &self.result.changes,
-            &self.manifest.overrides,
-            self.options,
-            services,
-        )
-        .map(|text| self.with_warning(text))
+        let text =
+            change::compose_override(&self.result.changes, &self.manifest.overrides, services)?;
+        Some(self.with_warning(text))
     }
 
     /// Returns the verified changes as Kafka properties.
     pub fn properties(&self) -> Option<String> {
         let changes = &self.result.changes;
-        (speaks_kafka(self.options) && !changes.is_empty()).then(|| {
-            self.with_warning(change::properties(
-                changes,
-                &self.manifest.overrides,
-                self.options,
-            ))
-        })
+        (speaks_kafka(self.options) && !changes.is_empty())
+            .then(|| self.with_warning(change::properties(changes, &self.manifest.overrides)))
     }
 
     /// Adds a comment if the changes were verified only one by one.
@@ -88,35 +77,26 @@ impl Report<'_> {
         medium: Medium,
     ) -> Vec<Block> {
         let (name, changes) = (&incident.name, self.describe(&advice.changes));
-        let (status, heading) = match (advice.verified, advice.advice) {
-            (true, _) => (
-                document::Status::Valid,
-                format!("{name}: set {changes} (verified)"),
-            ),
-            (_, Some(_)) => (
-                document::Status::Unknown,
-                format!("{name}: no verified change"),
-            ),
-            (_, None) => (
-                document::Status::Unknown,
-                format!("{name}: try {changes} (not verified)"),
-            ),
+        let heading = match (advice.verified, advice.advice) {
+            (true, _) => format!("{name}: set {changes} (verified)"),
+            (_, Some(_)) => format!("{name}: no verified change"),
+            (_, None) => format!("{name}: try {changes} (not verified)"),
+        };
+        let status = match advice.verified {
+            true => document::Status::Valid,
+            false => document::Status::Unknown,
         };
         let mut rows = vec![("before".to_owned(), &incident.summary)];
         let mut notes = Vec::new();
         for (attempt, number) in advice.attempts.iter().zip(1..) {
-            let label = match attempt.summary.status == Status::Survived {
-                true => "after".to_owned(),
-                false => format!("attempt {number}"),
-            };
-            if attempt.summary.status != Status::Survived {
-                let changes = self.describe(&attempt.changes);
-                notes.push(format!(
-                    "Attempt {number}, with {changes}: {}.",
-                    attempt.summary.explanation()
-                ));
+            let summary = &attempt.summary;
+            if summary.status == Status::Survived {
+                rows.push(("after".to_owned(), summary));
+            } else {
+                rows.push((format!("attempt {number}"), summary));
+                let (changes, reason) = (self.describe(&attempt.changes), summary.explanation());
+                notes.push(format!("Attempt {number}, with {changes}: {reason}."));
             }
-            rows.push((label, &attempt.summary));
         }
         if let Some(summary) = &advice.with_all_changes {
             rows.push(("combined".to_owned(), summary));
@@ -167,15 +147,15 @@ impl Report<'_> {
                 self.properties().unwrap_or_default(),
             )];
         };
-        let (setup, options) = (&self.manifest.overrides, self.options);
+        let setup = &self.manifest.overrides;
         let mut others = self.result.changes.clone();
-        others.retain(|change| change.scope(setup, options) != Scope::Broker);
+        others.retain(|change| change.scope(setup) != Scope::Broker);
         let path = shell_quote(&self.dir.join(OVERRIDE_FILE).to_string_lossy());
         vec![
             Block::Listing(format!("As a compose override ({path})"), file),
             Block::Listing(
                 "And outside the compose file".to_owned(),
-                change::properties(&others, setup, options),
+                change::properties(&others, setup),
             ),
         ]
     }
@@ -191,14 +171,13 @@ fn cost([before, after]: &[Summary; 2]) -> String {
     }
     let change =
         |format: &dyn Fn(&Summary) -> String| format!("{} -> {}", format(before), format(after));
-    let problem = match after.status == before.status {
-        true => String::new(),
-        false if after.status == Status::Survived => String::new(),
-        false => format!(
+    let problem = text_if(
+        after.status != before.status && after.status != Status::Survived,
+        format!(
             " The broker crash no longer passes: {}.",
             after.explanation()
         ),
-    };
+    );
     format!(
         "Cost, in {}: median latency {}, p99 {}, producer downtime in a broker crash {}.{problem}",
         counted(after.trials as u64, "trial"),

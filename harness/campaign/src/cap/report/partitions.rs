@@ -12,7 +12,7 @@ use super::bars;
 use super::format::{read_write, wrappable};
 use crate::cap::classification::{CapClass, describe};
 use crate::cap::figures::Figures;
-use crate::cap::run::{RowOutcome, RowResult};
+use crate::cap::run::RowResult;
 
 const EXPLANATION: &str = "During a network partition, a node on the minority side must either \
     reject requests (CP) or risk stale reads and lost writes (AP).";
@@ -28,11 +28,11 @@ const METHOD: &str = "Each client is next to one node and uses only that node. T
 
 /// Builds the report. Rows link to the run reports that exist in `dir`.
 pub fn document(results: &[RowResult], dir: &Path) -> Document {
-    let completed = results.iter().filter_map(|result| match &result.outcome {
-        RowOutcome::Figures(figures) => Some((name(result, dir), &**figures)),
-        RowOutcome::Failed(_) => None,
-    });
-    let rows = Vec::from_iter(completed);
+    let rows = Vec::from_iter(
+        results
+            .iter()
+            .filter_map(|result| Some((name(result, dir), result.figures.as_ref().ok()?))),
+    );
     let failed = results.len() - rows.len();
     let mut document = Document::new(Headline {
         label: "CAP",
@@ -202,14 +202,14 @@ fn consistency(rows: &[(Cell, &Figures)]) -> Section {
 }
 
 fn conclusion(result: &RowResult) -> Fact {
-    let text = match &result.outcome {
-        RowOutcome::Figures(figures) => match &figures.reason {
+    let text = match &result.figures {
+        Ok(figures) => match &figures.reason {
             Some(reason) if CapClass::classify(figures) != CapClass::Unknown => {
                 format!("{} The run is UNKNOWN: {reason}.", describe(figures))
             }
             _ => describe(figures),
         },
-        RowOutcome::Failed(reason) => format!("The run failed: {reason}"),
+        Err(reason) => format!("The run failed: {reason}"),
     };
     Fact::new(&result.row.label, text)
 }

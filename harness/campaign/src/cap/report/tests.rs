@@ -7,7 +7,7 @@ use crate::cap::classification::tests::figures;
 use crate::cap::figures::Figures;
 use crate::cap::latency::{Curve, Latency};
 use crate::cap::rows::{Row, rows};
-use crate::cap::run::{RowOutcome, RowResult};
+use crate::cap::run::RowResult;
 
 fn completed(label: &str, figures: Figures) -> RowResult {
     RowResult {
@@ -15,14 +15,14 @@ fn completed(label: &str, figures: Figures) -> RowResult {
             label: label.into(),
             overrides: Default::default(),
         },
-        outcome: RowOutcome::Figures(Box::new(figures)),
+        figures: Ok(figures),
         run: Some("one".into()),
     }
 }
 
 fn failed(reason: &str) -> RowResult {
     RowResult {
-        outcome: RowOutcome::Failed(reason.into()),
+        figures: Err(reason.into()),
         ..completed("zookeeper", Figures::default())
     }
 }

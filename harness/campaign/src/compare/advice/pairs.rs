@@ -2,6 +2,7 @@
 
 use plimsoll_checkers::Validity;
 use plimsoll_report::numbers::counted;
+use plimsoll_report::text::{join, text_if};
 use serde_json::json;
 
 use crate::compare::format;
@@ -95,16 +96,9 @@ fn differ_only_in(base: &CellSummary, other: &CellSummary, axis: usize) -> bool 
 /// Describes the loss and outage of both cells, and whether they differ significantly.
 fn describe_pair(base: &CellSummary, other: &CellSummary, axis: usize, name: &str) -> String {
     let value = |cell: &CellSummary| cell.settings.varied[axis].clone();
-    let common: Vec<String> = base
-        .label
-        .split(", ")
-        .filter(|pair| !pair.starts_with(&format!("{name}=")))
-        .map(str::to_owned)
-        .collect();
-    let common = match common.is_empty() {
-        true => String::new(),
-        false => format!("{}: ", common.join(", ")),
-    };
+    let (settings, varied) = (base.label.split(", "), format!("{name}="));
+    let common = join(settings.filter(|it| !it.starts_with(&varied)), ", ");
+    let common = text_if(!common.is_empty(), format!("{common}: "));
     format!(
         "{common}with {name}={} it {}; with {name}={} it {}. {}",
         value(base),
@@ -149,29 +143,29 @@ fn significance(base: &CellSummary, other: &CellSummary) -> (bool, bool) {
 }
 
 fn describe_significance(base: &CellSummary, other: &CellSummary) -> String {
-    if min_runs(base, other) == 0 {
+    let fewest = min_runs(base, other);
+    if fewest == 0 {
         return "They cannot be compared.".to_owned();
     }
-    let summary = match significance(base, other) {
-        (true, true) => "Both differences are significant",
+    let (loss, outage) = significance(base, other);
+    let summary = match (loss, outage) {
+        (true, true) => return "Both differences are significant.".to_owned(),
         (true, false) => "Only the difference in loss is significant",
         (false, true) => "Only the difference in outage is significant",
         (false, false) => "Neither difference is significant",
     };
-    let fewest = min_runs(base, other);
-    match fewest < MIN_PAIRED_RUNS as u64 && significance(base, other) != (true, true) {
-        true => format!(
-            "{summary}{}{} per configuration {} too few; at least {MIN_PAIRED_RUNS} with the same seeds are needed.",
-            if significance(base, other) == (false, false) {
-                ": "
-            } else {
-                ". For the other, "
-            },
-            counted(fewest, "run"),
-            if fewest == 1 { "is" } else { "are" }
-        ),
-        false => format!("{summary}."),
+    if fewest >= MIN_PAIRED_RUNS as u64 {
+        return format!("{summary}.");
     }
+    let separator = match loss || outage {
+        true => ". For the other, ",
+        false => ": ",
+    };
+    format!(
+        "{summary}{separator}{} per configuration {} too few; at least {MIN_PAIRED_RUNS} with the same seeds are needed.",
+        counted(fewest, "run"),
+        if fewest == 1 { "is" } else { "are" }
+    )
 }
 
 fn min_runs(base: &CellSummary, other: &CellSummary) -> u64 {

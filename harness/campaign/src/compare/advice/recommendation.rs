@@ -2,6 +2,7 @@
 
 use plimsoll_report::document::Status;
 use plimsoll_report::numbers::counted;
+use plimsoll_report::text::{join, text_if};
 
 use super::pairs::{Metric, differs_significantly};
 use crate::compare::format::{self, status};
@@ -85,13 +86,11 @@ fn explain_no_recommendation(cells: &[CellSummary]) -> String {
         (with(&|cell| !cell.writes_measurable), "used acks=0"),
     ];
     let reasons = reasons.iter().filter(|(number, _)| *number > 0);
-    let reasons: Vec<String> = reasons
-        .map(|(number, description)| format!("{number} {description}"))
-        .collect();
+    let reasons = reasons.map(|(number, description)| format!("{number} {description}"));
     format!(
         "Of the {}, none is known to have preserved every acknowledged write: {}.",
         counted(cells.len() as u64, "configuration"),
-        reasons.join(", ")
+        join(reasons, ", ")
     )
 }
 
@@ -136,16 +135,15 @@ fn describe_lossless(all: usize, lossless: usize, candidates: &[&CellSummary]) -
 }
 
 fn recommend_best(all: usize, lossless: &[&CellSummary]) -> String {
-    let safe = candidates(lossless);
+    let mut ordered = candidates(lossless);
     let mean = |cell: &CellSummary| cell.unavailable_ms_mean.unwrap_or(f64::INFINITY);
-    let mut ordered = safe.clone();
     ordered.sort_by(|a, b| mean(a).total_cmp(&mean(b)));
     let Some(best) = ordered.first() else {
         return String::new();
     };
     let lost = format!(
         "{} {}",
-        describe_lossless(all, lossless.len(), &safe),
+        describe_lossless(all, lossless.len(), &ordered),
         format::loss_bound_sentence(best)
     );
     let similar: Vec<String> = ordered
@@ -154,11 +152,7 @@ fn recommend_best(all: usize, lossless: &[&CellSummary]) -> String {
         .filter(|other| !differs_significantly(best, other, Metric::Outage))
         .map(|other| other.label.clone())
         .collect();
-    let scope = if best.settings.is_log {
-        " on its worst partition"
-    } else {
-        ""
-    };
+    let scope = text_if(best.settings.is_log, " on its worst partition");
     let outage = match best.unavailable_ms_mean {
         // The outage of the input topic does not rank its consumers.
         _ if best.settings.is_pipeline => return lost,

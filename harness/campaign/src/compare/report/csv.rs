@@ -47,7 +47,7 @@ const COLUMNS: &[Column] = &[
     ("faults", |c| field(c.sums.faults)),
     ("leader_changes", |c| field(c.sums.leader_changes)),
     ("smallest_isr", |c| field(c.breakdown.smallest_isr)),
-    ("guarantee", |c| c.guarantee.text().to_owned()),
+    ("guarantee", |c| c.guarantee.name().to_owned()),
     ("observed", |c| c.observed.clone()),
     ("lost_share_low", |c| {
         field(c.lost_share_interval.map(|it| it.low))

@@ -6,7 +6,7 @@ use plimsoll_checkers::models::Unit;
 use plimsoll_report::document::{Block, Cell, Section, Table};
 use plimsoll_report::numbers::{after_ms, count, duration_ms, measured, outage_ms};
 use plimsoll_report::row;
-use plimsoll_report::text::join;
+use plimsoll_report::text::{join, text_if};
 
 use crate::compare::format;
 use crate::compare::result::ComparisonResult;
@@ -117,10 +117,7 @@ fn setting_columns(result: &ComparisonResult) -> Vec<(&str, Vec<String>)> {
 
 fn fuse_note(cells: &[CellSummary]) -> Block {
     let uses_fuse = cells.iter().any(|cell| cell.settings.uses_fuse);
-    Block::Note(plimsoll_report::text::text_if(
-        uses_fuse,
-        plimsoll_report::FUSE_LATENCY_NOTE,
-    ))
+    Block::Note(text_if(uses_fuse, plimsoll_report::FUSE_LATENCY_NOTE))
 }
 
 /// Shows each configuration's duplicates and latency, in a table that fits a terminal.
@@ -160,7 +157,7 @@ pub fn details(cells: &[CellSummary]) -> Section {
         table.push(row![
             (index + 1).to_string(),
             format::status_name(format::status(cell)),
-            cell.guarantee.text(),
+            cell.guarantee.name(),
             &cell.observed,
             join(losses.map(|lost| lost.map_or("?".into(), count)), " "),
             measured(cell.sums.duplicates),

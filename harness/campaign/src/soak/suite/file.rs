@@ -17,19 +17,14 @@ const WEIGHT_MAX: u32 = 1000;
 const TRIALS_MAX: u32 = 100;
 const EVERY_DEFAULT: u64 = 20;
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 struct RawSuite {
-    #[serde(default)]
     title: String,
     /// Default options for every run.
-    #[serde(default)]
     test: Options,
-    #[serde(default)]
     run: Vec<RawRun>,
-    #[serde(default)]
     canaries: RawCanaries,
-    #[serde(default)]
     canary: Vec<RawCanary>,
 }
 
@@ -37,7 +32,6 @@ struct RawSuite {
 #[serde(deny_unknown_fields)]
 struct RawRun {
     name: Spanned<String>,
-    #[serde(default)]
     weight: Option<Spanned<u32>>,
     #[serde(default)]
     test: Options,
@@ -46,9 +40,7 @@ struct RawRun {
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 struct RawCanaries {
-    #[serde(default)]
     every: Option<Spanned<toml::Value>>,
-    #[serde(default)]
     at_start: Option<bool>,
 }
 
@@ -57,7 +49,6 @@ struct RawCanaries {
 struct RawCanary {
     bug: Spanned<String>,
     expect: Spanned<Expect>,
-    #[serde(default)]
     trials: Option<Spanned<u32>>,
     #[serde(default)]
     test: Options,
@@ -83,6 +74,25 @@ impl Source<'_> {
             "suite {}, line {line}: {field}: {reason}",
             self.name
         ))
+    }
+
+    /// Returns a number from 1 to `max`, or `default` if the field is absent.
+    fn bounded(
+        &self,
+        spanned: Option<&Spanned<u32>>,
+        default: u32,
+        max: u32,
+        field: &str,
+    ) -> Result<u32, UsageError> {
+        let Some(spanned) = spanned else {
+            return Ok(default);
+        };
+        let value = *spanned.get_ref();
+        if (1..=max).contains(&value) {
+            return Ok(value);
+        }
+        let reason = format!("expected a number from 1 to {max}, found {value}");
+        Err(self.error(spanned.span().start, field, &reason))
     }
 }
 
@@ -138,7 +148,7 @@ fn expand_run(
     if name.trim().is_empty() {
         return Err(source.error(offset, "[[run]] name", "must not be empty"));
     }
-    let weight = bounded(source, run.weight.as_ref(), 1, WEIGHT_MAX, "[[run]] weight")?;
+    let weight = source.bounded(run.weight.as_ref(), 1, WEIGHT_MAX, "[[run]] weight")?;
     let field = format!("[[run]] \"{name}\"");
     let locate = |(offset, option, reason): (usize, String, String)| {
         source.error(offset, &format!("{field}, test.{option}"), &reason)
@@ -181,29 +191,17 @@ fn parse_canary(
         Expect::Any(anomalies) => anomalies.clone(),
     };
     let known = plimsoll_checkers::anomaly_names();
-    let unknown = expect.iter().find(|name| !known.contains(&name.as_str()));
-    if let Some(unknown) = unknown {
-        let reason = format!(
-            "unknown anomaly \"{unknown}\"; expected one of: {}",
-            known.join(", ")
-        );
-        return Err(source.error(
-            raw.expect.span().start,
-            &format!("{field}, expect"),
-            &reason,
-        ));
+    let field_and_key = format!("{field}, expect");
+    let invalid = |reason: &str| source.error(raw.expect.span().start, &field_and_key, reason);
+    if let Some(unknown) = expect.iter().find(|name| !known.contains(&name.as_str())) {
+        let known = known.join(", ");
+        let reason = format!("unknown anomaly \"{unknown}\"; expected one of: {known}");
+        return Err(invalid(&reason));
     }
     if expect.is_empty() {
-        let reason = "at least one anomaly is required";
-        return Err(source.error(raw.expect.span().start, &format!("{field}, expect"), reason));
+        return Err(invalid("at least one anomaly is required"));
     }
-    let trials = bounded(
-        source,
-        raw.trials.as_ref(),
-        3,
-        TRIALS_MAX,
-        "[[canary]] trials",
-    )?;
+    let trials = source.bounded(raw.trials.as_ref(), 3, TRIALS_MAX, "[[canary]] trials")?;
     let locate = |(offset, option, reason): (usize, String, String)| {
         source.error(offset, &format!("{field}, test.{option}"), &reason)
     };
@@ -221,24 +219,6 @@ fn parse_canary(
         trials,
         overrides,
     })
-}
-
-fn bounded(
-    source: &Source<'_>,
-    spanned: Option<&Spanned<u32>>,
-    default: u32,
-    max: u32,
-    field: &str,
-) -> Result<u32, UsageError> {
-    let Some(spanned) = spanned else {
-        return Ok(default);
-    };
-    let value = *spanned.get_ref();
-    if (1..=max).contains(&value) {
-        return Ok(value);
-    }
-    let reason = format!("expected a number from 1 to {max}, found {value}");
-    Err(source.error(spanned.span().start, field, &reason))
 }
 
 fn parse_interval(

@@ -32,7 +32,9 @@ pub(super) fn combinations(
     for combination in expand(vec![Combination::default()], run_options.iter(), CELLS_MAX)? {
         let scenario_options = combination.scenario_options();
         let inherited = all.iter().filter(|(name, _)| {
-            !run_options.contains_key(*name) && !scenario_options.contains(*name)
+            let mut in_scenario = scenario_options.iter();
+            !run_options.contains_key(*name)
+                && !in_scenario.any(|it| it.key().name() == name.as_str())
         });
         let capacity = CELLS_MAX.saturating_sub(combined.len());
         combined.extend(expand(vec![combination], inherited, capacity)?);
@@ -82,22 +84,12 @@ fn expand<'a>(
 }
 
 impl Combination {
-    /// Returns the names of the options that the scenario sets. Load errors are reported later.
-    fn scenario_options(&self) -> Vec<String> {
-        let scenario = self
-            .values
-            .iter()
-            .find(|(_, name, _)| name == Key::Scenario.name());
-        scenario
-            .and_then(|(_, _, value)| scenario::find(value.as_ref()).ok())
-            .map(|found| {
-                found
-                    .options
-                    .iter()
-                    .map(|it| it.key().name().to_owned())
-                    .collect()
-            })
-            .unwrap_or_default()
+    /// Returns the options that the scenario sets. Load errors are reported later.
+    fn scenario_options(&self) -> Overrides {
+        let mut values = self.values.iter();
+        let scenario = values.find(|(_, name, _)| name == Key::Scenario.name());
+        let found = scenario.and_then(|(_, _, value)| scenario::find(value.as_ref()).ok());
+        found.map(|it| it.options).unwrap_or_default()
     }
 
     fn with(&self, offset: usize, name: &str, value: &str, is_list: bool) -> Combination {

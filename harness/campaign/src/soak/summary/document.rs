@@ -11,30 +11,19 @@ use plimsoll_report::{Screen, render, row};
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::shell_quote;
 
-use super::Summary;
 use super::format::{bytes, excerpt, kib_as_mib, seconds};
-use crate::soak::ledger::{CanaryTally, CellTally};
-use crate::soak::record::{Record, RunStatus};
+use super::{Summary, headline};
+use crate::soak::ledger::{CanaryTally, Ledger};
+use crate::soak::record::Record;
 use crate::soak::series::Series;
 
 const MAX_RUNS_IN_MARKDOWN: usize = 20;
 const MAX_RUNS_IN_TERMINAL: usize = 5;
 
 impl Summary<'_> {
-    /// Returns the content of `summary.md`.
-    pub fn markdown(&self) -> String {
-        render::markdown(&self.document())
-    }
-
-    /// Returns the content of `summary.html`.
-    pub fn html(&self) -> String {
-        render::html(&self.document())
-    }
-
-    fn document(&self) -> Document {
-        let Self {
-            manifest, ledger, ..
-        } = self;
+    /// Returns the content of `summary.md` and `summary.html`.
+    pub(super) fn document(&self) -> Document {
+        let (manifest, ledger) = (self.manifest, self.ledger);
         let title = if self.title.is_empty() {
             &manifest.suite
         } else {
@@ -42,7 +31,7 @@ impl Summary<'_> {
         };
         let mut document = Document::new(Headline {
             label: "Soak",
-            text: self.headline(),
+            text: headline(ledger, self.manifest),
             explanation: format!(
                 "{title}. Seed {}{}, started {}, ran for {} with {}.",
                 manifest.seed,
@@ -54,7 +43,7 @@ impl Summary<'_> {
             ..Headline::default()
         });
         let list = |records| recent_runs(records, MAX_RUNS_IN_MARKDOWN, Path::new(""));
-        document.summary = cells(&ledger.cells);
+        document.summary = cells(ledger);
         document.sections = vec![
             Section::new("Canaries", canaries(&ledger.canaries)),
             Section::new("Violations", list(&ledger.violations)),
@@ -67,13 +56,14 @@ impl Summary<'_> {
     /// Returns the text to print when the soak ends.
     pub fn terminal(&self) -> String {
         let ledger = self.ledger;
-        let permitted = ledger.count(RunStatus::PermittedLoss);
+        let outcomes = ledger.total.outcomes;
         let counts = format!(
-            "{} valid ({permitted} with permitted losses), {} invalid, {} unknown, {}",
-            ledger.count(RunStatus::Valid) + permitted,
-            ledger.count(RunStatus::Invalid),
-            ledger.count(RunStatus::Unknown),
-            counted(ledger.count(RunStatus::HarnessFailure), "harness failure"),
+            "{} valid ({} with permitted losses), {} invalid, {} unknown, {}",
+            outcomes.valid,
+            outcomes.permitted_losses,
+            outcomes.invalid,
+            outcomes.unknown,
+            counted(outcomes.harness_failures, "harness failure")
         );
         let scores = ledger.canaries.iter().map(|canary| {
             format!(
@@ -85,7 +75,7 @@ impl Summary<'_> {
         });
         let scores = join(scores, ", ") + &text_if(ledger.canaries.is_empty(), "none");
         let mut blocks = vec![
-            Block::Paragraph(self.headline()),
+            Block::Paragraph(headline(ledger, self.manifest)),
             Block::List(vec![
                 counts.into(),
                 format!("canaries caught: {scores}").into(),
@@ -142,7 +132,7 @@ impl Summary<'_> {
     }
 }
 
-fn cells(cells: &[CellTally]) -> Vec<Block> {
+fn cells(ledger: &Ledger) -> Vec<Block> {
     let header = [
         "configuration",
         "runs",
@@ -156,27 +146,22 @@ fn cells(cells: &[CellTally]) -> Vec<Block> {
         "longest write outage",
     ];
     let mut table = Table::new(&header).align_right(1..);
-    let mut total = CellTally {
-        name: "all".into(),
-        ..CellTally::default()
-    };
-    cells.iter().for_each(|cell| total.merge(cell));
-    let (started, pending): (Vec<_>, Vec<_>) = cells.iter().partition(|cell| cell.runs > 0);
-    for cell in started.into_iter().chain([&total]) {
-        let permitted = cell.count(RunStatus::PermittedLoss);
-        let loss_rate = match cell.lost_share() {
+    let cells = ledger.cells.iter();
+    let (started, pending): (Vec<_>, Vec<_>) = cells.partition(|cell| cell.outcomes.runs > 0);
+    for cell in started.into_iter().chain([&ledger.total]) {
+        let loss_rate = match cell.lost_share {
             None => NOT_MEASURED.into(),
             Some(0.0) => "0".into(),
             Some(share) => format!("{:.4} %", 100.0 * share),
         };
         table.push(row![
             &cell.name,
-            count(cell.runs),
-            count(cell.count(RunStatus::Valid) + permitted),
-            count(permitted),
-            problem_count(cell.count(RunStatus::Invalid)),
-            count(cell.count(RunStatus::Unknown)),
-            count(cell.count(RunStatus::HarnessFailure)),
+            count(cell.outcomes.runs),
+            count(cell.outcomes.valid),
+            count(cell.outcomes.permitted_losses),
+            problem_count(cell.outcomes.invalid),
+            count(cell.outcomes.unknown),
+            count(cell.outcomes.harness_failures),
             measured(cell.acked),
             loss_rate,
             cell.writes_unavailable_ms_max
@@ -256,9 +241,8 @@ fn problem_count(number: u64) -> Cell {
 mod tests {
     use super::*;
     use crate::shard::Shard;
-    use crate::soak::ledger::Ledger;
     use crate::soak::manifest::SoakManifest;
-    use crate::soak::record::Record;
+    use crate::soak::record::RunStatus;
     use crate::soak::record::tests::passed;
     use crate::soak::suite::Suite;
     use serde_json::json;
@@ -267,7 +251,8 @@ mod tests {
     fn manifest() -> SoakManifest {
         serde_json::from_value(json!({ "plimsoll": "0", "suite": "mine.toml", "seed": 7,
             "started_utc": "2026-01-01T00:00:00Z", "time_limit_ms": 1000, "runs": null, "jobs": 1,
-            "stop_on_violation": false, "max_disk_bytes": 2_000_000_000, "run_limit_ms": null }))
+            "stop_on_violation": false, "max_disk_bytes": 2_000_000_000, "run_limit_ms": null,
+            "finished": false, "options": [] }))
         .expect("manifest")
     }
 
@@ -289,7 +274,7 @@ mod tests {
             thinned: 1,
             stopped: false,
         };
-        summary.markdown()
+        render::markdown(&summary.document())
     }
 
     #[test]

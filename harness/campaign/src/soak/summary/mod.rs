@@ -1,18 +1,20 @@
 //! Reports the progress and results of a soak.
 
 mod document;
-mod files;
 mod format;
 mod json;
 
 use std::path::Path;
 
+use anyhow::Context;
 use plimsoll_report::numbers::{count, counted, labeled};
+use plimsoll_report::render;
 use plimsoll_report::text::{join, text_if};
 
 use self::format::{bytes, excerpt, seconds};
+use super::junit;
 use super::ledger::Ledger;
-use super::manifest::SoakManifest;
+use super::manifest::{SoakDir, SoakManifest};
 use super::record::{Record, RunStatus};
 
 /// The state of a soak, from which its reports are rendered.
@@ -29,36 +31,52 @@ pub struct Summary<'a> {
 }
 
 impl Summary<'_> {
-    /// Returns the main result in a sentence or two.
-    pub fn headline(&self) -> String {
-        let ledger = self.ledger;
-        let runs = counted(ledger.runs(), "run");
-        let invalid = ledger.count(RunStatus::Invalid);
-        let result = match (ledger.runs(), invalid) {
-            (0, _) if ledger.lines > 0 => {
-                "No run was completed, only canaries; give the soak more time".to_owned()
-            }
-            (0, _) => "No run was completed".to_owned(),
-            (1, 0) if ledger.only_failures() => "The harness failed in the only run".to_owned(),
-            (_, 0) if ledger.only_failures() => format!("The harness failed in all {runs}"),
-            (_, 0) if ledger.conclusive() == 0 => {
-                format!("Inconclusive: {runs}, none of them VALID")
-            }
-            (all, 0) if ledger.conclusive() < all => format!(
-                "No violation in {}; {} more ended UNKNOWN or failed",
-                counted(ledger.conclusive(), "run"),
-                count(all - ledger.conclusive())
-            ),
-            (_, 0) => format!("No violation in {runs}"),
-            (_, invalid) => format!("VIOLATIONS in {} of {runs}", count(invalid)),
-        };
-        let canary = text_if(
-            ledger.missed_canary(),
-            "CANARY MISSED: a known bug was not caught, so other bugs may have been missed too",
-        );
-        let shards = &self.manifest.header.incomplete_shards;
-        join([result, canary].iter().chain(shards), ". ") + "."
+    /// Replaces each summary file in `dir` atomically.
+    pub fn write(&self, dir: &SoakDir) -> anyhow::Result<()> {
+        let document = self.document();
+        let files = [
+            ("summary.md", render::markdown(&document)),
+            ("summary.html", render::html(&document)),
+            ("summary.json", format!("{:#}\n", self.json())),
+            ("junit.xml", junit::render(self.ledger)?),
+        ];
+        for (name, text) in files {
+            let written = dir.write(name, &text);
+            written.with_context(|| format!("writing {name}"))?;
+        }
+        Ok(())
     }
+}
+
+/// Returns the main result in a sentence or two.
+pub fn headline(ledger: &Ledger, manifest: &SoakManifest) -> String {
+    let outcomes = ledger.total.outcomes;
+    let runs = counted(outcomes.runs, "run");
+    let conclusive = outcomes.valid + outcomes.invalid;
+    let result = match (outcomes.runs, outcomes.invalid) {
+        (0, _) if ledger.lines > 0 => {
+            "No run was completed, only canaries; give the soak more time".to_owned()
+        }
+        (0, _) => "No run was completed".to_owned(),
+        (1, 0) if outcomes.only_failures() => "The harness failed in the only run".to_owned(),
+        (_, 0) if outcomes.only_failures() => format!("The harness failed in all {runs}"),
+        (_, 0) if conclusive == 0 => {
+            format!("Inconclusive: {runs}, none of them VALID")
+        }
+        (all, 0) if conclusive < all => format!(
+            "No violation in {}; {} more ended UNKNOWN or failed",
+            counted(conclusive, "run"),
+            count(all - conclusive)
+        ),
+        (_, 0) => format!("No violation in {runs}"),
+        (_, invalid) => format!("VIOLATIONS in {} of {runs}", count(invalid)),
+    };
+    let canary = text_if(
+        ledger.missed_canary(),
+        "CANARY MISSED: a known bug was not caught, so other bugs may have been missed too",
+    );
+    let shards = &manifest.header.incomplete_shards;
+    join([result, canary].iter().chain(shards), ". ") + "."
 }
 
 /// Formats the progress line of a completed run.
@@ -79,23 +97,21 @@ pub fn progress(ledger: &Ledger, record: &Record) -> String {
             format!("{}: {}", record.cell, record.status.name())
         }
         None => {
-            let lost = match record.lost_acked {
-                Some(0) => String::new(),
-                lost => format!(", {}", labeled(lost, "lost")),
+            let lost = labeled(record.lost_acked, "lost");
+            let nonzero = |number: Option<u64>, label: &str| {
+                text_if(number > Some(0), labeled(number, label))
             };
-            let [removed, unverified] = [
-                (record.removed, "removed"),
-                (record.unverified, "unverified"),
-            ]
-            .map(|(number, label)| match number {
-                None | Some(0) => String::new(),
-                number => format!(", {}", labeled(number, label)),
-            });
+            let counts = [
+                labeled(record.acked, "acked"),
+                text_if(record.lost_acked != Some(0), lost),
+                nonzero(record.removed, "removed"),
+                nonzero(record.unverified, "unverified"),
+            ];
             format!(
-                "{}: {}, {}{lost}{removed}{unverified}",
+                "{}: {}, {}",
                 record.cell,
                 record.status.name(),
-                labeled(record.acked, "acked")
+                join(counts, ", ")
             )
         }
     };
@@ -142,7 +158,8 @@ mod tests {
         let manifest: SoakManifest =
             serde_json::from_value(json!({ "plimsoll": "0", "suite": "mine.toml",
             "seed": 7, "started_utc": "2026-01-01T00:00:00Z", "time_limit_ms": 1000, "runs": null,
-            "jobs": 1, "stop_on_violation": false, "max_disk_bytes": 1, "run_limit_ms": null }))
+            "jobs": 1, "stop_on_violation": false, "max_disk_bytes": 1, "run_limit_ms": null,
+            "finished": false, "options": [] }))
             .expect("manifest");
         let mut summary = Summary {
             title: "",
@@ -168,9 +185,7 @@ mod tests {
             "{text}"
         );
         assert!(
-            summary
-                .markdown()
-                .contains("1 run retained, 0 of them trimmed")
+            render::markdown(&summary.document()).contains("1 run retained, 0 of them trimmed")
         );
     }
 }

@@ -1,5 +1,5 @@
 //! Derives each run's cell and seed from the soak's seed and the run's index, so that resumed and
-//! sharded soaks follow the same plan.
+//! sharded soaks follow the same order.
 //!
 //! Runs form shuffled blocks in which each cell appears as often as its weight. The weights are
 //! therefore exact after every block.
@@ -15,35 +15,29 @@ const STREAM_CANARY: u64 = 0x6361_6e61;
 /// 2^64 divided by the golden ratio, for multiplicative hashing.
 const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// The plan of one soak.
+/// The cells and seeds of one soak's runs.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct RunOrder {
     seed: u64,
     /// Cell indices, each repeated according to its weight.
     weighted_cells: Vec<usize>,
 }
 
-impl Plan {
-    pub fn new(seed: u64, weights: impl Iterator<Item = u32>) -> Plan {
-        let weighted_cells = weights.enumerate().flat_map(|(cell, weight)| {
-            let copies = usize::try_from(weight).unwrap_or(1);
-            std::iter::repeat_n(cell, copies)
-        });
-        Plan {
+impl RunOrder {
+    pub fn new(seed: u64, weights: impl Iterator<Item = u32>) -> RunOrder {
+        let repeat = |(cell, weight): (usize, u32)| std::iter::repeat_n(cell, weight as usize);
+        RunOrder {
             seed,
-            weighted_cells: weighted_cells.collect(),
+            weighted_cells: weights.enumerate().flat_map(repeat).collect(),
         }
     }
 
     /// Returns the cell index for `run`, which starts at 0.
     pub fn cell(&self, run: u64) -> usize {
-        let length = u64::try_from(self.weighted_cells.len())
-            .unwrap_or(u64::MAX)
-            .max(1);
+        let length = self.weighted_cells.len().max(1) as u64;
         let mut block = self.weighted_cells.clone();
         block.shuffle(&mut self.rng(STREAM_ORDER, run / length));
-        let index = usize::try_from(run % length).unwrap_or(0);
-        block.get(index).copied().unwrap_or(0)
+        block.get((run % length) as usize).copied().unwrap_or(0)
     }
 
     pub fn run_seed(&self, run: u64) -> u64 {
@@ -72,26 +66,26 @@ mod tests {
     use super::*;
     use std::collections::BTreeSet;
 
-    fn plan(seed: u64) -> Plan {
-        Plan::new(seed, [3, 1, 2].into_iter())
+    fn order(seed: u64) -> RunOrder {
+        RunOrder::new(seed, [3, 1, 2].into_iter())
     }
 
     #[test]
-    fn the_seed_determines_the_plan() {
-        let all = |plan: Plan| -> Vec<(usize, u64)> {
+    fn the_seed_determines_the_order() {
+        let all = |order: RunOrder| -> Vec<(usize, u64)> {
             (0..60)
-                .map(|run| (plan.cell(run), plan.run_seed(run)))
+                .map(|run| (order.cell(run), order.run_seed(run)))
                 .collect()
         };
-        assert_eq!(all(plan(7)), all(plan(7)));
-        assert_ne!(all(plan(7)), all(plan(8)));
+        assert_eq!(all(order(7)), all(order(7)));
+        assert_ne!(all(order(7)), all(order(8)));
     }
 
     #[test]
     fn blocks_match_the_weights_and_differ_in_order() {
-        let plan = plan(7);
+        let order = order(7);
         let block =
-            |nth: u64| -> Vec<usize> { (nth * 6..nth * 6 + 6).map(|n| plan.cell(n)).collect() };
+            |nth: u64| -> Vec<usize> { (nth * 6..nth * 6 + 6).map(|n| order.cell(n)).collect() };
         let mut orders = BTreeSet::new();
         for nth in 0..20 {
             let mut sorted = block(nth);
@@ -104,12 +98,12 @@ mod tests {
 
     #[test]
     fn runs_and_canary_trials_have_distinct_seeds() {
-        let plan = plan(7);
-        let mut seeds: BTreeSet<u64> = (0..500).map(|run| plan.run_seed(run)).collect();
+        let order = order(7);
+        let mut seeds: BTreeSet<u64> = (0..500).map(|run| order.run_seed(run)).collect();
         seeds.extend(
             (0..50)
                 .flat_map(|r| (0..10).map(move |t| (r, t)))
-                .map(|(r, t)| plan.canary_seed(r, t)),
+                .map(|(r, t)| order.canary_seed(r, t)),
         );
         assert_eq!(seeds.len(), 1000);
     }
