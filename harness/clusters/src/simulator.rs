@@ -78,7 +78,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
     );
     if !options.workload.is_log() && options.workload.data_type().is_none() {
         cluster.refuse_options(
-            &[Key::Workload],
+            &[Key::App, Key::AppService, Key::Workload],
             "this workload runs real clients; remove --simulate",
         );
     }

@@ -13,6 +13,8 @@ pub struct Invocation {
     pub program: String,
     /// The number of `-v` flags.
     pub verbosity: u8,
+    /// Whether the working directory has a config file, whether or not it was read.
+    pub has_config_file: bool,
 }
 
 impl Invocation {
@@ -21,11 +23,23 @@ impl Invocation {
         CURRENT.get_or_init(|| self);
     }
 
+    /// Returns the start of a suggested command that lists all of its options. The config file must not
+    /// add others.
+    pub fn command(&self, subcommand: &str) -> String {
+        let config = if self.has_config_file {
+            " --config none"
+        } else {
+            ""
+        };
+        format!("{} {subcommand}{config}", self.program)
+    }
+
     /// Returns the installed invocation, or else that of a plain `plimsoll`.
     pub fn current() -> Self {
         CURRENT.get().cloned().unwrap_or_else(|| Self {
             program: "plimsoll".to_owned(),
             verbosity: 0,
+            has_config_file: false,
         })
     }
 }

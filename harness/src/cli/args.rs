@@ -1,16 +1,16 @@
 //! The test options of a subcommand: its flags, `--set` and the config file.
 
 use std::ffi::OsStr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, StringValueParser, TypedValueParser};
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use plimsoll_engine::usage::UsageError;
-use plimsoll_spec::options::{
-    CONFIG_FILE, Format, Key, Matrix, Overrides, PER_RUN_OPTIONS, Setting,
-};
+use plimsoll_spec::options::{CONFIG_FILE, Format, Key, Matrix, Overrides, Setting};
 
-const CONFIG: &str = "config";
+use super::config_file;
+
+pub(super) const CONFIG: &str = "config";
 const SET: &str = "set";
 const HEADING: &str = "Configuration";
 
@@ -35,7 +35,7 @@ pub fn add_options(command: Command, keys: &[Key], defaults: &Overrides) -> Comm
         .long(CONFIG)
         .value_name("FILE")
         .value_parser(clap::value_parser!(PathBuf))
-        .help(format!("Read options from this TOML file. Flags override it [default: {CONFIG_FILE}, if it exists]"));
+        .help(format!("Read options from this TOML file, or from `none`. Flags override it [default: {CONFIG_FILE}, if it exists]"));
     let set_help = "Set any option of the config file";
     let set = Arg::new(SET)
         .long(SET)
@@ -91,22 +91,18 @@ impl OptionArgs<'_> {
     /// Returns the flags over the config file over the program's options. Flags may be repeated.
     pub fn matrix(&self) -> Result<Matrix, UsageError> {
         let flags = self.flags()?;
-        let base = self.defaults.clone().with_all(&self.config_file()?);
+        let file = config_file::read(self, &flags)?;
+        let base = self.defaults.clone().with_all(&file);
         let base = base
             .iter()
-            .filter(|it| flags.values(it.key()).next().is_none());
+            .filter(|it| !flags.iter().any(|flag| flag.sets(it.key())));
         Ok(base.chain(flags.iter()).cloned().collect())
     }
 
     /// Like [`Self::matrix`], but each option has one value.
     pub fn overrides(&self) -> Result<Overrides, UsageError> {
         let matrix = self.matrix()?;
-        // Scripts append per-run options to a replay command, so their last value wins.
-        match matrix
-            .axes()
-            .into_iter()
-            .find(|key| !PER_RUN_OPTIONS.contains(key))
-        {
+        match matrix.axes().first() {
             Some(key) => Err(UsageError(format!(
                 "{key} is given twice; use `plimsoll compare` to test several values"
             ))),
@@ -131,41 +127,6 @@ impl OptionArgs<'_> {
                 "{name} cannot be used with {context}; remove it"
             )))
         })
-    }
-
-    /// Reads the config file, if there is one, and says so. One file serves all subcommands, so an
-    /// option that this one does not take is left out.
-    fn config_file(&self) -> Result<Overrides, UsageError> {
-        let named = self
-            .matches
-            .get_one::<PathBuf>(CONFIG)
-            .map(PathBuf::as_path);
-        let Some(path) =
-            named.or(Some(Path::new(CONFIG_FILE)).filter(|it| it.symlink_metadata().is_ok()))
-        else {
-            return Ok(Overrides::default());
-        };
-        let settings = Overrides::read(path)?;
-        let (used, ignored): (Vec<_>, Vec<_>) = settings
-            .iter()
-            .map(Setting::key)
-            .partition(|key| self.keys.contains(key));
-        let names = |keys: &[Key]| Vec::from_iter(keys.iter().map(|key| key.name())).join(", ");
-        match used.is_empty() {
-            true => say!(
-                "using {}, which has no option for this command",
-                path.display()
-            ),
-            false => say!("using {}: {}", path.display(), names(&used)),
-        }
-        if !ignored.is_empty() {
-            say!(
-                "`{}` ignores these options of that file: {}",
-                self.command,
-                names(&ignored)
-            );
-        }
-        Ok(settings.without(&ignored))
     }
 }
 
@@ -284,8 +245,9 @@ pub(super) mod tests {
     #[test]
     fn keeps_explicit_options_in_order() {
         assert_eq!(
-            parse("--seed 1 --simulate --set keys=3 --acks -1 --elr=false --seed 2").unwrap(),
-            " --seed 2 --simulate --set keys=3 --acks all --elr=false"
+            parse("--seed 1 --simulate --set keys=3 --acks -1 --elr=false --seed 2 --seed 1")
+                .unwrap(),
+            " --simulate --set keys=3 --acks all --elr=false --seed 1"
         );
     }
 
@@ -297,6 +259,7 @@ pub(super) mod tests {
             ("--nodes 0", "from 1 to 50"),
             ("--rate NaN", "from 0.1 to 1000000"),
             ("--acks 1 --set acks=all", "plimsoll compare"),
+            ("--set concurrency", "write concurrency=VALUE"),
             ("--set fabrik=switch", "did you mean fabric?"),
         ] {
             let error = parse(line).expect_err(line);

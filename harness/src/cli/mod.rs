@@ -5,6 +5,7 @@ mod audit;
 mod cap;
 mod command;
 mod compare;
+mod config_file;
 mod dispatch;
 mod examples;
 mod explore;
@@ -87,6 +88,7 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
             Invocation {
                 program: own_name.map_or("plimsoll".to_owned(), |it| shell_quote(it)),
                 verbosity: cli.verbose,
+                has_config_file: config_file::default_path().is_some(),
             }
             .install();
         }

@@ -119,9 +119,39 @@ impl Program {
         };
         match self.options_of(&name) {
             keys if keys.is_empty() => command,
+            keys if name == "watch" => describe_watch(add_options(command, &keys, &defaults)),
             keys => add_options(command, &keys, &defaults),
         }
     }
+}
+
+/// Replaces the help of the options that mean something else on an existing cluster.
+fn describe_watch(command: Command) -> Command {
+    let helps = [
+        (
+            Key::Partitions,
+            "Number of topic partitions [default: one per broker]",
+        ),
+        (
+            Key::ReplicationFactor,
+            "Number of replicas per partition [default: the cluster's]",
+        ),
+        (Key::Rate, "Operations per second [default: 50]"),
+        (
+            Key::Faults,
+            "With `none`, the run can be valid although the cluster did not change",
+        ),
+        (
+            Key::TimeLimit,
+            "Duration of the workload [default: until Ctrl-C]",
+        ),
+    ];
+    command.mut_args(
+        |arg| match helps.iter().find(|(key, _)| arg.get_id() == key.name()) {
+            Some((_, help)) => arg.help(help).long_help(None),
+            None => arg,
+        },
+    )
 }
 
 /// Returns the `plimsoll` command tree for completions, manual pages and the reference.

@@ -68,11 +68,21 @@ fn every_command_that_runs_tests_reads_the_file() {
 #[test]
 fn a_command_says_which_options_of_the_file_it_ignores() {
     let sandbox = with_config(&format!(
-        "{SHORT}faults = 'none'\nbootstrap-server = 'live:9092'\n"
+        "{SHORT}faults = 'none'\nbootstrap-server = 'live:9092'\ncommand-config = 'live.properties'\n"
     ));
     let output = sandbox.run("test");
     assert_exit_code(&output, 0);
-    assert!(stderr(&output).contains("ignores these options of that file: bootstrap-server"));
+    assert!(
+        stderr(&output)
+            .contains("ignores these options of that file: bootstrap-server, command-config")
+    );
+    // A file that is named may be that of a watch, which must not pass on another cluster.
+    let output = sandbox.run("test --config plimsoll.toml");
+    assert_exit_code(&output, 64);
+    assert!(stderr(&output).contains("plimsoll watch"));
+    let output = sandbox.run("scenario rolling-restart");
+    assert_exit_code(&output, 0);
+    assert!(stderr(&output).contains("ignores these options of that file: time-limit, faults"));
 }
 
 #[test]
@@ -136,4 +146,50 @@ fn an_incident_with_a_usage_error_does_not_let_an_audit_pass() {
     let status = |name| &crate::audit::incident(&audit, name)["status"];
     assert_eq!(status("rack-outage"), "not-applicable");
     assert_eq!(status("coordinator-loss"), "inconclusive");
+}
+
+const LOSES_RECORDS: &str = "--simulate --bug ack-all-on-local-append --faults partition --fault-target leader --time-limit 10s --rate 50 --seed 3";
+
+#[test]
+fn the_file_does_not_excuse_a_violation() {
+    let sandbox = with_config("acks = 1\n");
+    fs::write(sandbox.path().join("all.properties"), "acks=all").unwrap();
+    assert_exit_code(&sandbox.run(&format!("test {LOSES_RECORDS}")), 0);
+    for flag in [
+        "--client-config all.properties",
+        "--client-config acks=all",
+        "--config none",
+    ] {
+        assert_exit_code(&sandbox.run(&format!("test {LOSES_RECORDS} {flag}")), 1);
+    }
+    let test = read_json(&sandbox, "results/latest/test.json");
+    let replay = test["replay"].as_str().unwrap();
+    assert_exit_code(&sandbox.run(replay.strip_prefix("plimsoll ").unwrap()), 1);
+}
+
+#[test]
+fn a_kafka_setting_as_a_key_is_pointed_to_its_option() {
+    let output = with_config("min.insync.replicas = 2\n").run("test");
+    assert_exit_code(&output, 64);
+    assert!(stderr(&output).contains("`min.insync.replicas` (did you mean min-insync?)"));
+}
+
+#[test]
+fn a_child_run_gets_the_settings_of_the_client_config() {
+    let sandbox = with_config(&format!("{SHORT}faults = 'none'\n"));
+    let line = "compare --runs 1 --idempotent --client-config";
+    assert_exit_code(&sandbox.run(&format!("{line} retries=2147483647")), 0);
+    // A pipe or a device cannot be read again.
+    assert_exit_code(&sandbox.run(&format!("{line} /dev/null")), 64);
+}
+
+#[test]
+fn options_of_the_power_fault_apply_to_the_incidents_that_have_it() {
+    let output =
+        Sandbox::new().run("audit --set torn-writes --set run-timeout=100ms --incident power-loss");
+    assert!(
+        stderr(&output).contains("timed out after 100ms"),
+        "{}",
+        stderr(&output)
+    );
 }

@@ -74,11 +74,12 @@ fn unrecognized_broker_setting_is_a_usage_error() {
 #[ignore = "requires Java and Maven"]
 fn invalid_kafka_home_is_rejected() {
     let out = tempfile::tempdir().unwrap();
-    let output = test_kafka(&["--kafka-home", out.path().to_str().unwrap()], out.path());
+    let home = format!("kafka-home={}", out.path().display());
+    let output = test_kafka(&["--set", &home], out.path());
     let message = stderr(&output);
     assert_eq!(output.status.code(), Some(3), "{message}");
     assert!(
-        message.contains("--kafka-home") && message.contains("libs"),
+        message.contains("kafka-home") && message.contains("libs"),
         "{message}"
     );
 }

@@ -253,7 +253,7 @@ fn a_custom_fault_causes_loss_and_must_pass_verification() {
     assert!(result.totals.lost_acked > Some(0));
     let error = run(false).unwrap_err().to_string();
     assert!(
-        error.contains("exit status: 3") && error.contains("erase"),
+        error.contains("the harness failed") && error.contains("erase"),
         "{error}"
     );
 }
@@ -295,7 +295,7 @@ fn a_final_read_that_hangs_is_unknown() {
 fn assert_harness_failure(test: Test, expected: &str) {
     let error = test.run().unwrap_err().to_string();
     assert!(
-        error.contains("exit status: 3") && error.contains(expected),
+        error.contains("the harness failed") && error.contains(expected),
         "{error}"
     );
 }
@@ -345,7 +345,7 @@ fn a_setup_timeout_reports_the_last_client_error() {
 fn commands_after_the_start_are_retried_and_see_the_host_names() {
     let out = results_dir();
     let hosts = std::fs::read("/etc/hosts").unwrap();
-    let script = "mkdir tried && exit 1; echo $(uname -n) $HOSTNAME $(getent hosts n1)";
+    let script = "mkdir tried 2>&- && exit 1; echo $(uname -n) $HOSTNAME $(getent hosts n1)";
     let test = test(set_workload("read"), "none", out.path());
     let result = test.system(Administered(Duration::MAX, script)).run();
     let log = std::fs::read_to_string(result.unwrap().dir.join("nodes/n2/admin.log"));

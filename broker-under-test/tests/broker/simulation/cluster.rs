@@ -49,7 +49,7 @@ const SEGMENT_BYTES: u64 = 300;
 
 /// The configuration of one simulated run.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct RunSetup {
     /// If set, every batch is synced and crashes are power losses.
     pub flush_every_batch: bool,
     pub min_insync_replicas: i32,
@@ -104,7 +104,7 @@ enum Requester {
 }
 
 pub struct Cluster {
-    plan: Plan,
+    plan: RunSetup,
     rng: ChaCha8Rng,
     sim: simulation::Cluster,
     /// Fault IDs of the active network partitions.
@@ -169,7 +169,7 @@ impl OutputStats {
 }
 
 impl Cluster {
-    pub fn new(seed: u64, plan: Plan) -> Self {
+    pub fn new(seed: u64, plan: RunSetup) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let configs = NODES.map(|id| config(id, &plan));
         let mut sim = simulation::Cluster::new(rng.random(), timing(), configs);
@@ -646,7 +646,7 @@ fn timers() -> Timers {
     }
 }
 
-fn config(id: NodeId, plan: &Plan) -> NodeConfig {
+fn config(id: NodeId, plan: &RunSetup) -> NodeConfig {
     NodeConfig {
         node_id: id,
         controllers: NODES

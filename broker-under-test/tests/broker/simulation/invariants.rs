@@ -7,7 +7,7 @@ use plimsoll_broker::core::ids::{NodeId, TopicPartition};
 use plimsoll_broker::core::node::Node;
 use plimsoll_broker::simulation::disk::{Disk, Log};
 
-use super::cluster::{Plan, key_of};
+use super::cluster::{RunSetup, key_of};
 
 type Committed = BTreeMap<i64, (i32, Bytes)>;
 
@@ -118,7 +118,7 @@ impl Invariants {
     pub fn check_healed<'a>(
         &self,
         disks: impl Iterator<Item = (NodeId, &'a Disk)> + Clone,
-        plan: &Plan,
+        plan: &RunSetup,
     ) -> Result<(), String> {
         for (tp, committed) in &self.committed {
             for (id, disk) in disks.clone() {
@@ -140,7 +140,7 @@ impl Invariants {
     }
 }
 
-fn check_log(committed: &Committed, log: &Log, plan: &Plan) -> Result<(), String> {
+fn check_log(committed: &Committed, log: &Log, plan: &RunSetup) -> Result<(), String> {
     let kept: Committed = log
         .records()
         .map(|(epoch, record)| (record.offset, (epoch, record.value.unwrap())))

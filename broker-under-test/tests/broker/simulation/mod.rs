@@ -4,18 +4,18 @@
 mod cluster;
 mod invariants;
 
-use cluster::{Cluster, CorruptionMode, Plan, Settings};
+use cluster::{Cluster, CorruptionMode, RunSetup, Settings};
 use plimsoll_broker::core::bugs::{Bug, Bugs};
 
 /// Base number of seeds, chosen so that a debug build finishes within minutes.
 const SEEDS: u64 = 2_000;
 
-fn survives(seed: u64, plan: Plan) -> Result<usize, String> {
+fn survives(seed: u64, plan: RunSetup) -> Result<usize, String> {
     let mut cluster = Cluster::new(seed, plan);
     cluster.run()
 }
 
-fn all_survive(seeds: std::ops::Range<u64>, plan: impl Fn(u64) -> Plan) {
+fn all_survive(seeds: std::ops::Range<u64>, plan: impl Fn(u64) -> RunSetup) {
     let mut acked = 0;
     let count = seeds.end - seeds.start;
     for seed in seeds {
@@ -31,8 +31,8 @@ fn all_survive(seeds: std::ops::Range<u64>, plan: impl Fn(u64) -> Plan) {
     );
 }
 
-fn plan(seed: u64) -> Plan {
-    Plan {
+fn plan(seed: u64) -> RunSetup {
+    RunSetup {
         flush_every_batch: seed.is_multiple_of(2),
         min_insync_replicas: 1 + i32::try_from(seed / 2 % 2).unwrap(),
         mode: "isr",
@@ -58,7 +58,7 @@ fn committed_records_survive_faults_second_half() {
 #[test]
 #[ignore = "slow: many simulated schedules"]
 fn committed_records_survive_faults_in_raft_mode() {
-    all_survive(0..SEEDS / 2, |seed| Plan {
+    all_survive(0..SEEDS / 2, |seed| RunSetup {
         mode: "raft",
         ..plan(seed)
     });
@@ -66,7 +66,7 @@ fn committed_records_survive_faults_in_raft_mode() {
 
 #[test]
 fn committed_records_survive_faults_in_primary_sync_mode() {
-    all_survive(0..SEEDS / 4, |seed| Plan {
+    all_survive(0..SEEDS / 4, |seed| RunSetup {
         mode: "primary-sync",
         ..plan(seed)
     });
@@ -74,7 +74,7 @@ fn committed_records_survive_faults_in_primary_sync_mode() {
 
 #[test]
 fn retention_removes_only_old_records_under_faults() {
-    all_survive(0..SEEDS / 8, |seed| Plan {
+    all_survive(0..SEEDS / 8, |seed| RunSetup {
         retention_bytes: Some(600),
         ..plan(seed)
     });
@@ -82,7 +82,7 @@ fn retention_removes_only_old_records_under_faults() {
 
 #[test]
 fn compaction_keeps_latest_records_under_faults() {
-    all_survive(0..SEEDS / 8, |seed| Plan {
+    all_survive(0..SEEDS / 8, |seed| RunSetup {
         compacts: true,
         ..plan(seed)
     });
@@ -90,7 +90,7 @@ fn compaction_keeps_latest_records_under_faults() {
 
 #[test]
 fn compaction_with_retention_keeps_required_records_under_faults() {
-    all_survive(0..SEEDS / 8, |seed| Plan {
+    all_survive(0..SEEDS / 8, |seed| RunSetup {
         compacts: true,
         retention_bytes: Some(900),
         ..plan(seed)
@@ -125,8 +125,8 @@ fn no_acknowledged_record_is_lost_with_one_damaged_disk_at_a_time() {
     assert!((offline as u64) < seeds / 4, "{offline} of {seeds}");
 }
 
-fn with(corruptions: CorruptionMode, seed: u64) -> Plan {
-    Plan {
+fn with(corruptions: CorruptionMode, seed: u64) -> RunSetup {
+    RunSetup {
         min_insync_replicas: 2,
         settings: Settings {
             corruptions,
@@ -171,7 +171,7 @@ fn recreated_topic_has_no_old_records_after_a_node_rejoins() {
 }
 
 fn finds(bug: Bug) -> usize {
-    let with_bug = |seed| Plan {
+    let with_bug = |seed| RunSetup {
         bugs: Bugs::new(vec![bug]),
         ..plan(seed)
     };

@@ -108,6 +108,9 @@ pub fn for_incident(
     let mut test = setup
         .clone()
         .with(Setting::Scenario(catalog::scenario_name(incident).into()));
+    if !incident.starts_with("power-") {
+        test = test.without(&[Key::WritebackAge, Key::TornWrites]);
+    }
     let reason = match incident {
         COORDINATOR_LOSS if !has_groups => "it requires Kafka's consumer groups",
         CONTROLLER_LOSS if protocol.store().is_some() => "this system has no controller",

@@ -47,11 +47,7 @@ impl CompareManifest {
 
     /// Returns the shell command that repeats the comparison.
     pub fn replay_command(&self) -> String {
-        format!(
-            "{} compare {}",
-            Invocation::current().program,
-            self.arguments()
-        )
+        Invocation::current().command("compare") + " " + &self.arguments()
     }
 
     /// Returns the quoted arguments of [`Self::replay_command`].

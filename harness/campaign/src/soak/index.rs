@@ -22,6 +22,8 @@ struct StoredSummary {
 
 #[derive(Deserialize)]
 struct StoredCell {
+    #[serde(flatten)]
+    outcomes: Outcomes,
     writes_unavailable_ms_max: Option<u64>,
 }
 
@@ -31,6 +33,7 @@ pub fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<Entry> 
     let file: toml::Table = toml::from_str(&read_text(&dir.join(SUITE_FILE))?)?;
     let title = file.get("title").and_then(toml::Value::as_str);
     let (outcomes, cells) = (summary.outcomes, summary.cells.iter());
+    let exit = outcomes.exit(cells.clone().map(|it| it.outcomes), summary.missed_canary);
     let point = TrendPoint {
         suite: title.unwrap_or(&suite).to_owned(),
         valid: outcomes.valid,
@@ -40,7 +43,7 @@ pub fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<Entry> 
     };
     Ok(Entry {
         link: first_existing(dir, &["summary.html", "summary.md"]),
-        outcome: outcome(outcomes.exit(summary.missed_canary), header.finished),
+        outcome: outcome(exit, header.finished),
         system: options
             .get(Key::System)
             .map_or_else(|| systems(&file), |it| system_names([Some(it.text())])),

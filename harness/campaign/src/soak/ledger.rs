@@ -13,6 +13,8 @@ use crate::shard::Shard;
 
 /// The number of recent violations, and of inconclusive runs, that are kept for the summary.
 const RECENT_MAX: usize = 200;
+/// A cell with this many runs and no conclusive one has not been tested.
+const UNTESTED_RUNS: u64 = 3;
 
 /// The number of runs by status.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -43,16 +45,21 @@ impl Outcomes {
         self.runs > 0 && self.harness_failures == self.runs
     }
 
-    /// Returns the exit code. Isolated harness failures do not fail a soak, but it needs at least
-    /// one conclusive run to pass.
-    pub fn exit(&self, missed_canary: bool) -> Exit {
+    /// Returns whether these runs were inconclusive too often for that to be chance.
+    pub fn are_never_conclusive(&self) -> bool {
+        self.runs >= UNTESTED_RUNS && self.valid + self.invalid == 0
+    }
+
+    /// Returns the exit code of a soak with these totals. Isolated harness failures do not fail it, but
+    /// it needs a conclusive run, and no cell that never has one.
+    pub fn exit(&self, mut cells: impl Iterator<Item = Outcomes>, missed_canary: bool) -> Exit {
         if self.invalid > 0 {
             Exit::Violation
         } else if missed_canary {
             Exit::MissedCanary
-        } else if self.valid > 0 {
+        } else if self.valid > 0 && !cells.any(|it| it.are_never_conclusive()) {
             Exit::Valid
-        } else if self.unknown == 0 && self.harness_failures > 0 {
+        } else if self.only_failures() {
             Exit::HarnessFailure
         } else {
             Exit::Unknown
@@ -298,7 +305,8 @@ impl Ledger {
     }
 
     pub fn exit(&self) -> Exit {
-        self.total.outcomes.exit(self.missed_canary())
+        let cells = self.cells.iter().map(|cell| cell.outcomes);
+        self.total.outcomes.exit(cells, self.missed_canary())
     }
 }
 
@@ -359,6 +367,21 @@ mod tests {
             }
             (1..=missed_trials).for_each(|nth| ledger.add(&trial(0, nth, false, Valid)));
             assert_eq!(ledger.exit(), exit, "{statuses:?}");
+        }
+    }
+
+    #[test]
+    fn a_cell_that_never_has_a_verdict_makes_the_soak_inconclusive() {
+        let text = "[[run]]\nname='a'\n[[run]]\nname='hangs'\n";
+        let suite = Suite::parse("mine", text, &Default::default()).expect("valid input");
+        let mut ledger = Ledger::new(&suite, Shard::WHOLE);
+        ledger.add(&passed(0, "a"));
+        for (run, exit) in (1..).zip([Exit::Valid, Exit::Valid, Exit::Unknown]) {
+            ledger.add(&Record {
+                status: RunStatus::HarnessFailure,
+                ..passed(run, "hangs")
+            });
+            assert_eq!(ledger.exit(), exit);
         }
     }
 

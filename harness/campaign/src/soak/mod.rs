@@ -26,6 +26,7 @@ use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::text_if;
+use plimsoll_report::text::text_if;
 
 pub(crate) use self::index::index_entry;
 pub(crate) use self::manifest::SoakManifest;
@@ -82,7 +83,8 @@ fn print_banner(dir: &SoakDir, suite: &Suite, completed: u64) {
     let title = text_if(!suite.title.is_empty(), format!(" ({})", suite.title));
     say!("soak: suite {}{title}", manifest.suite);
     if manifest.options.iter().any(|it| !it.is_custom()) {
-        say!("soak: every run has{}", manifest.options.flags());
+        let except = text_if(!suite.canaries.is_empty(), " except the canaries");
+        say!("soak: every run{except} has{}", manifest.options.flags());
     }
     say!(
         "soak: {}, {}, seed {}{}, {} at a time, in {}",

@@ -20,7 +20,7 @@ pub(super) fn create_all(
     if !effective.options.workload.is_pipeline() {
         let mut topic = effective.topic();
         if is_shared && !effective.spec.is_set(Key::ReplicationFactor) {
-            topic.replication_factor = default_replication_factor(effective);
+            topic.replication_factor = default_replication_factor(effective, brokers);
         }
         return create(effective, admin, &topic, brokers);
     }
@@ -55,12 +55,14 @@ pub(super) fn create_all(
 }
 
 /// Returns the brokers' `default.replication.factor`, or -1 to let the controller choose (KIP-464).
-fn default_replication_factor(effective: &Effective<'_>) -> i16 {
+fn default_replication_factor(effective: &Effective<'_>, brokers: usize) -> i16 {
     let reported = values(&effective.brokers, "default.replication.factor").min();
     // A dedicated controller may be the only node that has the setting. A cluster without feature
     // levels may be too old for -1.
     let is_reliable = |factor: &i16| *factor > 1 || effective.features.is_empty();
-    reported.filter(is_reliable).unwrap_or(-1)
+    // The built-in broker lowers its default to the number of brokers.
+    let fits = |factor: &i16| usize::try_from(*factor).is_ok_and(|it| it <= brokers);
+    reported.filter(is_reliable).filter(fits).unwrap_or(-1)
 }
 
 /// Adopts the replication factor that an existing cluster gave the topic, and the defaults that

@@ -13,7 +13,7 @@ use super::declarations::{Key, Options};
 use super::overrides::Overrides;
 
 /// Settings that also have an option: (setting, option).
-const OPTIONS: [(&str, Key); 4] = [
+pub(super) const OPTIONS: [(&str, Key); 4] = [
     ("acks", Key::Acks),
     ("enable.idempotence", Key::Idempotent),
     ("retries", Key::Retries),

@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 use super::choices::{Acks, FabricChoice, Firewall, FlushPolicy, Format, Isolation};
 use super::client_config::ClientConfig;
 use super::config_names::suggestion;
+use super::equivalents::equivalent_option;
 use super::faults::{FaultSet, PLANES, TARGETS, parse_faults};
 use super::metadata::{OptionInfo, declare_options, switch, value};
 use super::mode::ModeChoice;
@@ -148,7 +149,7 @@ declare_options! {
         /// takes an optional :VERSION and uses its own defaults for acks, idempotence and retries
         Client client: ClientChoice = "raw" => "client", ClientChoice::parse, value("CLIENT");
         /// Maximum retries per record. Defaults to 0, or to the client library's default
-        Retries retries: u32 => "retries", number::<u32>(0..=1000), value("N");
+        Retries retries: u32 => "retries", number(0..=u32::MAX), value("N");
         /// Enable the idempotent producer (KIP-98). On NATS, records get a Nats-Msg-Id
         Idempotent idempotent: bool = "false" => "idempotent", boolean, switch();
         /// Producer and consumer settings, as NAME=VALUE pairs or a .properties file
@@ -292,7 +293,10 @@ impl FromStr for Key {
     fn from_str(name: &str) -> Result<Self, String> {
         let key = Key::ALL.iter().find(|key| key.name() == name);
         key.copied().ok_or_else(|| {
-            let hint = suggestion(name, Key::ALL.iter().map(|key| key.name()));
+            let hint = match equivalent_option(name) {
+                Some(key) => format!(" (did you mean {}?)", key.name()),
+                None => suggestion(name, Key::ALL.iter().map(|key| key.name())),
+            };
             format!("unknown option `{name}`{hint}")
         })
     }
@@ -319,13 +323,16 @@ impl Setting {
     }
 }
 
-/// Parses `NAME=VALUE`. A bare name means `NAME=true`.
+/// Parses `NAME=VALUE`. For a boolean, a bare name means `NAME=true`.
 impl FromStr for Setting {
     type Err = String;
 
     fn from_str(pair: &str) -> Result<Self, String> {
-        let (name, text) = pair.split_once('=').unwrap_or((pair, "true"));
-        Self::parse(name, text)
+        match pair.split_once('=') {
+            Some((name, text)) => Self::parse(name, text),
+            None if pair.parse::<Key>()?.info().is_boolean() => Self::parse(pair, "true"),
+            None => Err(format!("`{pair}` needs a value; write {pair}=VALUE")),
+        }
     }
 }
 

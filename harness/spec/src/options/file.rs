@@ -7,7 +7,7 @@ use plimsoll_broker::small_file;
 use plimsoll_engine::usage::UsageError;
 use toml::{Spanned, Value};
 
-use super::declarations::Setting;
+use super::declarations::{Key, Setting};
 use super::overrides::Overrides;
 
 /// The config file that commands read from the working directory, and that repeats a stored run.
@@ -34,7 +34,14 @@ impl Overrides {
         let mut entries = Vec::from_iter(table);
         entries.sort_by_key(|(name, _)| name.span().start);
         let parse = |(name, value): (Spanned<String>, Value)| {
-            let parsed = Setting::parse(name.get_ref(), &flatten(value));
+            let parsed = match value {
+                // TOML reads a name with periods, such as Kafka's, as nested tables.
+                Value::Table(table) if name.get_ref().parse::<Key>().is_err() => {
+                    let nested = pairs(&format!("{}.", name.get_ref()), table);
+                    nested.first().unwrap_or(name.get_ref()).parse()
+                }
+                value => Setting::parse(name.get_ref(), &flatten(value)),
+            };
             parsed.map_err(|reason| format!("line {}: {reason}", line_at(text, name.span().start)))
         };
         entries.into_iter().map(parse).collect()

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::declarations::{Key, Setting};
-use super::overrides::{Overrides, flags};
+use super::overrides::{Overrides, PER_RUN_OPTIONS, flags};
 
 /// Distinct settings in the order given. An option that has several is an *axis*.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -67,6 +67,10 @@ impl FromIterator<Setting> for Matrix {
     fn from_iter<I: IntoIterator<Item = Setting>>(settings: I) -> Self {
         let mut distinct = Vec::new();
         for setting in settings {
+            // Scripts append these to a replay command, so their last value wins.
+            if PER_RUN_OPTIONS.contains(&setting.key()) {
+                distinct.retain(|it: &Setting| it.key() != setting.key());
+            }
             if !distinct.contains(&setting) {
                 distinct.push(setting);
             }

@@ -73,8 +73,7 @@ impl Overrides {
 
     /// Returns the shell command that a report suggests for running `subcommand` with these options.
     pub fn command_line(&self, subcommand: &str) -> String {
-        let program = Invocation::current().program;
-        format!("{program} {subcommand}{}", flags(self.iter()))
+        Invocation::current().command(subcommand) + &self.flags()
     }
 
     /// Returns the command that repeats a run, without its output options.

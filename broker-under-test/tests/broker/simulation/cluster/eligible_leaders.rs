@@ -9,7 +9,7 @@ use super::*;
 const CHECK_INTERVAL_MS: u64 = 20;
 
 fn cluster(seed: u64, elr: bool, min_insync_replicas: i32, bugs: &[Bug]) -> Cluster {
-    let plan = Plan {
+    let plan = RunSetup {
         // Without fsync, a power loss can destroy records.
         flush_every_batch: false,
         min_insync_replicas,
@@ -265,7 +265,7 @@ fn tolerates_fewer_unclean_shutdowns_than_min_isr() {
 
 #[test]
 fn crashes_without_disk_loss_lose_no_records() {
-    crate::simulation::all_survive(0..250, |seed| Plan {
+    crate::simulation::all_survive(0..250, |seed| RunSetup {
         settings: Settings {
             elr: true,
             ..Settings::default()

@@ -144,7 +144,7 @@ impl Cluster {
 fn forged_requests_do_not_crash_nodes_or_stall_the_quorum() {
     for seed in 0..120 {
         let mode = ["isr", "raft"][usize::try_from(seed % 2).unwrap()];
-        let plan = Plan {
+        let plan = RunSetup {
             mode,
             ..crate::simulation::plan(seed)
         };

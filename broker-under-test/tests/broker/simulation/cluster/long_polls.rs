@@ -15,7 +15,7 @@ impl Cluster {
     fn with_topic() -> Self {
         let mut cluster = Self::new(
             5,
-            Plan {
+            RunSetup {
                 flush_every_batch: false,
                 min_insync_replicas: 1,
                 mode: "isr",

@@ -11,7 +11,7 @@ const COUNTED_MS: u64 = 4_000;
 
 /// Starts a cluster with these settings and creates the topic.
 fn cluster(settings: Settings) -> Cluster {
-    let plan = Plan {
+    let plan = RunSetup {
         flush_every_batch: false,
         min_insync_replicas: 1,
         mode: "isr",

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use plimsoll_broker::small_file;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_spec::options::Overrides;
+use plimsoll_spec::options::{Key, Overrides};
 
 /// The suite that is used when none is given.
 pub const BUILT_IN: &str = include_str!("../../../../suites/nightly.toml");
@@ -16,6 +16,9 @@ pub const BUILT_IN_NAME: &str = "nightly (built in)";
 
 /// The suite of a soak that has only test options.
 const SINGLE_RUN: &str = "[[run]]\nname = \"test\"\n";
+
+/// Options that adapt a test to the machine, and so do not describe a test by themselves.
+const MACHINE_OPTIONS: [Key; 2] = [Key::Fabric, Key::Firewall];
 
 /// A validated suite.
 #[derive(Clone, Debug)]
@@ -70,7 +73,8 @@ impl Suite {
         given: &Overrides,
     ) -> Result<(Suite, String, String), UsageError> {
         let (name, text) = match path {
-            None if given.iter().next().is_some() => {
+            None if given.iter().any(|it| !MACHINE_OPTIONS.contains(&it.key())) => {
+                say!("soak: the test options replace the nightly suite and its canaries");
                 ("of one test".to_owned(), SINGLE_RUN.to_owned())
             }
             None => (BUILT_IN_NAME.to_owned(), BUILT_IN.to_owned()),

@@ -73,7 +73,8 @@ impl Summary<'_> {
                 canary.caught + canary.missed
             )
         });
-        let scores = join(scores, ", ") + &text_if(ledger.canaries.is_empty(), "none");
+        let scores =
+            join(scores, ", ") + &text_if(ledger.canaries.is_empty(), "the suite has none");
         let mut blocks = vec![
             Block::Paragraph(headline(ledger, self.manifest)),
             Block::List(vec![

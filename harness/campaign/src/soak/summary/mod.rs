@@ -76,7 +76,12 @@ pub fn headline(ledger: &Ledger, manifest: &SoakManifest) -> String {
         "CANARY MISSED: a known bug was not caught, so other bugs may have been missed too",
     );
     let shards = &manifest.header.incomplete_shards;
-    join([result, canary].iter().chain(shards), ". ") + "."
+    let mut cells = ledger.cells.iter().filter(|_| conclusive > 0);
+    let untested = cells.find(|cell| cell.outcomes.are_never_conclusive());
+    let untested = untested.map_or_else(String::new, |cell| {
+        format!("No run of \"{}\" was conclusive", cell.name)
+    });
+    join([result, canary, untested].iter().chain(shards), ". ") + "."
 }
 
 /// Formats the progress line of a completed run.

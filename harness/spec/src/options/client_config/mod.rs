@@ -6,6 +6,7 @@ pub mod names;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::path::Path;
 
 use self::names::is_secret;
 use plimsoll_systems::{BrokerConfig, properties};
@@ -52,9 +53,12 @@ impl ClientConfig {
                     self.source
                 )
             };
-            self.add(properties::parse(
-                &properties::read(self.source.as_ref()).map_err(advice)?,
-            )?);
+            let path = Path::new(&self.source);
+            // Each process of a run reads the file, and a pipe would be empty the second time.
+            if path.exists() && !path.is_file() {
+                return Err(advice("not a regular file".to_owned()));
+            }
+            self.add(properties::parse(&properties::read(path).map_err(advice)?)?);
         }
         Ok(())
     }
