@@ -26,7 +26,6 @@ use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::text_if;
-use plimsoll_report::text::text_if;
 
 pub(crate) use self::index::index_entry;
 pub(crate) use self::manifest::SoakManifest;

@@ -9,15 +9,17 @@
 
 use std::io;
 use std::net::SocketAddrV4;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use plimsoll_workloads::transport::Io;
+use tokio::io::Interest;
 use tokio::net::{TcpListener, TcpStream};
 
 use super::container::Container;
 use super::discovery::Route;
 use super::helper::Helper;
+use crate::mutex::lock;
 use crate::proxy;
 use crate::proxy::rewrite::Endpoints;
 use crate::proxy::socket::{accept, connect};
@@ -33,6 +35,9 @@ pub struct Upstream {
     route: Route,
     /// Whether the socket is reachable without the slower tunnel through the helper.
     direct: bool,
+    /// Unused connections whose clients left during the handshake, with the container's process.
+    /// If they were discarded, clients with short timeouts would flood a slow broker with handshakes.
+    spares: Mutex<Vec<(i32, Box<dyn Io>)>>,
 }
 
 impl Upstream {
@@ -55,6 +60,7 @@ impl Upstream {
             network,
             route,
             direct,
+            spares: Mutex::default(),
         }
     }
 
@@ -74,6 +80,10 @@ impl Upstream {
             .container
             .attachment()
             .ok_or(io::ErrorKind::ConnectionRefused)?;
+        let spare = lock(&self.spares).pop();
+        if let Some((_, broker)) = spare.filter(|(pid, _)| *pid == attachment.pid) {
+            return relay(client, broker, endpoints).await;
+        }
         let current = self
             .network
             .as_ref()
@@ -92,7 +102,12 @@ impl Upstream {
         };
         let broker = security.open(host, socket.port(), connect).await;
         let broker = broker.inspect_err(|error| tracing::debug!("gateway to {addr}: {error}"));
-        relay(client, broker.map_err(io::Error::other)?, endpoints).await
+        let broker: Box<dyn Io> = Box::new(broker.map_err(io::Error::other)?);
+        if !security.is_plaintext() && client.ready(Interest::READABLE).await?.is_read_closed() {
+            lock(&self.spares).push((attachment.pid, broker));
+            return Ok(());
+        }
+        relay(client, broker, endpoints).await
     }
 }
 
