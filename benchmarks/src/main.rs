@@ -2,7 +2,7 @@
 //! quickly known bugs are found.
 //!
 //! The harness starts brokers and test runs by executing its own binary again. This binary
-//! therefore forwards those invocations to [`plimsoll::main`].
+//! therefore forwards those invocations to [`plimsoll::Test::main`].
 
 #[macro_use]
 extern crate plimsoll_report;

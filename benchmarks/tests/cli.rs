@@ -29,7 +29,7 @@ fn the_harness_benchmark_completes_operations() {
 #[test]
 fn child_process_commands_are_forwarded_to_plimsoll() {
     assert!(stdout("broker --help").contains("--node-id"));
-    assert!(stdout("test --help").contains("--faults"));
+    assert!(stdout("run-job --help").contains("job file"));
 }
 
 #[test]

@@ -39,7 +39,7 @@ spec:
             capabilities: { drop: [ALL] }
           args:
             - explore
-            - --faults=all
+            - --faults=process,network
             - --fault-interval=2
             - --time-budget=8h
             - --seed=1

@@ -310,8 +310,7 @@ pub(crate) fn looks_like_header(text: &str) -> bool {
         #[serde(rename = "process")]
         _process: IgnoredAny,
     }
-    let prefix = text.get(..256.min(text.len())).unwrap_or(text);
-    prefix.contains("\"plimsoll\"") && serde_json::from_str::<Op>(text).is_err()
+    text.contains("\"plimsoll\"") && serde_json::from_str::<Op>(text).is_err()
 }
 
 /// Estimates the memory use of an operation, in bytes.

@@ -93,6 +93,11 @@ fn execute(
     let spec = job.first()?;
     components.check(spec)?;
     let system = ResolvedSystem::find(spec.options(), components.system.clone())?;
+    if stage() != Stage::Runner {
+        // What the library lacks is refused before anything starts.
+        let cluster = capabilities(spec.options());
+        library::adopt(&mut Effective::new(spec, 0, &cluster, system.elr)?, &system)?;
+    }
     let is_reused = job.tests.len() > 1;
     let cluster = match open(OpenRequest {
         spec,

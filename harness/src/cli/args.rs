@@ -136,6 +136,9 @@ pub fn not_accepted(key: Key, command: &str) -> String {
         Key::BootstrapServer | Key::KeepTopic | Key::FaultCommands | Key::DryRun => {
             "use `plimsoll watch` for an existing cluster"
         }
+        _ if command == "audit" => {
+            "an audit chooses its own faults and limits, so use `plimsoll test`"
+        }
         _ => "remove it",
     };
     format!("{key} does not apply to `{command}`; {advice}")

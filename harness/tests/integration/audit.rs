@@ -180,7 +180,10 @@ fn options_that_an_audit_cannot_use_are_refused() {
         ("--out /", "not empty"),
         ("--baseline nowhere", "audit.json"),
         ("--resume nowhere", "does not exist"),
-        ("--resume nowhere --acks 1", "only --format"),
+        (
+            "--resume nowhere --acks 1",
+            "--acks cannot be used with --resume",
+        ),
         ("--compose-override a.yml", "compose:FILE"),
     ] {
         let output = sandbox.run(&format!("audit {options}"));

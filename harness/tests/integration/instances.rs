@@ -117,7 +117,7 @@ fn options_that_cannot_work_are_refused() {
         (
             "--workload app --app x --app-forward 1 --set isolation=none",
             64,
-            "only in the lab",
+            "requires the lab",
         ),
         (
             "--workload app --app x --app-forward 1",

@@ -18,7 +18,7 @@ fn history(dir: &Path) -> Vec<u8> {
 #[test]
 fn seed_determines_the_history_byte_for_byte() {
     let dir = tempfile::tempdir().unwrap();
-    for faults in ["all", "kill,pause,partition"] {
+    for faults in ["process,network", "kill,pause,partition"] {
         let run = |seed: u32, out: &str| {
             let line = format!(
                 "test --simulate --faults {faults} --fault-interval 2 --time-limit 10 --seed {seed} \
@@ -387,8 +387,8 @@ fn cluster_recovers_from_controller_partitions() {
 fn options_for_real_runs_are_rejected() {
     let dir = tempfile::tempdir().unwrap();
     for (options, hint) in [
-        ("--system kafka", "remove --system"),
-        ("--client java", "remove --client"),
+        ("--system kafka", "--system does not apply to the simulator"),
+        ("--client java", "--client does not apply to the simulator"),
         ("--set isolation=none", "`isolation` does not apply"),
     ] {
         let output = plimsoll(dir.path(), &format!("test --simulate {options}"));

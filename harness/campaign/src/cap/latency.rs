@@ -45,7 +45,7 @@ fn delay_scenario(rtt_ms: u64) -> String {
     };
     format!(
         "title = \"Every node {rtt_ms} ms from the others\"\n[test]\nworkload = \"register\"\n\
-         clients = \"everywhere\"\nconcurrency = 12\nrate = 300\ntime-limit = \"{SECONDS}s\"\n{fault}"
+         client-placement = \"everywhere\"\nconcurrency = 12\nrate = 300\ntime-limit = \"{SECONDS}s\"\n{fault}"
     )
 }
 

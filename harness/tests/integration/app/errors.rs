@@ -57,7 +57,7 @@ fn an_unusable_output_command_is_reported() {
 fn conflicting_options_are_refused() {
     let sandbox = Sandbox::new();
     for (line, part) in [
-        ("--app x", "requires --workload app"),
+        ("--workload log --app x", "requires --workload app"),
         ("--workload app", "requires the command"),
         (
             "--workload app --app x --output o --output-command x",

@@ -167,9 +167,10 @@ fn distant_operations_are_separated_by_a_gap() {
     let text = std::fs::read_to_string(golden("lost-write-invalid")).unwrap();
     let later = |line: &str| {
         let mut op: serde_json::Value = serde_json::from_str(line).unwrap();
-        if op["f"] == "poll" {
-            op["time"] = (op["time"].as_u64().unwrap() + 90_000_000_000).into();
+        if op["f"] != "poll" {
+            return line.to_owned();
         }
+        op["time"] = (op["time"].as_u64().unwrap() + 90_000_000_000).into();
         op.to_string()
     };
     let later: Vec<String> = text.lines().map(later).collect();

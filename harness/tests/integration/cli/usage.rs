@@ -91,7 +91,7 @@ fn usage_errors_show_the_subcommand_usage() {
             "soak --resume nowhere",
             "plimsoll soak [OPTIONS] [SUITE.toml]",
         ),
-        ("scenario nowhere", "plimsoll scenario <NAME> [OPTIONS]"),
+        ("scenario nowhere", "plimsoll scenario [OPTIONS] [NAME]"),
     ] {
         assert_usage_error(line, &format!("Usage: {usage}"));
     }

@@ -101,7 +101,7 @@ fn producer_without_key_or_size_support_is_rejected() {
         );
         assert_eq!(output.status.code(), Some(3));
         assert!(
-            stderr(&output).contains(&format!("does not support {option}")),
+            stderr(&output).contains(&format!("does not support `{option}`")),
             "{}",
             stderr(&output)
         );

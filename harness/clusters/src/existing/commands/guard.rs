@@ -10,7 +10,7 @@ use plimsoll_engine::signals::ShutdownSignals;
 
 use super::pending::{HealStore, LockedStore};
 
-/// The hidden subcommand that runs the guard. Its argument is the directory of a [`HealStore`].
+/// The hidden subcommand that runs the guard. Its argument is the directory of a cluster's pending heals.
 pub const GUARD_COMMAND: &str = "heal-guard";
 
 /// The run's handle on its guard. Dropping it waits for the heals.
