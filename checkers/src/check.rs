@@ -2,6 +2,7 @@
 
 use crate::anomalies::{CHECKS, producer_order};
 use crate::attribution::Provenance;
+use crate::causes::LossEvidence;
 use crate::check_result::Findings;
 use crate::consistency;
 use crate::exercised::FaultCoverage;
@@ -41,7 +42,8 @@ pub fn check_full(history: &History) -> Findings {
     for checker in &CHECKS {
         checker.run(&facts, &mut sink);
     }
-    let mut measures = measure(&facts);
+    let loss_evidence = LossEvidence::collect(&facts, &sink.findings);
+    let mut measures = measure(&facts, &loss_evidence.timeline);
     let duplicates = sink.findings.iter().filter(|f| f.anomaly == "duplicate");
     measures.duplicates = duplicates.count() as u64;
     let reordered = sink
@@ -64,6 +66,7 @@ pub fn check_full(history: &History) -> Findings {
     Findings {
         consistency: consistency::measure(&facts, &sink.findings),
         provenance: Provenance::collect(&facts, &sink.findings),
+        loss_evidence,
         findings: sink.findings,
         unknown_reasons,
         measures,
@@ -82,9 +85,6 @@ fn unknown_reasons(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
         unknown_reasons.push("the history contains no sends or polls".to_owned());
     } else if measures.acked == 0 && !read_unacknowledged_record(facts) {
         unknown_reasons.push("nothing was acknowledged, so nothing was tested".to_owned());
-    } else if measures.lost_acked == 0 && harness_failure(facts.history).is_none() {
-        unknown_reasons
-            .extend(FaultCoverage::from_log(measures).missed_goal(facts.history.header()));
     }
     if let Some(settled) = facts.settled.as_ref().filter(|settled| !settled.settled) {
         unknown_reasons.push(format!(
@@ -105,6 +105,14 @@ fn unknown_reasons(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
             "every acknowledged record was removed before it was read; raise the retention limits"
                 .to_owned(),
         );
+    }
+    // Any other reason is more specific, and can be why the faults had no visible effect.
+    if unknown_reasons.is_empty()
+        && measures.lost_acked == 0
+        && harness_failure(facts.history).is_none()
+    {
+        unknown_reasons
+            .extend(FaultCoverage::from_log(measures).missed_goal(facts.history.header()));
     }
     unknown_reasons
 }

@@ -1,6 +1,7 @@
 //! The result that the streaming and the full log checker share.
 
 use crate::attribution::Provenance;
+use crate::causes::LossEvidence;
 use crate::consistency::Consistency;
 use crate::finding::Finding;
 use crate::measures::Measures;
@@ -13,6 +14,8 @@ pub struct Findings {
     pub findings: Vec<Finding>,
     /// The evidence for attributing them.
     pub provenance: Provenance,
+    /// The evidence for deciding whether a failure permits them.
+    pub loss_evidence: LossEvidence,
     /// The strongest level that was not refuted.
     pub consistency: Consistency,
     /// Counts, availability and latency.

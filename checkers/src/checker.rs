@@ -123,6 +123,7 @@ impl ModelChecker {
 
     fn verdict(&self, history: &History) -> Result<ModelVerdict, HistoryError> {
         let mut verdict = check_model(history, self.model, &self.options)?;
+        recorded_run::require_final_read(&mut verdict, history);
         recorded_run::require_unique_elements(&mut verdict, history);
         Ok(verdict)
     }

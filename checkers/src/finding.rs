@@ -29,6 +29,26 @@ pub struct Finding {
     pub scope: Scope,
 }
 
+impl Finding {
+    /// Returns the finding whose permission decides whether the settings are responsible for this one.
+    pub(crate) fn for_attribution(&self) -> Self {
+        let anomaly = match self.scope {
+            Scope::Lost => "lost-write",
+            _ => self.anomaly,
+        };
+        // It is the missing acknowledgment that permits an unacknowledged record, not a setting.
+        let scope = match self.scope {
+            Scope::Lost | Scope::Unacknowledged => Scope::Any,
+            scope => scope,
+        };
+        Self {
+            anomaly,
+            scope,
+            ..self.clone()
+        }
+    }
+}
+
 fn serialize_values<S: Serializer>(values: &[i64], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(values.iter().map(|&value| RecordValue(value)))
 }

@@ -17,6 +17,7 @@
 
 mod anomalies;
 mod attribution;
+mod causes;
 mod check;
 mod check_result;
 mod checker;
@@ -44,6 +45,7 @@ mod verdict;
 
 pub use anomalies::anomaly_names;
 pub use attribution::{Attribution, Component, Provenance};
+pub use causes::{Cause, CauseKind, FORCE_ELECTION, LossEvidence, Permission, Trace};
 pub use check::{check, check_full};
 pub use check_result::Findings;
 pub use checker::{

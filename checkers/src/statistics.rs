@@ -33,6 +33,12 @@ pub(crate) fn nearest_rank(count: u64, q: f64) -> u64 {
     (scaled * u128::from(count)).div_ceil(SCALE.into()).max(1) as u64
 }
 
+/// Formats a time as in "2.5 s".
+pub(crate) fn seconds(time_ns: u64) -> String {
+    let tenths = time_ns.saturating_add(50_000_000) / 100_000_000;
+    format!("{}.{} s", tenths / 10, tenths % 10)
+}
+
 #[cfg(test)]
 mod tests {
     use super::quantile;

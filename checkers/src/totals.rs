@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::causes::Permission;
 use crate::guarantees::{Guarantees, Scope};
 use crate::measures::{Latency, Measures};
 
@@ -21,7 +22,8 @@ pub struct Totals {
     pub lost_acked: Option<u64>,
     /// Acknowledged records that could not be checked, for example because retention removed them unread.
     pub unverified: Option<u64>,
-    /// Whether the configuration permits losing acknowledged writes.
+    /// Whether every loss was permitted or, if there was none, whether the configuration can permit one.
+    /// `None` if that is undecided.
     pub loss_permitted: Option<bool>,
     /// Values that were stored more than once. Registers and counters cannot show duplicates.
     pub duplicates: Option<u64>,
@@ -42,7 +44,11 @@ pub struct Totals {
 }
 
 impl Totals {
-    pub(crate) fn from_log(measures: &Measures, guarantees: &Guarantees) -> Self {
+    pub(crate) fn from_log(
+        measures: &Measures,
+        guarantees: &Guarantees,
+        loss: Option<Permission>,
+    ) -> Self {
         let was_read = !measures.final_read_incomplete;
         let awaited_acks = measures.attempted > 0 && measures.unacknowledged == 0;
         let read_outage_ms = measures.unavailable.reads.worst_ms;
@@ -53,7 +59,11 @@ impl Totals {
             indeterminate: Some(measures.indeterminate),
             lost_acked: measured(measures.lost_acked, was_read),
             unverified: Some(measures.unverified),
-            loss_permitted: Some(guarantees.permits("lost-write", Scope::Any).is_some()),
+            loss_permitted: match loss {
+                None => Some(guarantees.permits("lost-write", Scope::Any).is_some()),
+                Some(Permission::Undecided) => None,
+                Some(permission) => Some(permission == Permission::Permitted),
+            },
             duplicates: measured(measures.duplicates, was_read),
             stale_reads: measured(measures.stale_reads, measures.reads > 0),
             faults: Some(measures.faults),

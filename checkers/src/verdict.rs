@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use crate::anomalies::{CHECKS, failed_restart, not_recovered, producer_order, stale_read};
 use crate::attribution::Attribution;
+use crate::causes::{Permission, Ruling};
 use crate::check_result::Findings;
 use crate::consistency::Consistency;
 use crate::finding::Finding;
@@ -35,6 +36,9 @@ pub struct EvaluatedFinding {
     /// The reason that the finding is permitted, if it is.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub permitted_because: Option<String>,
+    /// Why the observations can neither permit nor forbid it, if that is so. The verdict is then unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub undecided_because: Option<String>,
     /// The responsible component, with the evidence.
     #[serde(flatten)]
     pub attribution: Attribution,
@@ -189,29 +193,37 @@ impl Detail for LogDetail {
 /// findings, permitted or not.
 pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> Verdict {
     let failed = findings.harness_failure.take();
-    let permitted_because = |finding: &Finding| match &failed {
-        Some(_) => Some(UNRELIABLE_RUN),
-        None => guarantees.permits(finding.anomaly, finding.scope),
-    };
+    let rules = findings.loss_evidence.under(guarantees);
+    rules.explain_losses(&mut findings.measures);
     let configured = guarantees.without_strict();
-    let attribute = |finding: &Finding| match &failed {
-        Some(_) => Attribution::for_failed_harness(),
-        None => findings.provenance.attribute(finding, &configured),
-    };
-    let mut evaluated: Vec<EvaluatedFinding> = findings
-        .findings
-        .into_iter()
-        .map(|finding| {
-            EvaluatedFinding::new(
-                permitted_because(&finding).map(str::to_owned),
-                attribute(&finding),
+    let decide = |(index, finding): (usize, Finding)| {
+        if failed.is_some() {
+            return EvaluatedFinding::new(
+                Some(UNRELIABLE_RUN.to_owned()),
+                Attribution::for_failed_harness(),
                 finding,
-            )
-        })
-        .collect();
-    // The sort is stable, so both groups stay in order of severity.
-    evaluated.sort_by_key(|entry| entry.permitted);
+            );
+        }
+        let cause = rules.cause(index, &finding, &findings.measures);
+        let by_settings = rules.decide(&configured, &finding.for_attribution(), cause.as_ref());
+        let attribution = findings
+            .provenance
+            .attribute(&finding, &configured, &by_settings);
+        EvaluatedFinding::ruled(
+            rules.decide(guarantees, &finding, cause.as_ref()),
+            attribution,
+            finding,
+        )
+    };
+    let mut evaluated = Vec::from_iter(findings.findings.into_iter().enumerate().map(decide));
+    // The sort is stable, so each group stays in order of severity.
+    evaluated.sort_by_key(|it| std::cmp::Reverse(it.permission()));
     let violated = evaluated.iter().any(is_violation);
+    findings
+        .unknown_reasons
+        .splice(..0, undecided_reason(&evaluated));
+    let loss = evaluated.iter().filter(|it| it.kind == "lost-write");
+    let loss = loss.map(EvaluatedFinding::permission).max();
     if let Some(cause) = failed {
         findings
             .unknown_reasons
@@ -236,7 +248,7 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> Verdict {
         anomaly_counts: count(&evaluated),
         checked_anomalies: checked_anomalies(&evaluated, guarantees, &findings.measures),
         counts: shared_counts(&findings.measures, &evaluated),
-        totals: Totals::from_log(&findings.measures, guarantees),
+        totals: Totals::from_log(&findings.measures, guarantees, loss),
         anomalies_omitted: evaluated.len().saturating_sub(ANOMALIES_IN_JSON) as u64,
         anomalies: evaluated,
         seed: findings.seed,
@@ -253,7 +265,7 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> Verdict {
 
 /// Returns whether a finding is a violation. A finding about availability only makes a run unknown.
 pub(crate) fn is_violation(evaluated: &EvaluatedFinding) -> bool {
-    !evaluated.permitted
+    evaluated.permission() == Permission::Forbidden
         && ![not_recovered::NAME, failed_restart::NAME].contains(&evaluated.finding.anomaly)
 }
 
@@ -267,12 +279,45 @@ impl EvaluatedFinding {
         Self {
             permitted: permitted_because.is_some(),
             permitted_because,
+            undecided_because: None,
             attribution,
             kind: finding.anomaly,
             message: finding.sentence.clone(),
             finding,
         }
     }
+
+    pub(crate) fn ruled(ruling: Ruling, attribution: Attribution, finding: Finding) -> Self {
+        match ruling.permission {
+            Permission::Permitted => Self::new(Some(ruling.reason), attribution, finding),
+            Permission::Undecided => Self {
+                undecided_because: Some(ruling.reason),
+                ..Self::new(None, attribution, finding)
+            },
+            Permission::Forbidden => Self::new(None, attribution, finding),
+        }
+    }
+
+    /// Returns whether the finding is permitted, undecided or forbidden.
+    pub fn permission(&self) -> Permission {
+        match self.undecided_because {
+            Some(_) => Permission::Undecided,
+            None => Permission::granted_if(self.permitted),
+        }
+    }
+}
+
+/// Explains why the verdict is unknown, if some findings are undecided.
+pub(crate) fn undecided_reason(evaluated: &[EvaluatedFinding]) -> Option<String> {
+    let mut undecided = evaluated
+        .iter()
+        .filter_map(|it| Some((it.kind, it.undecided_because.as_ref()?)));
+    let (anomaly, reason) = undecided.next()?;
+    let count = 1 + undecided.filter(|(other, _)| *other == anomaly).count();
+    Some(format!(
+        "the observations do not show whether {anomaly} ({count}) is permitted. {}",
+        reason.trim_end_matches('.')
+    ))
 }
 
 fn count(evaluated: &[EvaluatedFinding]) -> BTreeMap<&'static str, u64> {

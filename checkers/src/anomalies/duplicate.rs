@@ -9,6 +9,7 @@ use crate::facts::records::Send;
 use crate::facts::{Facts, Partition};
 use crate::finding::{Finding, FindingSink};
 use crate::guarantees::Scope;
+use crate::history::Outcome;
 use crate::history::words::display;
 
 pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
@@ -132,10 +133,25 @@ fn report(
                 partition.key,
                 offsets.join(", "),
             ),
-            scope: match send.attempts {
-                1 => Scope::Any,
-                _ => Scope::Retried,
+            scope: match was_resent(facts, send, observers.len()) {
+                true => Scope::Retried,
+                false => Scope::Any,
             },
         },
     );
+}
+
+/// Returns whether enough attempts can have been appended to explain this many `copies`.
+fn was_resent(facts: &Facts<'_>, send: &Send, copies: usize) -> bool {
+    // The attempts of a client library, or of a send that never completed, are unknown.
+    if send.attempts == 0 {
+        return true;
+    }
+    let ops = [send.completion, send.invoke].map(|position| facts.op(position));
+    let attempts = ops
+        .iter()
+        .find_map(|op| op.attempts.as_ref())
+        .into_iter()
+        .flatten();
+    attempts.filter(|it| it.outcome != Outcome::Fail).count() >= copies
 }

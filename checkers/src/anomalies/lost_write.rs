@@ -14,7 +14,7 @@
 //! removed is not lost either (see `facts::cleanup`).
 
 use super::{AnomalyCheck, Detector, witness};
-use crate::facts::cluster::Cluster;
+
 use crate::facts::records::{NEVER, Send};
 use crate::facts::{Facts, FinalLog, Partition};
 use crate::finding::{Finding, FindingSink};
@@ -28,21 +28,6 @@ pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
 };
 
 fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
-    let before = sink.findings.len();
-    find_losses(facts, partition, sink);
-    let losses = &mut sink.findings[before..];
-    // Settings permit loss only through a failover or a disk fault.
-    if !losses.is_empty()
-        && facts.windows.is_empty()
-        && Cluster::new(facts).has_one_epoch(partition.key)
-    {
-        losses
-            .iter_mut()
-            .for_each(|loss| loss.scope = Scope::FaultFree);
-    }
-}
-
-fn find_losses(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
     if partition.has_final_log() {
         let sends = partition.sends.iter();
         for send in sends.filter(|send| partition.is_lost(send)) {

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Component::{Broker, Configuration, Unknown};
 use super::{Attribution, batches};
 use crate::anomalies::{failed_restart, not_recovered, producer_order};
+use crate::causes::{Permission, Ruling};
 use crate::facts::Facts;
 use crate::facts::copies::{self, Copies, StoredCopy};
 use crate::facts::records::Send;
@@ -78,22 +79,24 @@ impl Provenance {
         }
     }
 
-    /// Attributes `finding`. `guarantees` must reflect the settings alone, without `--strict`.
-    pub(crate) fn attribute(&self, finding: &Finding, guarantees: &Guarantees) -> Attribution {
-        let permitted = match finding.scope {
-            Scope::Expected => {
-                return Unknown
-                    .because("This is normal Kafka behavior, so no component is at fault.");
-            }
-            Scope::Lost => guarantees.permits("lost-write", Scope::Any),
-            // It is the missing acknowledgment that permits this, not necessarily a setting.
-            Scope::Unacknowledged => guarantees.permits(finding.anomaly, Scope::Any),
-            scope => guarantees.permits(finding.anomaly, scope),
-        };
+    /// Attributes `finding`. `guarantees` and `ruling` must reflect the settings alone, without `--strict`.
+    pub(crate) fn attribute(
+        &self,
+        finding: &Finding,
+        guarantees: &Guarantees,
+        ruling: &Ruling,
+    ) -> Attribution {
+        if finding.scope == Scope::Expected {
+            return Unknown.because("This is normal Kafka behavior, so no component is at fault.");
+        }
         // Retries cannot duplicate or reorder records within a batch, whatever the settings permit.
         let is_explained = guarantees.settings.is_some() && !self.is_within_one_batch(finding);
-        if let Some(reason) = permitted.filter(|_| is_explained) {
-            return Attribution::from_settings(reason);
+        match ruling.permission {
+            Permission::Permitted if is_explained => {
+                return Attribution::from_settings(&ruling.reason);
+            }
+            Permission::Undecided if is_explained => return Unknown.because(&ruling.reason),
+            _ => {}
         }
         if self.lacks_volume && CONFIGURABLE.contains(&finding.anomaly) {
             return Configuration.because("A container was replaced, and its data directory was not on a volume. Put the data of every broker and controller on a named volume.");

@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 
 pub use log::Provenance;
 
+use crate::causes::{Permission, Ruling};
+
 /// A component that can be responsible for a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -68,14 +70,20 @@ impl Attribution {
         Component::Unknown.because("The history records only what clients reported, which cannot separate a client defect from a server defect.")
     }
 
-    /// Attributes a finding on a key-value store. `permitted` is the reason that its guarantees
-    /// allow the finding, if they do.
-    pub(crate) fn for_store(permitted: Option<&str>) -> Self {
-        permitted.map_or_else(Self::from_direct_observation, Self::from_settings)
+    /// Attributes a finding on a key-value store by what its guarantees say about it.
+    pub(crate) fn for_store(ruling: &Ruling) -> Self {
+        match ruling.permission {
+            Permission::Permitted => Self::from_settings(&ruling.reason),
+            Permission::Undecided => Component::Unknown.because(&ruling.reason),
+            Permission::Forbidden => Self::from_direct_observation(),
+        }
     }
 
     fn from_settings(reason: &str) -> Self {
-        Component::Configuration.because(format!("The settings permit this: {reason}."))
+        Component::Configuration.because(format!(
+            "The settings permit this: {}.",
+            reason.trim_end_matches('.')
+        ))
     }
 
     fn from_direct_observation() -> Self {

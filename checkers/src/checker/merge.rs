@@ -22,7 +22,7 @@ impl MergeableFinding for EvaluatedFinding {
 
     fn extend(list: &mut Vec<Self>, findings: Vec<EvaluatedFinding>) {
         list.extend(findings);
-        list.sort_by_key(|finding| finding.permitted);
+        list.sort_by_key(|it| std::cmp::Reverse(it.permission()));
     }
 }
 

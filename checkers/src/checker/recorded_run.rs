@@ -70,6 +70,41 @@ pub(super) fn apply(verdict: &mut ModelVerdict, history: &History) {
     }
 }
 
+/// Withdraws the losses of a run whose final read did not finish, because the missing elements may
+/// still be stored. A third-party history has no phases, and keeps Jepsen's rule.
+pub(super) fn require_final_read(verdict: &mut ModelVerdict, history: &History) {
+    let is_recorded = nemesis_ops(history).any(|op| op.f == "phase");
+    let is_undrained = verdict.model == Model::TotalQueue && !was_drained(history);
+    let reason = unfinished(history)
+        .or(is_undrained
+            .then_some("the queue was not drained; pass a `drain` request to `finally`"));
+    if let Some(reason) =
+        reason.filter(|_| is_recorded && verdict.anomaly_counts.contains_key("lost-write"))
+    {
+        verdict.withdraw_findings(
+            &["lost-write"],
+            &format!("{reason}, so elements that seem lost may still be stored"),
+        );
+        verdict.counts.remove("lost_count");
+        verdict.details.remove("lost");
+        verdict.summarize();
+    }
+}
+
+/// Returns whether a drain, or a dequeue that found nothing, began after the last enqueue.
+fn was_drained(history: &History) -> bool {
+    let ends = history
+        .operations()
+        .filter_map(|op| match (op.f(), op.outcome()) {
+            ("enqueue", Outcome::Ok) => Some(false),
+            ("drain", Outcome::Ok) => Some(true),
+            ("dequeue", Outcome::Ok) => op.output().is_null().then_some(true),
+            ("dequeue", Outcome::Fail) => op.completion?.error.is_none().then_some(true),
+            _ => None,
+        });
+    ends.last() == Some(true)
+}
+
 /// Makes the verdict on a set unknown if a repeated add could have restored a lost element.
 ///
 /// Retrying an add that was not acknowledged is allowed.

@@ -215,3 +215,35 @@ fn element_added_after_the_last_read_is_not_counted_as_lost() {
     assert_eq!(json["anomaly_counts"]["lost-write"], 1);
     assert_eq!(json["lost_acked"], 1);
 }
+
+#[test]
+fn queued_elements_are_lost_only_if_a_recorded_run_drained_the_queue() {
+    let phase = |name| nemesis("phase", json!({ "name": name }));
+    let settled = |settled| nemesis("settled", json!({ "settled": settled }));
+    let enqueue = || call("enqueue", json!(1), OpType::Ok);
+    let drain = || call("drain", json!([]), OpType::Ok);
+    for (ops, expected) in [
+        (
+            vec![enqueue(), settled(false), phase("done")],
+            Validity::Unknown,
+        ),
+        (
+            vec![enqueue(), settled(true), phase("done")],
+            Validity::Unknown,
+        ),
+        (
+            vec![enqueue(), drain(), settled(true), phase("done")],
+            Validity::Invalid,
+        ),
+        // A third-party history.
+        (vec![enqueue()], Validity::Invalid),
+    ] {
+        let checker = Box::new(ModelChecker::new(Model::TotalQueue));
+        let verdict = check_all(&[checker], &history(&ops)).unwrap();
+        assert_eq!(verdict.valid(), expected, "{verdict:?}");
+        assert_eq!(
+            verdict.totals().lost_acked,
+            (expected == Validity::Invalid).then_some(1)
+        );
+    }
+}

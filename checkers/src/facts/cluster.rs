@@ -32,13 +32,6 @@ impl Cluster {
         !self.leaders.is_empty()
     }
 
-    /// Returns whether the partition was observed in exactly one leader epoch. Old brokers report
-    /// no epochs.
-    pub(crate) fn has_one_epoch(&self, key: &str) -> bool {
-        let epochs = (key.to_owned(), 0)..=(key.to_owned(), i64::MAX);
-        self.leaders.range(epochs).count() == 1
-    }
-
     /// Returns whether `node` was observed as leader in `epoch`, or the partition was never
     /// observed.
     pub(crate) fn may_lead(&self, key: &str, epoch: i64, node: i64) -> bool {

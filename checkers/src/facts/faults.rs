@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 use crate::fault_description::FaultDescription;
 use crate::history::{History, Op, Process, Value};
 
-/// The margin within which a loss is associated with a nearby fault, in nanoseconds.
+/// The uncertainty of the start and end of a fault, in nanoseconds.
 ///
 /// A fault's effects can extend beyond its recorded window. For example, a killed process stops
 /// before the harness reaps it.
@@ -65,6 +65,16 @@ impl FaultWindow {
     /// Returns the windows of the verified faults in `ops`, ordered by start time.
     pub fn from_ops<'h>(ops: impl Iterator<Item = &'h Op>) -> Vec<Self> {
         FaultTracker::collect(ops)
+    }
+
+    /// Returns the heal time, or the maximum if the fault was never healed.
+    pub fn end_ns(&self) -> u64 {
+        self.to_ns.unwrap_or(u64::MAX)
+    }
+
+    /// Returns whether `node` is one of the targets.
+    pub fn has_target(&self, node: &str) -> bool {
+        self.targets.iter().any(|target| target == node)
     }
 
     /// Returns whether the fault was active at `time_ns`. Both bounds are inclusive.

@@ -1,7 +1,7 @@
 //! The guarantees of a replicated log, expressed as the anomalies that its settings permit.
 //!
-//! Guarantees depend only on the [`Settings`] and the injected [`FaultClasses`], never on what
-//! happened during the run.
+//! Guarantees depend only on the [`Settings`] and the planned [`FaultClasses`], so they say what can
+//! be permitted. Whether a loss is permitted also depends on its observed [`Cause`](crate::Cause).
 //!
 //! Source: Kafka's design documentation, "Message Delivery Semantics" and "Replication".
 
@@ -27,6 +27,16 @@ pub struct FaultClasses {
     /// Whether class D consists only of power losses, so that syncing each batch would remove it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub only_unsynced: bool,
+    /// Whether an operator forces an election from outside the ISR.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub forced_election: bool,
+}
+
+impl FaultClasses {
+    /// Returns whether these faults can remove committed records under `settings`.
+    fn can_truncate(self, settings: &Settings) -> bool {
+        self.disk || self.forced_election || settings.allows_unclean_election()
+    }
 }
 
 /// The guarantees that a log history is checked against. They are stored in its header.

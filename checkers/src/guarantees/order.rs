@@ -21,7 +21,7 @@ pub(super) fn permits(guarantees: &Guarantees, scope: Scope) -> Option<&'static 
             "order is guaranteed only with enable.idempotence=true or max.in.flight.requests.per.connection=1",
         );
     }
-    let may_truncate = settings.allows_unclean_election() || guarantees.classes.disk;
+    let may_truncate = guarantees.classes.can_truncate(settings);
     match scope {
         Scope::Unacknowledged => Some(
             "the overtaken record was never acknowledged, and a request that timed out can be appended later",

@@ -2,13 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Acks, FaultClasses, Replication, Settings};
+use super::{Acks, FaultClasses, Settings};
 
 /// The circumstances of a finding, which can limit when it is permitted.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Scope {
-    /// No special circumstances. As a permission, it covers every scope except [`Self::FaultFree`].
+    /// No special circumstances. As a permission, it covers every scope.
     #[default]
     Any,
     /// The finding depends on records that may have been lost: an acknowledgment that no read
@@ -23,9 +23,7 @@ pub enum Scope {
     Unacknowledged,
     /// The truncation of committed records could explain the finding.
     Truncation,
-    /// Losses without a fault or a new leader epoch. No setting permits them.
-    #[serde(rename = "undisturbed")]
-    FaultFree,
+
     /// The consumer subscribes to topics, so a rebalance could explain the finding.
     Subscribed,
     /// The finding is normal Kafka behavior and is always permitted.
@@ -35,7 +33,7 @@ pub enum Scope {
 impl Scope {
     /// Returns whether a permission with this scope covers a finding with scope `other`.
     pub fn covers(self, other: Scope) -> bool {
-        self == other || (self == Scope::Any && other != Scope::FaultFree)
+        self == other || self == Scope::Any
     }
 }
 
@@ -69,11 +67,11 @@ fn acked_loss(settings: &Settings, classes: FaultClasses, permitted: &mut Vec<Pe
     let reason = match settings.effective_acks() {
         // Nothing is acknowledged, so nothing acknowledged can be lost.
         Acks::None => return,
-        _ if settings.allows_unclean_election() => unclean_election_reason(settings),
+        _ if settings.allows_unclean_election() || classes.forced_election => UNCLEAN_ELECTION,
         Acks::Leader => {
             "with acks=1 the leader acknowledges before replication, so a leader change can lose records that no follower has"
         }
-        Acks::All if classes.disk => disk_fault_reason(settings, classes),
+        Acks::All if classes.disk => DISK_FAULT,
         Acks::All => return,
     };
     add(permitted, "lost-write", Scope::Any, reason);
@@ -90,10 +88,10 @@ fn consumed_loss(
     classes: FaultClasses,
     permitted: &mut Vec<PermittedAnomaly>,
 ) {
-    let reason = if settings.allows_unclean_election() {
-        unclean_election_reason(settings)
+    let reason = if settings.allows_unclean_election() || classes.forced_election {
+        UNCLEAN_ELECTION
     } else if classes.disk {
-        disk_fault_reason(settings, classes)
+        DISK_FAULT
     } else {
         return;
     };
@@ -112,7 +110,7 @@ fn duplicates(settings: &Settings, classes: FaultClasses, permitted: &mut Vec<Pe
     }
     let reason = if !settings.idempotent {
         "without idempotence, a retry appends the record again if the first attempt succeeded"
-    } else if settings.allows_unclean_election() || classes.disk {
+    } else if classes.can_truncate(settings) {
         "a producer's sequence numbers are lost with its records, so a retry may be appended again"
     } else {
         return;
@@ -134,41 +132,15 @@ pub(super) fn for_subscribers() -> Vec<PermittedAnomaly> {
     permitted
 }
 
+const UNCLEAN_ELECTION: &str = "a replica that lacks committed records can become leader";
+const DISK_FAULT: &str = "a storage fault can destroy every copy that the guarantee relies on";
+
 /// The reason for permitting [`Scope::Lost`].
 pub(super) const AFTER_A_LOSS: &str =
     "it follows from the loss of an acknowledged record, which is reported separately";
 
 /// The reason for permitting [`Scope::Expected`].
 pub(super) const EXPECTED: &str = "producers share a log, transactions do not isolate writes from each other, and a fetch response can end at any record";
-
-fn unclean_election_reason(settings: &Settings) -> &'static str {
-    match settings.mode {
-        Replication::PrimaryAsync => {
-            "an asynchronous primary acknowledges before replication, and a backup without its latest records can take over"
-        }
-        _ => "unclean leader election can elect a replica that lacks committed records",
-    }
-}
-
-fn disk_fault_reason(settings: &Settings, classes: FaultClasses) -> &'static str {
-    if classes.only_unsynced {
-        return "records are acknowledged before they are synced, so a power loss can erase every copy; --flush batch prevents this";
-    }
-    if settings.mode == Replication::Raft {
-        return "Raft assumes durable storage, and a disk fault can erase a vote or a record that counted toward a majority";
-    }
-    match (settings.effective_acks(), settings.elr, settings.min_insync) {
-        (Acks::All, true, _) => {
-            "after min.insync.replicas unclean shutdowns, a disk fault can destroy the last eligible copy"
-        }
-        (Acks::All, false, 2..) => {
-            "a disk fault on the last in-sync replica can destroy committed records"
-        }
-        _ => {
-            "the ISR can shrink to one replica, and a disk fault on every in-sync replica destroys committed records"
-        }
-    }
-}
 
 fn add(permitted: &mut Vec<PermittedAnomaly>, anomaly: &str, scope: Scope, reason: &str) {
     permitted.push(PermittedAnomaly {

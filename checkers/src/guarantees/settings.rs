@@ -136,8 +136,38 @@ pub struct Settings {
 }
 
 impl Settings {
+    /// Returns the settings by which losses are explained if a history records none.
+    pub(crate) fn assumed() -> Self {
+        Self {
+            acks: Acks::All,
+            min_insync: 1,
+            replication_factor: 3,
+            unclean_elections: false,
+            flush: Flush::Never,
+            elr: false,
+            idempotent: false,
+            retries: 0,
+            max_in_flight: None,
+            mode: Replication::Isr,
+        }
+    }
+
+    /// Returns these settings, changed so that no failover can lose an acknowledged record.
+    pub(crate) fn durable(&self) -> Self {
+        Self {
+            acks: if self.acks == Acks::None {
+                Acks::None
+            } else {
+                Acks::All
+            },
+            unclean_elections: false,
+            mode: Replication::Isr,
+            ..self.clone()
+        }
+    }
+
     /// Returns the acknowledgment level that the replication scheme actually provides.
-    pub(super) fn effective_acks(&self) -> Acks {
+    pub(crate) fn effective_acks(&self) -> Acks {
         match (self.acks, self.mode) {
             (Acks::Leader, Replication::PrimarySync | Replication::Raft) => Acks::All,
             (acks, _) => acks,

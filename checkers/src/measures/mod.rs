@@ -1,9 +1,8 @@
 //! Counts, availability and latency of a log run. Measurements are never violations by themselves.
 
-mod acknowledger;
 mod availability;
 mod counts;
-mod destroyed;
+
 mod latency;
 mod lost;
 mod outages;
@@ -27,6 +26,7 @@ pub use unseen::{UnseenCounts, unseen_series};
 pub use windows::FaultWindowMeasures;
 pub(crate) use windows::{CumulativeCount, by_window};
 
+use crate::causes::{Cause, Timeline};
 use crate::facts::Facts;
 use crate::facts::cluster::Cluster;
 use crate::facts::records::Send;
@@ -110,9 +110,11 @@ pub struct Measures {
     pub fault_windows: Vec<FaultWindowMeasures>,
     /// The lost records, ordered by acknowledgment time.
     pub lost: Vec<LostRecord>,
+    /// The distinct causes of those losses.
+    pub causes: Vec<Cause>,
 }
 
-pub(crate) fn measure(facts: &Facts<'_>) -> Measures {
+pub(crate) fn measure(facts: &Facts<'_>, timeline: &Timeline) -> Measures {
     let mut measures = counts::count(facts);
     let cluster = Cluster::new(facts);
     let (availability, outages) = availability::measure(facts);
@@ -125,12 +127,12 @@ pub(crate) fn measure(facts: &Facts<'_>) -> Measures {
     measures.settled = facts.settled.as_ref().map(|settled| settled.settled);
     measures.worst_realtime_lag = realtime_lag::worst(facts.history);
     measures.latency_ms = latency(facts);
-    measures.lost = lost::list(facts);
+    measures.lost = lost::list(facts, timeline);
     measures.lost_acked = measures.lost.len() as u64;
     measures.unavailable_ms = availability.writes.worst_ms;
     measures.unavailable = availability;
     let acks = ack_times(facts);
-    measures.fault_windows = by_window(&facts.windows, &acks[..], &measures.lost, &outages);
+    measures.fault_windows = by_window(&facts.windows, &acks[..], &outages);
     measures.acks_in_fault_windows = acks.within_any(&facts.windows);
     measures
 }

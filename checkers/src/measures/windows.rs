@@ -2,7 +2,6 @@
 
 use serde::Serialize;
 
-use super::LostRecord;
 use super::outages::{MIN_OUTAGE_NS, Spans};
 use crate::facts::faults::FaultWindow;
 
@@ -14,13 +13,8 @@ pub struct FaultWindowMeasures {
     pub window: FaultWindow,
     /// Acknowledgments that arrived while the fault was active.
     pub acks: u64,
-    /// The number of those records that were lost, plus the records that the fault destroyed. A
-    /// record that a storage fault destroyed counts only for that fault.
+    /// The lost records whose [cause](crate::Cause) involves this fault.
     pub lost: u64,
-    /// Lost records that were acknowledged just before the fault, while no fault was active.
-    pub lost_just_before: u64,
-    /// Lost records that a target acknowledged just after the heal, while no fault was active.
-    pub lost_just_after: u64,
     /// The write downtime of the worst partition, in milliseconds. An outage that outlasts the
     /// fault counts until it ends or the next fault starts. `None` if there was no outage and the
     /// fault was too short to cause one.
@@ -72,27 +66,15 @@ impl CumulativeCount for [u64] {
 pub(crate) fn by_window(
     windows: &[FaultWindow],
     acks: &(impl CumulativeCount + ?Sized),
-    lost: &[LostRecord],
+
     outages: &[Spans],
 ) -> Vec<FaultWindowMeasures> {
-    let lost_times: Vec<u64> = lost
-        .iter()
-        .filter(|record| record.destroyed_by.is_none())
-        .map(|record| record.acked_ns)
-        .collect();
-    let count_lost = |predicate: &dyn Fn(&LostRecord) -> bool| {
-        let records = lost.iter().filter(|record| predicate(record));
-        records.count() as u64
-    };
     windows
         .iter()
         .map(|window| FaultWindowMeasures {
             window: window.clone(),
             acks: acks.within(window),
-            lost: lost_times.within(window)
-                + count_lost(&|record| record.destroyed_by == Some(window.id)),
-            lost_just_before: count_lost(&|record| record.before_fault == Some(window.id)),
-            lost_just_after: count_lost(&|record| record.after_fault == Some(window.id)),
+            lost: 0,
             unavailable_ms: unavailable_ms(outages, window, windows),
         })
         .collect()

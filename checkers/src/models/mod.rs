@@ -237,7 +237,9 @@ pub fn check_model(
             .map_err(|error| elle::unsupported_workload(history).unwrap_or(error))?,
     };
     if history.is_partial() {
-        verdict.withdraw_findings(needs_complete_history(model));
+        let reason =
+            "the history is truncated, and later operations could explain what seems wrong";
+        verdict.withdraw_findings(needs_complete_history(model), reason);
     }
     if let Some(reason) = empty_history_reason(history) {
         verdict.mark_unknown(reason);

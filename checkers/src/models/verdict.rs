@@ -217,9 +217,8 @@ impl ModelVerdict {
         self.anomalies.push(anomaly);
     }
 
-    /// Withdraws findings of these kinds, because the rest of a truncated history could refute
-    /// them.
-    pub(crate) fn withdraw_findings(&mut self, kinds: &[&str]) {
+    /// Withdraws findings of these kinds, because operations that the history lacks could refute them.
+    pub(crate) fn withdraw_findings(&mut self, kinds: &[&str], reason: &str) {
         let before = self.anomalies.len();
         self.anomalies
             .retain(|anomaly| !kinds.contains(&anomaly.kind));
@@ -232,7 +231,7 @@ impl ModelVerdict {
             self.valid = Validity::Valid;
         }
         self.mark_unknown(format!(
-            "the history is truncated, and later operations could explain {left} apparent {} findings",
+            "{reason} ({left} apparent {} findings)",
             kinds.join(", ")
         ));
     }

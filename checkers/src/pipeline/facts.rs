@@ -5,8 +5,9 @@ use std::ops::Deref;
 
 use serde::de::DeserializeOwned;
 
+use crate::causes::{Permission, Timeline};
 use crate::checker::CheckError;
-use crate::facts::cluster::ClusterTracker;
+
 use crate::facts::faults::FaultWindow;
 use crate::guarantees::Scope;
 use crate::history::pipeline::{
@@ -17,6 +18,9 @@ use crate::history::{Header, History, HistoryError, Op, OpType, Outcome, Process
 
 /// An operation that takes this long has exceeded the timeouts that the workloads set.
 const BLOCKED_NS: u64 = 30_000_000_000;
+
+/// The reason for a permission that makes the verdict unknown.
+pub(super) const MAY_BE_BROKER_LOSS: &str = "the brokers may have lost committed records of a topic whose leaders and ISRs were not observed";
 
 /// What the harness itself wrote, observed and read back.
 #[derive(Debug)]
@@ -47,7 +51,8 @@ pub struct Facts<'h> {
     pub drained: bool,
     /// The verified faults, in order of time.
     pub faults: Vec<FaultWindow>,
-    has_leader_change: bool,
+    pub(super) timeline: Timeline,
+    broker_loss: Option<String>,
 }
 
 /// A record that was sent to the input topic.
@@ -138,12 +143,9 @@ impl<'h> Facts<'h> {
         let [input_log, output_log] = final_reads(history, header, &info)?;
         let drain = Observed::<Drain>::all(history)?.pop();
         let consuming = Observed::<Consuming>::all(history)?;
-        let mut monitor = ClusterTracker::default();
-        let ops = history.ops().iter();
-        ops.filter(|op| op.process == Process::Nemesis)
-            .for_each(|op| monitor.observe(op));
-        Ok(Self {
-            has_leader_change: monitor.cluster.leader_changes > 0,
+        let mut facts = Self {
+            timeline: Timeline::new(history),
+            broker_loss: None,
             history,
             header,
             info,
@@ -157,7 +159,9 @@ impl<'h> Facts<'h> {
             drained: drain.as_ref().is_some_and(|drain| drain.drained),
             drain,
             faults: FaultWindow::from_ops(history.ops().iter()),
-        })
+        };
+        facts.broker_loss = facts.find_broker_loss();
+        Ok(facts)
     }
 
     /// Parses the header field that is named after the workload.
@@ -206,15 +210,27 @@ impl<'h> Facts<'h> {
         copies
     }
 
-    /// Returns the reason that the cluster's settings permit losing committed records, if they do.
-    /// No setting permits that without a broker fault or a leader change.
+    /// Returns the reason that the brokers were permitted to lose committed records, if they were.
     pub fn broker_loss_permitted(&self) -> Option<&str> {
-        let reason = self
-            .header
-            .guarantees
-            .permits("vanished-read", Scope::Any)?;
-        let mut targets = self.faults.iter().flat_map(|fault| &fault.targets);
-        (self.has_leader_change || targets.any(|name| !self.is_instance(name))).then_some(reason)
+        self.broker_loss.as_deref()
+    }
+
+    /// Only the input topic is monitored. It has the same brokers as the output and internal topics.
+    fn find_broker_loss(&self) -> Option<String> {
+        let guarantees = &self.header.guarantees;
+        let reason = guarantees.permits("vanished-read", Scope::Any)?;
+        let Some(settings) = &guarantees.settings else {
+            return Some(reason.to_owned());
+        };
+        let cause = self.timeline.explain_any(settings, 0, u64::MAX, true);
+        let may_truncate = |fault: &FaultWindow| {
+            fault.targets.iter().any(|name| !self.is_instance(name))
+                && (fault.description.can_destroy_data() || settings.allows_unclean_election())
+        };
+        match cause.permission {
+            Permission::Permitted => Some(cause.evidence),
+            _ => (self.faults.iter().any(may_truncate)).then(|| MAY_BE_BROKER_LOSS.to_owned()),
+        }
     }
 
     /// Explains why the absence of a record proves nothing, if that is so.

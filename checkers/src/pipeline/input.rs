@@ -2,7 +2,8 @@
 
 use super::{Facts, Input, VerdictBuilder, offsets_were, seconds};
 use crate::attribution::Component;
-use crate::guarantees::Scope;
+use crate::causes::{Fate, Permission, Trace};
+use crate::guarantees::{Scope, Settings};
 use crate::history::Outcome;
 use crate::models::Anomaly;
 
@@ -30,7 +31,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) {
         a.partition == b.partition && a.offset.and_then(|at| at.checked_add(1)) == b.offset
     };
     for range in lost.chunk_by(is_next) {
-        verdict.add(lost_range(facts, range[0], range[range.len() - 1]));
+        report_loss(facts, range[0], range[range.len() - 1], verdict);
     }
 }
 
@@ -55,22 +56,61 @@ pub(super) fn settings_permit_loss(facts: &Facts<'_>) -> bool {
     configured.permits(LOST, Scope::Any).is_some()
 }
 
-fn lost_range(facts: &Facts<'_>, first: &Input<'_>, last: &Input<'_>) -> Anomaly {
+fn report_loss(
+    facts: &Facts<'_>,
+    first: &Input<'_>,
+    last: &Input<'_>,
+    verdict: &mut VerdictBuilder,
+) {
     let [from, to] = [first, last].map(|input| input.offset.unwrap_or_default());
     let message = format!(
         "{} acknowledged by {} and then lost by the broker.",
         offsets_were(first.partition, from, to),
         seconds(last.op.time)
     );
-    let (scope, component) = match (facts.faults.is_empty(), settings_permit_loss(facts)) {
-        (true, _) => (Scope::FaultFree, Component::Broker),
-        (false, true) => (Scope::Any, Component::Configuration),
-        (false, false) => (Scope::Any, Component::Broker),
+    let guarantees = &facts.header.guarantees;
+    let settings = guarantees
+        .settings
+        .clone()
+        .unwrap_or_else(Settings::assumed);
+    // The oldest record of a range had the most time to be replicated.
+    let cause = facts
+        .timeline
+        .explain(&settings, first.partition, &trace(facts, first));
+    let component = match cause.permission {
+        Permission::Permitted if settings_permit_loss(facts) => Component::Configuration,
+        Permission::Undecided if settings_permit_loss(facts) => Component::Unknown,
+        _ => Component::Broker,
     };
-    Anomaly::from_events(LOST, message, [first.op, last.op])
-        .with_key(first.partition)
-        .attributed_to(component, EVIDENCE)
-        .permitted_if(facts.header.guarantees.permits(LOST, scope))
+    let may_be_permitted =
+        guarantees.permits(LOST, Scope::Any).is_some() && cause.permission != Permission::Forbidden;
+    if may_be_permitted && cause.permission == Permission::Undecided {
+        verdict.unknown("the observations do not show whether the loss of inputs is permitted");
+    }
+    let finding =
+        Anomaly::from_events(LOST, message, [first.op, last.op]).with_key(first.partition);
+    let finding = finding.attributed_to(component, format!("{EVIDENCE} {}", cause.evidence));
+    verdict.add(finding.permitted_if(may_be_permitted.then_some(&cause.evidence)));
+}
+
+fn trace(facts: &Facts<'_>, input: &Input<'_>) -> Trace {
+    let log = facts.input_log.partitions.get(input.partition);
+    let stored =
+        log.and_then(|log| log.get(log.partition_point(|it| Some(it.offset) < input.offset)));
+    let other = stored
+        .and_then(|stored| facts.input(stored.id))
+        .filter(|other| other.outcome == Outcome::Ok);
+    Trace {
+        offset: input.offset,
+        sent_ns: input.sent_ns,
+        stored_ns: input.op.time,
+        node: input.op.node.clone(),
+        committed_ns: (input.op.acks != Some(1)).then_some(input.op.time),
+        fate: other.map_or(Fate::Missing, |other| Fate::Replaced {
+            time_ns: other.op.time,
+            node: other.op.node.clone(),
+        }),
+    }
 }
 
 fn duplicate(input: &Input<'_>, copies: u32) -> Anomaly {

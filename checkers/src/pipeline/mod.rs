@@ -25,6 +25,7 @@ pub use verdict::VerdictBuilder;
 use crate::checker::{AnyVerdict, CheckError, Checker};
 use crate::history::{History, HistoryError};
 pub use crate::models::Unit;
+use crate::statistics::seconds;
 
 /// Checks a history against the workload and settings in its header.
 ///
@@ -54,12 +55,6 @@ impl Checker for PipelineChecker {
         verdict.metric("max lag", lag::max(history), Unit::Count);
         Ok(verdict.finish().into())
     }
-}
-
-/// Formats a time since the start of the run, as in `12.1 s`.
-fn seconds(time_ns: u64) -> String {
-    let tenths = time_ns.saturating_add(50_000_000) / 100_000_000;
-    format!("{}.{} s", tenths / 10, tenths % 10)
 }
 
 /// Starts a sentence about an inclusive range, as in `Offsets 4 to 9 of input-2 were`.

@@ -1,5 +1,6 @@
 //! Collects the findings and measurements of a pipeline workload.
 
+use super::facts::MAY_BE_BROKER_LOSS;
 use crate::models::{Anomaly, Metric, Model, ModelVerdict, Unit};
 use crate::totals::Totals;
 use crate::validity::Validity;
@@ -41,6 +42,12 @@ impl VerdictBuilder {
     pub fn add(&mut self, mut finding: Anomaly) {
         if !finding.is_permitted() {
             finding.permitted_because.clone_from(&self.permission);
+        }
+        if finding.permitted_because.as_deref() == Some(MAY_BE_BROKER_LOSS) {
+            self.unknown(format!(
+                "{} was found, but {MAY_BE_BROKER_LOSS}",
+                finding.kind
+            ));
         }
         let row = self.row(finding.kind);
         row.found += 1;

@@ -1,15 +1,15 @@
-//! Permits the anomalies that follow from a fault which destroyed a store's data.
+//! Decides whether an observed failure permits the findings of a store.
 //!
 //! A store that has lost acknowledged writes can also serve values that it had overwritten. Its
-//! guarantees still apply to everything that happened before the fault.
+//! guarantees still apply to every finding that no such failure explains.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::findings::{FindingCollector, Subject};
+use super::guarantees::Store;
 use super::indexed::HistoryIndex;
 use super::{DEADLINE_MS, GuaranteedLevel, StoreGuarantees};
-use crate::facts::faults::FaultWindow;
-use crate::fault_description::DataLoss;
+use crate::causes::{Cause, CauseKind, Permission, Quorum, Ruling, Timeline};
 use crate::finding::Finding;
 
 /// What a store still guarantees after it has lost data.
@@ -20,64 +20,107 @@ const AFTER_DATA_LOSS: StoreGuarantees = StoreGuarantees {
     converges: true,
 };
 
-/// An operation that was in flight when the fault began can complete after it.
+/// The time that an operation can take.
 const MARGIN_NS: u64 = DEADLINE_MS * 1_000_000;
 
-/// The first fault that could have destroyed acknowledged writes.
-pub(super) struct DestructiveFault<'i> {
-    indexed: &'i HistoryIndex<'i>,
-    pub window: &'i FaultWindow,
-    /// The kinds of findings of which at least one precedes the fault.
-    earlier: BTreeSet<(&'static str, Subject)>,
+/// The observed causes of a run's findings.
+#[derive(Default)]
+pub(super) struct Failures {
+    /// For each kind of finding, the explanation by storage faults of the one that they explain least.
+    storage: BTreeMap<(&'static str, Subject), Cause>,
+    /// Whether a write was lost although no primary failed. Only a leaderless store may do that.
+    has_loss_without_failover: bool,
 }
 
-impl<'i> DestructiveFault<'i> {
-    /// Returns the first verified fault whose data loss is one of `vulnerable_to`.
-    pub fn find(
-        indexed: &'i HistoryIndex<'i>,
-        vulnerable_to: &[DataLoss],
-        findings: &FindingCollector,
-    ) -> Option<Self> {
-        let mut windows = indexed.faults.iter().map(|fault| &fault.window);
-        let window = windows.find(|it| vulnerable_to.contains(&it.description.data_loss))?;
-        let mut fault = Self {
-            indexed,
-            window,
-            earlier: BTreeSet::new(),
-        };
-        let earlier = findings.stored.iter().filter(|(_, it)| fault.follows(it));
-        fault.earlier = earlier
-            .map(|(subject, it)| (it.anomaly, *subject))
-            .collect();
-        Some(fault)
-    }
-
-    /// Returns whether the fault began after all evidence for `finding` was recorded.
-    fn follows(&self, finding: &Finding) -> bool {
-        // A write is known to be lost only at the end of the run.
-        let is_loss = matches!(finding.anomaly, "lost-write" | "lost-update");
-        let ops = self.indexed.history.ops();
-        let time = |index: &u64| {
-            let position = ops.binary_search_by_key(index, |op| op.index);
-            position.map_or(u64::MAX, |position| ops[position].time)
-        };
-        let last_ns = finding.ops.iter().map(time).fold(finding.time_ns, u64::max);
-        !is_loss && last_ns.saturating_add(MARGIN_NS) < self.window.from_ns
-    }
-
-    /// Returns the reason that the fault permits findings of this kind, if it can explain them all.
-    pub fn permits(&self, anomaly: &str, subject: Subject) -> Option<String> {
-        AFTER_DATA_LOSS.permits(anomaly, subject, None)?;
-        let is_earlier = |kind: &(&str, Subject)| *kind == (anomaly, subject);
-        if self.earlier.iter().any(is_earlier) {
-            return None;
+impl Failures {
+    pub fn new(indexed: &HistoryIndex<'_>, store: &Store, findings: &FindingCollector) -> Self {
+        let mut failures = Self::default();
+        if findings.stored.is_empty() {
+            return failures;
         }
-        let description = &self.window.description;
-        let cause = match description.data_loss {
-            DataLoss::Unsynced => "the store acknowledges writes before it syncs them",
-            _ => "replication assumes that synced data survives",
+        let timeline = Timeline::new(indexed.history);
+        let quorum = Quorum {
+            copies: store.copies.unwrap_or(indexed.nodes.len() / 2 + 1),
+            replicas: &BTreeSet::new(),
+            vulnerable_to: &store.vulnerable_to,
         };
-        let targets = self.window.targets.join(", ");
-        Some(format!("{targets} {}, and {cause}", description.past_tense))
+        let has_primary = indexed.cluster.has_leaders() && !store.mode.starts_with("quorum");
+        for (subject, finding) in &findings.stored {
+            let (from_ns, to_ns) = interval(indexed, finding);
+            failures.has_loss_without_failover |=
+                has_primary && is_loss(finding.anomaly) && !timeline.has_failover(from_ns, to_ns);
+            if AFTER_DATA_LOSS
+                .permits(finding.anomaly, *subject, None)
+                .is_some()
+            {
+                let cause = timeline.explain_quorum_loss(quorum, from_ns, to_ns);
+                let worst = failures
+                    .storage
+                    .entry((finding.anomaly, *subject))
+                    .or_insert_with(|| cause.clone());
+                if cause.permission > worst.permission {
+                    *worst = cause;
+                }
+            }
+        }
+        failures
+    }
+
+    /// Decides the findings of one kind. `by_guarantees` is why the guarantees permit them, if they do.
+    pub fn decide(
+        &self,
+        anomaly: &'static str,
+        subject: Subject,
+        by_guarantees: Option<String>,
+    ) -> Ruling {
+        let by_guarantees =
+            by_guarantees.filter(|_| !(is_loss(anomaly) && self.has_loss_without_failover));
+        let (permission, reason) = match (by_guarantees, self.storage.get(&(anomaly, subject))) {
+            (Some(reason), _) => (Permission::Permitted, reason),
+            (None, Some(cause)) => (cause.permission, cause.evidence.clone()),
+            (None, None) => (Permission::Forbidden, String::new()),
+        };
+        Ruling { permission, reason }
+    }
+
+    /// Returns a storage fault that permits findings. One that syncing would not survive comes first.
+    pub fn data_loss(&self) -> Option<Cause> {
+        let permitted = self
+            .storage
+            .values()
+            .filter(|it| it.permission == Permission::Permitted);
+        permitted
+            .min_by_key(|it| it.kind == CauseKind::PowerLoss)
+            .cloned()
+    }
+}
+
+pub(super) fn is_loss(anomaly: &str) -> bool {
+    matches!(anomaly, "lost-write" | "lost-update")
+}
+
+/// Returns the interval in which a failure must have happened to explain `finding`.
+fn interval(indexed: &HistoryIndex<'_>, finding: &Finding) -> (u64, u64) {
+    let ops = indexed.history.ops();
+    let positions = finding
+        .ops
+        .iter()
+        .filter_map(|index| ops.binary_search_by_key(index, |op| op.index).ok());
+    let times = positions
+        .flat_map(|at| indexed.history.partner(at))
+        .map(|at| ops[at].time);
+    let (first_ns, last_ns) = (times.clone().min(), times.max());
+    match finding.anomaly {
+        // A write is known to be lost only at the end of the run.
+        "lost-write" => (finding.time_ns.saturating_sub(MARGIN_NS), u64::MAX),
+        // A counter does not show which adds it lost.
+        "lost-update" => (first_ns.unwrap_or(0), u64::MAX),
+        _ => (
+            first_ns.unwrap_or(0),
+            last_ns
+                .unwrap_or(0)
+                .max(finding.time_ns)
+                .saturating_add(MARGIN_NS),
+        ),
     }
 }

@@ -81,9 +81,11 @@ pub(super) struct Store {
     pub mode: String,
     #[serde(default, alias = "promises")]
     pub guarantees: StoreGuarantees,
-    /// The kinds of data loss after which the guarantees no longer apply.
+    /// The kinds of data loss that can destroy a copy.
     #[serde(default)]
     pub vulnerable_to: Vec<DataLoss>,
+    /// The fewest replicas that a read or write relies on. The default is a majority of the nodes.
+    pub copies: Option<usize>,
     /// The response deadline, in milliseconds.
     pub deadline_ms: Option<u64>,
     /// How long the system takes to detect a failed node, in milliseconds.

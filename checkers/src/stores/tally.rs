@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Analysis;
 use super::findings::Subject;
+use crate::causes::{Permission, Ruling};
 use crate::models::Model;
 use crate::verdict::AnomalySummary;
 
@@ -64,16 +65,14 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    pub fn new(
-        analysis: &Analysis,
-        permitted_because: &impl Fn(&str, Subject) -> Option<String>,
-    ) -> Self {
+    pub fn new(analysis: &Analysis, decide: &impl Fn(&'static str, Subject) -> Ruling) -> Self {
         let mut tally = Self::default();
         for (&(anomaly, subject), &count) in &analysis.findings.counts {
             *tally.counts.entry(anomaly).or_insert(0) += count;
-            match permitted_because(anomaly, subject) {
-                Some(_) => _ = tally.permitted.insert(anomaly),
-                None => *tally.violations.entry(anomaly).or_insert(0) += count,
+            match decide(anomaly, subject).permission {
+                Permission::Permitted => _ = tally.permitted.insert(anomaly),
+                Permission::Undecided => {}
+                Permission::Forbidden => *tally.violations.entry(anomaly).or_insert(0) += count,
             }
         }
         tally

@@ -9,7 +9,7 @@ use crate::totals::{Totals, measured};
 pub(super) fn measure(
     indexed: &HistoryIndex<'_>,
     analysis: &Analysis,
-    permits_loss: bool,
+    permits_loss: Option<bool>,
 ) -> Totals {
     let accesses = indexed.accesses.iter();
     let (reads, writes): (Vec<&Access>, Vec<&Access>) =
@@ -30,7 +30,7 @@ pub(super) fn measure(
         indeterminate: Some(count(AccessOutcome::Unknown)),
         lost_acked: measured(analysis.lost_adds.unwrap_or(analysis.lost), has_final_read),
         unverified: None,
-        loss_permitted: Some(permits_loss),
+        loss_permitted: permits_loss,
         duplicates: measured(analysis.findings.count(&["duplicate"]), shows_duplicates),
         stale_reads: measured(analysis.stale.len() as u64, has_reads),
         faults: Some(indexed.faults.len() as u64),

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::data_loss::DestructiveFault;
+use super::data_loss::{Failures, is_loss};
 use super::findings::Subject;
 use super::guarantees::Store;
 use super::indexed::{AccessOutcome, HistoryIndex};
@@ -18,11 +18,12 @@ use super::{
     StoreGuarantees, StoreWindow, totals, unknown_reasons,
 };
 use crate::attribution::Attribution;
-use crate::facts::faults::FaultWindow;
+use crate::causes::{Cause, Permission, Ruling};
+use crate::finding::Finding;
 use crate::models::{Level, Model};
 use crate::run_status::{UNRELIABLE_RUN, harness_failure, stopped};
 use crate::validity::Validity;
-use crate::verdict::{Detail, EvaluatedFinding, Verdict};
+use crate::verdict::{Detail, EvaluatedFinding, Verdict, undecided_reason};
 
 /// Anomalies that rule out every level above eventual consistency.
 const BREAK_EVERY_LEVEL: [&str; 5] = [
@@ -56,10 +57,9 @@ pub struct StoreDetail {
     /// The guarantees that were checked. The key `guarantees` holds a log's, which differ in shape.
     #[serde(rename = "store_guarantees")]
     pub guarantees: StoreGuarantees,
-    /// The first fault that could have destroyed acknowledged writes. It permits the lost writes
-    /// and the read anomalies that follow it.
+    /// The storage faults that permit lost writes or read anomalies, if any do.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub destructive_fault: Option<FaultWindow>,
+    pub data_loss: Option<Cause>,
     /// The strongest level observed for the reads that the guarantees cover.
     pub level: Level,
     /// The observed consistency of each read level in the run.
@@ -107,16 +107,33 @@ pub(super) fn check(
         .for_each(|consistency| consistency.update_level(data_state));
     let covered_reads = covered_reads(guarantees.level, &analysis.levels);
     let failed = harness_failure(indexed.history);
-    let destructive = DestructiveFault::find(indexed, &store.vulnerable_to, &analysis.findings);
-    let permitted_by = |guarantees: &StoreGuarantees, anomaly: &str, subject| {
-        let by_settings = guarantees.permits(anomaly, subject, covered_reads);
-        by_settings.or_else(|| destructive.as_ref()?.permits(anomaly, subject))
+    let failures = Failures::new(indexed, &store, &analysis.findings);
+    let decide_by = |guarantees: &StoreGuarantees, anomaly, subject| {
+        failures.decide(
+            anomaly,
+            subject,
+            guarantees.permits(anomaly, subject, covered_reads),
+        )
     };
-    let permitted_because = |anomaly: &str, subject: Subject| match &failed {
-        Some(_) => Some(UNRELIABLE_RUN.to_owned()),
-        None => permitted_by(&guarantees, anomaly, subject),
+    let decide = |anomaly: &'static str, subject: Subject| match &failed {
+        Some(_) => Ruling {
+            permission: Permission::Permitted,
+            reason: UNRELIABLE_RUN.to_owned(),
+        },
+        None => decide_by(&guarantees, anomaly, subject),
     };
-    let tally = Tally::new(&analysis, &permitted_because);
+    let tally = Tally::new(&analysis, &decide);
+    let evaluate = |(subject, finding): (Subject, Finding)| {
+        let attribution = match &failed {
+            Some(_) => Attribution::for_failed_harness(),
+            None => Attribution::for_store(&decide_by(&configured, finding.anomaly, subject)),
+        };
+        EvaluatedFinding::ruled(decide(finding.anomaly, subject), attribution, finding)
+    };
+    let mut anomalies = Vec::from_iter(analysis.findings.stored.drain(..).map(evaluate));
+    // Put violations first. The stable sort preserves the order within each group.
+    anomalies.sort_by_key(|it| std::cmp::Reverse(it.permission()));
+    unknown_reasons.extend(undecided_reason(&anomalies));
     unknown_reasons.extend(unknown_reasons::collect(
         indexed,
         &guarantees,
@@ -132,25 +149,13 @@ pub(super) fn check(
         (true, true) => (Validity::Valid, None),
         (true, false) => (Validity::Unknown, Some(unknown_reasons.join("; "))),
     };
-    let mut anomalies: Vec<EvaluatedFinding> = analysis
-        .findings
-        .stored
-        .drain(..)
-        .map(|(subject, finding)| {
-            let permitted = permitted_because(finding.anomaly, subject);
-            let attribution = match &failed {
-                Some(_) => Attribution::for_failed_harness(),
-                None => Attribution::for_store(
-                    permitted_by(&configured, finding.anomaly, subject).as_deref(),
-                ),
-            };
-            EvaluatedFinding::new(permitted, attribution, finding)
-        })
-        .collect();
-    // Put violations first. The stable sort preserves the order within each group.
-    anomalies.sort_by_key(|finding| finding.permitted);
+
     let findings: u64 = tally.counts.values().sum();
-    let permits_loss = !guarantees.keeps_acknowledged || destructive.is_some();
+    let losses = anomalies.iter().filter(|it| is_loss(it.kind));
+    let permits_loss = match losses.map(EvaluatedFinding::permission).max() {
+        None => Some(!guarantees.keeps_acknowledged || failures.data_loss().is_some()),
+        Some(worst) => (worst != Permission::Undecided).then_some(worst == Permission::Permitted),
+    };
     StoreVerdict {
         valid,
         reason,
@@ -167,7 +172,7 @@ pub(super) fn check(
             model: indexed.model,
             mode: store.mode,
             guarantees,
-            destructive_fault: destructive.map(|fault| fault.window.clone()),
+            data_loss: failures.data_loss(),
             level: observed_level(covered_reads, &analysis.levels),
             levels: analysis.levels,
             convergence: measured.convergence,

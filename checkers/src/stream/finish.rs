@@ -114,7 +114,7 @@ impl LogStream {
             settled: self.cluster.settled.map(|(_, settled)| settled),
             unavailable_ms: availability.writes.worst_ms,
             unavailable: availability,
-            fault_windows: by_window(windows, &acks, &[], &outages),
+            fault_windows: by_window(windows, &acks, &outages),
             acks_in_fault_windows: acks.within_any(windows),
             ..self.tally.measures()
         }

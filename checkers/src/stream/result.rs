@@ -1,6 +1,7 @@
 //! The results of the streaming checker.
 
 use crate::attribution::Provenance;
+use crate::causes::LossEvidence;
 use crate::check_result::Findings;
 use crate::consistency::Consistency;
 use crate::exercised::FaultCoverage;
@@ -76,6 +77,7 @@ impl StreamResult {
         Ok(Findings {
             findings: Vec::new(),
             provenance: Provenance::default(),
+            loss_evidence: LossEvidence::default(),
             consistency: self.consistency,
             measures: self.measures,
             unknown_reasons: missed_goal.into_iter().collect(),

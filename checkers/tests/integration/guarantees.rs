@@ -8,11 +8,13 @@ const KILLS: FaultClasses = FaultClasses {
     process: true,
     disk: false,
     only_unsynced: false,
+    forced_election: false,
 };
 const DISKS: FaultClasses = FaultClasses {
     process: true,
     disk: true,
     only_unsynced: false,
+    forced_election: false,
 };
 
 fn settings(acks: Acks, min_insync: u16, unclean: bool) -> Settings {

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "tests fail by panicking")]
 
+mod causes;
 mod corpus;
 mod correct_log;
 mod empty_histories;

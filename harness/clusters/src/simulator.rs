@@ -9,7 +9,7 @@ use plimsoll_broker::server::{BrokerArgs, Flush, Role};
 use plimsoll_broker::simulation::{self, Latency, Timing};
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::real::stop::StopFlags;
-use plimsoll_engine::runner::simulated::{self, Coverage, Journal};
+use plimsoll_engine::runner::simulated::{self, Inspector, Journal};
 use plimsoll_engine::runner::{HarnessError, LiveChecker, RunOutcome};
 use plimsoll_engine::session::{Placement, Side};
 use plimsoll_engine::system::NodeSpec;
@@ -42,8 +42,8 @@ pub struct Observer<'a> {
     pub stopped: Option<&'a AtomicBool>,
     /// If set, stops the run at its first violation.
     pub live: Option<LiveChecker>,
-    /// Collects the cluster states that the run reaches.
-    pub coverage: Option<&'a mut Coverage>,
+    /// Sees the true state of the cluster after each step.
+    pub inspector: Option<&'a mut dyn Inspector>,
 }
 
 impl<'a> Observer<'a> {
@@ -53,7 +53,7 @@ impl<'a> Observer<'a> {
             canceled,
             stopped: None,
             live: None,
-            coverage: None,
+            inspector: None,
         }
     }
 }
@@ -173,7 +173,7 @@ impl Simulator {
             live: observer.live,
             dropped: observer.canceled,
             stop: observer.stopped,
-            coverage: observer.coverage,
+            inspector: observer.inspector.map(|it| it as &mut dyn Inspector),
         }))
     }
 

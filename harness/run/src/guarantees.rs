@@ -1,6 +1,7 @@
 //! Derives the guarantees of a log from the settings in force.
 
 use plimsoll_broker::core::metadata::Mode;
+use plimsoll_checkers::FORCE_ELECTION;
 use plimsoll_checkers::guarantees::{Acks, FaultClasses, Flush, Guarantees, Replication, Settings};
 use plimsoll_spec::options::{self, FlushPolicy};
 
@@ -58,6 +59,7 @@ pub fn guarantees(run: Run<'_>) -> Guarantees {
             || run.cluster.capabilities.is_shared,
         disk,
         only_unsynced: disk && !destroys_data(true),
+        forced_election: run.effective.faults().any(|it| it.name() == FORCE_ELECTION),
     };
     Guarantees::resolve(&settings, classes, options.strict)
 }

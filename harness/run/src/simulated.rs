@@ -97,8 +97,8 @@ impl<'a> Simulation<'a> {
     ///
     /// # Errors
     /// A [`HarnessError`] if the run fails. Others if it cannot be set up or its history is malformed.
-    pub fn run_log(&self, canceled: &AtomicBool) -> anyhow::Result<(History, Verdict)> {
-        let (history, _) = self.record_history(Observer::until(canceled), &mut None)?;
+    pub fn run_log(&self, observer: Observer<'_>) -> anyhow::Result<(History, Verdict)> {
+        let (history, _) = self.record_history(observer, &mut None)?;
         let verdict = evaluate(check(&history), &guarantees(self.view()));
         Ok((history, verdict))
     }
@@ -163,7 +163,7 @@ impl<'a> Simulation<'a> {
         let verdict = match journal.stream.finish().conclude(Accuracy::VerdictOnly) {
             Some((findings, _)) => evaluate(findings, &guarantees(self.view())),
             // The streaming checker suspects an anomaly. Repeat the run for the full checker.
-            None => self.run_log(canceled)?.1,
+            None => self.run_log(Observer::until(canceled))?.1,
         };
         Ok((summarize_verdict(verdict), result.lasted_ns))
     }

@@ -43,7 +43,7 @@ fn power_outage_loses_only_unsynced_records(sandbox: &Sandbox, system: &str) {
     let text = report(sandbox);
     for evidence in [
         "flush.messages=1",
-        "when n1, n2 and n3 lost power",
+        "n1, n2 and n3 lost power",
         "bytes lost",
         "through FUSE",
     ] {

@@ -28,6 +28,7 @@ mod index;
 mod instances;
 mod kafka;
 mod lab;
+mod loss_causes;
 mod machine_faults;
 mod maintenance;
 mod nats;

@@ -106,6 +106,7 @@ impl Model {
     }
 
     pub fn run(mut self, steps: usize) -> History {
+        self.observe();
         for _ in 0..steps {
             self.step();
         }
@@ -377,6 +378,16 @@ impl Model {
         }
         self.nodes[chosen].leader = chosen;
         self.nodes[chosen].epoch = self.epoch;
+        self.observe();
+    }
+
+    /// Records the current leader, as the monitor would.
+    fn observe(&mut self) {
+        let state = serde_json::json!({"key": KEY, "role": "leader", "leader": self.leader, "leader_epoch": self.epoch, "isr": self.isr});
+        let report =
+            serde_json::json!({"node": format!("n{}", self.leader), "partitions": [state]});
+        self.record(0, OpType::Info, "observe", Value::Other(report))
+            .process = Process::Nemesis;
     }
 
     /// Times out a random pending send.
@@ -438,6 +449,7 @@ const KILLS: FaultClasses = FaultClasses {
     process: true,
     disk: false,
     only_unsynced: false,
+    forced_election: false,
 };
 
 fn topic() -> TopicInfo {

@@ -1,4 +1,4 @@
-//! A fault that destroys data permits only the anomalies that follow it.
+//! A fault permits only the anomalies that follow it, and only if it destroyed the data of a quorum.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,9 @@ use super::recorder::{Recorder, Request};
 #[derive(Clone, Copy)]
 enum Event {
     StaleRead,
-    PowerLoss,
+    PowerLoss(&'static [&'static str]),
+    /// A read of the value from before the last writes.
+    OldRead,
 }
 
 fn request(f: &'static str) -> Request {
@@ -35,9 +37,10 @@ fn check(vulnerable_to: &[&str], events: &[Event]) -> Validity {
         }
         match event {
             Event::StaleRead => recorder.ok_op(0, &request("read"), Json::Null, json!(value - 1)),
-            Event::PowerLoss => {
+            Event::OldRead => recorder.ok_op(0, &request("read"), Json::Null, json!(1)),
+            Event::PowerLoss(nodes) => {
                 for phase in ["installed", "healed"] {
-                    recorder.nemesis("power", json!({"id": 1, "phase": phase, "targets": ["n2"]}));
+                    recorder.nemesis("power", json!({"id": 1, "phase": phase, "targets": nodes}));
                 }
             }
         }
@@ -49,15 +52,16 @@ fn check(vulnerable_to: &[&str], events: &[Event]) -> Validity {
 
 #[test]
 fn a_power_loss_permits_a_later_stale_read_unless_the_store_syncs() {
-    let events = [Event::PowerLoss, Event::StaleRead];
+    let events = [Event::PowerLoss(&["n1", "n2"]), Event::OldRead];
     assert_eq!(check(&["any", "unsynced"], &events), Validity::Valid);
     assert_eq!(check(&["any"], &events), Validity::Invalid);
 }
 
 #[test]
-fn a_stale_read_before_the_power_loss_or_without_one_is_a_violation() {
+fn a_stale_read_is_a_violation_unless_a_quorum_lost_power_before_it() {
     for events in [
-        &[Event::StaleRead, Event::PowerLoss][..],
+        &[Event::StaleRead, Event::PowerLoss(&["n1", "n2"])][..],
+        &[Event::PowerLoss(&["n2"]), Event::StaleRead],
         &[Event::StaleRead],
     ] {
         assert_eq!(check(&["any", "unsynced"], events), Validity::Invalid);

@@ -110,7 +110,7 @@ impl Search {
             .map(|faults| self.spec.with_faults(faults));
         let mut coverage = Coverage::default();
         let observer = Observer {
-            coverage: (self.strategy == Strategy::Guided).then_some(&mut coverage),
+            inspector: (self.strategy == Strategy::Guided).then_some(&mut coverage),
             ..Observer::until(interrupted)
         };
         let spec = scripted.as_ref().unwrap_or(&self.spec);

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+use plimsoll_clusters::Observer;
 use plimsoll_clusters::resolve;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::RunDir;
@@ -169,7 +170,8 @@ fn title(oracle: &Oracle<'_>, case: &Case) -> anyhow::Result<String> {
         return Ok(format!("Smallest run found that shows {anomaly}"));
     }
     let spec = oracle.resolve(case)??;
-    let run = Simulation::new(&spec, &oracle.system, case.seed)?.run_log(&AtomicBool::new(false));
+    let run = Simulation::new(&spec, &oracle.system, case.seed)?
+        .run_log(Observer::until(&AtomicBool::new(false)));
     Ok(run
         .map(|(history, verdict)| event_sequence(&history, &verdict, anomaly))
         .unwrap_or_default())

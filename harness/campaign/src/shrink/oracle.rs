@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+use plimsoll_clusters::Observer;
 use plimsoll_clusters::{ResolvedSystem, resolve};
 use plimsoll_engine::runner::HarnessError;
 use plimsoll_run::simulated::Simulation;
@@ -114,7 +115,7 @@ impl Oracle<'_> {
         let simulation = Simulation::new(spec, &self.system, seed)?;
         let found = match spec.options().workload.is_log() {
             true => simulation
-                .run_log(self.interrupted)
+                .run_log(Observer::until(self.interrupted))
                 .map(|(_, verdict)| self.target.is_in(&verdict)),
             false => simulation
                 .run_key_value(self.interrupted)

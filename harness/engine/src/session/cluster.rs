@@ -592,7 +592,9 @@ fn observation(node: &str, report: Option<&NodeReport>, updates: &[&ReplicaRepor
         })
         .collect();
     let mut value = json!({
-        "node": node, "up": true, "took_ms": report.took_ms,
+        "node": node,
+        "id": report.node_id,
+        "up": true, "took_ms": report.took_ms,
         "controller": report.controller_leader, "partitions": partitions,
     });
     if !report.failed_dirs.is_empty() {

@@ -35,13 +35,6 @@ pub(crate) struct ReplicaState<'h> {
     pub bytes: Option<u64>,
 }
 
-impl ReplicaState<'_> {
-    /// Returns whether the log is known to be too short to contain `offset`.
-    pub fn ends_before(&self, offset: i64) -> bool {
-        self.log_end.is_some_and(|end| end <= offset)
-    }
-}
-
 impl<'h> Observation<'h> {
     pub(super) fn parse(&(op, value): &(&'h Op, &'h Json)) -> Option<Self> {
         let node = value["node"].as_str().filter(|_| op.f == "observe")?;

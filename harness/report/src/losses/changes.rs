@@ -4,13 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::LostRecord;
 use serde::Serialize;
 use serde_json::Value as Json;
 
 use crate::events::{ReplicaState, RunEvents, fault_label};
-use crate::numbers::{counted, timestamp};
-use crate::text::{and_list, was_or_were};
+use crate::numbers::counted;
+use crate::text::and_list;
 
 /// The same change to several partitions is listed once if it happens within this time.
 const MERGE_NS: u64 = 2_000_000_000;
@@ -78,13 +77,6 @@ impl Change {
             ..=LISTED_PARTITIONS_MAX => format!("partitions {}", and_list(&numbers)),
             count => counted(count as u64, "partition"),
         }
-    }
-
-    fn is_election(&self) -> bool {
-        matches!(
-            self.kind,
-            ChangeKind::BecameLeader | ChangeKind::BecameLeaderFromOutsideIsr
-        )
     }
 }
 
@@ -213,10 +205,12 @@ fn active_fault(events: &RunEvents<'_>, time_ns: u64) -> Option<String> {
 
 /// Summarizes a run without injected faults or losses. The counts are those of the verdict.
 pub(super) fn summary(changes: &[Change], leader_changes: u64, isr_shrinks: u64) -> String {
-    let departures = changes
-        .iter()
-        .filter(|it| it.kind == ChangeKind::Left)
-        .count() as u64;
+    let count = |kind| changes.iter().filter(|it| it.kind == kind).count() as u64;
+    // If every broker stops, none is left to report that the others have gone.
+    let departures = match count(ChangeKind::Left) {
+        0 => count(ChangeKind::Unresponsive).saturating_sub(count(ChangeKind::Responsive)),
+        left => left,
+    };
     match (departures, leader_changes, isr_shrinks) {
         (0, 0, 0) => "No fault was injected, no broker left and no leader or ISR changed, so fault tolerance was not tested.".to_owned(),
         _ => format!(
@@ -226,35 +220,4 @@ pub(super) fn summary(changes: &[Change], leader_changes: u64, isr_shrinks: u64)
             counted(isr_shrinks, "ISR shrink")
         ),
     }
-}
-
-/// Summarizes the losses of a run without injected faults by the election that followed the most.
-pub(super) fn summary_of_loss(changes: &[Change], lost: &[LostRecord]) -> String {
-    let mut counts: BTreeMap<usize, u64> = BTreeMap::new();
-    for record in lost {
-        let number = partition_number(&record.key);
-        let follows = |it: &Change| {
-            it.is_election()
-                && it.time_ns.saturating_add(MERGE_NS) >= record.acked_ns
-                && number.is_some_and(|number| it.partitions.contains(&number))
-        };
-        let is_unclean = |it: &Change| it.kind == ChangeKind::BecameLeaderFromOutsideIsr;
-        let unclean = changes.iter().position(|it| follows(it) && is_unclean(it));
-        if let Some(index) = unclean.or_else(|| changes.iter().position(follows)) {
-            *counts.entry(index).or_default() += 1;
-        }
-    }
-    let explanation = match counts.into_iter().max_by_key(|(_, count)| *count) {
-        Some((index, count)) => format!(
-            "{} {} acknowledged before {} at {}.",
-            counted(count, "lost record"),
-            was_or_were(count),
-            changes[index].describe(),
-            timestamp(changes[index].time_ns)
-        ),
-        None => {
-            "No leader change was observed after the lost records were acknowledged.".to_owned()
-        }
-    };
-    format!("No fault was injected. {explanation}")
 }

@@ -3,7 +3,6 @@
 //! The analysis uses the history, the verdict and optional disk evidence. It reports anything that
 //! these do not prove as unknown.
 
-mod causes;
 mod changes;
 mod disks;
 mod narrative;
@@ -12,13 +11,13 @@ mod questions;
 mod ranges;
 mod recovery;
 mod sequence;
-mod stage;
+
 mod uninjected;
 
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::History;
-use plimsoll_checkers::{FAULT_MARGIN_NS, Verdict};
+use plimsoll_checkers::{CauseKind, Verdict};
 use serde::Serialize;
 
 use crate::events::RunEvents;
@@ -27,10 +26,10 @@ use crate::meta::is_external;
 use disks::DiskAnalysis;
 pub(crate) use disks::indeterminate_sends;
 use partitions::Partitions;
-pub(crate) use ranges::{LostRange, related_faults};
+pub(crate) use ranges::{LostRange, fault_labels};
 pub(crate) use recovery::{DurationSummary, Recovery};
 pub use sequence::event_sequence;
-pub(crate) use stage::{Loss, LossStage, responsible_fault};
+
 pub(crate) use uninjected::uninjected_faults;
 
 /// The entry in a verdict's `unmeasured` list if the times of acknowledgments were not kept.
@@ -59,18 +58,8 @@ pub(crate) struct LossReport {
     pub narrative: String,
     /// False with acks=0, where write outages cannot be measured.
     pub writes_measurable: bool,
-    /// The number of lost records per stage.
-    pub stages: BTreeMap<LossStage, u64>,
-    /// One entry for each of the verdict's lost records, in the same order.
-    pub losses: Vec<Loss>,
-    /// Lost records that were acknowledged while a fault was active.
-    pub lost_under_faults: u64,
-    /// Lost records that were acknowledged up to `margin_ms` before a fault.
-    pub lost_just_before_faults: u64,
-    /// Lost records that were acknowledged up to `margin_ms` after a heal.
-    pub lost_just_after_faults: u64,
-    pub lost_otherwise: u64,
-    pub margin_ms: u64,
+    /// The number of lost records for each kind of cause.
+    pub causes: BTreeMap<CauseKind, u64>,
     pub smallest_isr: Option<usize>,
     pub recoveries: Vec<Recovery>,
     pub by_kind: Vec<recovery::FaultKindSummary>,
@@ -94,7 +83,7 @@ impl LossReport {
     ) -> Self {
         let mut report = Self {
             writes_measurable: verdict.measures.unacknowledged == 0,
-            margin_ms: FAULT_MARGIN_NS / 1_000_000,
+
             ..Self::default()
         };
         if verdict.unmeasured.contains(&LOSS_REPORT) {
@@ -102,15 +91,13 @@ impl LossReport {
         }
         let lost = &verdict.measures.lost;
         let partitions = Partitions::new(events);
-        report.losses = stage::classify(history, events, &partitions, lost, disks);
-        for (record, loss) in lost.iter().zip(&report.losses) {
-            *report.stages.entry(loss.stage).or_default() += 1;
-            report.lost_under_faults += u64::from(!record.faults.is_empty());
-            report.lost_just_before_faults += u64::from(record.before_fault.is_some());
-            report.lost_just_after_faults += u64::from(record.after_fault.is_some());
-            report.lost_otherwise += u64::from(ranges::fault_ids(record).next().is_none());
+        for record in lost {
+            *report
+                .causes
+                .entry(verdict.measures.causes[record.cause].kind)
+                .or_default() += 1;
         }
-        report.ranges = ranges::group(lost, &report.losses);
+        report.ranges = ranges::group(lost);
         report.smallest_isr = partitions.smallest_isr();
         report.recoveries = recovery::measure(history, events, &partitions, verdict);
         report.by_kind = recovery::by_kind(&report.recoveries);
@@ -124,11 +111,13 @@ impl LossReport {
             (Some(all), true) => {
                 changes::summary(all, measures.leader_changes, measures.isr_shrinks)
             }
-            (Some(all), false) => changes::summary_of_loss(all, lost),
+            (Some(_), false) => {
+                format!("No fault was injected. {}", narrative::with_loss(measures))
+            }
             (None, true) => narrative::without_loss(events, verdict, &report.recoveries),
-            (None, false) => narrative::with_loss(events, &partitions, lost, &report.losses),
+            (None, false) => narrative::with_loss(measures),
         };
-        report.questions = questions::answers(verdict, report.smallest_isr, &report.stages);
+        report.questions = questions::answers(verdict, report.smallest_isr, &report.causes);
         report
     }
 

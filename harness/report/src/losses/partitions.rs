@@ -1,7 +1,6 @@
 //! Indexes the monitor's observations by partition.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 
 use crate::events::{ReplicaState, RunEvents};
 
@@ -13,16 +12,12 @@ pub(super) struct Partition<'e> {
     /// The states of all replicas, in order of time.
     pub states: Vec<&'e ReplicaState<'e>>,
     pub nodes: BTreeSet<&'e str>,
-    /// The offsets that each follower fetched, by node and leader epoch. The records that it had at
-    /// the start of the epoch are excluded, because they may differ from the leader's.
-    fetched: BTreeMap<(&'e str, i64), Vec<Range<i64>>>,
 }
 
 /// Stands in for a partition that the monitor never observed.
 static UNOBSERVED: Partition<'static> = Partition {
     states: Vec::new(),
     nodes: BTreeSet::new(),
-    fetched: BTreeMap::new(),
 };
 
 impl<'e> Partitions<'e> {
@@ -48,13 +43,6 @@ impl<'e> Partitions<'e> {
 
 impl<'e> Partition<'e> {
     fn add(&mut self, state: &'e ReplicaState<'e>) {
-        if let Some(end) = state.log_end.filter(|_| !state.is_leader) {
-            let ranges = self.fetched.entry((state.node, state.epoch)).or_default();
-            match ranges.last_mut() {
-                Some(last) if last.start <= end => last.end = last.end.max(end),
-                _ => ranges.push(end..end),
-            }
-        }
         self.nodes.insert(state.node);
         self.states.push(state);
     }
@@ -74,39 +62,9 @@ impl<'e> Partition<'e> {
         self.states.iter().copied().filter(|state| state.is_leader)
     }
 
-    /// Returns the replicas other than `leader`.
-    pub fn followers(&self, leader: &str) -> Vec<&'e str> {
-        Vec::from_iter(self.nodes.iter().copied().filter(|node| *node != leader))
-    }
-
     fn until(&self, time_ns: u64) -> &[&'e ReplicaState<'e>] {
         let states = &self.states;
         &states[..states.partition_point(|state| state.time_ns <= time_ns)]
-    }
-
-    /// Returns whether `node` was observed to fetch `offset` as a follower in `epoch`.
-    pub fn has_fetched(&self, node: &str, epoch: i64, offset: i64) -> bool {
-        let mut ranges = self.fetched.get(&(node, epoch)).into_iter().flatten();
-        ranges.any(|range| range.contains(&offset))
-    }
-
-    /// Returns the epoch that `node` led according to its last observation up to `time_ns`.
-    pub fn claimed_epoch(&self, node: &str, time_ns: u64) -> Option<i64> {
-        let earlier = self.until(time_ns);
-        let last = earlier.iter().rfind(|state| state.node == node)?;
-        last.is_leader.then_some(last.epoch)
-    }
-
-    /// Returns the epoch in which `node` acknowledged a write at `time_ns`. A new leader can do so
-    /// before the monitor observes its leadership.
-    pub fn ack_epoch(&self, node: &str, time_ns: u64) -> Option<i64> {
-        self.claimed_epoch(node, time_ns).or_else(|| {
-            let (before, after) = self.states.split_at(self.until(time_ns).len());
-            let next = after.iter().find(|state| state.node == node);
-            let mut candidates = next.into_iter().chain(before.iter().rev());
-            let leading = candidates.find(|state| state.node == node && state.is_leader)?;
-            Some(leading.epoch)
-        })
     }
 
     /// Returns the newest epoch that was known at `time_ns`, and the id of its leader.

@@ -3,11 +3,9 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::guarantees::{Acks, Replication, Settings};
-use plimsoll_checkers::{FaultEffect, FaultWindow, Measures, Verdict};
+use plimsoll_checkers::{CauseKind, FaultEffect, FaultWindow, Measures, Verdict};
 use serde::Serialize;
 
-use super::recovery::total_lost;
-use super::stage::LossStage;
 use crate::numbers::{count, counted, outage_ms, share};
 use crate::text::{and_list, breakdown, text_if};
 
@@ -20,7 +18,7 @@ pub(crate) struct Answer {
 pub(super) fn answers(
     verdict: &Verdict,
     smallest_isr: Option<usize>,
-    stages: &BTreeMap<LossStage, u64>,
+    causes: &BTreeMap<CauseKind, u64>,
 ) -> Vec<Answer> {
     let Some(settings) = &verdict.guarantees.settings else {
         return Vec::new();
@@ -62,7 +60,7 @@ pub(super) fn answers(
         add("Are rolling restarts safe?", answer);
     }
     if measures.acked + measures.unacknowledged > 0 {
-        add("Were acknowledged records lost?", missing(verdict, stages));
+        add("Were acknowledged records lost?", missing(verdict, causes));
     }
     answers
 }
@@ -116,7 +114,10 @@ fn rolling_restart(measures: &Measures) -> Option<String> {
     Some(format!(
         "{} lost {}. Longest write outage: {}.",
         counted(shutdowns.clone().count() as u64, "controlled shutdown"),
-        counted(shutdowns.map(total_lost).sum(), "acknowledged record"),
+        counted(
+            shutdowns.map(|fault| fault.lost).sum(),
+            "acknowledged record"
+        ),
         outage_ms(outage.filter(|_| measures.unacknowledged == 0))
     ))
 }
@@ -136,7 +137,7 @@ fn overlap(shutdown: &FaultWindow, measures: &Measures) -> Option<String> {
     Some(format!("{nodes} was down during the {label} of {targets}"))
 }
 
-fn missing(verdict: &Verdict, stages: &BTreeMap<LossStage, u64>) -> String {
+fn missing(verdict: &Verdict, causes: &BTreeMap<CauseKind, u64>) -> String {
     let measures = &verdict.measures;
     if measures.unacknowledged > 0 {
         return format!(
@@ -145,17 +146,21 @@ fn missing(verdict: &Verdict, stages: &BTreeMap<LossStage, u64>) -> String {
             count(measures.unacknowledged)
         );
     }
-    let is_violation = verdict.violations.contains(&"lost-write");
+
     match verdict.totals.lost_acked {
         None => "Unknown: the final read did not finish.".to_owned(),
         Some(0) => loss_summary(measures),
         Some(lost) => format!(
-            "Yes: {} of {} ({}). The settings {} this. By stage: {}.",
+            "Yes: {} of {} ({}). {} By cause: {}.",
             count(lost),
             count(measures.acked),
             share(lost, measures.acked),
-            if is_violation { "forbid" } else { "permit" },
-            breakdown(stages.iter().map(|(stage, &lost)| (lost, stage.label())))
+            match verdict.totals.loss_permitted {
+                Some(true) => "This is permitted.",
+                Some(false) => "This is a violation.",
+                None => "It is not known whether this is permitted.",
+            },
+            breakdown(causes.iter().map(|(cause, &lost)| (lost, cause.label())))
         ),
     }
 }

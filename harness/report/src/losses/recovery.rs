@@ -75,11 +75,6 @@ impl DurationSummary {
     }
 }
 
-/// Returns the number of records that were lost during, just before or just after a fault.
-pub(super) fn total_lost(fault: &FaultWindowMeasures) -> u64 {
-    fault.lost + fault.lost_just_before + fault.lost_just_after
-}
-
 pub(super) fn by_kind(recoveries: &[Recovery]) -> Vec<FaultKindSummary> {
     let mut kinds: BTreeMap<&str, Vec<&Recovery>> = BTreeMap::new();
     for recovery in recoveries {
@@ -99,7 +94,7 @@ pub(super) fn by_kind(recoveries: &[Recovery]) -> Vec<FaultKindSummary> {
             to_first_ack_ms: summary(|fault| fault.to_first_ack_ms),
             heal_to_full_isr_ms: summary(|fault| fault.heal_to_full_isr_ms),
             unavailable_ms: summary(|fault| fault.measures.unavailable_ms),
-            lost: faults().map(|fault| total_lost(&fault.measures)).sum(),
+            lost: faults().map(|fault| fault.measures.lost).sum(),
         }
     };
     kinds.into_iter().map(summarize).collect()

@@ -78,7 +78,15 @@ fn as_text(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> {
             blocks.extend(examples(context, kind, &violations));
         }
         if context.verdict.permitted().contains(&kind.anomaly) {
-            let name = format!("{} ({})", kind.anomaly, count(kind.found - kind.violations));
+            let undecided = violations
+                .iter()
+                .filter(|it| it.undecided_because.is_some())
+                .count() as u64;
+            let name = format!(
+                "{} ({})",
+                kind.anomaly,
+                count(kind.found - kind.violations - undecided)
+            );
             let reason = permission(context, &allowed);
             match permitted.iter_mut().find(|(other, _)| *other == reason) {
                 Some((_, names)) => names.push(name),
@@ -196,9 +204,17 @@ fn permission(context: &Context<'_>, findings: &[&EvaluatedFinding]) -> String {
     if !context.losses.ranges.is_empty() && findings.iter().all(follows_loss) {
         return "This is a consequence of the lost records.".to_owned();
     }
+    // Each lost record has its own cause, and the report lists them.
+    let reason = match findings
+        .iter()
+        .all(|it| it.permitted_because.as_ref() == Some(reason))
+    {
+        true => reason.trim_end_matches('.').to_owned(),
+        false => format!("For example: {}", reason.trim_end_matches('.')),
+    };
     let components = by_component(findings).into_keys().map(Component::name);
     let components = join(components, ", ");
-    format!("{} Attribution: {components}.", sentence(reason))
+    format!("{} Attribution: {components}.", sentence(&reason))
 }
 
 /// Returns the first evidence and the number of findings for each responsible component.

@@ -98,11 +98,14 @@ fn terminal_report_fits_the_screen_and_uses_color_only_on_request() {
 
 #[test]
 fn violations_are_separate_from_permitted_anomalies() {
-    let history = golden("vanished-read-invalid-with-acks-1-though-the-loss-is-permitted");
+    let history = golden("a-loss-is-a-violation-but-its-reused-offset-is-not");
     for text in readable_formats(&log_report(&history)) {
         assert_contains(
             &text,
-            &["VIOLATION vanished-read (1)", "Permitted: lost-write (1)"],
+            &[
+                "VIOLATION lost-write (1)",
+                "Permitted: inconsistent-offsets (1)",
+            ],
         );
     }
 }

@@ -34,63 +34,14 @@ fn narrative(script: Script) -> String {
 }
 
 #[test]
-fn loss_just_before_a_kill_is_attributed_to_it() {
+fn a_loss_is_attributed_to_the_fault_that_stopped_its_leader() {
     let history = Script::leader_killed()
         .observe(1200, 2, 1, 1, 1, &[1, 2])
         .fail_over()
         .history();
     let mut report = log_report(&history);
-    assert_eq!(loss_json(&report)["lost_just_before_faults"], 1);
-    assert_contains(
-        &files(&mut report)["lost.csv"],
-        &["kill n1,just before,never-replicated"],
-    );
-}
-
-#[test]
-fn stage_depends_on_the_observed_logs() {
-    let killed = Script::leader_killed;
-    for (script, stage) in [
-        (
-            killed().observe(990, 2, 1, 1, 2, &[1, 2]).fail_over(),
-            "truncated-at-fail-over",
-        ),
-        // The new leader's log has already grown, so only the final read is evidence.
-        (
-            killed().observe(2500, 2, 2, 2, 5, &[2]).overwrite(),
-            "not-on-a-later-leader",
-        ),
-        (killed().overwrite(), "unknown"),
-    ] {
-        assert_eq!(analyze(script)["stages"], json!({stage: 1}));
-    }
-}
-
-#[test]
-fn only_a_destructive_fault_loses_a_record_with_a_disk() {
-    for (fault, stage) in [
-        ("wipe", "lost-with-a-disk"),
-        ("slow-disk", "never-replicated"),
-    ] {
-        let script = Script::two_acks().fault(fault, "n1", 1000, 3000);
-        assert_eq!(analyze(script.fail_over())["stages"], json!({stage: 1}));
-    }
-}
-
-#[test]
-fn epoch_on_disk_proves_that_a_later_leader_lacked_the_record() {
-    let history = Script::leader_killed().overwrite().history();
-    let loss = |log| {
-        let disks = json!({"n2": {"partitions": {"log-0": log}}});
-        loss_json(&with_disks(&history, disks))["losses"][0].to_string()
-    };
-    assert_contains(
-        &loss(json!([[0, 1, 0], [1, 3, 1]])),
-        &["not-on-a-later-leader", "epoch 1 begins at offset 1"],
-    );
-    for log in [json!([[0, 1, 0]]), json!([[1, 2, 1]]), json!([[1, 3, 0]])] {
-        assert_contains(&loss(log), &["unknown"]);
-    }
+    assert_eq!(loss_json(&report)["causes"], json!({"leader-change": 1}));
+    assert_contains(&files(&mut report)["lost.csv"], &["leader change,kill n1,"]);
 }
 
 #[test]
@@ -192,6 +143,7 @@ fn acknowledging_broker_is_inferred_only_if_one_leader_fits() {
     let is_inferred = |log_end| {
         let text = Script::two_acks()
             .observe(950, 2, 2, 2, log_end, &[2])
+            .observe(2000, 2, 2, 3, 1, &[2])
             .overwrite()
             .text();
         let without_node = |line: &str| {
@@ -233,16 +185,20 @@ fn offsets_lost_twice_form_separate_ranges() {
     let history = golden("lost-write-invalid");
     let mut verdict = log_verdict(&history);
     let template = verdict.measures.lost[0].clone();
-    let record = |node: &str, fault, offset| LostRecord {
+    verdict
+        .measures
+        .causes
+        .push(verdict.measures.causes[0].clone());
+    let record = |node: &str, cause, offset| LostRecord {
         offset: Some(offset),
         node: Some(node.to_owned()),
-        faults: vec![fault],
+        cause,
         ..template.clone()
     };
-    for (node, fault) in [("n2", 1), ("n1", 4)] {
-        let first = (20..30).map(|offset| record("n1", 1, offset));
+    for (node, cause) in [("n2", 0), ("n1", 1)] {
+        let first = (20..30).map(|offset| record("n1", 0, offset));
         verdict.measures.lost = first
-            .chain((10..25).map(|offset| record(node, fault, offset)))
+            .chain((10..25).map(|offset| record(node, cause, offset)))
             .collect();
         let report = LossReport::new(&history, &RunEvents::new(&history), &verdict, None);
         let ranges = Vec::from_iter(report.ranges.into_iter().map(|range| range.indices));
@@ -286,7 +242,7 @@ fn narrative_names_the_cause() {
 }
 
 #[test]
-fn narrative_of_a_jepsen_history_names_the_active_faults() {
+fn narrative_of_a_jepsen_history_names_no_cause() {
     let text = r#"{"time":1,"process":"nemesis","type":"info","f":"kill","value":["n1"]}
 {"time":2,"process":1,"type":"invoke","f":"send","value":[["send","a",7]]}
 {"time":3,"process":1,"type":"ok","f":"send","value":[["send","a",[0,7]]]}
@@ -296,7 +252,7 @@ fn narrative_of_a_jepsen_history_names_the_active_faults() {
 {"time":7,"process":2,"type":"ok","f":"poll","value":[["poll",{"a":[[1,8]]}]]}"#;
     assert_eq!(
         loss_json(&log_report(&parse(text)))["narrative"],
-        "1 record was lost during kill n1."
+        "The cause is unknown. The leader and ISR at that time were not observed."
     );
 }
 

@@ -74,7 +74,7 @@ impl Script {
         let role = if node == leader { "leader" } else { "follower" };
         let value = json!({"node": format!("n{node}"), "up": true, "took_ms": 5, "partitions": [{
             "key": "log-0", "role": role, "leader": leader, "leader_epoch": epoch,
-            "leo": end, "hw": end, "isr": isr}]});
+            "leo": end, "hw": end.min(1), "isr": isr}]});
         self.nemesis(at, "observe", value)
     }
 

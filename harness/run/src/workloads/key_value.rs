@@ -78,6 +78,11 @@ fn key_value_config(run: Run<'_>, kind: DataType) -> KeyValueConfig {
         mode: (protocol == StoreProtocol::Builtin).then(|| options.mode.to_string()),
         guarantees: for_reads(options.reads, guarantees),
         vulnerable_to: vulnerable_to(run, protocol),
+        copies: match (options.mode.mode, options.reads) {
+            (Mode::Quorum, ReadLevel::Local) | (Mode::PrimaryAsync, _) => 1,
+            (Mode::Quorum, _) => options.mode.writes.min(options.mode.reads),
+            _ => options.replication_factor / 2 + 1,
+        },
         failure_detection_ms: options.session_timeout.ms,
     }
 }

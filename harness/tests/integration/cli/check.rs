@@ -73,7 +73,7 @@ fn disk_evidence_is_reported_without_changing_the_verdict() {
     let read =
         |output: Output| -> serde_json::Value { serde_json::from_slice(&output.stdout).unwrap() };
     let before = read(check(&file, &["--format", "json"]));
-    assert_eq!(before["loss_report"]["stages"]["unknown"], 1);
+    assert_eq!(before["loss_report"]["causes"]["unknown"], 1);
     assert!(before["loss_report"]["disks"].is_null());
     let (key, value) = (&before["lost"][0]["key"], &before["lost"][0]["value"]);
     let disk = format!("{{\"nodes\":{{\"n9\":{{\"partitions\":{{{key}:[[7,{value},2]]}}}}}}}}");

@@ -49,8 +49,10 @@ pub struct KeyValueConfig {
     pub mode: Option<String>,
     /// The guarantees to check.
     pub guarantees: StoreGuarantees,
-    /// The kinds of data loss after which the guarantees no longer apply.
+    /// The kinds of data loss that can destroy a copy.
     pub vulnerable_to: Vec<DataLoss>,
+    /// The fewest replicas that a read or write relies on.
+    pub copies: u16,
     /// How long the store takes to detect a failed node.
     pub failure_detection_ms: u64,
 }
@@ -109,6 +111,7 @@ impl Workload for KeyValueWorkload {
         });
         if !self.config.vulnerable_to.is_empty() {
             store["vulnerable_to"] = json!(self.config.vulnerable_to);
+            store["copies"] = json!(self.config.copies);
         }
         header.extra.insert("model".to_owned(), model.into());
         header.extra.insert("store".to_owned(), store);

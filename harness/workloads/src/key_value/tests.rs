@@ -90,6 +90,7 @@ fn new_session(kind: DataType) -> Session<KeyValueWorkload> {
             converges: true,
         },
         vulnerable_to: Vec::new(),
+        copies: 2,
         failure_detection_ms: 0,
     };
     Session::new(

@@ -27,26 +27,6 @@ impl Coverage {
         self.states
     }
 
-    /// Records any new states after node `id` has taken a step.
-    pub fn after_step(&mut self, cluster: &Cluster, id: NodeId) {
-        let Some(node) = cluster.node(id) else {
-            return;
-        };
-        let now: Vec<ReplicaSnapshot> = node.replicas().values().map(|it| it.snapshot()).collect();
-        let before = self.last.get(&id).map_or(&[][..], Vec::as_slice);
-        let has_changed = |(index, now): &(usize, &ReplicaSnapshot)| {
-            let before = before.get(*index);
-            before.is_none_or(|before| is_transition(before, now))
-        };
-        let changed = now.iter().enumerate().filter(has_changed);
-        let changed: Vec<usize> = changed.map(|(index, _)| index).collect();
-        self.last.insert(id, now);
-        for partition in changed {
-            let state = self.state(cluster, partition);
-            self.states.insert(state);
-        }
-    }
-
     fn state(&self, cluster: &Cluster, partition: usize) -> u64 {
         let replicas = self.last.iter();
         let replicas = replicas.filter_map(|(id, all)| Some((*id, all.get(partition)?)));
@@ -109,4 +89,26 @@ const FNV_START: u64 = 0xcbf2_9ce4_8422_2325;
 /// Applies one FNV-1a round to a 64-bit word.
 fn fnv_step(hash: u64, word: u64) -> u64 {
     (hash ^ word).wrapping_mul(0x0000_0100_0000_01b3)
+}
+
+impl super::Inspector for Coverage {
+    /// Records any new states after node `id` has taken a step.
+    fn after_step(&mut self, cluster: &Cluster, id: NodeId) {
+        let Some(node) = cluster.node(id) else {
+            return;
+        };
+        let now: Vec<ReplicaSnapshot> = node.replicas().values().map(|it| it.snapshot()).collect();
+        let before = self.last.get(&id).map_or(&[][..], Vec::as_slice);
+        let has_changed = |(index, now): &(usize, &ReplicaSnapshot)| {
+            let before = before.get(*index);
+            before.is_none_or(|before| is_transition(before, now))
+        };
+        let changed = now.iter().enumerate().filter(has_changed);
+        let changed: Vec<usize> = changed.map(|(index, _)| index).collect();
+        self.last.insert(id, now);
+        for partition in changed {
+            let state = self.state(cluster, partition);
+            self.states.insert(state);
+        }
+    }
 }

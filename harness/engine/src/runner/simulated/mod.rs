@@ -54,6 +54,12 @@ impl Journal for Vec<Op> {
     }
 }
 
+/// Sees what the monitor cannot: every state of the simulated nodes and their disks.
+pub trait Inspector {
+    /// Called after `node` has handled an event.
+    fn after_step(&mut self, cluster: &Cluster, node: NodeId);
+}
+
 /// The inputs of [`run`].
 pub struct Run<'a> {
     /// The session to execute.
@@ -76,8 +82,8 @@ pub struct Run<'a> {
     pub dropped: &'a AtomicBool,
     /// Once this is set, the run heals its faults and does the final read.
     pub stop: Option<&'a AtomicBool>,
-    /// If set, collects the states that the cluster reaches.
-    pub coverage: Option<&'a mut Coverage>,
+    /// If set, sees the true state of the cluster after each step.
+    pub inspector: Option<&'a mut dyn Inspector>,
 }
 
 /// The final state of a simulated run.
@@ -124,7 +130,7 @@ struct Runner<'a> {
     live: Option<LiveChecker>,
     dropped: &'a AtomicBool,
     stop: Option<&'a AtomicBool>,
-    coverage: Option<&'a mut Coverage>,
+    inspector: Option<&'a mut dyn Inspector>,
     violation: Option<String>,
     timers: BTreeMap<u64, Timer>,
     next_timer: u64,
@@ -148,7 +154,7 @@ pub fn run(run: Run<'_>) -> RunOutcome {
         live: run.live,
         dropped: run.dropped,
         stop: run.stop,
-        coverage: run.coverage,
+        inspector: run.inspector,
         violation: None,
         timers: BTreeMap::new(),
         next_timer: 0,
@@ -202,8 +208,8 @@ impl Runner<'_> {
                     let inject_pending = Timer::InjectPending { fault, triggered };
                     self.set_timer(after_ms * MS, inject_pending);
                 }
-                if let Some(coverage) = &mut self.coverage {
-                    coverage.after_step(&self.cluster, node);
+                if let Some(inspector) = &mut self.inspector {
+                    inspector.after_step(&self.cluster, node);
                 }
             }
             SimEvent::Client(event) => {

@@ -5,7 +5,7 @@ mod properties;
 mod windows;
 
 use plimsoll_checkers::stores::{GuaranteedLevel, ReadLevel, StoreGuarantees, StoreVerdict};
-use plimsoll_checkers::{Component, DataLoss, FaultWindow, Validity};
+use plimsoll_checkers::{Cause, CauseKind, Component, Validity};
 
 use super::context::Context;
 use super::{findings, headline, metrics};
@@ -63,10 +63,10 @@ fn headline(context: &Context<'_>, verdict: &StoreVerdict) -> Headline {
         list => format!("{store} met its guarantees: {list}."),
     };
     let destructive = verdict
-        .destructive_fault
+        .data_loss
         .as_ref()
         .filter(|_| status == Status::Permitted);
-    let text = destructive.map_or(text, |fault| after_data_loss(&store, verdict, fault));
+    let text = destructive.map_or(text, |cause| after_data_loss(&store, verdict, cause));
     let mut headline = Headline::new(status, text);
     if verdict.has_permitted_loss() {
         headline.label = headline::LOSS_PERMITTED;
@@ -78,8 +78,8 @@ fn headline(context: &Context<'_>, verdict: &StoreVerdict) -> Headline {
     headline
 }
 
-/// Summarizes a run in which the guarantees applied only until `fault`.
-fn after_data_loss(store: &str, verdict: &StoreVerdict, fault: &FaultWindow) -> String {
+/// Summarizes a run in which a storage fault permits anomalies.
+fn after_data_loss(store: &str, verdict: &StoreVerdict, cause: &Cause) -> String {
     let outcome = match verdict.totals.lost_acked {
         Some(lost @ 1..) => {
             let acked = measured(verdict.totals.acked);
@@ -87,13 +87,13 @@ fn after_data_loss(store: &str, verdict: &StoreVerdict, fault: &FaultWindow) -> 
         }
         _ => "had read anomalies".to_owned(),
     };
-    let reason = match fault.description.data_loss {
-        DataLoss::Unsynced => {
+    let reason = match cause.kind {
+        CauseKind::PowerLoss => {
             "It acknowledges writes before it syncs them, so a power loss permits this"
         }
         _ => "A disk fault permits this",
     };
-    format!("{store} {outcome}. {reason}.")
+    format!("{store} {outcome}. {reason}. {}", cause.evidence)
 }
 
 /// Returns whether anomalies were found. Those of local reads are expected, and do not count if

@@ -4,25 +4,24 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers::history::{History, OpType};
-use plimsoll_checkers::{LostRecord, Verdict};
+use plimsoll_checkers::{Permission, Verdict};
 
 use crate::document::{Cell, Table};
-use crate::events::fault_label;
-use crate::losses::{Loss, indeterminate_sends, responsible_fault};
+
+use crate::losses::{fault_labels, indeterminate_sends};
 use crate::numbers::seconds;
 use crate::row;
 use crate::run::context::Context;
 use crate::text::join;
 
-const HEADER: &str = "fate,partition,offset,value,at_s,acked_by,fault,fault_was,stage,\
-    stage_shown_by,last_seen_on,now_at_that_offset,permitted,op,message";
-const PERMITTED_COLUMN: usize = 12;
+const HEADER: &str = "fate,partition,offset,value,at_s,acked_by,cause,fault,evidence,\
+                      last_seen_on,now_at_that_offset,permitted,op,message";
+const PERMITTED_COLUMN: usize = 11;
 
 pub(in crate::run) fn csv_table(context: &Context<'_>, verdict: &Verdict) -> Table {
     let mut table = Table::new(&Vec::from_iter(HEADER.split(',')));
-    let lost = verdict.measures.lost.iter().zip(&context.losses.losses);
-    for (index, (record, loss)) in lost.enumerate() {
-        table.push(lost_row(context, index, record, loss));
+    for index in 0..verdict.measures.lost.len() {
+        table.push(lost_row(context, verdict, index));
     }
     let findings = verdict.anomalies.iter();
     for found in findings
@@ -44,20 +43,17 @@ pub(in crate::run) fn csv_table(context: &Context<'_>, verdict: &Verdict) -> Tab
     table
 }
 
-fn lost_row(context: &Context<'_>, index: usize, record: &LostRecord, loss: &Loss) -> Vec<Cell> {
-    let fault = responsible_fault(record, &context.events.faults);
-    let timing = match (record.before_fault, record.after_fault) {
-        _ if record.destroyed_by.is_some() => "destroyed",
-        (Some(_), _) => "just before",
-        (None, Some(_)) => "just after",
-        (None, None) => fault.map_or("", |_| "active"),
-    };
+fn lost_row(context: &Context<'_>, verdict: &Verdict, index: usize) -> Vec<Cell> {
+    let record = &verdict.measures.lost[index];
+    let cause = &verdict.measures.causes[record.cause];
     let replacement = if record.replaced_by_barrier {
         "barrier".to_owned()
     } else {
         optional(record.replaced_by)
     };
-    let is_permitted = context.verdict.permitted().contains(&"lost-write");
+    let is_permitted = verdict.permitted.contains(&"lost-write")
+        && (cause.permission == Permission::Permitted
+            || verdict.totals.loss_permitted == Some(true));
     row![
         "lost",
         &record.key,
@@ -65,10 +61,9 @@ fn lost_row(context: &Context<'_>, index: usize, record: &LostRecord, loss: &Los
         record.value.to_string(),
         seconds(record.acked_ns),
         optional(record.node.as_ref()),
-        optional(fault.map(fault_label)),
-        timing,
-        <&str>::from(loss.stage),
-        &loss.evidence,
+        cause.kind.label(),
+        fault_labels(cause, &context.events.faults),
+        &cause.evidence,
         optional(context.losses.disk_location(index)),
         replacement,
         is_permitted.to_string(),

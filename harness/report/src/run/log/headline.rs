@@ -1,15 +1,18 @@
 //! States the verdict on a log in a sentence or two.
 
-use plimsoll_checkers::guarantees::{Acks, Flush, Guarantees, Replication, Scope};
-use plimsoll_checkers::{Component, Measures, Validity, Verdict, anomaly_names};
+use plimsoll_checkers::guarantees::{Flush, Guarantees, Replication, Scope};
+use plimsoll_checkers::{
+    CauseKind, Component, Measures, Permission, Validity, Verdict, anomaly_names,
+};
 
+use super::next_step::durable_options;
 use crate::document::{Headline, Status};
 use crate::numbers::{count, counted};
 use crate::run::context::Context;
 use crate::run::headline::{
     LOSS_PERMITTED, invalid, responsible_component, unknown, violation_list,
 };
-use crate::text::{and_list, join, text_if, was_or_were};
+use crate::text::{and_list, capitalize, join, text_if, was_or_were};
 
 pub(super) fn headline(context: &Context<'_>, verdict: &Verdict) -> Headline {
     let (measures, guarantees) = (&verdict.measures, &verdict.guarantees);
@@ -20,7 +23,7 @@ pub(super) fn headline(context: &Context<'_>, verdict: &Verdict) -> Headline {
         }
         Validity::Unknown => unknown(context),
         Validity::Invalid if has_loss && verdict.violations.contains(&"lost-write") => {
-            let comment = join([why_forbidden(guarantees), custom_violations(context)], " ");
+            let comment = join([why_forbidden(verdict), custom_violations(context)], " ");
             loss(Status::Invalid, measures, &comment)
         }
         Validity::Invalid => invalid(context, &violated_guarantee(context)),
@@ -29,7 +32,11 @@ pub(super) fn headline(context: &Context<'_>, verdict: &Verdict) -> Headline {
         }
         Validity::Valid if has_loss => Headline {
             label: LOSS_PERMITTED,
-            ..loss(Status::Permitted, measures, why_permitted(guarantees))
+            ..loss(
+                Status::Permitted,
+                measures,
+                &why_permitted(context, guarantees),
+            )
         },
         Validity::Valid => {
             let text = format!("The settings permit: {}.", verdict.permitted.join(", "));
@@ -125,31 +132,59 @@ fn violated_guarantee(context: &Context<'_>) -> String {
     }
 }
 
-fn why_permitted(guarantees: &Guarantees) -> &'static str {
-    let settings = guarantees.settings.as_ref();
-    match settings.map(|settings| (settings.mode, settings.unclean_elections, settings.acks)) {
-        Some((Replication::PrimaryAsync, ..)) => "An asynchronous primary permits this.",
-        Some((_, true, _)) => "Unclean leader election permits this.",
-        Some((.., Acks::Leader)) => "acks=1 permits this.",
-        Some((.., Acks::None)) => "acks=0 permits this.",
-        Some((Replication::Isr, ..)) if guarantees.classes.only_unsynced => {
-            "Power loss without fsync permits this; flush.messages=1 prevents it."
+/// Names the settings that permit the observed causes.
+fn why_permitted(context: &Context<'_>, guarantees: &Guarantees) -> String {
+    let Some(settings) = &guarantees.settings else {
+        return "The guarantees permit this.".to_owned();
+    };
+    let name = |kind: &CauseKind| match kind {
+        CauseKind::LeaderChange if settings.mode == Replication::PrimaryAsync => {
+            "an asynchronous primary"
         }
-        Some(_) if guarantees.classes.only_unsynced => {
-            "Power loss without fsync permits this; syncing every write prevents it."
-        }
-        Some(_) if guarantees.classes.disk => "A disk fault permits this.",
-        _ => "The settings permit this.",
+        CauseKind::LeaderChange => "acks=1",
+        CauseKind::UncleanElection if settings.unclean_elections => "unclean leader election",
+        CauseKind::UncleanElection => "a forced election",
+        CauseKind::PowerLoss => "power loss without fsync",
+        CauseKind::DiskLoss => "a disk fault",
+        _ => "the list of guarantees",
+    };
+    let names = Vec::from_iter(context.losses.causes.keys().map(name));
+    let only_needs_fsync = durable_options(guarantees).is_some_and(|it| it == "--flush batch");
+    let remedy = match settings.mode {
+        _ if !only_needs_fsync => "",
+        Replication::Isr => "; flush.messages=1 prevents it",
+        _ => "; syncing every write prevents it",
+    };
+    let text = format!(
+        "{} permit{} this{remedy}.",
+        and_list(&names),
+        text_if(names.len() == 1, "s")
+    );
+    if text.starts_with("acks") {
+        text
+    } else {
+        capitalize(&text)
     }
 }
 
-fn why_forbidden(guarantees: &Guarantees) -> String {
+fn why_forbidden(verdict: &Verdict) -> String {
+    let (guarantees, measures) = (&verdict.guarantees, &verdict.measures);
+    let permissions = measures
+        .lost
+        .iter()
+        .map(|it| measures.causes[it.cause].permission);
+    let forbidden = permissions
+        .filter(|it| *it == Permission::Forbidden)
+        .count() as u64;
     let permits_some_loss = guarantees.permits("lost-write", Scope::Any).is_some();
     let reason = match (&guarantees.settings, guarantees.strict) {
         (Some(_), true) => "With --strict, every loss is a violation.",
         (None, true) => "With unknown settings, every loss is a violation.",
         (None, false) => "The guarantees forbid this.",
-        _ if permits_some_loss => "No fault or leader change explains this.",
+        _ if permits_some_loss && forbidden < measures.lost_acked => {
+            &format!("No observed event permits {} of them.", count(forbidden))
+        }
+        _ if permits_some_loss => "No observed event permits this.",
         (Some(settings), false) => match settings.mode {
             Replication::Isr if settings.flush == Flush::Batch => {
                 &format!("acks={} with fsync forbids this.", settings.acks)

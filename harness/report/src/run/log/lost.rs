@@ -3,24 +3,25 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::LostRecord;
+use plimsoll_checkers::{Cause, LostRecord, Measures};
 
 use crate::document::{Block, Cell, NarrowLayout, Section, Table};
-use crate::losses::{LostRange, related_faults};
-use crate::numbers::{count, counted, duration_ms, seconds};
+use crate::losses::{LostRange, fault_labels};
+use crate::numbers::{count, counted, seconds};
 use crate::row;
 use crate::run::context::{Context, Medium, omission_note, time_link};
-use crate::text::{breakdown, text_if, was_or_were};
+use crate::text::{breakdown, text_if};
 
 const MAX_RECORDS: usize = 5_000;
-const MAX_STAGE_EVIDENCE: usize = 20;
+const MAX_CAUSES: usize = 20;
 const MAX_NAMED_PARTITIONS: usize = 6;
 const UNKNOWN: &str = "unknown";
 
 /// Indices into the lost records, by partition.
 type ByPartition<'v> = BTreeMap<&'v str, Vec<usize>>;
 
-pub(super) fn section(context: &Context<'_>, lost: &[LostRecord]) -> Section {
+pub(super) fn section(context: &Context<'_>, measures: &Measures) -> Section {
+    let (lost, causes) = (&measures.lost, &measures.causes);
     let ranges = &context.losses.ranges;
     if ranges.is_empty() {
         return Section::default();
@@ -29,20 +30,27 @@ pub(super) fn section(context: &Context<'_>, lost: &[LostRecord]) -> Section {
     for &index in ranges.iter().flat_map(|range| &range.indices) {
         partitions.entry(&lost[index].key).or_default().push(index);
     }
-    let table = range_table(context, lost);
+    let table = range_table(context, lost, causes);
     let omitted = omission_note(ranges.len(), table.rows.len(), "range", "lost.csv");
     let inferred = "The acknowledging broker is inferred from observed leaders and offsets.";
     let inferred = text_if(lost.iter().any(|record| record.node_inferred), inferred);
     let summary = Block::Paragraph(summary(context, &partitions));
     let mut blocks = vec![summary, table.into(), omitted, Block::Note(inferred)];
     if context.is_page() {
-        blocks.push(stage_evidence(context, lost));
+        let evidence = causes
+            .iter()
+            .take(MAX_CAUSES)
+            .map(|it| it.evidence.clone().into());
+        blocks.push(Block::Details(Section::new(
+            "Evidence for the causes",
+            vec![Block::List(evidence.collect())],
+        )));
         let mut remaining = MAX_RECORDS;
         for (key, indices) in &partitions {
             let shown = &indices[..indices.len().min(remaining)];
             remaining -= shown.len();
             let title = format!("{key}: {}", counted(shown.len() as u64, "record"));
-            let table = record_table(context, lost, shown);
+            let table = record_table(context, measures, shown);
             blocks.push(Block::Details(Section::new(&title, vec![table.into()])));
         }
         blocks.push(omission_note(lost.len(), MAX_RECORDS, "record", "lost.csv"));
@@ -52,12 +60,12 @@ pub(super) fn section(context: &Context<'_>, lost: &[LostRecord]) -> Section {
 
 fn summary(context: &Context<'_>, partitions: &ByPartition<'_>) -> String {
     let report = context.losses;
-    let stages = report.stages.iter();
+    let causes = report.causes.iter();
     let mut text = format!(
-        "{} in {}. By stage: {}.",
-        counted(report.losses.len() as u64, "record"),
+        "{} in {}. By cause: {}.",
+        counted(report.causes.values().sum(), "record"),
         counted(report.ranges.len() as u64, "contiguous range"),
-        breakdown(stages.map(|(stage, records)| (*records, stage.label())))
+        breakdown(causes.map(|(kind, records)| (*records, kind.label())))
     );
     if partitions.len() < report.ranges.len() && partitions.len() <= MAX_NAMED_PARTITIONS {
         let counts = partitions
@@ -65,16 +73,7 @@ fn summary(context: &Context<'_>, partitions: &ByPartition<'_>) -> String {
             .map(|(key, records)| format!("{} in {key}", count(records.len() as u64)));
         text += &format!(" By partition: {}.", Vec::from_iter(counts).join(", "));
     }
-    let margin = duration_ms(report.margin_ms as f64);
-    for (records, when) in [
-        (report.lost_just_before_faults, "before a fault"),
-        (report.lost_just_after_faults, "after a heal"),
-    ] {
-        if records > 0 {
-            let (number, verb) = (count(records), was_or_were(records));
-            text += &format!(" {number} {verb} acknowledged up to {margin} {when}.");
-        }
-    }
+
     text
 }
 
@@ -88,7 +87,7 @@ fn extent(records: &[&LostRecord], field: fn(&LostRecord) -> Option<i64>) -> Str
     }
 }
 
-fn range_table(context: &Context<'_>, lost: &[LostRecord]) -> Table {
+fn range_table(context: &Context<'_>, lost: &[LostRecord], causes: &[Cause]) -> Table {
     let mut ranges: Vec<(&LostRange, usize)> = context.losses.ranges.iter().zip(1..).collect();
     // A text report has room for only the largest ranges.
     if !context.is_page() {
@@ -101,13 +100,14 @@ fn range_table(context: &Context<'_>, lost: &[LostRecord]) -> Table {
         "values",
         "first ack",
         "by",
+        "cause",
         "fault",
-        "stage",
     ];
     let mut table = Table::new(&header).align_right(1..5);
     for (range, number) in ranges.into_iter().take(context.max_rows(5)) {
         let records = range.records(lost);
         let first_ack = records.iter().map(|record| record.acked_ns).min();
+        let cause = &causes[records[0].cause];
         let mut partition = Cell::from(&records[0].key);
         partition.id = Some(format!("lost-{number}"));
         table.push(row![
@@ -117,31 +117,19 @@ fn range_table(context: &Context<'_>, lost: &[LostRecord]) -> Table {
             extent(&records, |record| Some(record.value)),
             first_ack.map(time_link).unwrap_or_default(),
             records[0].node.as_deref().unwrap_or(UNKNOWN),
-            related_faults(&records, &context.events.faults),
-            context.losses.losses[range.indices[0]].stage.label(),
+            cause.kind.label(),
+            fault_labels(cause, &context.events.faults),
         ]);
     }
     table.select(&|column| context.medium != Medium::Terminal || header[column] != "values")
 }
 
-fn stage_evidence(context: &Context<'_>, lost: &[LostRecord]) -> Block {
-    let items = context.losses.ranges.iter().filter_map(|range| {
-        let (first, records) = (range.indices[0], range.records(lost));
-        let (key, offsets) = (&lost[first].key, extent(&records, |record| record.offset));
-        let loss = &context.losses.losses[first];
-        let (stage, evidence) = (loss.stage.label(), &loss.evidence);
-        (!evidence.is_empty()).then(|| format!("{key}, {offsets}, {stage}: {evidence}.").into())
-    });
-    let list = Block::List(items.take(MAX_STAGE_EVIDENCE).collect());
-    Block::Details(Section::new("Evidence for the stages", vec![list]))
-}
-
-fn record_table(context: &Context<'_>, lost: &[LostRecord], indices: &[usize]) -> Table {
-    let header = ["offset", "value", "acked (s)", "by", "fault", "replaced by"];
+fn record_table(context: &Context<'_>, measures: &Measures, indices: &[usize]) -> Table {
+    let header = ["offset", "value", "acked (s)", "by", "cause", "replaced by"];
     let mut table = Table::new(&header).align_right(..3);
     table.narrow_layout = NarrowLayout::Scroll;
     for &index in indices {
-        let record = &lost[index];
+        let record = &measures.lost[index];
         let mut replacement = match record.replaced_by {
             None => "nothing".to_owned(),
             Some(_) if record.replaced_by_barrier => "the barrier".to_owned(),
@@ -155,7 +143,7 @@ fn record_table(context: &Context<'_>, lost: &[LostRecord], indices: &[usize]) -
             record.value.to_string(),
             seconds(record.acked_ns),
             record.node.as_deref().unwrap_or(UNKNOWN),
-            related_faults(&[record], &context.events.faults),
+            measures.causes[record.cause].kind.label(),
             replacement,
         ]);
     }

@@ -15,8 +15,8 @@ use super::context::{Context, Medium};
 use super::findings;
 use crate::document::{Block, Document, Fact, Section};
 use crate::events::fault_label;
-use crate::numbers::{count, counted, timestamp};
-use crate::text::{text_if, was_or_were};
+use crate::numbers::{counted, timestamp};
+use crate::text::text_if;
 pub(super) use csv::csv_table;
 pub use metrics::ORDER_ANOMALIES;
 pub(super) use next_step::next_step;
@@ -28,7 +28,7 @@ pub(super) fn document(context: &Context<'_>, verdict: &Verdict) -> Document {
     document.sections = vec![
         Section::new("", vec![Block::Metrics(metrics::metrics(verdict))]),
         context.timeline(acks_during_faults(measures)),
-        lost::section(context, &measures.lost),
+        lost::section(context, measures),
         changes::section(context),
         recovery::faults(context, verdict),
         recovery::outages_by_side(context, measures),
@@ -44,23 +44,12 @@ fn acks_during_faults(measures: &Measures) -> String {
         return String::new();
     };
     let acks = counted(measures.acks_in_fault_windows, "acknowledgment");
-    let records = measures.lost.iter();
-    let mut during = records.filter(|record| !record.faults.is_empty());
-    let lost = during.clone().filter(|it| it.destroyed_by.is_none());
-    let comment = match lost.count() as u64 {
-        0 => text_if(
-            during.next().is_none() && measures.lost_acked > 0,
-            " None was for a lost record.",
-        ),
-        lost => format!(
-            " {} of those records {} lost. The worst fault was {} at {}.",
-            count(lost),
-            was_or_were(lost),
-            fault_label(&worst.window),
-            timestamp(worst.window.from_ns)
-        ),
-    };
-    format!("{acks} arrived during faults.{comment}")
+    let (label, time) = (fault_label(&worst.window), timestamp(worst.window.from_ns));
+    let comment = format!(" The fault that lost the most records was {label} at {time}.");
+    format!(
+        "{acks} arrived during faults.{}",
+        text_if(worst.lost > 0, comment)
+    )
 }
 
 fn questions(context: &Context<'_>) -> Section {

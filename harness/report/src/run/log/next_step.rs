@@ -1,7 +1,7 @@
 //! Suggests what to do after a log run with a violation or a permitted loss.
 
 use plimsoll_checkers::guarantees::{Acks, Flush, Guarantees, Replication, Scope};
-use plimsoll_checkers::{AnyVerdict, DataLoss, anomaly_names};
+use plimsoll_checkers::{AnyVerdict, CauseKind, anomaly_names};
 
 use crate::meta::is_external;
 use crate::run::context::Context;
@@ -11,14 +11,16 @@ use crate::text::text_if;
 pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
     let meta = context.meta;
     if let AnyVerdict::KeyValue(verdict) = context.verdict {
-        let data_loss = verdict.destructive_fault.as_ref()?.description.data_loss;
+        let is_unsynced = verdict.data_loss.as_ref()?.kind == CauseKind::PowerLoss;
         let advice = match meta.is_built_in_broker() {
-            true => "add --flush batch to prevent this loss",
+            true => "use --flush batch instead to prevent this loss",
             false => {
                 "make the store sync every write; docs/reference/systems.md lists the settings"
             }
         };
-        return (verdict.has_permitted_loss() && data_loss == DataLoss::Unsynced)
+        return (verdict.has_permitted_loss()
+            && is_unsynced
+            && verdict.guarantees.keeps_acknowledged)
             .then(|| advice.to_owned());
     }
     let (AnyVerdict::Log(verdict), Some(run)) = (context.verdict, &meta.run) else {
@@ -26,7 +28,7 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
     };
     if verdict.has_permitted_loss() {
         let options = durable_options(&verdict.guarantees)?;
-        return Some(format!("add {options} to prevent this loss"));
+        return Some(format!("use {options} instead to prevent this loss"));
     }
     // `shrink` does not run custom checkers.
     let is_violated = |anomaly| verdict.violations.contains(&anomaly);
@@ -40,7 +42,7 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
 }
 
 /// Returns the options that would forbid loss under the same faults, if there are any.
-fn durable_options(guarantees: &Guarantees) -> Option<String> {
+pub(super) fn durable_options(guarantees: &Guarantees) -> Option<String> {
     let mut settings = guarantees.settings.clone()?;
     let mut options = Vec::new();
     if settings.mode == Replication::PrimaryAsync {

@@ -29,7 +29,7 @@ const TIMING_NOTE: &str = "Times are medians, and are only as precise as the mon
     interval. They start when the fault is injected and cover every partition that a target led. \
     The time to a full ISR starts at the heal or restart.";
 
-const OVERLAP_NOTE: &str = "A record that was lost during overlapping faults counts for each.";
+const OVERLAP_NOTE: &str = "A record that was lost through several faults counts for each.";
 
 const OUTAGE_NOTE: &str = "An outage is at least 500 ms with requests but no success. Each row \
     sums the outages of its worst partition. The first row counts a success by any client. Clients \
@@ -93,7 +93,7 @@ pub(super) fn faults(context: &Context<'_>, verdict: &Verdict) -> Section {
 fn individual_faults(context: &Context<'_>) -> Block {
     let recoveries = &context.losses.recoveries;
     let leading = ["fault", "start", "duration", "acks", "partitions led"];
-    let header = [&leading[..], &RESULT_COLUMNS, &["lost nearby"]].concat();
+    let header = [&leading[..], &RESULT_COLUMNS].concat();
     let mut table = Table::new(&header).align_right(1..);
     for recovery in recoveries.iter().take(context.max_rows(0)) {
         table.push(fault_row(context, recovery));
@@ -127,10 +127,6 @@ fn fault_row(context: &Context<'_>, recovery: &Recovery) -> Vec<Cell> {
         full_isr,
         if_acknowledged(context, outage_ms(measures.unavailable_ms)),
         lost_cell(context, measures.lost),
-        lost_cell(
-            context,
-            measures.lost_just_before + measures.lost_just_after
-        ),
     ]
 }
 

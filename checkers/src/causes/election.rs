@@ -1,0 +1,219 @@
+//! Decides whether one election can have lost a committed record.
+//!
+//! Every ISR member has every committed record, so a new leader can lack one in only two ways: it
+//! was elected from outside the ISR, or a storage fault destroyed its copy.
+//!
+//! Sources: Kafka's design documentation, "Unclean leader election", and KIP-966.
+
+use super::faults::{describe, storage_cause};
+use super::timeline::{Isr, METADATA_LAG_NS, MONITOR_LAG_NS, Term};
+use super::{Cause, CauseKind, Permission, Timeline, and_list};
+use crate::facts::faults::FaultWindow;
+use crate::fault_description::{DataLoss, FaultEffect};
+use crate::guarantees::{Flush, Settings};
+use crate::statistics::seconds;
+
+/// The name of the fault with which an operator elects a replica from outside the ISR.
+pub const FORCE_ELECTION: &str = "force-election";
+
+/// The start of a term, seen from a record that an earlier term appended.
+pub(super) struct Election<'t> {
+    pub timeline: &'t Timeline,
+    pub settings: &'t Settings,
+    pub key: &'t str,
+    /// The terms from the record's up to, but not including, `term`.
+    pub since: &'t [Term],
+    /// All terms before `term`.
+    pub before: &'t [Term],
+    pub term: &'t Term,
+    pub leader: i64,
+    pub sent_ns: u64,
+    pub committed_ns: u64,
+}
+
+impl Election<'_> {
+    /// Returns why the new leader may lack the record, or `None` if it must have it.
+    pub fn explain(&self) -> Option<Cause> {
+        let eligible = self.eligible()?;
+        let damage = self.damage(self.leader);
+        if !eligible.members.contains(&self.leader) {
+            return (damage.is_some() || !self.had_record(METADATA_LAG_NS))
+                .then(|| self.unclean(eligible));
+        }
+        if let Some(damage) = damage {
+            return Some(self.damaged(
+                damage,
+                eligible,
+                self.has_no_intact_candidate(damage, eligible),
+            ));
+        }
+        // An unclean election makes its winner the only ISR member.
+        let is_alone = self
+            .term
+            .isrs
+            .first()
+            .is_some_and(|isr| isr.members == [self.leader]);
+        let may_be_unclean = is_alone && eligible.members.len() > 1 && !self.had_record(0);
+        (may_be_unclean && self.may_be_unclean()).then(|| {
+            let evidence = format!(
+                "{}. It may have left the ISR between two observations.",
+                self.summary()
+            );
+            CauseKind::Unknown.because(Permission::Undecided, evidence)
+        })
+    }
+
+    /// Formats the election as in "n2 became leader of log-0 at 2.5 s".
+    pub fn summary(&self) -> String {
+        let (name, time) = (self.timeline.name(self.leader), seconds(self.term.seen_ns));
+        format!("{name} became leader of {} at {time}", self.key)
+    }
+
+    /// Returns the size below which an ISR stops committing, if ELR makes use of that.
+    fn elr_minimum(&self) -> Option<usize> {
+        let minimum = self
+            .settings
+            .min_insync
+            .min(self.settings.replication_factor);
+        self.settings.elr.then_some(minimum.into())
+    }
+
+    /// Returns the replicas that had every committed record before the election.
+    fn eligible(&self) -> Option<&Isr> {
+        let minimum = self.elr_minimum().unwrap_or(1).max(1);
+        let mut isrs = self.before.iter().flat_map(|term| &term.isrs);
+        isrs.rfind(|isr| isr.members.len() >= minimum)
+    }
+
+    /// Returns whether the new leader was in the ISR at least `margin_ns` after the commit.
+    fn had_record(&self, margin_ns: u64) -> bool {
+        let led = self.since.iter().filter(|term| term.leader.is_some());
+        led.flat_map(|term| &term.isrs).any(|isr| {
+            isr.confirmed_ns >= self.committed_ns.saturating_add(margin_ns)
+                && isr.members.contains(&self.leader)
+        })
+    }
+
+    /// Returns the last fault that destroyed the copy on `node`, unless the node caught up again.
+    pub fn damage(&self, node: i64) -> Option<&FaultWindow> {
+        let name = self.timeline.name(node);
+        let mut faults = self.timeline.faults.during(self.sent_ns, self.term.seen_ns);
+        let damage = faults.rfind(|fault| {
+            let destroys = match fault.description.data_loss {
+                DataLoss::None => false,
+                DataLoss::Unsynced => self.settings.flush == Flush::Never,
+                DataLoss::Volatile | DataLoss::Any => true,
+            };
+            let was_down =
+                fault.description.effect == FaultEffect::Crash && fault.from_ns < self.sent_ns;
+            destroys && !was_down && fault.has_target(&name)
+        })?;
+        let mut changes = self
+            .since
+            .iter()
+            .filter(|term| term.leader.is_some())
+            .flat_map(|term| term.isrs.windows(2));
+        let has_rejoined = changes.any(|pair| {
+            pair[1].seen_ns >= damage.end_ns()
+                && pair[1].members.contains(&node)
+                && !pair[0].members.contains(&node)
+        });
+        (!has_rejoined).then_some(damage)
+    }
+
+    fn forced_by(&self) -> Option<&FaultWindow> {
+        let (from_ns, to_ns) = (
+            self.term.seen_ns.saturating_sub(MONITOR_LAG_NS),
+            self.term.seen_ns,
+        );
+        let mut faults = self.timeline.faults.around(from_ns, to_ns);
+        faults.find(|fault| fault.fault == FORCE_ELECTION)
+    }
+
+    fn may_be_unclean(&self) -> bool {
+        self.settings.allows_unclean_election() || self.forced_by().is_some()
+    }
+
+    fn unclean(&self, eligible: &Isr) -> Cause {
+        let mut damages = eligible.members.iter().map(|node| self.damage(*node));
+        // With every eligible copy gone, there was nobody better to elect.
+        if damages.clone().all(|it| it.is_some())
+            && let Some(damage) = damages.next().flatten()
+            && !self.may_be_unclean()
+        {
+            return self.damaged(damage, eligible, Permission::Permitted);
+        }
+        let forced = self.forced_by();
+        let evidence = format!(
+            "{}{} from outside the ISR, which was {}.",
+            self.summary(),
+            forced.map_or("", |_| " by a forced election"),
+            self.names(eligible)
+        );
+        Cause {
+            faults: Vec::from_iter(forced.map(|fault| fault.id)),
+            ..CauseKind::UncleanElection
+                .because(Permission::granted_if(self.may_be_unclean()), evidence)
+        }
+    }
+
+    /// Decides whether the controller was entitled to elect a replica that had lost data.
+    fn has_no_intact_candidate(&self, damage: &FaultWindow, eligible: &Isr) -> Permission {
+        let (faults, seen_ns) = (&self.timeline.faults, self.term.seen_ns);
+        if eligible
+            .members
+            .iter()
+            .all(|node| self.damage(*node).is_some())
+        {
+            return Permission::Permitted;
+        }
+        let Some(minimum) = self.elr_minimum().filter(|_| !self.may_be_unclean()) else {
+            // Without ELR, any ISR member is elected if another fault keeps the others away.
+            let mut others = faults.around(damage.from_ns, seen_ns);
+            return Permission::granted_if(
+                others.any(|it| it.id != damage.id && it.from_ns <= seen_ns),
+            );
+        };
+        // With ELR, a replica stays eligible until it shuts down uncleanly.
+        let crashes = faults
+            .around(eligible.confirmed_ns.min(damage.from_ns), seen_ns)
+            .filter(|it| {
+                matches!(
+                    it.description.effect,
+                    FaultEffect::Crash | FaultEffect::Disk
+                ) || it.description.can_destroy_data()
+            });
+        let crashed = std::collections::BTreeSet::from_iter(crashes.flat_map(|it| &it.targets));
+        let members = eligible.members.iter();
+        match members
+            .filter(|id| crashed.contains(&self.timeline.name(**id)))
+            .count()
+        {
+            count if count >= minimum => Permission::Permitted,
+            // A later ISR may have been missed.
+            _ if crashed.len() >= minimum => Permission::Undecided,
+            _ => Permission::Forbidden,
+        }
+    }
+
+    pub fn damaged(&self, damage: &FaultWindow, eligible: &Isr, permission: Permission) -> Cause {
+        let others = eligible
+            .members
+            .iter()
+            .filter_map(|node| self.damage(*node));
+        let faults = Vec::from_iter(others.chain([damage]));
+        let evidence = format!(
+            "{}. Then {} without having recovered its data. The ISR had been {}.",
+            describe(&faults),
+            self.summary(),
+            self.names(eligible)
+        );
+        storage_cause(damage, &faults, permission, evidence)
+    }
+
+    fn names(&self, isr: &Isr) -> String {
+        and_list(&Vec::from_iter(
+            isr.members.iter().map(|id| self.timeline.name(*id)),
+        ))
+    }
+}

@@ -1,0 +1,216 @@
+//! Finds the faults that reached a node, and decides whether they reached a quorum.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Deserialize;
+
+use super::{Cause, CauseKind, Permission, Timeline, and_list};
+use crate::facts::faults::{FAULT_MARGIN_NS, FaultWindow, nemesis_value};
+use crate::fault_description::DataLoss;
+use crate::history::Op;
+use crate::statistics::seconds;
+
+/// The most faults that one sentence lists.
+const LISTED_MAX: usize = 4;
+
+/// The verified faults, indexed by time.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Faults {
+    windows: Vec<FaultWindow>,
+    /// The latest end of each window and those before it.
+    latest_end_ns: Vec<u64>,
+    /// The links that each fault blocked or degraded, by fault id.
+    links: BTreeMap<u64, Vec<[String; 2]>>,
+}
+
+impl Faults {
+    pub fn new<'h>(nemesis: impl Iterator<Item = &'h Op> + Clone) -> Self {
+        let windows = FaultWindow::from_ops(nemesis.clone());
+        let ends = windows.iter().scan(0, |latest, window| {
+            *latest = window.end_ns().max(*latest);
+            Some(*latest)
+        });
+        let links = nemesis.filter_map(|op| {
+            let fields = nemesis_value(op).filter(|it| it.contains_key("phase"))?;
+            let list = |name| Vec::deserialize(fields.get(name)?).ok();
+            let links: Vec<[String; 2]> = ["cuts", "impaired"]
+                .into_iter()
+                .filter_map(list)
+                .flatten()
+                .collect();
+            Some((fields.get("id")?.as_u64()?, links)).filter(|(_, links)| !links.is_empty())
+        });
+        Self {
+            latest_end_ns: ends.collect(),
+            links: links.collect(),
+            windows,
+        }
+    }
+
+    /// Returns the faults that were active at some time from `from_ns` to `to_ns`, in order.
+    pub fn during(
+        &self,
+        from_ns: u64,
+        to_ns: u64,
+    ) -> impl DoubleEndedIterator<Item = &FaultWindow> + Clone {
+        let end = self.windows.partition_point(|it| it.from_ns <= to_ns);
+        let start = self.latest_end_ns[..end].partition_point(|ns| *ns < from_ns);
+        let candidates = self.windows[start..end].iter();
+        candidates.filter(move |it| it.end_ns() >= from_ns)
+    }
+
+    /// Like [`Self::during`], with a margin on both sides.
+    pub fn around(
+        &self,
+        from_ns: u64,
+        to_ns: u64,
+    ) -> impl DoubleEndedIterator<Item = &FaultWindow> + Clone {
+        self.during(
+            from_ns.saturating_sub(FAULT_MARGIN_NS),
+            to_ns.saturating_add(FAULT_MARGIN_NS),
+        )
+    }
+
+    /// Returns whether `fault` blocked or degraded a link between the two nodes.
+    pub fn separates(&self, fault: &FaultWindow, a: &str, b: &str) -> bool {
+        let mut links = self.links.get(&fault.id).into_iter().flatten();
+        links.any(|link| *link == [a, b] || *link == [b, a])
+    }
+}
+
+/// The replicas that must have a write before a store acknowledges it.
+#[derive(Clone, Copy)]
+pub(crate) struct Quorum<'a> {
+    /// How many replicas that is.
+    pub copies: usize,
+    /// The nodes that have a replica. Empty if that is not known.
+    pub replicas: &'a BTreeSet<String>,
+    /// The kinds of data loss that can destroy a copy.
+    pub vulnerable_to: &'a [DataLoss],
+}
+
+impl Quorum<'_> {
+    fn targets<'f>(&self, faults: impl Iterator<Item = &'f FaultWindow>) -> usize {
+        let targets = faults.flat_map(|fault| &fault.targets);
+        let replicas = targets.filter(|it| self.replicas.is_empty() || self.replicas.contains(*it));
+        BTreeSet::from_iter(replicas).len()
+    }
+
+    fn is_damaged_by(&self, fault: &FaultWindow) -> bool {
+        self.vulnerable_to.contains(&fault.description.data_loss)
+            && self.targets(std::iter::once(fault)) > 0
+    }
+}
+
+impl Timeline {
+    /// Explains the loss of a write that was sent at `sent_ns` and was gone by `gone_ns`.
+    ///
+    /// A quorum protocol assumes that acknowledged data stays on disk (Ongaro, "Consensus: Bridging
+    /// Theory and Practice", section 3.8). A write can be lost once the replicas that lost it, and
+    /// those that a fault kept from receiving it, form a quorum.
+    pub(crate) fn explain_quorum_loss(
+        &self,
+        quorum: Quorum<'_>,
+        sent_ns: u64,
+        gone_ns: u64,
+    ) -> Cause {
+        if let Some(cause) = self.quorum_damage(quorum, sent_ns, gone_ns) {
+            return cause;
+        }
+        let observed = self.faults.around(sent_ns, gone_ns);
+        let first_damage = observed.clone().find(|it| quorum.is_damaged_by(it));
+        let may_have_lagged = first_damage.is_some_and(|damage| {
+            damage.from_ns <= sent_ns.saturating_add(FAULT_MARGIN_NS)
+                || quorum.targets(observed) >= quorum.copies
+        });
+        let doubt = match may_have_lagged {
+            true => "It is not known whether the other replicas had caught up.",
+            false if self.quorum_damage(quorum, 0, sent_ns).is_some() => {
+                "An earlier storage fault on a quorum may have left the replicas inconsistent."
+            }
+            false => return self.unknown_cause(sent_ns, gone_ns, None),
+        };
+        self.unknown_cause(sent_ns, gone_ns, Some(doubt))
+    }
+
+    fn quorum_damage(&self, quorum: Quorum<'_>, sent_ns: u64, gone_ns: u64) -> Option<Cause> {
+        let damages = self.faults.during(sent_ns, gone_ns);
+        damages
+            .filter(|it| quorum.is_damaged_by(it))
+            .find_map(|damage| {
+                let overlapping = self.faults.around(damage.from_ns, damage.end_ns());
+                let mut faults =
+                    Vec::from_iter(overlapping.chain(self.faults.around(sent_ns, sent_ns)));
+                if quorum.targets(std::iter::once(damage)) >= quorum.copies {
+                    faults = vec![damage];
+                }
+                faults.retain(|it| it.from_ns <= gone_ns);
+                (quorum.targets(faults.iter().copied()) >= quorum.copies).then(|| {
+                    let evidence = format!(
+                        "{}, which affected a quorum of the replicas.",
+                        describe(&faults)
+                    );
+                    storage_cause(damage, &faults, Permission::Permitted, evidence)
+                })
+            })
+    }
+
+    /// Lists what was observed in an interval. With a `doubt`, the loss may still be permitted.
+    pub(super) fn unknown_cause(&self, from_ns: u64, to_ns: u64, doubt: Option<&str>) -> Cause {
+        let faults = Vec::from_iter(self.faults.during(from_ns, to_ns).take(LISTED_MAX + 1));
+        let observed = match faults.is_empty() {
+            true if doubt.is_some() => String::new(),
+            true => "No fault was injected between the write and its loss.".to_owned(),
+            false => format!("Observed: {}.", describe(&faults)),
+        };
+        match doubt {
+            Some(doubt) => CauseKind::Unknown.because(
+                Permission::Undecided,
+                format!("{observed} {doubt}").trim_start().to_owned(),
+            ),
+            None => CauseKind::Unknown.because(Permission::Forbidden, observed),
+        }
+    }
+}
+
+/// Returns the cause for data that `damage` destroyed. `faults` are all that took part.
+pub(super) fn storage_cause(
+    damage: &FaultWindow,
+    faults: &[&FaultWindow],
+    permission: Permission,
+    evidence: String,
+) -> Cause {
+    let (kind, permission) = match damage.description.data_loss {
+        DataLoss::Unsynced => (CauseKind::PowerLoss, permission),
+        // Data that is not on a volume is a mistake in the deployment, not a failure of hardware.
+        DataLoss::Volatile => (CauseKind::DiskLoss, Permission::Forbidden),
+        DataLoss::None | DataLoss::Any => (CauseKind::DiskLoss, permission),
+    };
+    let destructive = faults.iter().filter(|it| it.description.can_destroy_data());
+    Cause {
+        faults: BTreeSet::from_iter(destructive.map(|it| it.id))
+            .into_iter()
+            .collect(),
+        ..kind.because(permission, evidence)
+    }
+}
+
+/// Formats faults as in "n1 was killed at 1.0 s and n2 lost power at 2.5 s".
+pub(super) fn describe(faults: &[&FaultWindow]) -> String {
+    let ordered = BTreeMap::from_iter(faults.iter().map(|it| ((it.from_ns, it.id), it)));
+    let each = ordered.values().take(LISTED_MAX).map(|fault| {
+        let (verb, time) = (&fault.description.past_tense, seconds(fault.from_ns));
+        match fault.targets.len() {
+            0 => format!("{} began at {time}", fault.description.label),
+            1 => format!("{} {verb} at {time}", fault.targets[0]),
+            _ => {
+                let verb = verb
+                    .replacen("was ", "were ", 1)
+                    .replacen("its disk", "their disks", 1);
+                format!("{} {verb} at {time}", and_list(&fault.targets))
+            }
+        }
+    });
+    let more = (ordered.len() > LISTED_MAX).then(|| "more faults followed".to_owned());
+    and_list(&Vec::from_iter(each.chain(more)))
+}

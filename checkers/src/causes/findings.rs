@@ -1,0 +1,248 @@
+//! Applies the observed causes to the findings of a log.
+
+use std::collections::BTreeMap;
+
+use super::{Cause, CauseKind, Permission, Timeline, Trace};
+use crate::anomalies::producer_order;
+use crate::facts::records::{NEVER, Send};
+use crate::facts::{Facts, Partition};
+use crate::finding::Finding;
+use crate::guarantees::{Guarantees, Scope, Settings};
+use crate::measures::{LostRecord, Measures};
+
+/// A send that took this long may have timed out and been retried without any fault.
+const SLOW_SEND_NS: u64 = 1_000_000_000;
+
+/// The observations that decide whether a failure explains each finding.
+#[derive(Debug, Clone, Default)]
+pub struct LossEvidence {
+    pub(crate) timeline: Timeline,
+    /// By the index of the finding. A `lost-write` has its own in [`Measures::lost`].
+    subjects: BTreeMap<usize, Subject>,
+}
+
+/// What a failure must have affected in order to explain a finding.
+#[derive(Debug, Clone)]
+enum Subject {
+    /// These copies of records. If the final log is unknown, one of them may have survived.
+    Records {
+        traces: Vec<Trace>,
+        has_survivor: bool,
+    },
+    /// Sends in this interval. The attempts of a client library are hidden.
+    Sends {
+        from_ns: u64,
+        to_ns: u64,
+        hides_attempts: bool,
+    },
+}
+
+impl Subject {
+    fn new(facts: &Facts<'_>, finding: &Finding) -> Option<Self> {
+        let index = facts
+            .partitions
+            .binary_search_by_key(&finding.key.as_str(), |it| it.key);
+        let partition = &facts.partitions[index.ok()?];
+        let rows = finding
+            .values
+            .iter()
+            .filter_map(|value| partition.send_of(*value));
+        let sends = rows.map(|row| &partition.sends[row]);
+        match finding.anomaly {
+            "vanished-read" | "inconsistent-offsets" => {
+                Some(Self::records(facts, partition, finding.offset, sends))
+            }
+            "duplicate" | producer_order::NAME => {
+                let end_ns = |send: &Send| match send.completion {
+                    NEVER => u64::MAX,
+                    position => facts.op(position).time,
+                };
+                Some(Self::Sends {
+                    from_ns: sends.clone().map(|send| facts.op(send.invoke).time).min()?,
+                    to_ns: sends.clone().map(end_ns).max()?,
+                    hides_attempts: sends.clone().all(|send| send.attempts == 0),
+                })
+            }
+            _ => None,
+        }
+    }
+
+    fn records<'s>(
+        facts: &Facts<'_>,
+        partition: &Partition<'_>,
+        offset: Option<i64>,
+        sends: impl Iterator<Item = &'s Send>,
+    ) -> Self {
+        let rank = offset.and_then(|offset| partition.offsets.rank(offset));
+        let survivor = rank
+            .and_then(|rank| partition.known[rank])
+            .filter(|_| partition.has_final_log());
+        let lost = sends.filter(|send| Some(send.value) != survivor);
+        let traces = Vec::from_iter(lost.map(|send| Trace::new(facts, partition, send, offset)));
+        Self::Records {
+            has_survivor: survivor.is_none() && traces.len() > 1,
+            traces,
+        }
+    }
+}
+
+/// The decision on one finding.
+pub(crate) struct Ruling {
+    pub permission: Permission,
+    /// Why it is permitted or undecided.
+    pub reason: String,
+}
+
+impl LossEvidence {
+    pub(crate) fn collect(facts: &Facts<'_>, findings: &[Finding]) -> Self {
+        if findings.is_empty() {
+            return Self::default();
+        }
+        let subjects = findings.iter().enumerate();
+        Self {
+            timeline: Timeline::new(facts.history),
+            subjects: subjects
+                .filter_map(|(index, it)| Some((index, Subject::new(facts, it)?)))
+                .collect(),
+        }
+    }
+
+    /// Returns the judge for these guarantees.
+    pub(crate) fn under<'e>(&'e self, guarantees: &Guarantees) -> Rules<'e> {
+        let settings = guarantees
+            .settings
+            .clone()
+            .unwrap_or_else(Settings::assumed);
+        let resolve = |settings: &Settings, classes| {
+            guarantees
+                .settings
+                .as_ref()
+                .map(|_| Guarantees::resolve(settings, classes, false))
+        };
+        Rules {
+            evidence: self,
+            derived: resolve(&settings, guarantees.classes),
+            unconditional: resolve(&settings.durable(), Default::default()),
+            settings,
+        }
+    }
+}
+
+/// Decides the findings of one run.
+pub(crate) struct Rules<'e> {
+    evidence: &'e LossEvidence,
+    settings: Settings,
+    /// What the settings permit. Any other permission was given by hand, and needs no evidence.
+    derived: Option<Guarantees>,
+    /// What would be permitted even if no record could be lost.
+    unconditional: Option<Guarantees>,
+}
+
+impl Rules<'_> {
+    /// Finds the cause of each lost record, and counts the losses of each fault.
+    pub fn explain_losses(&self, measures: &mut Measures) {
+        let (mut indices, mut by_fault) = (BTreeMap::new(), BTreeMap::new());
+        for record in &mut measures.lost {
+            let cause = self
+                .evidence
+                .timeline
+                .explain(&self.settings, &record.key, &record.trace);
+            cause
+                .faults
+                .iter()
+                .for_each(|id| *by_fault.entry(*id).or_insert(0) += 1);
+            record.cause = *indices.entry(cause).or_insert_with_key(|cause| {
+                measures.causes.push(cause.clone());
+                measures.causes.len() - 1
+            });
+        }
+        for fault in &mut measures.fault_windows {
+            fault.lost = by_fault.get(&fault.window.id).copied().unwrap_or(0);
+        }
+    }
+
+    /// Returns the observed cause of the finding at `index`, if it is one that needs a failure.
+    pub fn cause(&self, index: usize, finding: &Finding, measures: &Measures) -> Option<Cause> {
+        if finding.anomaly == "lost-write" {
+            let lost = &measures.lost;
+            let position = |it: &LostRecord| (it.acked_ns, Some(it.op));
+            let wanted = (finding.time_ns, finding.ops.first().copied());
+            let mut same_op = lost[lost.partition_point(|it| position(it) < wanted)..].iter();
+            let record =
+                same_op.find(|it| it.key == finding.key && finding.values == [it.value])?;
+            return measures.causes.get(record.cause).cloned();
+        }
+        let (timeline, settings) = (&self.evidence.timeline, &self.settings);
+        match *self.evidence.subjects.get(&index)? {
+            Subject::Records {
+                ref traces,
+                has_survivor,
+            } => {
+                let each = traces
+                    .iter()
+                    .map(|it| timeline.explain(settings, &finding.key, it));
+                let mut causes = Vec::from_iter(each);
+                causes.sort_by_key(|cause| cause.permission);
+                causes.into_iter().rev().nth(has_survivor.into())
+            }
+            Subject::Sends {
+                from_ns,
+                to_ns,
+                hides_attempts,
+            } => match permits(&self.unconditional, finding) {
+                false => Some(timeline.explain_any(
+                    settings,
+                    from_ns,
+                    to_ns,
+                    finding.scope != Scope::Unconfirmed,
+                )),
+                true if finding.anomaly == "duplicate" && hides_attempts => {
+                    self.doubt_retry(from_ns, to_ns)
+                }
+                true => None,
+            },
+        }
+    }
+
+    /// Returns an undecided cause if nothing gave a client library a reason to retry.
+    fn doubt_retry(&self, from_ns: u64, to_ns: u64) -> Option<Cause> {
+        let timeline = &self.evidence.timeline;
+        let had_reason = to_ns.saturating_sub(from_ns) >= SLOW_SEND_NS
+            || timeline.faults.around(from_ns, to_ns).next().is_some()
+            || timeline.has_failover(from_ns, to_ns);
+        let evidence = "The client library does not report retries, and no fault, failover or delay suggests one.";
+        (!had_reason)
+            .then(|| CauseKind::Unknown.because(Permission::Undecided, evidence.to_owned()))
+    }
+
+    /// Decides a finding with this `cause`. The guarantees and the cause must both permit it.
+    pub fn decide(
+        &self,
+        guarantees: &Guarantees,
+        finding: &Finding,
+        cause: Option<&Cause>,
+    ) -> Ruling {
+        let ruling = |permission, reason: &str| Ruling {
+            permission,
+            reason: reason.to_owned(),
+        };
+        let listed = guarantees.permits(finding.anomaly, finding.scope);
+        match (listed, cause.filter(|_| finding.scope != Scope::Lost)) {
+            // No setting prevents an administrator from deleting records.
+            (_, Some(cause)) if cause.kind == CauseKind::Deleted && !guarantees.strict => {
+                ruling(cause.permission, &cause.evidence)
+            }
+            (None, _) => ruling(Permission::Forbidden, ""),
+            (Some(_), Some(cause)) if permits(&self.derived, finding) => {
+                ruling(cause.permission, &cause.evidence)
+            }
+            (Some(reason), _) => ruling(Permission::Permitted, reason),
+        }
+    }
+}
+
+fn permits(guarantees: &Option<Guarantees>, finding: &Finding) -> bool {
+    guarantees
+        .as_ref()
+        .is_some_and(|it| it.permits(finding.anomaly, finding.scope).is_some())
+}

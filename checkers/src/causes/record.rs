@@ -1,0 +1,479 @@
+//! Finds the election at which a record was lost.
+//!
+//! A record is appended in one term, its *origin*. It is gone once a later leader's log is too short,
+//! or another record has its offset. Only the elections in between can have lost it, so a fault
+//! before or after them permits nothing.
+
+use std::collections::BTreeSet;
+
+use super::election::Election;
+use super::faults::describe;
+use super::timeline::{METADATA_LAG_NS, MONITOR_LAG_NS, Term};
+use super::{Cause, CauseKind, Fate, Permission, Quorum, Timeline, Trace};
+use crate::facts::faults::FaultWindow;
+use crate::fault_description::{DataLoss, FaultEffect};
+use crate::guarantees::{Acks, Flush, Replication, Settings};
+
+/// How many terms back a deposed leader is assumed to be able to acknowledge.
+const STALE_TERMS_MAX: usize = 64;
+
+/// One record and the terms of its partition.
+struct Search<'t> {
+    timeline: &'t Timeline,
+    key: &'t str,
+    terms: &'t [Term],
+    trace: &'t Trace,
+}
+
+/// The terms in which a record can have been lost.
+struct Window {
+    /// Indices of terms with a leader.
+    terms: Vec<usize>,
+    /// Whether the record is known to have been gone by the last of them.
+    is_bounded: bool,
+}
+
+impl Timeline {
+    /// Returns the only node that can have acknowledged the record. Client libraries do not say.
+    pub(crate) fn acknowledger(&self, key: &str, trace: &Trace) -> Option<String> {
+        let search = self.search(key, trace);
+        let mut origins = search.origins();
+        let was_succeeded = |origin: &usize| search.window(*origin).is_proof();
+        if origins.iter().any(was_succeeded) {
+            origins.retain(was_succeeded);
+        }
+        let leaders = BTreeSet::from_iter(origins.iter().filter_map(|it| search.terms[*it].leader));
+        leaders
+            .first()
+            .filter(|_| leaders.len() == 1)
+            .map(|id| self.name(*id))
+    }
+
+    /// Explains the loss of a record of the partition `key`.
+    pub(crate) fn explain(&self, settings: &Settings, key: &str, trace: &Trace) -> Cause {
+        let search = self.search(key, trace);
+        let origins = search.origins();
+        let is_truncated = || origins.iter().any(|it| search.window(*it).is_proof());
+        match trace.fate {
+            Fate::Deleted(log_start) if !is_truncated() => return self.deletion(key, log_start),
+            Fate::TopicGone(_) => return search.explain_vanished(settings),
+            _ if settings.mode == Replication::Raft => return search.explain_by_quorum(settings),
+            _ => {}
+        }
+        let causes = origins
+            .iter()
+            .map(|origin| search.explain(settings, *origin));
+        (causes.min_by_key(|cause| cause.permission))
+            .unwrap_or_else(|| search.explain_unobserved(settings))
+    }
+
+    /// Returns the best explanation for any record that was lost in an interval, in any partition.
+    /// Unless `is_committed`, the record need not have been replicated.
+    pub(crate) fn explain_any(
+        &self,
+        settings: &Settings,
+        from_ns: u64,
+        to_ns: u64,
+        is_committed: bool,
+    ) -> Cause {
+        if settings.mode == Replication::Raft {
+            let vulnerable_to = vulnerable_to(settings);
+            let quorum = majority(settings, &NO_REPLICAS, vulnerable_to);
+            return self.explain_quorum_loss(quorum, from_ns, to_ns);
+        }
+        let mut causes = Vec::new();
+        for (key, partition) in &self.partitions {
+            let terms = &partition.terms;
+            let led = Vec::from_iter((0..terms.len()).filter(|it| terms[*it].leader.is_some()));
+            for pair in led.windows(2) {
+                let (old, new) = (&terms[pair[0]], &terms[pair[1]]);
+                if new.from_ns <= to_ns && from_ns <= new.seen_ns.saturating_add(MONITOR_LAG_NS) {
+                    let trace = Trace {
+                        offset: None,
+                        sent_ns: old.from_ns,
+                        stored_ns: new.seen_ns,
+                        node: None,
+                        committed_ns: is_committed.then_some(new.seen_ns),
+                        fate: Fate::Missing,
+                    };
+                    causes.extend(self.search(key, &trace).explain_in(
+                        settings,
+                        pair[0],
+                        &pair[1..],
+                    ));
+                }
+            }
+        }
+        let doubt = self.partitions.is_empty().then_some(UNOBSERVED);
+        (causes.into_iter().min_by_key(|cause| cause.permission))
+            .unwrap_or_else(|| self.unknown_cause(from_ns, to_ns, doubt))
+    }
+
+    /// Returns whether a node stopped, or a leader that was replaced still led, in an interval.
+    pub(crate) fn has_failover(&self, from_ns: u64, to_ns: u64) -> bool {
+        let was_replaced = |pair: &[Term]| {
+            pair[1].from_ns <= to_ns
+                && from_ns
+                    <= pair[0]
+                        .closed_ns
+                        .max(pair[1].seen_ns)
+                        .saturating_add(MONITOR_LAG_NS)
+        };
+        let mut successions = self.partitions.values().flat_map(|it| it.terms.windows(2));
+        successions.any(|pair| pair[0].leader.is_some() && was_replaced(pair))
+            || self
+                .faults
+                .around(from_ns, to_ns)
+                .any(|it| it.description.stops_node())
+    }
+
+    fn search<'t>(&'t self, key: &'t str, trace: &'t Trace) -> Search<'t> {
+        Search {
+            timeline: self,
+            key,
+            terms: self.partitions.get(key).map_or(&[], |it| &it.terms),
+            trace,
+        }
+    }
+
+    fn deletion(&self, key: &str, log_start: i64) -> Cause {
+        let moved = format!(
+            "The log start offset of {key} moved to {log_start}, which retention does not explain."
+        );
+        match self.is_shared {
+            true => CauseKind::Deleted.because(
+                Permission::Undecided,
+                format!(
+                    "{moved} Another client may have sent DeleteRecords or changed the retention."
+                ),
+            ),
+            false => CauseKind::Deleted.because(Permission::Forbidden, moved),
+        }
+    }
+}
+
+const UNOBSERVED: &str = "The leader and ISR at that time were not observed.";
+static NO_REPLICAS: BTreeSet<String> = BTreeSet::new();
+
+fn vulnerable_to(settings: &Settings) -> &'static [DataLoss] {
+    match settings.flush {
+        Flush::Never => &[DataLoss::Any, DataLoss::Volatile, DataLoss::Unsynced],
+        Flush::Batch => &[DataLoss::Any, DataLoss::Volatile],
+    }
+}
+
+fn majority<'a>(
+    settings: &Settings,
+    replicas: &'a BTreeSet<String>,
+    vulnerable_to: &'a [DataLoss],
+) -> Quorum<'a> {
+    Quorum {
+        copies: usize::from(settings.replication_factor / 2 + 1),
+        replicas,
+        vulnerable_to,
+    }
+}
+
+impl Window {
+    fn is_proof(&self) -> bool {
+        self.is_bounded && !self.terms.is_empty()
+    }
+}
+
+impl Search<'_> {
+    fn is_led_by(&self, term: &Term, node: Option<&String>) -> bool {
+        term.leader
+            .is_some_and(|id| node.is_none_or(|node| *node == self.timeline.name(id)))
+    }
+
+    /// Returns the terms that can have appended the record, including those of deposed leaders.
+    fn origins(&self) -> Vec<usize> {
+        let Trace {
+            sent_ns,
+            stored_ns,
+            offset,
+            ..
+        } = *self.trace;
+        let latest_ns = stored_ns.saturating_add(2 * MONITOR_LAG_NS);
+        let end = self.terms.partition_point(|term| term.seen_ns <= latest_ns);
+        let mut origins =
+            Vec::from_iter((end.saturating_sub(STALE_TERMS_MAX)..end).filter(|index| {
+                let term = &self.terms[*index];
+                // The first term can have begun long before the monitor saw it.
+                (term.from_ns <= stored_ns || *index == 0)
+                    && sent_ns <= term.closed_ns.saturating_add(METADATA_LAG_NS)
+                    && self.is_led_by(term, self.trace.node.as_ref())
+            }));
+        // A leader's log only grows, so its end must have crossed the offset during the send.
+        let has_crossed = |index: &usize| {
+            let term = &self.terms[*index];
+            let earlier = &term.samples[..term.samples.partition_point(|it| it.time_ns < sent_ns)];
+            offset.is_none_or(|offset| {
+                earlier.last().is_none_or(|it| it.log_end <= offset)
+                    && term
+                        .sample_after(stored_ns)
+                        .is_none_or(|it| it.log_end > offset)
+            })
+        };
+        if origins.iter().any(has_crossed) {
+            origins.retain(has_crossed);
+        }
+        origins
+    }
+
+    fn window(&self, origin: usize) -> Window {
+        let later = (origin + 1..self.terms.len()).filter(|it| self.terms[*it].leader.is_some());
+        let until_short = |terms: &mut dyn Iterator<Item = usize>| {
+            let mut window = Window {
+                terms: Vec::new(),
+                is_bounded: false,
+            };
+            for index in terms {
+                window.terms.push(index);
+                if self.terms[index].began_before(self.trace.offset) {
+                    window.is_bounded = true;
+                    break;
+                }
+            }
+            window
+        };
+        if let Fate::Replaced { time_ns, node } = &self.trace.fate {
+            let has_begun = |term: &Term| {
+                term.seen_ns <= *time_ns
+                    || term.from_ns <= *time_ns && self.is_led_by(term, node.as_ref())
+            };
+            let terms =
+                until_short(&mut later.clone().take_while(|it| has_begun(&self.terms[*it]))).terms;
+            let own = &self.terms[origin];
+            // Otherwise the other record is older, and came back with a leader from its own time.
+            if !terms.is_empty()
+                || own.seen_ns <= *time_ns && node.is_some() && self.is_led_by(own, node.as_ref())
+            {
+                return Window {
+                    terms,
+                    is_bounded: true,
+                };
+            }
+        }
+        until_short(&mut later.into_iter())
+    }
+
+    fn election<'s>(
+        &'s self,
+        settings: &'s Settings,
+        origin: usize,
+        index: usize,
+    ) -> Option<Election<'s>> {
+        let term = &self.terms[index];
+        Some(Election {
+            timeline: self.timeline,
+            settings,
+            key: self.key,
+            since: &self.terms[origin..index],
+            before: &self.terms[..index],
+            term,
+            leader: term.leader?,
+            sent_ns: self.trace.sent_ns,
+            committed_ns: self.committed_ns(origin).unwrap_or(self.trace.stored_ns),
+        })
+    }
+
+    /// Returns when the record was first known to be on every in-sync replica.
+    fn committed_ns(&self, origin: usize) -> Option<u64> {
+        self.trace.committed_ns.or_else(|| {
+            let (samples, offset) = (&self.terms[origin].samples, self.trace.offset?);
+            let later = &samples[samples.partition_point(|it| it.log_end <= offset)..];
+            let commit = later.iter().find(|it| it.high_watermark > Some(offset))?;
+            Some(commit.time_ns)
+        })
+    }
+
+    fn explain(&self, settings: &Settings, origin: usize) -> Cause {
+        let (window, trace) = (self.window(origin), self.trace);
+        let is_premature = self.was_acknowledged_before_commit(settings, origin);
+        let explained = self
+            .explain_in(settings, origin, &window.terms)
+            .filter(|_| !is_premature);
+        if let Some(mut cause) = explained {
+            let is_older = !window.is_bounded && matches!(trace.fate, Fate::Replaced { .. });
+            if is_older && cause.kind.is_storage() {
+                cause.permission = cause.permission.max(Permission::Undecided);
+            }
+            return cause;
+        }
+        let last = window.terms.last().filter(|_| window.is_bounded);
+        let gone_ns = last.map_or(trace.gone_ns(), |it| {
+            self.terms[*it].seen_ns.max(trace.stored_ns)
+        });
+        // A leader can have come and gone between two observations.
+        let observed = &self.terms[origin..=last.copied().unwrap_or(origin)];
+        let has_gap = observed
+            .windows(2)
+            .all(|pair| pair[0].leader == pair[1].leader)
+            && observed
+                .windows(2)
+                .any(|pair| pair[1].epoch.saturating_sub(pair[0].epoch) > 1);
+        let mut cause = match window.terms[..] {
+            [only] if window.is_bounded => {
+                self.leader_change(settings, origin, only, Permission::Forbidden)
+            }
+            _ => None,
+        }
+        .unwrap_or_else(|| {
+            self.timeline.unknown_cause(
+                trace.sent_ns,
+                gone_ns,
+                (has_gap && !is_premature).then_some(UNOBSERVED),
+            )
+        });
+        if is_premature {
+            cause.evidence +=
+                " The records were acknowledged while they were above the high watermark.";
+        }
+        cause
+    }
+
+    /// Explains the loss by the elections that began the terms in `window`.
+    fn explain_in(&self, settings: &Settings, origin: usize, window: &[usize]) -> Option<Cause> {
+        let elections = || {
+            window
+                .iter()
+                .filter_map(|it| self.election(settings, origin, *it))
+        };
+        let mut best: Option<Cause> = None;
+        for cause in elections().rev().filter_map(|election| election.explain()) {
+            if best
+                .as_ref()
+                .is_none_or(|best| cause.permission < best.permission)
+            {
+                best = Some(cause);
+            }
+            if best
+                .as_ref()
+                .is_some_and(|best| best.permission == Permission::Permitted)
+            {
+                break;
+            }
+        }
+        let needs_one_copy = settings.mode == Replication::PrimaryAsync
+            || settings.effective_acks() != Acks::All && self.committed_ns(origin).is_none();
+        let is_destroyed =
+            |cause: &Cause| cause.kind.is_storage() && cause.permission == Permission::Permitted;
+        if !needs_one_copy || best.as_ref().is_some_and(is_destroyed) {
+            return best;
+        }
+        let mut changes = window.iter();
+        let change =
+            changes.find_map(|it| self.leader_change(settings, origin, *it, Permission::Permitted));
+        let own_damage = || {
+            elections().find_map(|election| {
+                let isr = self.terms[origin].isrs.last()?;
+                Some(election.damaged(
+                    election.damage(election.leader)?,
+                    isr,
+                    Permission::Permitted,
+                ))
+            })
+        };
+        change.or_else(own_damage).or(best)
+    }
+
+    /// With `acks=all`, a leader responds only after its high watermark has passed the record.
+    fn was_acknowledged_before_commit(&self, settings: &Settings, origin: usize) -> bool {
+        let later = self.terms[origin].sample_after(self.trace.stored_ns);
+        let high_watermark = later.and_then(|it| it.high_watermark);
+        (settings.mode, settings.acks) == (Replication::Isr, Acks::All)
+            && self.trace.node.is_some()
+            && high_watermark.is_some_and(|it| Some(it) <= self.trace.offset)
+    }
+
+    /// Describes the election of term `index`, unless it kept the leader of `origin`.
+    fn leader_change(
+        &self,
+        settings: &Settings,
+        origin: usize,
+        index: usize,
+        permission: Permission,
+    ) -> Option<Cause> {
+        let election = self.election(settings, origin, index)?;
+        let old = self.terms[origin]
+            .leader
+            .filter(|old| *old != election.leader)?;
+        let (old, new) = (self.timeline.name(old), self.timeline.name(election.leader));
+        let (faults, seen_ns) = (&self.timeline.faults, election.term.seen_ns);
+        let stops_replication = |fault: &&FaultWindow| {
+            let effect = fault.description.effect;
+            fault.from_ns <= seen_ns
+                && (faults.separates(fault, &old, &new)
+                    || fault.has_target(&old) && effect != FaultEffect::Clock)
+        };
+        let from_ns = self.trace.sent_ns.min(election.term.from_ns);
+        let involved = Vec::from_iter(faults.during(from_ns, seen_ns).filter(stops_replication));
+        let replaced = format!("{} without the last writes of {old}.", election.summary());
+        let evidence = match involved.is_empty() {
+            true => replaced,
+            false => format!("{}, and {replaced}", describe(&involved)),
+        };
+        Some(Cause {
+            faults: involved.iter().map(|fault| fault.id).collect(),
+            ..CauseKind::LeaderChange.because(permission, evidence)
+        })
+    }
+
+    fn explain_by_quorum(&self, settings: &Settings) -> Cause {
+        let trace = self.trace;
+        // Raft terms can start over after a loss of data, so this goes by time.
+        let short = self
+            .terms
+            .iter()
+            .filter(|it| it.from_ns > trace.stored_ns && it.began_before(trace.offset));
+        let gone_ns = short
+            .map(|term| term.seen_ns)
+            .fold(trace.gone_ns(), u64::min);
+        let replicas = self
+            .timeline
+            .partitions
+            .get(self.key)
+            .map_or(&NO_REPLICAS, |it| &it.replicas);
+        let quorum = majority(settings, replicas, vulnerable_to(settings));
+        self.timeline
+            .explain_quorum_loss(quorum, trace.sent_ns, gone_ns)
+    }
+
+    fn explain_vanished(&self, settings: &Settings) -> Cause {
+        let cause = self.explain_by_quorum(settings);
+        let evidence = format!("{} No node had {} afterward.", cause.evidence, self.key);
+        let kind = if cause.kind.is_storage() {
+            cause.kind
+        } else {
+            CauseKind::TopicVanished
+        };
+        Cause {
+            kind,
+            evidence,
+            ..cause
+        }
+    }
+
+    /// Without the monitor, only the clients' responses can show a leader change.
+    fn explain_unobserved(&self, settings: &Settings) -> Cause {
+        let trace = self.trace;
+        match (&trace.node, &trace.fate) {
+            (
+                Some(old),
+                Fate::Replaced {
+                    node: Some(new), ..
+                },
+            ) if old != new
+                && trace.committed_ns.is_none()
+                && settings.effective_acks() == Acks::Leader =>
+            {
+                let evidence = format!("{new} led {} without the last writes of {old}.", self.key);
+                CauseKind::LeaderChange.because(Permission::Permitted, evidence)
+            }
+            _ => self
+                .timeline
+                .unknown_cause(trace.sent_ns, trace.gone_ns(), Some(UNOBSERVED)),
+        }
+    }
+}

@@ -1,0 +1,273 @@
+//! The leaders and ISRs of each partition, as the monitor observed them.
+//!
+//! The monitor polls a few times per second, so it sees a change late and can miss a brief state.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Map, Value as Json};
+
+use super::faults::Faults;
+use crate::facts::faults::nemesis_value;
+use crate::fault_description::FaultDescription;
+use crate::history::{History, Op, Process};
+
+/// The longest that a poll can take, including the timeouts of the requests before it.
+pub(super) const MONITOR_LAG_NS: u64 = 3_000_000_000;
+/// Kafka's metadata can differ from the state of its replicas for about this long.
+pub(super) const METADATA_LAG_NS: u64 = 500_000_000;
+
+/// The faults of a run, and the states that its partitions went through.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Timeline {
+    pub(super) faults: Faults,
+    pub(super) partitions: BTreeMap<String, Partition>,
+    /// Node names by id. Older histories reveal only the ids of leaders.
+    names: BTreeMap<i64, String>,
+    /// Whether others can also use and administer the cluster.
+    pub(super) is_shared: bool,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Partition {
+    /// In order of leader epoch.
+    pub terms: Vec<Term>,
+    pub replicas: BTreeSet<String>,
+    /// The indices of the terms whose leaders have not been seen to step down.
+    open: Vec<usize>,
+    views: BTreeMap<String, View>,
+}
+
+/// One leader epoch. A leader that restarts within an epoch begins another term.
+#[derive(Debug, Clone)]
+pub(super) struct Term {
+    /// -1 for brokers before Kafka 2.1.
+    pub epoch: i64,
+    pub leader: Option<i64>,
+    /// The earliest time at which it can have begun.
+    pub from_ns: u64,
+    /// When any node first reported it.
+    pub seen_ns: u64,
+    /// When the leader stopped, or first reported that it no longer led.
+    pub closed_ns: u64,
+    /// Each ISR in turn. Never empty.
+    pub isrs: Vec<Isr>,
+    /// The leader's own reports of its log.
+    pub samples: Vec<Sample>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Isr {
+    pub members: Vec<i64>,
+    pub seen_ns: u64,
+    /// The last time at which it is known to have been current.
+    pub confirmed_ns: u64,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Sample {
+    pub requested_ns: u64,
+    pub time_ns: u64,
+    pub log_end: i64,
+    pub high_watermark: Option<i64>,
+}
+
+/// One node's report on one partition.
+#[derive(Debug, Clone, Default)]
+struct View {
+    requested_ns: u64,
+    time_ns: u64,
+    epoch: i64,
+    leader: Option<i64>,
+    is_leader: bool,
+    isr: Vec<i64>,
+    log_end: Option<i64>,
+    high_watermark: Option<i64>,
+}
+
+impl View {
+    fn parse(state: &Json, requested_ns: u64, time_ns: u64) -> Self {
+        let known = |name: &str| state[name].as_i64().filter(|number| *number >= 0);
+        let members = state["isr"].as_array().into_iter().flatten();
+        let mut isr = Vec::from_iter(members.filter_map(Json::as_i64));
+        isr.sort_unstable();
+        Self {
+            requested_ns,
+            time_ns,
+            epoch: known("leader_epoch").unwrap_or(-1),
+            leader: known("leader"),
+            is_leader: state["role"] == "leader",
+            isr,
+            log_end: known("leo"),
+            high_watermark: known("hw"),
+        }
+    }
+}
+
+impl Timeline {
+    pub(crate) fn new(history: &History) -> Self {
+        let ops = history.ops().iter();
+        let nemesis = ops.filter(|op| op.process == Process::Nemesis);
+        let mut timeline = Self {
+            faults: Faults::new(nemesis.clone()),
+            is_shared: (history.header()).is_some_and(|it| it.extra.contains_key("external")),
+            ..Self::default()
+        };
+        nemesis.for_each(|op| timeline.observe(op));
+        for partition in timeline.partitions.values_mut() {
+            partition.terms.sort_by_key(|it| (it.epoch, it.seen_ns));
+        }
+        timeline
+    }
+
+    pub(super) fn name(&self, id: i64) -> String {
+        let known = self.names.get(&id).cloned();
+        known.unwrap_or_else(|| format!("n{id}"))
+    }
+
+    fn observe(&mut self, op: &Op) {
+        let Some(fields) = nemesis_value(op) else {
+            return;
+        };
+        let text = |name: &str| fields.get(name).and_then(Json::as_str);
+        match (op.f.as_str(), text("node")) {
+            ("observe", Some(node)) => self.observe_node(node, fields, op.time),
+            ("start", Some(node)) => self.mark_down(node, op.time),
+            _ if text("phase") == Some("installed")
+                && FaultDescription::from_op(op).stops_node() =>
+            {
+                let targets = list(fields, "targets").filter_map(Json::as_str);
+                targets.for_each(|node| self.mark_down(node, op.time));
+            }
+            _ => {}
+        }
+    }
+
+    fn observe_node(&mut self, node: &str, fields: &Map<String, Json>, time_ns: u64) {
+        let number = |name: &str| fields.get(name).and_then(Json::as_i64);
+        let took_ms = number("took_ms").and_then(|ms| u64::try_from(ms).ok());
+        let took_ns = took_ms.map_or(MONITOR_LAG_NS, |ms| ms.saturating_mul(1_000_000));
+        for state in list(fields, "partitions") {
+            let Some(key) = state["key"].as_str() else {
+                continue;
+            };
+            let view = View::parse(state, time_ns.saturating_sub(took_ns), time_ns);
+            if let Some(id) = number("id").or(view.leader.filter(|_| view.is_leader)) {
+                self.names.entry(id).or_insert_with(|| node.to_owned());
+            }
+            let leader = view.leader.map(|id| self.name(id));
+            let id = self.id(node);
+            let partition = self.partitions.entry(key.to_owned()).or_default();
+            partition.close(time_ns, |term| {
+                let has_moved_on = term.epoch < view.epoch || !view.is_leader;
+                term.leader == id && term.epoch <= view.epoch && has_moved_on
+            });
+            partition.add(node, leader.as_deref(), view);
+        }
+    }
+
+    fn id(&self, node: &str) -> Option<i64> {
+        let known = self.names.iter().find(|(_, name)| *name == node);
+        (known.map(|(id, _)| *id)).or_else(|| node.strip_prefix('n')?.parse().ok())
+    }
+
+    fn mark_down(&mut self, node: &str, time_ns: u64) {
+        let id = self.id(node);
+        for partition in self.partitions.values_mut() {
+            partition.close(time_ns, |term| term.leader == id);
+        }
+    }
+}
+
+impl Partition {
+    fn close(&mut self, time_ns: u64, is_over: impl Fn(&Term) -> bool) {
+        self.open.retain(|index| {
+            let term = &mut self.terms[*index];
+            if is_over(term) {
+                term.closed_ns = time_ns;
+            }
+            term.closed_ns == u64::MAX
+        });
+    }
+
+    fn add(&mut self, node: &str, leader: Option<&str>, view: View) {
+        // Without epochs, a stale report can be told only from the leader's own.
+        if view.epoch >= 0 || view.is_leader {
+            let known = self
+                .terms
+                .iter()
+                .rposition(|term| term.is_reported_by(&view));
+            let index = known.unwrap_or_else(|| self.begin_term(leader, &view));
+            // A follower can lag, so only a change in its view is news. The leader may be dead by then.
+            let before = self.views.get(node);
+            let is_news = before.is_some_and(|it| it.epoch == view.epoch && it.isr != view.isr);
+            if known.is_none() || view.is_leader || is_news {
+                self.terms[index].add(&view);
+            }
+        }
+        self.replicas.insert(node.to_owned());
+        self.views.insert(node.to_owned(), view);
+    }
+
+    fn begin_term(&mut self, leader: Option<&str>, view: &View) -> usize {
+        let earlier = leader.and_then(|leader| self.views.get(leader));
+        let not_yet_ns = earlier.map_or(0, |earlier| earlier.requested_ns);
+        self.open.extend(view.leader.map(|_| self.terms.len()));
+        self.terms.push(Term {
+            epoch: view.epoch,
+            leader: view.leader,
+            from_ns: not_yet_ns.max(view.requested_ns.saturating_sub(MONITOR_LAG_NS)),
+            seen_ns: view.time_ns,
+            closed_ns: u64::MAX,
+            isrs: Vec::new(),
+            samples: Vec::new(),
+        });
+        self.terms.len() - 1
+    }
+}
+
+impl Term {
+    fn is_reported_by(&self, view: &View) -> bool {
+        let last_end = self.samples.last().map(|sample| sample.log_end);
+        let has_shrunk = view.log_end.is_some() && view.log_end < last_end;
+        let has_restarted = view.is_leader && (view.requested_ns > self.closed_ns || has_shrunk);
+        (self.epoch, self.leader) == (view.epoch, view.leader) && !has_restarted
+    }
+
+    fn add(&mut self, view: &View) {
+        match self.isrs.last_mut().filter(|isr| isr.members == view.isr) {
+            Some(isr) if view.is_leader => isr.confirmed_ns = view.requested_ns,
+            Some(_) => {}
+            None => self.isrs.push(Isr {
+                members: view.isr.clone(),
+                seen_ns: view.time_ns,
+                confirmed_ns: view.requested_ns,
+            }),
+        }
+        let log_end = view.log_end.filter(|_| view.is_leader);
+        self.samples.extend(log_end.map(|log_end| Sample {
+            requested_ns: view.requested_ns,
+            time_ns: view.time_ns,
+            log_end,
+            high_watermark: view.high_watermark,
+        }));
+    }
+
+    /// Returns whether the leader began with a log that was too short to contain `offset`.
+    pub fn began_before(&self, offset: Option<i64>) -> bool {
+        (self.samples.first()).is_some_and(|first| Some(first.log_end) <= offset)
+    }
+
+    /// Returns the first sample that was requested after `time_ns`.
+    pub fn sample_after(&self, time_ns: u64) -> Option<&Sample> {
+        let samples = &self.samples;
+        samples.get(samples.partition_point(|it| it.requested_ns <= time_ns))
+    }
+}
+
+fn list<'j>(fields: &'j Map<String, Json>, name: &str) -> impl Iterator<Item = &'j Json> {
+    fields
+        .get(name)
+        .and_then(Json::as_array)
+        .into_iter()
+        .flatten()
+}

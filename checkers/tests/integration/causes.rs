@@ -1,0 +1,327 @@
+//! Each rule for permitting a loss, with a history that satisfies it and one that does not.
+
+use plimsoll_checkers::guarantees::{FaultClasses, Guarantees, Settings};
+use plimsoll_checkers::{CauseKind, Component, Validity, Verdict, check, evaluate, formats};
+use serde_json::{Value, json};
+
+use CauseKind::{Deleted, DiskLoss, LeaderChange, PowerLoss, UncleanElection, Unknown};
+use Validity::{Invalid, Valid};
+
+/// One partition with three replicas. n1 leads, and acknowledges record 1 at offset 0 at 10 s.
+/// Times are in seconds.
+struct Run {
+    settings: Value,
+    extra: Value,
+    ops: Vec<Value>,
+}
+
+impl Run {
+    fn new(changes: Value, isr: &[u8]) -> Self {
+        let mut settings = json!({"acks": "all", "min_insync": 1, "replication_factor": 3,
+            "unclean_elections": false, "flush": "never"});
+        for (name, value) in changes.as_object().unwrap() {
+            settings[name] = value.clone();
+        }
+        let acks = settings["acks"].as_i64().unwrap_or(-1);
+        let run = Self {
+            settings,
+            extra: json!({}),
+            ops: Vec::new(),
+        };
+        run.leads(1, 1, 0, isr).send(10, "send", acks, (0, 1), 1)
+    }
+
+    fn op(mut self, at: u64, mut op: Value) -> Self {
+        op["time"] = json!(at * 1_000_000_000);
+        self.ops.push(op);
+        self
+    }
+
+    fn nemesis(self, at: u64, f: &str, value: Value) -> Self {
+        self.op(
+            at,
+            json!({"process": "nemesis", "type": "info", "f": f, "value": value}),
+        )
+    }
+
+    fn observe(self, at: u64, node: u8, mut state: Value) -> Self {
+        (state["key"], state["role"], state["leader"]) =
+            (json!("log-0"), json!("leader"), json!(node));
+        self.nemesis(
+            at,
+            "observe",
+            json!({"node": format!("n{node}"), "took_ms": 1, "partitions": [state]}),
+        )
+    }
+
+    /// `node` reports that it leads with an empty log.
+    fn leads(self, at: u64, node: u8, epoch: u8, isr: &[u8]) -> Self {
+        self.observe(
+            at,
+            node,
+            json!({"leader_epoch": epoch, "leo": 0, "isr": isr}),
+        )
+    }
+
+    /// n1 reports that it has the record.
+    fn has_record(self, at: u64, high_watermark: u8, isr: &[u8]) -> Self {
+        self.observe(
+            at,
+            1,
+            json!({"leader_epoch": 0, "leo": 1, "hw": high_watermark, "isr": isr}),
+        )
+    }
+
+    /// Adds a fault that lasts for two seconds.
+    fn fault(self, at: u64, f: &str, nodes: &[&str]) -> Self {
+        let id = self.ops.len();
+        let value = |phase| json!({"id": id, "phase": phase, "targets": nodes});
+        self.nemesis(at, f, value("installed"))
+            .nemesis(at + 2, f, value("healed"))
+    }
+
+    fn send(self, at: u64, f: &str, acks: i64, record: (i64, i64), node: u8) -> Self {
+        let op = |kind, value| {
+            json!({"process": 0, "type": kind, "f": f, "acks": acks,
+            "node": format!("n{node}"), "value": [["send", "log-0", value]]})
+        };
+        self.op(at, op("invoke", json!(record.1)))
+            .op(at, op("ok", json!(record)))
+    }
+
+    /// Ends with a log that has only the barrier, at `offset`.
+    fn finish(self, leader: u8, offset: i64) -> Verdict {
+        let reads = json!({"log-0": {"from": offset, "log_start": offset, "final": true}});
+        let poll = |kind, value| json!({"process": 1, "type": kind, "f": "poll", "value": [value], "reads": reads});
+        let mut run = self
+            .send(90, "barrier", -1, (offset, -1), leader)
+            .op(91, poll("invoke", json!(["poll"])))
+            .op(91, poll("ok", json!(["poll", {"log-0": [[offset, -1]]}])));
+        let settings: Settings = serde_json::from_value(run.settings).unwrap();
+        let classes = FaultClasses {
+            process: true,
+            disk: true,
+            ..FaultClasses::default()
+        };
+        let guarantees = Guarantees::resolve(&settings, classes, false);
+        let mut header = run.extra;
+        (header["plimsoll"], header["guarantees"]) = (json!(1), json!(guarantees));
+        header["topics"] = json!({"log-0": {"cleanup": {}}});
+        run.ops.sort_by_key(|op| op["time"].as_u64());
+        let text = String::from_iter(
+            [header]
+                .iter()
+                .chain(&run.ops)
+                .map(|line| format!("{line}\n")),
+        );
+        evaluate(check(&formats::read(text.as_bytes()).unwrap()), &guarantees)
+    }
+
+    #[track_caller]
+    fn assert(self, leader: u8, valid: Validity, kind: CauseKind) -> Verdict {
+        let verdict = self.finish(leader, 0);
+        let causes = &verdict.measures.causes;
+        assert_eq!(
+            (verdict.valid, causes[0].kind),
+            (valid, kind),
+            "{causes:?} {:?}",
+            verdict.reason
+        );
+        verdict
+    }
+}
+
+const ALL: &[u8] = &[1, 2, 3];
+const EVERY_NODE: &[&str] = &["n1", "n2", "n3"];
+
+fn killed(settings: Value, isr: &[u8]) -> Run {
+    Run::new(settings, isr).fault(12, "kill", &["n1"])
+}
+
+#[test]
+fn acks_1_permits_a_leader_change_only_before_the_record_is_replicated() {
+    let run = || killed(json!({"acks": 1}), ALL).leads(15, 2, 1, &[2, 3]);
+    run().has_record(11, 0, ALL).assert(2, Valid, LeaderChange);
+    run()
+        .has_record(11, 1, ALL)
+        .assert(2, Invalid, LeaderChange);
+}
+
+#[test]
+fn a_fault_without_a_leader_change_is_no_cause() {
+    let verdict = Run::new(json!({"acks": 1}), ALL)
+        .fault(9, "pause", &["n2"])
+        .assert(1, Invalid, Unknown);
+    assert_eq!(
+        verdict.measures.causes[0].evidence,
+        "Observed: n2 was paused at 9.0 s."
+    );
+    assert_eq!(verdict.measures.fault_windows[0].lost, 0);
+}
+
+#[test]
+fn a_power_loss_permits_nothing_that_was_already_lost() {
+    let run = killed(json!({}), ALL).leads(15, 2, 1, &[2, 3]);
+    let verdict = run
+        .fault(30, "power", EVERY_NODE)
+        .leads(33, 2, 2, &[2])
+        .assert(2, Invalid, LeaderChange);
+    assert_eq!(
+        verdict.anomalies[0].attribution.component,
+        Component::Broker
+    );
+}
+
+#[test]
+fn an_election_from_outside_the_isr_must_be_allowed_or_forced() {
+    let run = |settings| killed(settings, &[1]).leads(15, 2, 1, &[2]);
+    run(json!({"unclean_elections": true})).assert(2, Valid, UncleanElection);
+    run(json!({})).assert(2, Invalid, UncleanElection);
+    run(json!({}))
+        .fault(14, "force-election", &[])
+        .assert(2, Valid, UncleanElection);
+}
+
+#[test]
+fn allowing_unclean_elections_does_not_excuse_a_clean_one() {
+    let run = || killed(json!({"unclean_elections": true}), ALL);
+    run()
+        .leads(15, 2, 1, &[2, 3])
+        .assert(2, Invalid, LeaderChange);
+    run()
+        .has_record(11, 1, ALL)
+        .leads(15, 2, 1, &[2])
+        .assert(2, Invalid, LeaderChange);
+    // The ISR may have shrunk just before the kill.
+    run()
+        .leads(15, 2, 1, &[2])
+        .assert(2, Validity::Unknown, Unknown);
+}
+
+#[test]
+fn a_power_loss_must_reach_the_copies_that_the_guarantee_relies_on() {
+    let run = |settings, isr, nodes| {
+        Run::new(settings, isr)
+            .fault(12, "power", nodes)
+            .leads(15, 1, 1, &[1])
+    };
+    run(json!({}), ALL, EVERY_NODE).assert(1, Valid, PowerLoss);
+    run(json!({}), &[1], &["n1"]).assert(1, Valid, PowerLoss);
+    run(json!({}), ALL, &["n1"]).assert(1, Invalid, PowerLoss);
+    run(json!({}), &[1], &["n2"]).assert(1, Invalid, Unknown);
+    run(json!({"flush": "batch"}), ALL, EVERY_NODE).assert(1, Invalid, Unknown);
+}
+
+#[test]
+fn elr_survives_fewer_unclean_shutdowns_than_min_insync_replicas() {
+    let run = |elr, other| {
+        let run = Run::new(json!({"elr": elr, "min_insync": 2}), &[1, 2]).fault(11, other, &["n2"]);
+        run.has_record(12, 1, &[1])
+            .fault(13, "power", &["n1"])
+            .leads(16, 1, 1, &[1])
+    };
+    run(false, "partition").assert(1, Valid, PowerLoss);
+    run(true, "partition").assert(1, Invalid, PowerLoss);
+    run(true, "kill").assert(1, Valid, PowerLoss);
+}
+
+#[test]
+fn a_replica_that_rejoined_the_isr_must_have_recovered() {
+    let run = Run::new(json!({}), &[1, 2])
+        .fault(11, "wipe", &["n2"])
+        .has_record(12, 1, &[1])
+        .has_record(14, 1, &[1, 2]);
+    run.fault(15, "kill", &["n1"])
+        .leads(17, 2, 1, &[2])
+        .assert(2, Invalid, LeaderChange);
+}
+
+#[test]
+fn a_record_that_was_acknowledged_before_its_commit_is_never_excused() {
+    let run = Run::new(json!({}), ALL)
+        .has_record(11, 0, ALL)
+        .fault(12, "power", EVERY_NODE);
+    run.leads(15, 2, 1, &[2]).assert(2, Invalid, LeaderChange);
+}
+
+#[test]
+fn the_cause_is_the_wipe_and_not_an_earlier_reassignment() {
+    let run = Run::new(json!({"replication_factor": 1}), &[1]).fault(9, "reassign", &[]);
+    let moved = run.observe(13, 2, json!({"leader_epoch": 1, "leo": 1, "isr": [2]}));
+    let verdict = moved
+        .fault(40, "wipe", &["n2"])
+        .leads(43, 2, 2, &[2])
+        .assert(2, Valid, DiskLoss);
+    assert!(
+        verdict.measures.causes[0]
+            .evidence
+            .starts_with("n2 lost its disk at 40.0 s")
+    );
+    assert_eq!(
+        Vec::from_iter(verdict.measures.fault_windows.iter().map(|it| it.lost)),
+        [0, 1]
+    );
+}
+
+#[test]
+fn raft_permits_a_storage_fault_only_on_a_quorum() {
+    let run = || {
+        Run::new(json!({"mode": "raft"}), ALL)
+            .leads(2, 2, 0, ALL)
+            .leads(2, 3, 0, ALL)
+    };
+    run()
+        .fault(20, "power", &["n1", "n2"])
+        .assert(1, Valid, PowerLoss);
+    run()
+        .fault(20, "power", &["n1"])
+        .fault(20, "pause", &["n3"])
+        .assert(1, Valid, PowerLoss);
+    run()
+        .fault(20, "power", &["n1"])
+        .assert(1, Invalid, Unknown);
+    run()
+        .fault(20, "wipe", &["n1"])
+        .fault(40, "wipe", &["n2"])
+        .assert(1, Validity::Unknown, Unknown);
+}
+
+#[test]
+fn without_a_monitor_the_verdict_is_unknown() {
+    let mut run = Run::new(json!({"unclean_elections": true}), ALL);
+    run.ops.remove(0);
+    let verdict = run.assert(2, Validity::Unknown, Unknown);
+    assert!(
+        verdict
+            .reason
+            .as_ref()
+            .unwrap()
+            .contains("were not observed")
+    );
+    assert_eq!(verdict.totals.loss_permitted, None);
+}
+
+#[test]
+fn records_below_the_log_start_offset_were_deleted_and_not_truncated() {
+    for (extra, valid, component) in [
+        (
+            json!({"external": {}}),
+            Validity::Unknown,
+            Component::Unknown,
+        ),
+        (json!({}), Invalid, Component::Broker),
+    ] {
+        let run = killed(json!({}), ALL).observe(
+            15,
+            2,
+            json!({"leader_epoch": 1, "leo": 1, "isr": [2, 3]}),
+        );
+        let verdict = Run { extra, ..run }.finish(2, 1);
+        let found = (
+            verdict.valid,
+            verdict.measures.causes[0].kind,
+            verdict.anomalies[0].attribution.component,
+        );
+        assert_eq!(found, (valid, Deleted, component));
+    }
+}

@@ -1,0 +1,261 @@
+//! Tests the causes that the checker infers from observations against the simulator's true state.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::atomic::AtomicBool;
+
+use plimsoll_broker::core::bugs::Bug;
+use plimsoll_broker::core::ids::NodeId;
+use plimsoll_broker::simulation::Cluster;
+use plimsoll_checkers::{CauseKind, LostRecord, Permission, Validity, Verdict};
+use plimsoll_clusters::{Observer, ResolvedSystem, resolve};
+use plimsoll_engine::runner::simulated::Inspector;
+use plimsoll_run::simulated::Simulation;
+
+use crate::binary::{plimsoll, stderr};
+
+const ALL_FAULTS: &str = "faults=process,network,machine";
+
+/// What really happened to each partition, by its key.
+#[derive(Default)]
+struct Truth(BTreeMap<String, PartitionTruth>);
+
+#[derive(Default)]
+struct PartitionTruth {
+    /// The start count, log end offset and high watermark of each replica at its last step.
+    replicas: BTreeMap<NodeId, (u64, i64, i64)>,
+    /// The values that a leader's high watermark has passed.
+    committed: BTreeSet<i64>,
+    /// The offsets that a node no longer had when it restarted, with the time.
+    destroyed: Vec<(u64, Range<i64>)>,
+    /// The leader and the replicas that were eligible to succeed it, by partition epoch.
+    states: BTreeMap<i32, (NodeId, Vec<NodeId>)>,
+}
+
+impl Inspector for Truth {
+    fn after_step(&mut self, cluster: &Cluster, id: NodeId) {
+        let (Some(node), Some(disk)) = (cluster.node(id), cluster.disk(id)) else {
+            return;
+        };
+        for state in node.replica_states().partitions {
+            let truth = self
+                .0
+                .entry(format!("{}-{}", state.topic, state.partition))
+                .or_default();
+            let Some((_, log)) = disk
+                .logs
+                .iter()
+                .find(|(it, _)| it.partition == state.partition)
+            else {
+                continue;
+            };
+            let is_leader = state.role == "leader";
+            let now = (
+                cluster.starts(id),
+                log.end(),
+                if is_leader { state.hw } else { 0 },
+            );
+            let (starts, end, high_watermark) = truth.replicas.insert(id, now).unwrap_or(now);
+            if starts != now.0 {
+                truth.destroyed.push((cluster.now_ns(), now.1..end));
+            }
+            let passed = log.records_from(high_watermark).map(|(_, record)| record);
+            for record in passed.take_while(|record| record.offset < now.2) {
+                truth
+                    .committed
+                    .extend(String::from_utf8_lossy(&record.value.unwrap()).parse::<i64>());
+            }
+            truth.states.insert(
+                state.partition_epoch,
+                (state.leader, [state.isr, state.elr].concat()),
+            );
+        }
+    }
+}
+
+impl Truth {
+    fn confirms(&self, kind: CauseKind, record: &LostRecord, has_acks_all: bool) -> bool {
+        let truth = &self.0[&record.key];
+        let mut elections = truth.states.values().zip(truth.states.values().skip(1));
+        let has_happened = match kind {
+            CauseKind::PowerLoss | CauseKind::DiskLoss => {
+                truth.destroyed.iter().any(|(time_ns, offsets)| {
+                    *time_ns >= record.acked_ns && offsets.contains(&record.offset.unwrap())
+                })
+            }
+            CauseKind::UncleanElection => elections
+                .any(|((_, eligible), (leader, _))| *leader >= 0 && !eligible.contains(leader)),
+            CauseKind::LeaderChange => !has_acks_all && elections.any(|(old, new)| old.0 != new.0),
+            _ => false,
+        };
+        has_happened && (!has_acks_all || truth.committed.contains(&record.value))
+    }
+}
+
+/// Simulates a run, and asserts that each permitted loss had the cause that the verdict gives.
+fn checked_run(options: &str, seed: u64) -> Verdict {
+    let options = format!(
+        "simulate time-limit=10 rate=100 concurrency=8 partitions=2 fault-interval=1 triggered-faults {options}"
+    );
+    let spec = resolve(&options.parse().unwrap()).unwrap();
+    let system = ResolvedSystem::find(spec.options(), None).unwrap();
+    let (mut truth, canceled) = (Truth::default(), AtomicBool::new(false));
+    let observer = Observer {
+        inspector: Some(&mut truth),
+        ..Observer::until(&canceled)
+    };
+    let (_, verdict) = Simulation::new(&spec, &system, seed)
+        .unwrap()
+        .run_log(observer)
+        .unwrap();
+    for record in &verdict.measures.lost {
+        let cause = &verdict.measures.causes[record.cause];
+        assert!(
+            cause.permission != Permission::Permitted
+                || truth.confirms(cause.kind, record, !options.contains("acks=1")),
+            "{}: {cause:?} is not true of {record:?}",
+            spec.given().replay_command(seed)
+        );
+    }
+    verdict
+}
+
+fn assert_correct_broker_passes(seeds: Range<u64>) {
+    let settings = [
+        "",
+        "acks=1",
+        "elr",
+        "min-insync=1 unclean-elections",
+        "fault-target=all idempotent retries=5",
+    ];
+    let (mut kinds, mut unknown) = (BTreeSet::new(), 0);
+    for (seed, settings) in seeds.clone().zip(settings.iter().cycle()) {
+        let verdict = checked_run(&format!("{ALL_FAULTS} {settings}"), seed);
+        let causes = &verdict.measures.causes;
+        assert_ne!(
+            verdict.valid,
+            Validity::Invalid,
+            "{settings} seed={seed}: {:?} {causes:?}",
+            verdict.violations
+        );
+        kinds.extend(causes.iter().map(|cause| cause.kind));
+        unknown += u64::from(verdict.valid == Validity::Unknown);
+    }
+    assert!(kinds.len() >= 2, "only {kinds:?} were exercised");
+    assert!(
+        50 * unknown < seeds.end - seeds.start,
+        "{unknown} runs are unknown"
+    );
+}
+
+#[test]
+#[ignore = "slow: many simulated runs"]
+fn a_correct_broker_loses_records_only_for_true_causes() {
+    assert_correct_broker_passes(0..20);
+}
+
+#[test]
+#[ignore = "nightly: 10,000 simulated runs"]
+fn nightly_a_correct_broker_has_no_violation_under_any_fault() {
+    assert_correct_broker_passes(0..10_000);
+}
+
+#[test]
+#[ignore = "nightly: every bug that loses records, with more faults"]
+fn nightly_no_fault_or_setting_hides_a_bug_that_loses_records() {
+    let mut violations = 0;
+    for bug in Bug::ALL.map(Bug::info) {
+        let Some(flags) = bug
+            .search()
+            .filter(|_| bug.anomalies.contains(&"lost-write"))
+        else {
+            continue;
+        };
+        if ["--workload", "--scenario", "--strict"]
+            .iter()
+            .any(|it| flags.contains(it))
+        {
+            continue;
+        }
+        let settings = flags
+            .replace("--set ", "--")
+            .replace(' ', "=")
+            .replace("=--", " ")
+            .replace("--", "");
+        for more in [
+            "faults=kill,partition,power,wipe,bit-flip",
+            "unclean-elections",
+        ] {
+            let verdicts = (0..20).map(|seed| checked_run(&format!("{settings} {more}"), seed));
+            violations += verdicts.filter(|it| it.valid == Validity::Invalid).count();
+        }
+    }
+    assert!(violations > 50, "only {violations} runs showed a bug");
+}
+
+#[test]
+fn a_later_fault_or_a_setting_does_not_excuse_an_earlier_loss() {
+    for more in [
+        "faults=kill,partition,power",
+        "faults=kill,partition,wipe",
+        "faults=kill,partition unclean-elections",
+    ] {
+        let options = format!(
+            "bug=ack-all-on-local-append fault-target=leader triggered-faults=false time-limit=6 {more}"
+        );
+        let mut verdicts = (1..20).map(|seed| checked_run(&options, seed));
+        let lossy = verdicts.find(|it| it.measures.lost_acked > 0).unwrap();
+        assert_eq!(lossy.violations, ["lost-write"], "{more}");
+    }
+}
+
+#[test]
+#[ignore = "slow: many simulated runs"]
+fn following_the_next_step_removes_the_loss() {
+    let dir = tempfile::tempdir().unwrap();
+    for (faults, settings) in [
+        ("test --faults partition --fault-target leader", "--acks 1"),
+        (
+            "test --faults partition --fault-target leader",
+            "--mode primary-async",
+        ),
+        ("test --faults power --fault-target all", "--flush never"),
+        ("test --faults power --fault-target all", "--acks 1"),
+        (
+            "test --faults power --fault-target all --workload set",
+            "--flush never",
+        ),
+        ("scenario last-isr-restarts-last", "--unclean-elections"),
+    ] {
+        let run = |settings: &str| {
+            let limit = if faults.starts_with("test") {
+                "--time-limit 10 --fault-interval 2"
+            } else {
+                ""
+            };
+            stderr(&plimsoll(
+                dir.path(),
+                &format!("{faults} {limit} --simulate --rate 60 --seed 1 {settings}"),
+            ))
+        };
+        let lossy = run(settings);
+        let hint = lossy
+            .split_once("Next:")
+            .unwrap_or_else(|| panic!("{lossy}"))
+            .1;
+        let options = hint
+            .trim_start()
+            .strip_prefix("use ")
+            .unwrap()
+            .split_once(" instead")
+            .unwrap()
+            .0;
+        let fixed = run(options);
+        assert!(
+            lossy.contains("LOSS, PERMITTED")
+                && fixed.contains("VALID:")
+                && !fixed.contains("INVALID"),
+            "{options}: {fixed}"
+        );
+    }
+}
