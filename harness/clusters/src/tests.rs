@@ -107,6 +107,46 @@ fn an_application_or_a_store_implies_its_workload() {
 }
 
 #[test]
+fn default_timers_are_kafkas_unless_one_is_given() {
+    for (line, expected) in [
+        ("system=kafka", (9000, 30_000)),
+        (
+            "system=kafka-zookeeper replica-lag-time-max=5s",
+            (18_000, 5000),
+        ),
+        (
+            "system=kafka broker-config=broker.session.timeout.ms=4000",
+            (4000, 30_000),
+        ),
+        ("system=builtin", (1500, 2000)),
+    ] {
+        let spec = parse(&format!("default-timers {line}")).unwrap();
+        let options = spec.options();
+        assert_eq!(
+            (options.session_timeout.ms, options.replica_lag_time_max.ms),
+            expected,
+            "{line}"
+        );
+    }
+}
+
+#[test]
+fn limits_outlast_the_timeouts_of_a_library() {
+    let seconds = |line| parse(line).unwrap().timeout().as_secs();
+    let short = seconds("client=java");
+    assert_eq!(seconds("client=java default-timers"), short + 60);
+    assert_eq!(
+        seconds("client=java client-config=request.timeout.ms=11500"),
+        short + 10
+    );
+    let too_short = [(
+        "client-config=delivery.timeout.ms=5000",
+        "at least linger.ms",
+    )];
+    assert_refused("client=java default-timers", &too_short);
+}
+
+#[test]
 fn every_run_has_a_timeout_that_outlasts_its_limits() {
     let seconds = |line| parse(line).unwrap().timeout().as_secs();
     assert_eq!(

@@ -39,18 +39,24 @@ pub fn in_lab(work: impl FnOnce() -> anyhow::Result<Exit>) -> anyhow::Result<Exi
         _ => launch(
             &Vec::from_iter(std::env::args_os().skip(1)),
             &Forwards::default(),
+            None,
         ),
     }
 }
 
-/// Runs the executable with `args` in a new lab, and relays the connections that
-/// [`Forwards::listen_in`] accepts to the host.
+/// Runs the executable with `args` and a further environment `variable` in a new lab,
+/// and relays the connections that [`Forwards::listen_in`] accepts to the host.
 ///
 /// # Errors
 /// If the lab cannot be created, a destination is unreachable, or the child's exit code is unknown.
-pub fn launch(args: &[OsString], forwards: &Forwards) -> anyhow::Result<Exit> {
+pub fn launch(
+    args: &[OsString],
+    forwards: &Forwards,
+    variable: Option<(OsString, OsString)>,
+) -> anyhow::Result<Exit> {
     let relay = forwards.relay_to_host()?;
-    let code = lab::launch(args, relay.as_ref().map(|it| it.variable()).as_slice())?;
+    let variables = relay.iter().map(|it| it.variable()).chain(variable);
+    let code = lab::launch(args, &Vec::from_iter(variables))?;
     Exit::from_code(code)
         .with_context(|| format!("the lab process exited with unknown code {code}"))
 }

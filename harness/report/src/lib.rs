@@ -30,10 +30,12 @@ pub mod render;
 mod run;
 pub mod say;
 mod scenario;
+pub mod secret;
 #[cfg(test)]
 mod tests;
 pub mod text;
 mod timeline;
+mod timers;
 mod witness;
 
 pub use losses::{LOSS_REPORT, TO_FIRST_ACK, event_sequence, unmeasured_by_stream};
@@ -41,3 +43,4 @@ pub use meta::RunMeta;
 pub use render::Screen;
 pub use run::{FUSE_LATENCY_NOTE, ORDER_ANOMALIES, RunReport, WriteError};
 pub use scenario::{ExpectedLoss, ScenarioSummary};
+pub use timers::{ChangedTimer, ChangedTimers};

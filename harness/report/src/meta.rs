@@ -6,6 +6,7 @@ use serde::de::DeserializeOwned;
 
 use crate::evidence::DiskEvidence;
 use crate::scenario::ScenarioSummary;
+use crate::timers::ChangedTimers;
 
 /// The settings to highlight if the header does not list those that differ from the defaults.
 const KEY_SETTINGS: [&str; 5] = [
@@ -33,6 +34,8 @@ pub struct RunMeta {
     pub settings: Vec<(String, String)>,
     /// The names of the settings that differ from their defaults.
     pub changed: Vec<String>,
+    /// The timers that did not have their defaults.
+    pub changed_timers: ChangedTimers,
     /// The scenario, if the run followed one.
     pub scenario: Option<ScenarioSummary>,
     /// Whether that scenario is the output of `shrink`.
@@ -71,6 +74,7 @@ impl RunMeta {
             system: header.system.clone(),
             settings: field(header, "settings").unwrap_or_else(|| derive_settings(header)),
             changed: field(header, "settings_changed").unwrap_or_else(key_settings),
+            changed_timers: field(header, "changed_timers").unwrap_or_default(),
             scenario,
             minimized: header.extra.contains_key("minimized"),
             environment: field(header, "environment").unwrap_or_default(),

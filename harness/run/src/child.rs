@@ -1,5 +1,6 @@
 //! Runs a job in a child process, which never outlives the calling thread or its timeout.
 
+use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::os::unix::process::CommandExt;
@@ -25,6 +26,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub struct Child {
     timeouts: Vec<Duration>,
     job: TemporaryFile,
+    secrets: (OsString, OsString),
     results: TemporaryFile,
     log: TemporaryFile,
 }
@@ -41,6 +43,7 @@ impl Child {
         Ok(Self {
             timeouts: job.tests.iter().map(RunSpec::timeout).collect(),
             job: job.write()?,
+            secrets: job.secrets_variable(),
             results,
             log: job.new_file("child", "log")?,
         })
@@ -86,6 +89,7 @@ impl Child {
             file: BufReader::new(File::open(&self.results.0)?),
             line: Vec::new(),
         };
+        command.env(&self.secrets.0, &self.secrets.1);
         // A separate process group keeps the terminal's Ctrl-C from reaching the child.
         die_with_parent(command.stdin(Stdio::null()).process_group(0));
         let child = command.spawn().context("starting a child run")?;

@@ -16,6 +16,7 @@ use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::{LiveChecker, RunOutcome};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::lab::{Stage, stage};
+use plimsoll_report::secret;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Key;
 use plimsoll_systems::{Description, Protocol};
@@ -42,6 +43,7 @@ pub fn run(spec: &RunSpec, components: Components) -> anyhow::Result<Exit> {
         launch(
             &[JOB_COMMAND.into(), file.0.clone().into()],
             &spec.options().app_forward,
+            Some(job.secrets_variable()),
         )
     })
 }
@@ -56,7 +58,7 @@ pub fn run_job_file(file: &Path, job: &Job, components: Components) -> anyhow::R
         let _ = std::fs::remove_file(file);
     }
     let args = Vec::from_iter(std::env::args_os().skip(1));
-    let relaunch = || launch(&args, &job.first()?.options().app_forward);
+    let relaunch = || launch(&args, &job.first()?.options().app_forward, None);
     let result = catch_unwind(AssertUnwindSafe(|| execute(job, components, &relaunch)))
         .unwrap_or_else(|panic| Err(anyhow!("the harness panicked: {}", panic_message(&*panic))));
     if let (Err(error), Some(results)) = (&result, &job.results) {
@@ -91,6 +93,14 @@ fn execute(
     relaunch: &dyn Fn() -> anyhow::Result<Exit>,
 ) -> anyhow::Result<Exit> {
     let spec = job.first()?;
+    for test in &job.tests {
+        test.options()
+            .commands()
+            .try_for_each(|it| it.refuse_redacted())?;
+        for (_, command) in test.secret_options() {
+            secret::remember(&command);
+        }
+    }
     components.check(spec)?;
     let system = ResolvedSystem::find(spec.options(), components.system.clone())?;
     if stage() != Stage::Runner {

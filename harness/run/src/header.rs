@@ -17,7 +17,7 @@ use crate::guarantees::guarantees;
 use crate::report_settings::{settings, settings_changed};
 use crate::resolved::ResolvedRun;
 use crate::schedule::fault_goal;
-use crate::workloads::clients;
+use crate::workloads::{changed_timers, clients};
 
 /// Builds the history's header.
 pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
@@ -72,6 +72,7 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
     extra.insert("settings".to_owned(), json!(settings(run)));
     let changed = json!(settings_changed(run));
     extra.insert("settings_changed".to_owned(), changed);
+    extra.insert("changed_timers".to_owned(), json!(changed_timers(run)));
     let environment = match run.cluster.capabilities.has_virtual_time {
         true => plimsoll_report::environment::simulated(),
         false => plimsoll_report::environment::host(),

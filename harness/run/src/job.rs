@@ -1,5 +1,6 @@
 //! The file through which tests cross a process boundary.
 
+use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -10,6 +11,8 @@ use serde::{Deserialize, Serialize};
 
 /// The hidden subcommand that runs a job file.
 pub const JOB_COMMAND: &str = "run-job";
+/// Holds the options that the job file redacts, because a crash can leave that file in the results.
+const SECRETS_VARIABLE: &str = "PLIMSOLL_JOB_SECRETS";
 
 /// Tests that run in order on one cluster, for as long as it stays healthy.
 #[derive(Debug, Serialize, Deserialize)]
@@ -35,13 +38,33 @@ impl Job {
         }
     }
 
-    /// Reads a job file.
+    /// Reads a job file, and its secrets from the environment.
     ///
     /// # Errors
     /// If it is unreadable, or names a custom fault that is not registered.
     pub fn read(file: &Path) -> anyhow::Result<Self> {
-        let read = || anyhow::Ok(serde_json::from_slice(&fs::read(file)?)?);
+        let read = || {
+            let mut job: Self = serde_json::from_slice(&fs::read(file)?)?;
+            let secrets = std::env::var(SECRETS_VARIABLE).unwrap_or("[]".to_owned());
+            let secrets: Vec<Vec<(String, String)>> = serde_json::from_str(&secrets)?;
+            for (spec, options) in job.tests.iter_mut().zip(secrets) {
+                for (name, value) in options {
+                    spec.restore_secret(&name, &value)
+                        .map_err(anyhow::Error::msg)?;
+                }
+            }
+            anyhow::Ok(job)
+        };
         read().with_context(|| format!("reading the job {}", file.display()))
+    }
+
+    /// Returns the environment variable that the reader of the job file needs.
+    pub(crate) fn secrets_variable(&self) -> (OsString, OsString) {
+        let secrets = Vec::from_iter(self.tests.iter().map(RunSpec::secret_options));
+        (
+            SECRETS_VARIABLE.into(),
+            serde_json::json!(secrets).to_string().into(),
+        )
     }
 
     pub(crate) fn first(&self) -> anyhow::Result<&RunSpec> {
@@ -76,5 +99,23 @@ impl Drop for TemporaryFile {
     fn drop(&mut self) {
         // The process that used it may have removed it already.
         let _ = fs::remove_file(&self.0);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secret_is_in_the_environment_and_not_in_the_file() {
+        let given = "app=PASSWORD=hunter2".parse().unwrap();
+        let job = Job::new(vec![plimsoll_clusters::resolve(&given).unwrap()]);
+        assert!(!serde_json::to_string(&job).unwrap().contains("hunter2"));
+        assert!(
+            job.secrets_variable()
+                .1
+                .to_string_lossy()
+                .contains("hunter2")
+        );
     }
 }

@@ -2,10 +2,12 @@
 //! `test.json` records them for `shrink`.
 
 use plimsoll_nemesis::schedule::PlannedFault;
+use plimsoll_report::ChangedTimers;
 use serde::{Deserialize, Serialize};
 
 use crate::context::Run;
 use crate::schedule::schedule;
+use crate::workloads::changed_timers;
 use plimsoll_spec::options::{Acks, FlushPolicy};
 
 /// Bounds the size of `test.json` when the time limit is very long.
@@ -49,6 +51,9 @@ pub struct ClusterFacts {
     pub session_timeout_ms: u64,
     /// `offsets.topic.replication.factor`, if the brokers report it.
     pub offsets_replication_factor: Option<u16>,
+    /// The timers that do not have their defaults.
+    #[serde(default)]
+    pub changed_timers: ChangedTimers,
 }
 
 impl ClusterFacts {
@@ -67,6 +72,7 @@ impl ClusterFacts {
             uses_zookeeper: run.effective.uses_zookeeper(),
             session_timeout_ms: options.session_timeout.ms,
             offsets_replication_factor: run.effective.offsets_replication_factor(),
+            changed_timers: changed_timers(run),
         }
     }
 }

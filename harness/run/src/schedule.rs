@@ -5,9 +5,7 @@ use plimsoll_checkers::stores::DEADLINE_MS;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
 use plimsoll_nemesis::faults::{FaultKind, Plane, TargetRole};
 use plimsoll_nemesis::schedule::{InstanceSchedule, Schedule, ScheduleSettings};
-use plimsoll_spec::options::{
-    Acks, Key, PIPELINE_SETTLE_LIMIT_MS, SETTLE_LIMIT_FACTOR, TIME_LIMIT_FACTOR,
-};
+use plimsoll_spec::options::{Acks, Key, TIME_LIMIT_FACTOR};
 use plimsoll_systems::SystemChoice;
 
 use crate::context::Run;
@@ -15,36 +13,15 @@ use crate::context::Run;
 const STREAM_FAULTS: u64 = 0x6661_756c_7473;
 const MIN_ACKS_MAX: f64 = 250.0;
 
-pub fn settle_limit_ms(run: Run<'_>) -> u64 {
-    let timers = run.effective.timers();
-    let recovery_ms = timers.session_timeout_ms + timers.replica_lag_time_max_ms;
-    let default_ms = run
-        .cluster
-        .system
-        .description
-        .settle_limit
-        .ms
-        .max(SETTLE_LIMIT_FACTOR * recovery_ms)
-        + run.options.client_config.extra_attempt_ms();
-    let default_ms = match run.options.workload.is_pipeline() {
-        true => default_ms.max(PIPELINE_SETTLE_LIMIT_MS),
-        false => default_ms,
-    };
-    run.options
-        .settle_limit
-        .map_or(default_ms, |limit| limit.ms)
-}
-
 /// Returns the scenario's fault schedule, or a random one.
 pub fn schedule(run: Run<'_>) -> Schedule {
     let Some(scenario) = run.spec.scenario() else {
         return random_schedule(run);
     };
     let start_limit_ms = run.cluster.system.description.start_limit.ms;
-    // A step's duration refers to the configured timers, without an allowance for controller failover.
     scenario
         .on_topic(&run.options.topic)
-        .schedule(run.options.timers(0), start_limit_ms)
+        .schedule(run.options, start_limit_ms)
 }
 
 fn random_schedule(run: Run<'_>) -> Schedule {

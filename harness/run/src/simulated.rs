@@ -79,6 +79,11 @@ impl<'a> Simulation<'a> {
         Run::new(&self.effective, self.simulator.info(), &self.record)
     }
 
+    /// Returns the timers that do not have their defaults.
+    pub fn changed_timers(&self) -> plimsoll_report::ChangedTimers {
+        workloads::changed_timers(self.view())
+    }
+
     /// Returns the faults that the run would inject.
     pub fn fault_schedule(&self) -> Vec<PlannedFault> {
         let mut schedule = schedule(self.view());

@@ -23,6 +23,11 @@ impl Invocation {
         CURRENT.get_or_init(|| self);
     }
 
+    /// Returns whether the program is `plimsoll` itself, rather than a named test.
+    pub fn is_plimsoll(&self) -> bool {
+        self.program == "plimsoll"
+    }
+
     /// Returns the start of a suggested command that lists all of its options. The config file must not
     /// add others.
     pub fn command(&self, subcommand: &str) -> String {

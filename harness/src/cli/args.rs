@@ -96,7 +96,9 @@ impl OptionArgs<'_> {
         let base = base
             .iter()
             .filter(|it| !flags.iter().any(|flag| flag.sets(it.key())));
-        Ok(base.chain(flags.iter()).cloned().collect())
+        let matrix = Matrix::from_iter(base.chain(flags.iter()).cloned());
+        matrix.iter().try_for_each(Setting::refuse_redacted)?;
+        Ok(matrix)
     }
 
     /// Like [`Self::matrix`], but each option has one value.
@@ -136,6 +138,7 @@ pub fn not_accepted(key: Key, command: &str) -> String {
         Key::BootstrapServer | Key::KeepTopic | Key::FaultCommands | Key::DryRun => {
             "use `plimsoll watch` for an existing cluster"
         }
+        Key::RunTimeout => "it limits the runs of a campaign, so use --time-limit or remove it",
         _ if command == "audit" => {
             "an audit chooses its own faults and limits, so use `plimsoll test`"
         }

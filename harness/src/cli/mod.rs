@@ -29,6 +29,7 @@ use clap::FromArgMatches;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use plimsoll_broker::server::BrokerError;
 use plimsoll_nemesis::lab;
+use plimsoll_report::secret::redact;
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{CONFIG_FILE, Key, shell_quote};
 
@@ -113,15 +114,25 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
     })
 }
 
-/// Replaces clap's error if the unknown flag is an option that has no flag, or none in this command.
+/// Replaces clap's error if the unknown flag is an option that has no flag, or none in this command,
+/// or is another tool's name for an option.
 fn explain(error: clap::Error, command: &str, keys: &[Key]) -> anyhow::Error {
-    let key = match (error.kind(), error.get(ContextKind::InvalidArg)) {
-        (ErrorKind::UnknownArgument, Some(ContextValue::String(flag))) if !keys.is_empty() => {
-            flag.trim_start_matches('-').parse::<Key>().ok()
-        }
-        _ => None,
+    let flag = match (error.kind(), error.get(ContextKind::InvalidArg)) {
+        (ErrorKind::UnknownArgument, Some(ContextValue::String(flag))) if !keys.is_empty() => flag,
+        _ => return error.into(),
     };
-    match key {
+    let name = flag.trim_start_matches('-');
+    let meant = Key::synonyms(name).iter().filter_map(|key| match key {
+        _ if keys.contains(key) => Some(key.to_string()),
+        Key::BootstrapServer => Some(format!("`plimsoll watch {key}`")),
+        _ => None,
+    });
+    let meant = Vec::from_iter(meant).join(" or ");
+    match name.parse::<Key>().ok() {
+        None if !meant.is_empty() => UsageError(format!(
+            "unexpected argument '{flag}'; did you mean {meant}?"
+        ))
+        .into(),
         Some(key) if keys.contains(&key) => UsageError(format!(
             "{key} has no flag; use --set {}=VALUE, or put it in {CONFIG_FILE}",
             key.name()
@@ -138,7 +149,11 @@ pub fn report_error(error: &anyhow::Error) -> Exit {
     if let Some(error) = error.downcast_ref::<clap::Error>() {
         if error.use_stderr() {
             // The message may quote a file, so control characters must be escaped.
-            say!("{}", error.render().to_string().trim_end());
+            let message = error.render().to_string();
+            say!(
+                "{}",
+                Vec::from_iter(message.trim_end().lines().map(redact)).join("\n")
+            );
             return Exit::Usage;
         }
         // A closed pipe must not change the exit code.

@@ -37,10 +37,13 @@ const WATCH_ONLY: [Key; 4] = [
 ];
 /// Options that are irrelevant if every run is simulated.
 #[rustfmt::skip]
-const REAL_ONLY: [Key; 10] = [
+const REAL_ONLY: [Key; 11] = [
     Key::System, Key::Isolation, Key::Fabric, Key::Firewall, Key::KafkaHome, Key::Client,
-    Key::CommandConfig, Key::ComposeOverride, Key::Simulate, Key::RunTimeout,
+    Key::CommandConfig, Key::ComposeOverride, Key::Simulate, Key::RunTimeout, Key::DefaultTimers,
 ];
+
+const OWN_SUITE_HELP: &str =
+    "Suite file, whose runs the test options override [default: one run with the test options]";
 
 /// A test program: the code that it adds, and the options that it sets.
 #[derive(Default)]
@@ -61,6 +64,7 @@ impl Program {
             "watch" => WATCH_OPTIONS.contains(key),
             "audit" if *key == Key::BootstrapServer => true,
             _ if WATCH_ONLY.contains(key) => false,
+            "test" | "scenario" if *key == Key::RunTimeout => false,
             "test" | "compare" | "soak" => true,
             "scenario" => *key != Key::Scenario,
             "audit" => !FAULT_OPTIONS.contains(key),
@@ -99,10 +103,10 @@ impl Program {
                 "Other commands, such as scenario, compare and soak, are listed by `help`.";
             let is_hidden = command.is_hide_set() || !self.offers(&name);
             command = command.hide(is_hidden).after_help(None);
-            command = if name == "test" {
-                command.after_help(others)
-            } else {
-                command
+            command = match name.as_str() {
+                "test" => command.after_help(others),
+                "soak" => command.mut_arg("suite", |arg| arg.help(OWN_SUITE_HELP).long_help(None)),
+                _ => command,
             };
         }
         let defaults = match name.as_str() {

@@ -19,6 +19,9 @@ use super::description::{
 use super::{Description, preparation};
 use crate::failover_manager::{FailoverConfig, FailoverManager, ManagedServer};
 
+/// Kafka's default `broker.heartbeat.interval.ms`.
+const HEARTBEAT_MS_MAX: u64 = 2000;
+
 /// Settings that apply to every node. Each is available as a template variable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterSettings {
@@ -375,7 +378,10 @@ fn cluster_values(
         ("admin_port", &or_empty(ports.admin)),
         ("admin_token", &admin_token()),
         ("session_timeout_ms", &settings.session_timeout_ms),
-        ("heartbeat_ms", &(settings.session_timeout_ms / 4).max(1)),
+        (
+            "heartbeat_ms",
+            &(settings.session_timeout_ms / 4).clamp(1, HEARTBEAT_MS_MAX),
+        ),
         ("replica_lag_time_max_ms", &settings.replica_lag_time_max_ms),
         ("replica_lag_max_messages", &lag_max_messages),
         ("min_insync", &settings.min_insync),

@@ -91,6 +91,17 @@ fn a_flag_in_the_wrong_place_is_pointed_to_the_right_one() {
         ("test --settle-limit 5", "--set settle-limit=VALUE"),
         ("test --bootstrap-server a:1", "plimsoll watch"),
         ("test --set bootstrap-server=a:1", "plimsoll watch"),
+        (
+            "test --set run-timeout=5",
+            "`run-timeout` does not apply to `test`",
+        ),
+        ("test --duration 5", "did you mean --time-limit?"),
+        ("test --set duration=5", "did you mean time-limit?"),
+        (
+            "test --brokers 5",
+            "--nodes or `plimsoll watch --bootstrap-server`?",
+        ),
+        ("watch --brokers a:1", "did you mean --bootstrap-server?"),
         ("audit --faults kill", "does not apply to `audit`"),
     ] {
         let output = Sandbox::new().run(line);
@@ -110,6 +121,14 @@ fn a_soak_needs_no_suite() {
     assert_exit_code(&sandbox.run("soak --resume results/latest --runs 3"), 0);
     let log = fs::read_to_string(sandbox.results().join("latest/soak.jsonl")).unwrap();
     assert_eq!(log.matches("--acks 1").count(), 3, "{log}");
+}
+
+#[test]
+fn test_ignores_the_run_timeout_of_a_shared_file() {
+    let sandbox = with_config(&format!("{SHORT}faults = 'none'\nrun-timeout = '1ms'\n"));
+    let output = sandbox.run("test");
+    assert_exit_code(&output, 0);
+    assert!(stderr(&output).contains("ignores these options of that file: run-timeout"));
 }
 
 #[test]

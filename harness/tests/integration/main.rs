@@ -39,5 +39,6 @@ mod shards;
 mod simulation;
 mod summaries;
 mod third_party_brokers;
+mod timers;
 mod track_record;
 mod txn;

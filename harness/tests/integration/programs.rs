@@ -19,6 +19,7 @@ fn the_runs_of_a_soak_have_the_programs_own_fault() {
     let output = run_example(
         "soak --runs 1 --faults abort --time-limit 4 --fault-interval 1 --rate 20 --seed 1 --format json",
     );
+    assert!(!stderr(&output).contains("nightly"), "{}", stderr(&output));
     // The example's latency limit may be exceeded on a busy machine.
     assert!(
         matches!(output.status.code(), Some(0 | 1)),

@@ -36,6 +36,8 @@ pub struct Script {
     pub steps: Vec<Step>,
     /// The timeouts that relative durations refer to.
     pub timers: Timers,
+    /// How much longer than the cluster the clients may take to recover, in milliseconds.
+    pub client_delay_ms: u64,
     /// How long a node may take to start, in milliseconds.
     pub start_limit_ms: u64,
 }

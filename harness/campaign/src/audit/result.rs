@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers::Validity;
+use plimsoll_report::ChangedTimers;
 use plimsoll_spec::options::Options;
 use serde::Serialize;
 
@@ -29,6 +30,8 @@ pub struct AuditResult {
     pub wall_ms: u64,
     /// The part of it from each trial's first fault until its cluster had recovered.
     pub incident_ms: u64,
+    /// The non-default timers of those trials.
+    pub changed_timers: ChangedTimers,
     /// The first trial that has a verdict, which describes the setup.
     #[serde(skip)]
     pub setup: Option<Measurements>,
@@ -117,6 +120,9 @@ pub fn evaluate(manifest: &AuditManifest, records: &[TrialRecord]) -> (AuditResu
         incident_ms: unchanged()
             .filter_map(|it| Some(it.measurements()?.incident_ms))
             .sum(),
+        changed_timers: ChangedTimers::union(
+            unchanged().filter_map(|it| Some(&it.measurements()?.facts.changed_timers)),
+        ),
         setup: unchanged().find_map(TrialRecord::measurements).cloned(),
     };
     (result, missing)

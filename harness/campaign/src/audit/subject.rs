@@ -75,6 +75,7 @@ fn defaults(options: &Options) -> Vec<Setting> {
         _ if capabilities(options).is_discovered => vec![Setting::ClusterDefaults(true)],
         _ => Vec::new(),
     };
+    defaults.push(Setting::DefaultTimers(true));
     let is_configured = |key| {
         options
             .broker_config

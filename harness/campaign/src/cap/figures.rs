@@ -7,6 +7,7 @@ use plimsoll_checkers::stores::{
     Convergence, Evidence, ReadLevel, Siblings, Side, SideStats, Staleness, StoreWindow, WindowKind,
 };
 use plimsoll_checkers::{StoredVerdict, Validity};
+use plimsoll_report::ChangedTimers;
 use serde::{Deserialize, Serialize};
 
 /// A fraction from 0 to 1, or `None` if there were no requests.
@@ -64,6 +65,7 @@ pub struct Figures {
     pub valid: Validity,
     /// Why the run is UNKNOWN.
     pub reason: Option<String>,
+    pub changed_timers: ChangedTimers,
 }
 
 /// The key-value detail of a verdict, as far as `cap` needs it.
@@ -74,6 +76,8 @@ pub struct StoreFigures {
     siblings: Siblings,
     convergence: Convergence,
     level: String,
+    #[serde(default)]
+    pub changed_timers: ChangedTimers,
 }
 
 pub type RowVerdict = StoredVerdict<StoreFigures>;
@@ -120,6 +124,7 @@ impl Figures {
             level: store.level.clone(),
             valid: verdict.valid,
             reason: verdict.reason.clone(),
+            changed_timers: store.changed_timers.clone(),
         })
     }
 }

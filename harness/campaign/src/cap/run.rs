@@ -63,9 +63,12 @@ pub fn run_row(
     }
     let spec = resolve(&overrides)?;
     let system = ResolvedSystem::find(spec.options(), None)?;
-    let verdict = Simulation::new(&spec, &system, options.seed())?.run_key_value(interrupted)?;
+    let simulation = Simulation::new(&spec, &system, options.seed())?;
+    let json = serde_json::to_vec(&simulation.run_key_value(interrupted)?)?;
     // Read it back exactly like the verdict of a child process.
-    serde_json::from_slice(&serde_json::to_vec(&verdict)?).context("reading the verdict")
+    let mut verdict: RowVerdict = serde_json::from_slice(&json).context("reading the verdict")?;
+    verdict.detail.0.changed_timers = simulation.changed_timers();
+    Ok(verdict)
 }
 
 /// Returns the command that repeats a row from within the output directory.

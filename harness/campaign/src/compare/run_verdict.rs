@@ -22,6 +22,8 @@ pub struct WorkloadFigures {
     /// The default time limit depends on the cluster's timers.
     pub time_limit_ms: Option<u64>,
     pub guarantees: Option<Guarantees>,
+    #[serde(default)]
+    pub changed_timers: plimsoll_report::ChangedTimers,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<StoredMetric>,
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers::{Latency, Validity};
 use plimsoll_engine::choice_enum;
+use plimsoll_report::ChangedTimers;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::join;
 use serde::{Serialize, Serializer};
@@ -47,6 +48,7 @@ pub struct CellSummary {
     pub unavailable_ms_mean: Option<f64>,
     pub unavailable_ms_interval: Option<Interval>,
     pub reads_unavailable_ms_mean: Option<f64>,
+    pub changed_timers: ChangedTimers,
     pub latency_ms: Latency,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<StoredMetric>,
@@ -113,6 +115,9 @@ impl CellSummary {
             unavailable_ms_mean: outage.map(|interval| interval.point),
             unavailable_ms_interval: outage,
             reads_unavailable_ms_mean: mean(read_outages.map(|ms| ms as f64)),
+            changed_timers: ChangedTimers::union(
+                runs.iter().map(|run| &run.detail.0.changed_timers),
+            ),
             latency_ms: latency(runs),
             metrics: metrics::means(runs),
             breakdown: Breakdown::new(runs, has_acks),

@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use plimsoll_checkers::StoredVerdict;
 use plimsoll_clusters::resolve;
+use plimsoll_report::ChangedTimers;
 use plimsoll_run::{Child, Job, RunResult};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Format, Overrides, Setting};
@@ -16,6 +17,8 @@ use serde::de::DeserializeOwned;
 pub struct ChildRun<T: Serialize = ()> {
     /// The verdict, or the reason that there is none.
     pub verdict: Result<StoredVerdict<T>, String>,
+    /// The timers that did not have their defaults.
+    pub changed_timers: ChangedTimers,
     /// Peak resident set size of the run's largest process, in KiB.
     pub max_rss_kib: u64,
 }
@@ -63,8 +66,10 @@ pub fn run_child<T: Serialize + DeserializeOwned>(
         .into_iter()
         .next()
         .ok_or_else(|| "the run has no result".to_owned());
+    let finished = first.and_then(RunResult::finished);
     ChildRun {
-        verdict: first.and_then(|result| result.finished()?.verdict()),
+        changed_timers: ChangedTimers::union(finished.iter().map(|it| &it.facts.changed_timers)),
+        verdict: finished.and_then(|it| it.verdict()),
         max_rss_kib,
     }
 }

@@ -8,8 +8,9 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use plimsoll_engine::run_dir::replace;
+use plimsoll_engine::run_dir::{point_latest, replace};
 use plimsoll_engine::usage::UsageError;
+use plimsoll_report::secret;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -52,6 +53,10 @@ impl<M: Resumable> CampaignDir<M> {
             path.display()
         );
         fs::create_dir_all(path).with_context(|| format!("creating {}", path.display()))?;
+        // A directory that the user named need not be in a results directory.
+        if has_timestamp(&path.file_name().unwrap_or_default().to_string_lossy()) {
+            point_latest(path);
+        }
         Self::open(path, manifest)
     }
 
@@ -65,7 +70,17 @@ impl<M: Resumable> CampaignDir<M> {
                 M::COMMAND
             ))
         );
+        // Resolve `latest` now, because another run may change it.
+        let target = path
+            .canonicalize()
+            .ok()
+            .filter(|_| path.components().as_path().is_symlink());
+        let path = target.as_deref().unwrap_or(path);
         let mut manifest = M::read(path)?;
+        for (name, value) in manifest.identity(path)? {
+            secret::refuse_hidden(&format!("--resume: the stored {name}"), &value)
+                .map_err(UsageError)?;
+        }
         manifest.header_mut().finished = false;
         // A resumed merge executes the runs of its missing shards.
         manifest.header_mut().incomplete_shards.clear();

@@ -52,6 +52,7 @@ impl StoredRun {
             )
             .into());
         }
+        overrides.iter().try_for_each(Setting::refuse_redacted)?;
         let mut spec = resolve(&overrides)?;
         if simulate {
             overrides = overrides

@@ -91,6 +91,7 @@ impl<'a> Job<'a> {
             seed: self.seed,
             wall_ms: millis(start.elapsed()),
             run_rss_kib: child.max_rss_kib,
+            changed_timers: child.changed_timers,
             started_utc,
             replay: overrides.replay_command(self.seed),
             ..Record::default()

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use plimsoll_engine::exit::Exit;
+use plimsoll_report::ChangedTimers;
 use plimsoll_report::numbers::sum_measured;
 use serde::{Deserialize, Serialize};
 
@@ -45,9 +46,14 @@ impl Outcomes {
         self.runs > 0 && self.harness_failures == self.runs
     }
 
+    /// Returns whether there were runs and none was conclusive.
+    pub fn are_inconclusive(&self) -> bool {
+        self.runs > 0 && self.valid + self.invalid == 0
+    }
+
     /// Returns whether these runs were inconclusive too often for that to be chance.
-    pub fn are_never_conclusive(&self) -> bool {
-        self.runs >= UNTESTED_RUNS && self.valid + self.invalid == 0
+    fn are_never_conclusive(&self) -> bool {
+        self.runs >= UNTESTED_RUNS && self.are_inconclusive()
     }
 
     /// Returns the exit code of a soak with these totals. Isolated harness failures do not fail it, but
@@ -80,6 +86,7 @@ pub struct CellTally {
     pub lost_share: Option<f64>,
     faults: Option<u64>,
     pub writes_unavailable_ms_max: Option<u64>,
+    pub changed_timers: ChangedTimers,
     /// Acknowledged writes of the runs that measured loss.
     #[serde(skip)]
     acked_verified: u64,
@@ -106,6 +113,7 @@ impl CellTally {
         self.faults = sum_measured([self.faults, record.faults]);
         self.writes_unavailable_ms_max =
             (self.writes_unavailable_ms_max).max(record.writes_unavailable_ms);
+        self.changed_timers = ChangedTimers::union([&self.changed_timers, &record.changed_timers]);
         if let (Some(acked), Some(_)) = (record.acked, record.lost_acked) {
             self.acked_verified += acked;
         }

@@ -65,7 +65,7 @@ pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
 
 fn open(options: &SoakOptions) -> anyhow::Result<(Suite, SoakDir)> {
     if let Some(path) = &options.resume {
-        // Resolve `latest` now, because another run may change it.
+        // The runs of a soak get absolute paths.
         let path = path.canonicalize().unwrap_or_else(|_| path.clone());
         let dir = SoakDir::resume(&path, |manifest| manifest.apply(options))?;
         return Ok((read_suite(&path)?, dir));

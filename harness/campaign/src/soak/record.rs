@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::{StoredVerdict, Validity};
+use plimsoll_report::ChangedTimers;
 use serde::{Deserialize, Serialize};
 
 /// The outcome of a run.
@@ -77,6 +78,8 @@ pub struct Record {
     pub faults: Option<u64>,
     /// The longest write outage of any partition.
     pub writes_unavailable_ms: Option<u64>,
+    #[serde(default, skip_serializing_if = "ChangedTimers::is_empty")]
+    pub changed_timers: ChangedTimers,
     /// Records removed by retention or compaction; `None` for key-value workloads.
     pub removed: Option<u64>,
     /// Acknowledged records that no read covered; `None` for key-value workloads.
@@ -165,6 +168,7 @@ pub(super) mod tests {
             lost_acked: Some(0),
             faults: Some(2),
             writes_unavailable_ms: Some(1200),
+            changed_timers: ChangedTimers::default(),
             removed: None,
             unverified: None,
             wall_ms: 10_000,

@@ -10,11 +10,7 @@ use plimsoll_spec::options::config_names::{
     BROKER_SESSION, MIN_INSYNC, REPLICA_LAG, TOPIC_FLUSH, UNCLEAN_ELECTIONS, ZOOKEEPER_SESSION,
     suggestion,
 };
-use plimsoll_spec::options::{Acks, FlushPolicy, Key};
-
-/// Kafka's defaults, assumed for a cluster that does not report its timers.
-const DEFAULT_SESSION_MS: u64 = 9_000;
-const DEFAULT_REPLICA_LAG_MS: u64 = 30_000;
+use plimsoll_spec::options::{Acks, FlushPolicy, KAFKA_REPLICA_LAG_MS, KAFKA_SESSION_MS, Key};
 
 impl Effective<'_> {
     /// Returns whether ZooKeeper stores the cluster's metadata.
@@ -83,7 +79,7 @@ impl Effective<'_> {
                 }
             }
         };
-        let guess_ms = session_ms.unwrap_or(0).max(DEFAULT_SESSION_MS);
+        let guess_ms = session_ms.unwrap_or(0).max(KAFKA_SESSION_MS);
         let session = resolve(
             Key::BrokerSessionTimeout,
             session,
@@ -96,7 +92,7 @@ impl Effective<'_> {
             REPLICA_LAG,
             options.replica_lag_time_max,
             lag_ms,
-            DEFAULT_REPLICA_LAG_MS,
+            KAFKA_REPLICA_LAG_MS,
         )?;
         self.options.session_timeout = session;
         self.options.replica_lag_time_max = lag;

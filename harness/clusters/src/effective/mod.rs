@@ -6,6 +6,7 @@
 mod adopt;
 #[cfg(test)]
 mod tests;
+mod timers;
 mod topic;
 
 use std::collections::{BTreeMap, BTreeSet};

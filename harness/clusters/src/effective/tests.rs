@@ -130,3 +130,46 @@ fn an_unrecognized_setting_is_rejected_unless_allowed() {
     );
     assert!(adopted(&format!("{typo} allow-unknown-config"), &brokers, "").is_ok());
 }
+
+#[test]
+fn only_reported_timers_that_differ_from_kafkas_defaults_count_as_changed() {
+    let changed = |brokers: &str| {
+        adopted("", brokers, "")
+            .unwrap()
+            .changed_kafka_timers(false)
+    };
+    assert_eq!(changed(KRAFT_DEFAULTS), []);
+    assert_eq!(changed(""), []);
+    assert_eq!(
+        changed(&format!("{KRAFT_DEFAULTS} replica.socket.timeout.ms=2000")),
+        [("replica.socket.timeout.ms".to_owned(), 2000)]
+    );
+}
+
+#[test]
+fn default_timers_restore_every_timer_of_the_bundled_descriptions() {
+    use plimsoll_spec::options::{KAFKA_OPTION_TIMERS, KAFKA_OTHER_TIMERS};
+    // These affect only startup, log cleanup or the values that a client may choose.
+    let harmless = [
+        "initial.broker.",
+        "zookeeper.connection.",
+        "log.",
+        "group.consumer.min.",
+    ];
+    let descriptions = [
+        include_str!("../../../../systems/kafka.toml"),
+        include_str!("../../../../systems/kafka-zookeeper.toml"),
+    ];
+    for (name, _) in descriptions
+        .iter()
+        .flat_map(|it| it.lines())
+        .filter_map(|it| it.split_once(".ms="))
+    {
+        let mut known = KAFKA_OPTION_TIMERS.iter().chain(&KAFKA_OTHER_TIMERS);
+        assert!(
+            known.any(|(known, _)| *known == format!("{name}.ms"))
+                || harmless.iter().any(|prefix| name.starts_with(prefix)),
+            "{name}"
+        );
+    }
+}

@@ -11,6 +11,7 @@ use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_nemesis::faults::{FaultKind, TargetRole};
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_report::numbers::counted;
+use plimsoll_report::secret::redact;
 use plimsoll_workloads::transport::{Bootstrap, RemoteCluster, broker_name};
 
 use plimsoll_spec::options::Options;
@@ -37,7 +38,7 @@ impl Faults {
                 say!(
                     "a run would first heal the {}: {}",
                     heal.label(),
-                    heal.command
+                    redact(&heal.command)
                 );
             }
             return Ok(Some(Faults { file, guard: None }));
@@ -87,8 +88,8 @@ impl Faults {
     fn print(&self, options: &Options) {
         for ((id, kind), commands) in &self.file.commands {
             say!("{} of {}", kind.name(), broker_name(*id));
-            say!("  inject: {}", commands.inject);
-            say!("  heal:   {}", commands.heal);
+            say!("  inject: {}", redact(&commands.inject));
+            say!("  heal:   {}", redact(&commands.heal));
         }
         let timeouts = self.file.timeouts;
         say!(
@@ -170,7 +171,7 @@ pub fn heal(is_dry_run: bool) -> anyhow::Result<Exit> {
             if is_dry_run || pending.is_empty() {
                 pending
                     .iter()
-                    .for_each(|heal| say!("{}: {}", heal.label(), heal.command));
+                    .for_each(|heal| say!("{}: {}", heal.label(), redact(&heal.command)));
                 return Ok(());
             }
             store.lock()?.store.heal_all(&reconnect)

@@ -40,7 +40,7 @@ pub const WATCH_OPTIONS: &[Key] = &[
     Key::AllowUnknownConfig, Key::Rate, Key::Concurrency, Key::Client, Key::KafkaHome, Key::Retries,
     Key::Idempotent, Key::ClientConfig, Key::RecordSize, Key::Keys, Key::Compression, Key::Faults,
     Key::FaultInterval, Key::FaultTarget, Key::TimeLimit, Key::SettleLimit, Key::Seed, Key::Strict,
-    Key::StopOnViolation, Key::Out, Key::Format,
+    Key::StopOnViolation, Key::Out, Key::Format, Key::DefaultTimers,
 ];
 
 struct Existing {

@@ -14,6 +14,7 @@ use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::system::{Instances, MachineSetup, NodeSet, System};
 use plimsoll_nemesis::faults::{FaultKind, Plane, RequestAction};
 use plimsoll_nemesis::lab::{Lab, LabError, Stage, stage};
+use plimsoll_spec::options::KAFKA_OTHER_TIMERS;
 use plimsoll_spec::options::{Isolation, Key, Options, Setting};
 use plimsoll_spec::{Capabilities, RunSpec};
 use plimsoll_systems::{ClusterSettings, SystemChoice};
@@ -223,6 +224,11 @@ impl Cluster for Processes {
 /// Returns the settings that the nodes are started with.
 fn cluster_settings(effective: &Effective<'_>, version: &str) -> ClusterSettings {
     let options = &effective.options;
+    // A later line replaces an earlier one, so these replace the description's and yield to the user's.
+    let defaults = KAFKA_OTHER_TIMERS
+        .iter()
+        .filter(|_| options.keeps_kafka_timers());
+    let defaults = String::from_iter(defaults.map(|(name, ms)| format!("{name}={ms}\n")));
     ClusterSettings {
         replica_lag_time_max_ms: options.replica_lag_time_max.ms,
         replica_lag_max_messages: options.replica_lag_max_messages,
@@ -232,7 +238,7 @@ fn cluster_settings(effective: &Effective<'_>, version: &str) -> ClusterSettings
         unclean_elections: options.unclean_elections,
         min_insync: options.min_insync(),
         replication_factor: options.replication_factor,
-        broker_config: options.broker_config.lines(),
+        broker_config: defaults + &options.broker_config.lines(),
         elr: effective.elr,
         bug: options.bug.clone(),
         seed: effective.seed,

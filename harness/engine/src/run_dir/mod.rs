@@ -26,7 +26,7 @@ impl RunDir {
     /// If the directory cannot be created.
     pub fn create(out: &Path, workload: &str, seed: u64) -> io::Result<(RunDir, String)> {
         let (dir, started) = RunDir::create_without_latest(out, workload, seed)?;
-        point_latest(out, &dir.path);
+        point_latest(&dir.path);
         Ok((dir, started))
     }
 
@@ -134,9 +134,12 @@ fn create_unique_dir(out: &Path, name: &str) -> io::Result<PathBuf> {
     )))
 }
 
-/// Atomically updates the `latest` symlink. Errors are ignored because it is only a convenience.
-fn point_latest(out: &Path, run: &Path) {
-    let Some(name) = run.file_name() else { return };
+/// Atomically points the `latest` symlink next to `run` to it. Errors are ignored because it is only
+/// a convenience.
+pub fn point_latest(run: &Path) {
+    let Some((out, name)) = run.parent().zip(run.file_name()) else {
+        return;
+    };
     let temporary = out.join(format!(".latest-{}", std::process::id()));
     if std::os::unix::fs::symlink(name, &temporary).is_ok() {
         let _ = fs::rename(&temporary, out.join("latest"));

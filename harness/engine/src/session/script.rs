@@ -47,6 +47,7 @@ pub(super) struct ScriptRunner {
     steps: VecDeque<Step>,
     running: Option<RunningStep>,
     timers: Timers,
+    client_delay_ms: u64,
     start_limit_ms: u64,
     /// Node names by assigned name.
     roles: BTreeMap<String, String>,
@@ -63,6 +64,7 @@ impl ScriptRunner {
         Self {
             steps: script.steps.into(),
             timers: script.timers,
+            client_delay_ms: script.client_delay_ms,
             start_limit_ms: script.start_limit_ms,
             ..Self::default()
         }
@@ -402,6 +404,12 @@ impl ScriptRunner {
             .session_timeout_ms
             .saturating_add(timers.replica_lag_time_max_ms);
         let default_ms = both_ms.saturating_mul(2).saturating_add(TIMEOUT_MARGIN_MS);
+        let client_ms = match wait.condition {
+            Condition::Writes | Condition::Consumed | Condition::Acknowledged(_) => {
+                self.client_delay_ms
+            }
+            _ => 0,
+        };
         match (wait.timeout, &wait.condition) {
             (Some(span), _) => span.ms(timers),
             // A cluster that cannot recover costs the whole timeout, so it is shorter.
@@ -409,11 +417,12 @@ impl ScriptRunner {
                 Span::PercentOfSession(200).ms(timers)
                     + Span::PercentOfLag(150).ms(timers)
                     + OPTIONAL_MARGIN_MS
+                    + client_ms
             }
             (None, Condition::Serving(_) | Condition::OperationsDone) => {
                 default_ms.max(self.start_limit_ms)
             }
-            (None, _) => default_ms,
+            (None, _) => default_ms.saturating_add(client_ms),
         }
     }
 }

@@ -4,7 +4,7 @@
 //! error, and the end has the reason for an exit.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, BufRead, BufReader, PipeReader, PipeWriter, Write};
+use std::io::{self, BufRead, BufReader, PipeReader, PipeWriter, Read, Write};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::process::Command;
@@ -12,11 +12,14 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread::Builder;
 use std::time::Duration;
 
+use plimsoll_report::secret;
+
 const MAX_BYTES: u64 = 32 << 20;
 /// Kept at each end of a trimmed log.
 const KEPT_BYTES: usize = 8 << 20;
 const GAP_MARKER: &[u8] = b"\n[plimsoll: this log exceeded 32 MiB; output was omitted here]\n";
 const PIPE_BYTES: usize = 64 << 10;
+const MAX_LINE_BYTES: u64 = 1 << 20;
 /// A descendant of the process may hold the pipe open indefinitely.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -68,6 +71,9 @@ impl Drop for BoundedLog {
 
 fn copy(pipe: PipeReader, mut file: File, path: &Path) {
     let mut pipe = BufReader::with_capacity(PIPE_BYTES, pipe);
+    if secret::any_known() {
+        return copy_redacted(pipe, file, path);
+    }
     loop {
         let chunk = match pipe.fill_buf() {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
@@ -78,6 +84,20 @@ fn copy(pipe: PipeReader, mut file: File, path: &Path) {
         let _discarded = file.write_all(chunk).and_then(|()| trim(path));
         let length = chunk.len();
         pipe.consume(length);
+    }
+}
+
+/// Copies whole lines, so that no read splits a secret.
+fn copy_redacted(mut pipe: BufReader<PipeReader>, mut file: File, path: &Path) {
+    let mut line = Vec::new();
+    while let Ok(1..) = pipe
+        .by_ref()
+        .take(MAX_LINE_BYTES)
+        .read_until(b'\n', &mut line)
+    {
+        let text = secret::hide_known(&String::from_utf8_lossy(&line));
+        let _discarded = file.write_all(text.as_bytes()).and_then(|()| trim(path));
+        line.clear();
     }
 }
 

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use anstream::adapter::strip_str;
 use plimsoll_report::escape::one_line;
+use plimsoll_report::secret::hide_known;
 
 const TAIL_LINES: usize = 15;
 const TAIL_BYTES: u64 = 64 * 1024;
@@ -86,9 +87,9 @@ pub fn exit_cause(log: &str) -> String {
     excerpt(root_cause.or(exception).unwrap_or(rest[0]))
 }
 
-/// Escapes `text` to a single line and truncates it to 200 characters.
+/// Escapes `text` to a single line, hides known secrets and truncates it to 200 characters.
 pub fn excerpt(text: &str) -> String {
-    let text = one_line(text.trim_end());
+    let text = one_line(&hide_known(text.trim_end()));
     match text.char_indices().nth(MAX_EXCERPT_CHARS) {
         Some((end, _)) => format!("{}... ({} bytes)", &text[..end], text.len()),
         None => text,

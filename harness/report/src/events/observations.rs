@@ -6,8 +6,7 @@
 use plimsoll_checkers::history::Op;
 use serde_json::Value as Json;
 
-/// The longest possible response time. Older histories do not record the actual one.
-const MAX_RESPONSE_MS: u64 = 2000;
+
 
 /// One node's response to the monitor.
 pub(crate) struct Observation<'h> {
@@ -22,8 +21,7 @@ pub(crate) struct Observation<'h> {
 pub(crate) struct ReplicaState<'h> {
     pub key: &'h str,
     pub node: &'h str,
-    /// The time of the request. The state is no older than this.
-    pub requested_ns: u64,
+    
     /// The time of the response.
     pub time_ns: u64,
     pub is_leader: bool,
@@ -38,15 +36,14 @@ pub(crate) struct ReplicaState<'h> {
 impl<'h> Observation<'h> {
     pub(super) fn parse(&(op, value): &(&'h Op, &'h Json)) -> Option<Self> {
         let node = value["node"].as_str().filter(|_| op.f == "observe")?;
-        let response_ms = value["took_ms"].as_u64().unwrap_or(MAX_RESPONSE_MS);
-        let response_ns = response_ms.saturating_mul(1_000_000);
+        
         let list = |json: &'h Json| json.as_array().into_iter().flatten();
         let replica = |json: &'h Json| {
             let known = |name: &str| json[name].as_i64().filter(|number| *number >= 0);
             Some(ReplicaState {
                 key: json["key"].as_str()?,
                 node,
-                requested_ns: op.time.saturating_sub(response_ns),
+                
                 time_ns: op.time,
                 is_leader: json["role"] == "leader",
                 leader_id: known("leader"),

@@ -27,6 +27,7 @@ use crate::events::RunEvents;
 use crate::losses::LossReport;
 use crate::meta::RunMeta;
 use crate::render::{self, Screen};
+use crate::timers::ChangedTimers;
 use context::{Context, Medium};
 pub use log::ORDER_ANOMALIES;
 pub use storage::FUSE_LATENCY_NOTE;
@@ -58,11 +59,20 @@ pub struct WriteError {
     pub source: io::Error,
 }
 
-/// The contents of `verdict.json` for a log.
+/// The contents of `verdict.json`.
 #[derive(Serialize)]
-struct LogVerdictFile<'a> {
+struct VerdictFile<'a> {
     #[serde(flatten)]
-    verdict: &'a plimsoll_checkers::Verdict,
+    verdict: &'a AnyVerdict,
+    #[serde(skip_serializing_if = "ChangedTimers::is_empty")]
+    changed_timers: &'a ChangedTimers,
+    #[serde(flatten)]
+    log: Option<LogFields<'a>>,
+}
+
+/// The fields that only the verdict of a log has.
+#[derive(Serialize)]
+struct LogFields<'a> {
     time_limit_ms: Option<u64>,
     loss_report: &'a LossReport,
 }
@@ -94,14 +104,14 @@ impl<'h> RunReport<'h> {
 
     /// Returns the verdict as JSON, without a trailing newline.
     pub fn json(&self) -> String {
-        let json = match &self.verdict {
-            AnyVerdict::Log(verdict) => serde_json::to_string_pretty(&LogVerdictFile {
-                verdict,
+        let json = serde_json::to_string_pretty(&VerdictFile {
+            verdict: &self.verdict,
+            changed_timers: &self.meta.changed_timers,
+            log: matches!(self.verdict, AnyVerdict::Log(_)).then_some(LogFields {
                 time_limit_ms: self.meta.time_limit_ms,
                 loss_report: &self.losses,
             }),
-            verdict => serde_json::to_string_pretty(verdict),
-        };
+        });
         // Verdicts always serialize. If that changes, scripts must not see a valid result.
         printable_json(&json.unwrap_or_else(|error| {
             serde_json::json!({"valid": "unknown", "reason": error.to_string()}).to_string()
@@ -204,6 +214,15 @@ impl<'h> RunReport<'h> {
             (None, AnyVerdict::Model(verdict)) => model::document(context, verdict),
         };
         let sections = &mut document.sections;
+        let has_metrics = |it: &&mut Section| matches!(it.blocks.first(), Some(Block::Metrics(_)));
+        if let Some(metrics) = sections.iter_mut().find(has_metrics) {
+            let timers = &self.meta.changed_timers;
+            let note = match context.medium {
+                Medium::Terminal => timers.note(),
+                _ => timers.note_with(usize::MAX),
+            };
+            metrics.blocks.insert(1, note);
+        }
         let position = sections.iter().position(|it| it.title == findings::TITLE);
         let position = position.unwrap_or(sections.len());
         let shared = [

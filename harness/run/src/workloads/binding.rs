@@ -11,7 +11,7 @@ use plimsoll_engine::{Client, Workload};
 use plimsoll_workloads::WorkloadChoice;
 
 use crate::context::Run;
-use crate::schedule::{schedule, settle_limit_ms};
+use crate::schedule::schedule;
 
 /// Binds a workload that sends requests. Systems other than Kafka are monitored through `client`.
 pub fn bind<W, C>(run: Run<'_>, workload: W, client: C) -> BoundWorkload
@@ -73,7 +73,8 @@ pub fn session_settings(run: Run<'_>) -> SessionSettings {
         rate: options.rate,
         time_limit_ms: options.time_limit.ms,
         setup_limit_ms: run.cluster.system.description.start_limit.ms,
-        settle_limit_ms: settle_limit_ms(run),
+        settle_limit_ms: options
+            .settle_limit_ms(&run.cluster.system.description, run.effective.timers()),
     }
 }
 

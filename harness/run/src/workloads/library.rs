@@ -10,7 +10,7 @@ use plimsoll_spec::options::{
 };
 use plimsoll_systems::client_library::AdapterProgram;
 use plimsoll_workloads::clients::library::{Hello, PROTOCOL};
-use plimsoll_workloads::group::GroupConfig;
+use plimsoll_workloads::group::{Churn, GroupConfig};
 use plimsoll_workloads::transport::LibraryPlan;
 use plimsoll_workloads::{PipelineKind, WorkloadChoice};
 
@@ -96,6 +96,9 @@ pub fn group_config(options: &Options) -> GroupConfig {
         static_membership: options.static_membership,
         churn: options.churn,
         churn_interval_ms: options.fault_interval.ms * u64::from(options.app_instances),
+        // A stall outlasts `max.poll.interval.ms`, whose default is longer than a run.
+        default_timers: options.default_timers
+            && matches!(options.churn, Churn::None | Churn::Leave),
         overrides: options.client_config.consumer_settings(),
     }
 }

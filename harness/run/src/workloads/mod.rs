@@ -4,6 +4,7 @@ mod binding;
 mod key_value;
 pub mod library;
 mod pipeline;
+mod timers;
 
 use plimsoll_clusters::BoundWorkload;
 use plimsoll_systems::State;
@@ -13,6 +14,7 @@ use plimsoll_workloads::simulated::KafkaCodec;
 use plimsoll_workloads::transport::{KafkaClient, LogTransport};
 
 pub use self::binding::{bind, bind_async, clients, session_settings};
+pub use self::timers::changed_timers;
 use crate::context::Run;
 
 /// Builds the workload that `--workload` selects.

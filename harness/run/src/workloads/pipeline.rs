@@ -47,17 +47,20 @@ pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkloa
 }
 
 fn transactions(run: Run<'_>) -> anyhow::Result<TxnSubject> {
+    let library = library_plan(run, &[]).context("this workload requires a client library")?;
+    Ok(TxnSubject::new(txn_config(run), members(run)?, library))
+}
+
+pub fn txn_config(run: Run<'_>) -> TxnConfig {
     let options = run.options;
-    let config = TxnConfig {
+    TxnConfig {
         id: format!("plimsoll-{}", options.topic),
         faults: options.txn_faults,
         after_abort: options.after_abort,
         direct_bootstrap: run.cluster.direct_bootstrap_servers(),
         producer: options.client_config.producer_settings(),
         consumer: options.client_config.consumer_settings(),
-    };
-    let library = library_plan(run, &[]).context("this workload requires a client library")?;
-    Ok(TxnSubject::new(config, members(run)?, library))
+    }
 }
 
 /// Returns a supervisor that runs the adapter of `--client` in each instance.

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::{ClientChoice, Library};
 use plimsoll_workloads::WorkloadChoice;
 
@@ -21,6 +22,8 @@ pub(super) const OPTIONS: [(&str, Key); 4] = [
 ];
 /// Brokers remember the last five batches of each producer.
 const IDEMPOTENT_IN_FLIGHT_MAX: u32 = 5;
+/// The default `request.timeout.ms` of kafka-clients.
+const JAVA_REQUEST_TIMEOUT_MS: u64 = 30_000;
 
 impl Options {
     /// Loads `--client-config` and applies it to the equivalent options.
@@ -78,10 +81,13 @@ impl Options {
     fn check_client_names(&self) -> Result<(), String> {
         let config = &self.client_config;
         let mut given = config.settings.keys().chain(&config.ignored);
-        if let Some(name) = given.find(|name| !config.is_from_file && names::is_secret(name)) {
+        if let Some(name) = given.find(|name| !config.is_from_file && is_secret(name)) {
             return Err(format!(
                 "{name} looks like a secret, and reports include the command line; put it in a .properties file"
             ));
+        }
+        if !config.is_from_file && redact(config.source()) != config.source() {
+            return Err("a value contains a secret, and reports include the command line; put it in a .properties file".to_owned());
         }
         for name in config.settings.keys() {
             self.check_applies_to_workload(name)?;
@@ -128,8 +134,15 @@ impl Options {
                 "idempotence requires {MAX_IN_FLIGHT} of {IDEMPOTENT_IN_FLIGHT_MAX} or less"
             ));
         }
-        let attempt_ms = config.request_timeout_ms() + config.linger_ms();
-        if self.client.bundled() == Some(Library::Java) && config.delivery_timeout_ms() < attempt_ms
+        let request_ms = match config.millis("request.timeout.ms") {
+            None if self.default_timers => JAVA_REQUEST_TIMEOUT_MS,
+            _ => config.request_timeout_ms(),
+        };
+        let attempt_ms = request_ms + config.linger_ms();
+        if self.client.bundled() == Some(Library::Java)
+            && config
+                .millis("delivery.timeout.ms")
+                .is_some_and(|ms| ms < attempt_ms)
         {
             return Err(format!(
                 "delivery.timeout.ms must be at least linger.ms + request.timeout.ms ({attempt_ms})"

@@ -103,6 +103,9 @@ declare_options! {
         /// Sync each batch to disk before acknowledging it, or leave syncing to the OS
         Flush flush: FlushPolicy = "never"
             => "flush", FlushPolicy::from_str, value("POLICY").one_of(FlushPolicy::NAMES);
+        /// Leave the timers of Kafka and of the client library at their defaults, instead of
+        /// shortening them to fit a short run. An audit turns this on
+        DefaultTimers default_timers: bool = "false" => "default-timers", boolean, switch().tuning();
         /// replica.lag.time.max.ms for a cluster that plimsoll configures
         ReplicaLagTimeMax replica_lag_time_max: Duration = "2s"
             => "replica-lag-time-max", parse_duration, value("TIME").tuning();
@@ -285,6 +288,15 @@ impl Key {
     pub fn name(self) -> &'static str {
         self.info().name
     }
+
+    /// Returns the options that other tools call `name`.
+    pub fn synonyms(name: &str) -> &'static [Key] {
+        match name {
+            "duration" => &[Key::TimeLimit],
+            "brokers" => &[Key::Nodes, Key::BootstrapServer],
+            _ => &[],
+        }
+    }
 }
 
 impl FromStr for Key {
@@ -293,9 +305,14 @@ impl FromStr for Key {
     fn from_str(name: &str) -> Result<Self, String> {
         let key = Key::ALL.iter().find(|key| key.name() == name);
         key.copied().ok_or_else(|| {
-            let hint = match equivalent_option(name) {
-                Some(key) => format!(" (did you mean {}?)", key.name()),
-                None => suggestion(name, Key::ALL.iter().map(|key| key.name())),
+            let meant = equivalent_option(name)
+                .into_iter()
+                .chain(Key::synonyms(name).iter().copied());
+            let hint = match Vec::from_iter(meant.map(Key::name)).join(" or ") {
+                names if names.is_empty() => {
+                    suggestion(name, Key::ALL.iter().map(|key| key.name()))
+                }
+                names => format!(" (did you mean {names}?)"),
             };
             format!("unknown option `{name}`{hint}")
         })
@@ -336,7 +353,7 @@ impl FromStr for Setting {
     }
 }
 
-/// Formats the setting as `NAME=VALUE`.
+/// Formats the setting as `NAME=VALUE`, without secrets. This is also its serialized form.
 impl fmt::Display for Setting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}={}", self.key().name(), self.text())
@@ -345,7 +362,7 @@ impl fmt::Display for Setting {
 
 impl PartialEq for Setting {
     fn eq(&self, other: &Self) -> bool {
-        self.key() == other.key() && self.text() == other.text()
+        self.key() == other.key() && self.exposed_text() == other.exposed_text()
     }
 }
 

@@ -14,10 +14,6 @@ use super::declarations::{Key, Options};
 /// The default time limit in failure detection times. It leaves room for a kill, a pause and a
 /// partition that each cause a failover, and for the recovery after each.
 pub const TIME_LIMIT_FACTOR: u64 = 12;
-/// Recovery may take a failover and an ISR change in sequence, and a loaded cluster may need retries.
-pub const SETTLE_LIMIT_FACTOR: u64 = 3;
-/// Outlasts a consumer's default session timeout (45 s) plus the commit interval of Streams (30 s).
-pub const PIPELINE_SETTLE_LIMIT_MS: u64 = 90_000;
 /// The default number of keys on a compacted topic.
 const KEYS_WHEN_COMPACTED: u32 = 100;
 

@@ -158,8 +158,8 @@ macro_rules! declare_options {
                 match self { $($(Setting::$variant(_) => Key::$variant,)+)+ }
             }
 
-            /// Returns the value in the syntax that [`Key::parse`] accepts.
-            pub fn text(&self) -> String {
+            /// Returns the value in the syntax that [`Key::parse`] accepts, with any secrets.
+            pub(crate) fn exposed_text(&self) -> String {
                 match self { $($(Setting::$variant(value) => value.text(),)+)+ }
             }
         }

@@ -73,7 +73,9 @@ impl Overrides {
 
     /// Returns the shell command that a report suggests for running `subcommand` with these options.
     pub fn command_line(&self, subcommand: &str) -> String {
-        Invocation::current().command(subcommand) + &self.flags()
+        // Only the runs of a campaign have a timeout.
+        let applies = |it: &&Setting| subcommand != "test" || it.key() != Key::RunTimeout;
+        Invocation::current().command(subcommand) + &flags(self.iter().filter(applies))
     }
 
     /// Returns the command that repeats a run, without its output options.
@@ -157,7 +159,7 @@ mod tests {
 
     #[test]
     fn the_replay_command_is_quoted_and_omits_output_options() {
-        let given: Overrides = "seed=3 out=x format=json strict elr=false keys=2"
+        let given: Overrides = "seed=3 out=x run-timeout=9s format=json strict elr=false keys=2"
             .parse()
             .unwrap();
         assert_eq!(

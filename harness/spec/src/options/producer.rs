@@ -12,6 +12,8 @@ use super::declarations::Options;
 
 /// Allowance beyond the delivery timeout for metadata requests and slow machines.
 const REPORT_GRACE_MS: u64 = 20_000;
+/// The longest default delivery timeout, which is librdkafka's, plus one attempt.
+const LIBRARY_HOLD_MS: u64 = 360_000;
 
 /// Returns how long to wait for a producer process to report the outcome of a record.
 pub fn report_limit(options: &Options) -> Duration {
@@ -20,41 +22,48 @@ pub fn report_limit(options: &Options) -> Duration {
         Some(Library::FranzGo | Library::Sarama | Library::KafkaJs) => options.time_limit.ms,
         _ => 0,
     };
-    Duration::from_millis(options.client_config.hold_limit_ms() + fault_ms + REPORT_GRACE_MS)
+    let default_ms = u64::from(options.keeps_client_timers()) * LIBRARY_HOLD_MS;
+    let hold_ms = options.client_config.hold_limit_ms() + default_ms;
+    Duration::from_millis(hold_ms + fault_ms + REPORT_GRACE_MS)
 }
 
 /// Returns the producer settings.
 pub fn producer_config(options: &Options, bootstrap_servers: &str) -> BTreeMap<String, String> {
-    let given = &options.client_config;
-    let mut config = given.producer_settings();
-    // Like the raw client, do not linger. The library still batches queued records.
-    for (name, default) in [("client.id", "plimsoll"), ("linger.ms", "0")] {
-        config
-            .entry(name.to_owned())
-            .or_insert_with(|| default.to_owned());
+    let mut config = options.client_config.producer_settings();
+    let timers = short_timers(options).map(|(name, ms)| (name, ms.to_string()));
+    for (name, default) in timers.chain([("client.id", "plimsoll".to_owned())]) {
+        config.entry(name.to_owned()).or_insert(default);
     }
     let resolved = [
         ("bootstrap.servers", bootstrap_servers.to_owned()),
         ("acks", options.acks.to_string()),
         ("enable.idempotence", options.idempotent.to_string()),
         ("compression.type", options.compression.name().to_owned()),
-        ("request.timeout.ms", given.request_timeout_ms().to_string()),
-        (
-            "delivery.timeout.ms",
-            given.delivery_timeout_ms().to_string(),
-        ),
     ];
     config.extend(resolved.map(|(name, value)| (name.to_owned(), value)));
     if let Some(retries) = options.retries {
         config.insert("retries".to_owned(), retries.to_string());
     }
-    for name in ["delivery.timeout.ms", "linger.ms"] {
-        let is_known = names::known(&options.client).any(|known| known == name);
-        if !is_known && !given.settings().contains_key(name) {
-            config.remove(name);
-        }
-    }
     config
+}
+
+/// Returns the timers that fit a library's producer into a short run.
+fn short_timers(options: &Options) -> impl Iterator<Item = (&'static str, u64)> {
+    let given = &options.client_config;
+    let timers = [
+        ("request.timeout.ms", given.request_timeout_ms()),
+        ("delivery.timeout.ms", given.delivery_timeout_ms()),
+        // Like the raw client, do not linger. The library still batches queued records.
+        ("linger.ms", 0),
+    ];
+    // A send that blocks for metadata also delays the sends behind it.
+    let is_java = options.client.bundled() == Some(Library::Java);
+    let timers = timers
+        .into_iter()
+        .chain(is_java.then_some(("max.block.ms", 2000)));
+    timers.filter(|(name, _)| {
+        !options.default_timers && names::known(&options.client).any(|known| known == *name)
+    })
 }
 
 /// Returns the settings with which the client library connects as plimsoll itself does.
@@ -105,5 +114,18 @@ mod tests {
         assert!(given.values().all(|value| !value.contains("prod")));
         assert_eq!(given["linger.ms"], "500");
         assert_eq!(given["delivery.timeout.ms"], "39000");
+    }
+
+    #[test]
+    fn a_library_gets_no_timer_with_default_timers() {
+        let timers = |value| {
+            let names = config_with("default-timers", value).into_keys();
+            Vec::from_iter(names.filter(|name| name.ends_with(".ms"))).join(" ")
+        };
+        assert_eq!(timers("true"), "");
+        assert_eq!(
+            timers("false"),
+            "delivery.timeout.ms linger.ms max.block.ms request.timeout.ms"
+        );
     }
 }

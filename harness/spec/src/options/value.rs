@@ -7,6 +7,7 @@ use plimsoll_engine::duration::Duration;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
 use plimsoll_nemesis::faults::{Plane, TargetRole};
 use plimsoll_systems::BrokerConfig;
+use plimsoll_systems::client_library::ClientChoice;
 use plimsoll_workloads::{app, clients, group, txn};
 
 use super::{choices, faults, mode};
@@ -34,9 +35,13 @@ option_values! {
     clients::registers::ReadLevel, group::Churn, txn::AfterAbort, txn::TxnFaults,
     plimsoll_checkers::pipeline::Delivery, plimsoll_engine::forward::Forwards,
     plimsoll_engine::session::Placement, plimsoll_systems::SystemChoice,
-    plimsoll_systems::client_library::ClientChoice, plimsoll_workloads::WorkloadChoice,
+    plimsoll_workloads::WorkloadChoice,
     plimsoll_workloads::transport::Bootstrap => |it| it.to_string();
     CommitMode, RebalanceProtocol, Plane => |it| format!("{it:?}").to_lowercase();
+    ClientChoice => |it| match it {
+        ClientChoice::Exec(command) => format!("exec:{}", command.join(" ")),
+        _ => it.to_string(),
+    };
     PathBuf => |it| it.display().to_string();
     BrokerConfig => BrokerConfig::to_pairs;
     super::client_config::ClientConfig => |it| it.source().to_owned();

@@ -2,6 +2,7 @@
 
 use plimsoll_broker::core::metadata::Mode;
 use plimsoll_engine::duration::Duration;
+use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::SystemChoice;
 use plimsoll_systems::client_library::Library;
 use plimsoll_workloads::clients::Compression;
@@ -11,7 +12,6 @@ use plimsoll_workloads::{DataType, WorkloadChoice};
 use crate::options::ModeChoice;
 use crate::options::Options;
 use crate::options::client_config::DELIVERY_TIMEOUT_MS;
-use crate::options::client_config::names::is_secret;
 use crate::options::{Acks, FabricChoice, Firewall, Key};
 
 /// The error message for `--strict` with `acks=0`.
@@ -20,7 +20,7 @@ pub const STRICT_REQUIRES_ACKS: &str = "--strict checks for lost acknowledged re
 
 /// Numbers such as `delegation.token.max.lifetime.ms` and provider references (KIP-297) reveal nothing.
 fn is_literal_secret(name: &str, value: &str) -> bool {
-    is_secret(name) && !name.ends_with(".ms") && !value.starts_with("${")
+    is_secret(name) && !name.ends_with(".ms") && !value.starts_with("${") || redact(value) != value
 }
 
 impl Options {

@@ -23,9 +23,7 @@ pub use self::conflicts::STRICT_REQUIRES_ACKS;
 pub use self::faults::check_nodes;
 use self::layers::Layers;
 use crate::capabilities::Capabilities;
-use crate::options::{
-    Key, Options, Overrides, PIPELINE_SETTLE_LIMIT_MS, SETTLE_LIMIT_FACTOR, Setting,
-};
+use crate::options::{Key, Options, Overrides, Setting};
 use crate::run_spec::RunSpec;
 use crate::scenario::{INCIDENTS, leaderless};
 
@@ -50,6 +48,7 @@ pub fn resolve(
     let mut layers = Layers::new(given);
     let mut scenario = layers.add_scenario(&capabilities(&layers.options))?;
     layers.add_defaults(&capabilities(&layers.options).defaults);
+    layers.add_defaults(&layers.options.timer_defaults());
     let description =
         Description::load(&layers.options.system).map_err(|error| UsageError(error.0))?;
     layers.imply_workload(&description);
@@ -132,14 +131,9 @@ fn timeout(options: &Options, description: &Description) -> Duration {
     if let Some(timeout) = options.run_timeout {
         return Duration::from_millis(timeout.ms);
     }
-    let recovery_ms = options.session_timeout.ms + options.replica_lag_time_max.ms;
-    let default_ms = description
-        .settle_limit
-        .ms
-        .max(SETTLE_LIMIT_FACTOR * recovery_ms);
-    let mut settle_ms = options.settle_limit.map_or(default_ms, |limit| limit.ms);
+    let mut settle_ms = options.settle_limit_ms(description, options.timers(0));
     if options.workload.is_pipeline() {
-        settle_ms = settle_ms.max(PIPELINE_SETTLE_LIMIT_MS) * PIPELINE_SETTLE_LIMITS;
+        settle_ms *= PIPELINE_SETTLE_LIMITS;
     }
     let limits =
         Duration::from_millis(options.time_limit.ms + settle_ms + description.start_limit.ms);

@@ -6,12 +6,12 @@ use plimsoll_engine::duration::Duration;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_nemesis::faults::{FaultKind, TargetRole};
 use plimsoll_nemesis::schedule::script::{Action, Script, Step, flatten};
-use plimsoll_nemesis::schedule::{PlannedFault, Schedule, Timers};
+use plimsoll_nemesis::schedule::{PlannedFault, Schedule};
 use plimsoll_report::ExpectedLoss;
 use serde::{Deserialize, Serialize};
 
 use super::fault::{RawFault, planned};
-use crate::options::{Key, OptionTable, Overrides, Setting};
+use crate::options::{Key, OptionTable, Options, Overrides, Setting};
 
 /// The default time limit of a scenario with steps, which normally ends with its last step.
 const STEPS_TIME_LIMIT: Duration = Duration { ms: 30 * 60_000 };
@@ -113,13 +113,15 @@ impl Scenario {
     }
 
     /// Returns the fault schedule for a cluster whose nodes start within `start_limit_ms`.
-    pub fn schedule(&self, timers: Timers, start_limit_ms: u64) -> Schedule {
+    pub fn schedule(&self, options: &Options, start_limit_ms: u64) -> Schedule {
         if self.steps.is_empty() {
             return Schedule::fixed(self.faults.clone());
         }
         Schedule::scripted(Script {
             steps: self.steps.clone(),
-            timers,
+            // A step's duration refers to the configured timers, without an allowance for controller failover.
+            timers: options.timers(0),
+            client_delay_ms: options.client_delay_ms(),
             start_limit_ms,
         })
     }

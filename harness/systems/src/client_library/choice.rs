@@ -3,6 +3,7 @@
 use std::fmt;
 
 use plimsoll_engine::choice_enum;
+use plimsoll_report::secret::redact;
 
 use crate::check_version;
 
@@ -112,13 +113,14 @@ impl ClientChoice {
     }
 }
 
+/// The secrets in a command are redacted.
 impl fmt::Display for ClientChoice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ClientChoice::Raw => write!(f, "raw"),
             ClientChoice::Library(library, None) => f.write_str(library.name()),
             ClientChoice::Library(library, Some(version)) => write!(f, "{library}:{version}"),
-            ClientChoice::Exec(command) => write!(f, "exec:{}", command.join(" ")),
+            ClientChoice::Exec(command) => write!(f, "exec:{}", redact(&command.join(" "))),
         }
     }
 }

@@ -177,6 +177,8 @@ pub struct Description {
     pub options: Vec<(String, String)>,
     /// The options that do not apply to this system, each with the reason.
     pub unsupported: BTreeMap<String, String>,
+    /// The timers that the description changes, in milliseconds. Reports list them next to downtime.
+    pub timers: BTreeMap<String, u64>,
     /// User-defined variables in file order. Each may refer to earlier ones.
     pub vars: Vec<(String, Template)>,
     /// List variables. They are rendered after `vars`, which therefore cannot refer to them.

@@ -34,6 +34,8 @@ pub struct RawDescription {
     #[serde(default)]
     pub unsupported: BTreeMap<String, String>,
     #[serde(default)]
+    pub timers: BTreeMap<String, u64>,
+    #[serde(default)]
     pub vars: BTreeMap<Spanned<String>, Spanned<String>>,
     /// Variables that join one item per node.
     #[serde(default)]

@@ -161,6 +161,7 @@ impl<'a> Validator<'a> {
             },
             options: self.options(&raw.options)?,
             unsupported: raw.unsupported.clone(),
+            timers: raw.timers.clone(),
             vars,
             lists,
             failover_manager: self.failover_manager(raw.failover_manager.as_ref())?,

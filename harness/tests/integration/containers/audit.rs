@@ -7,7 +7,7 @@ use crate::audit::incident;
 use crate::binary::{assert_exit_code, plimsoll, stdout_json};
 
 const AUDIT: &str = "audit --system compose:compose.yml --replication-factor 3 --format json \
-                     --incident coordinator-loss,lagging-followers";
+                     --set default-timers=false                      --incident coordinator-loss,lagging-followers";
 
 #[test]
 #[ignore = "nightly: requires Docker, FUSE, Java, Maven and confluent-kafka"]

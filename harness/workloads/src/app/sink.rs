@@ -10,6 +10,7 @@ use plimsoll_checkers::history::Value;
 use plimsoll_checkers::history::pipeline::{FINAL_READER, Observation, PartitionRead};
 use plimsoll_checkers::pipeline::SINK;
 use plimsoll_engine::tasks::TaskContext;
+use plimsoll_report::secret::hide_known;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -37,9 +38,9 @@ impl SinkContents {
             let ids = extract(line);
             if ids.is_empty() {
                 result.unrecognized += 1;
-                result
-                    .sample
-                    .get_or_insert_with(|| line.chars().take(MAX_QUOTED_CHARS).collect());
+                result.sample.get_or_insert_with(|| {
+                    hide_known(line).chars().take(MAX_QUOTED_CHARS).collect()
+                });
             } else {
                 lines.push(ids.into_iter().map(|id| (number, id)).collect());
             }
@@ -89,7 +90,7 @@ pub(super) async fn run(command: std::process::Command) -> anyhow::Result<String
         let (stdout, stderr) = (shell.0.stdout.take(), shell.0.stderr.take());
         let (stdout, stderr) = tokio::try_join!(read_all(stdout), read_all(stderr))?;
         let status = shell.0.wait().await?;
-        let stderr = stderr.trim();
+        let stderr = hide_known(stderr.trim());
         let tail = stderr
             .char_indices()
             .nth_back(MAX_QUOTED_CHARS)

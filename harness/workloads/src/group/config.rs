@@ -7,25 +7,24 @@ use plimsoll_engine::choice_enum;
 
 use crate::clients::library::Feature;
 
-/// A numeric consumer setting and the workload's default for it.
-type Setting = (&'static str, u64);
+/// A consumer's timer, its value in a short run, and the default of kafka-clients.
+type Timer = (&'static str, u64, u64);
 
-/// The lowest value that Kafka accepts by default.
-const SESSION_TIMEOUT: Setting = ("session.timeout.ms", 6000);
-const MAX_POLL_INTERVAL: Setting = ("max.poll.interval.ms", 7000);
-const MAX_POLL_RECORDS: Setting = ("max.poll.records", 500);
-/// Some libraries also apply it to JoinGroup, so it exceeds the rebalance timeout.
-const REQUEST_TIMEOUT: Setting = ("request.timeout.ms", 10_000);
-const EVERY_PROTOCOL: [Setting; 6] = [
+/// The short value is the lowest that Kafka accepts by default.
+const SESSION_TIMEOUT: Timer = ("session.timeout.ms", 6000, 45_000);
+const MAX_POLL_INTERVAL: Timer = ("max.poll.interval.ms", 7000, 300_000);
+/// Some libraries also apply it to JoinGroup, so the short value exceeds the rebalance timeout.
+const REQUEST_TIMEOUT: Timer = ("request.timeout.ms", 10_000, 30_000);
+const EVERY_PROTOCOL: [Timer; 5] = [
     MAX_POLL_INTERVAL,
-    MAX_POLL_RECORDS,
     REQUEST_TIMEOUT,
-    ("default.api.timeout.ms", 15_000),
-    ("auto.commit.interval.ms", 1000),
-    ("metadata.max.age.ms", 5000),
+    ("default.api.timeout.ms", 15_000, 60_000),
+    ("auto.commit.interval.ms", 1000, 5000),
+    ("metadata.max.age.ms", 5000, 300_000),
 ];
 /// With KIP-848 these are broker settings.
-const CLASSIC_PROTOCOL: [Setting; 2] = [SESSION_TIMEOUT, ("heartbeat.interval.ms", 1000)];
+const CLASSIC_PROTOCOL: [Timer; 2] = [SESSION_TIMEOUT, ("heartbeat.interval.ms", 1000, 3000)];
+const MAX_POLL_RECORDS: (&str, u64) = ("max.poll.records", 500);
 /// Kafka's default `group.consumer.max.session.timeout.ms`.
 const BROKER_SESSION_TIMEOUT_MS_MAX: u64 = 60_000;
 
@@ -58,6 +57,8 @@ pub struct GroupConfig {
     pub churn: Churn,
     /// The mean time between two such actions of one member, in milliseconds.
     pub churn_interval_ms: u64,
+    /// Whether the library keeps its own timers.
+    pub default_timers: bool,
     /// The user's consumer settings.
     pub overrides: BTreeMap<String, String>,
 }
@@ -107,10 +108,16 @@ impl GroupConfig {
             .static_membership
             .then_some(("group.instance.id", instance));
         let texts = texts.into_iter().chain(instance_id);
-        let numbers = EVERY_PROTOCOL.iter().chain(timers);
+        let timers = EVERY_PROTOCOL
+            .iter()
+            .chain(timers)
+            .filter(|_| !self.default_timers);
+        let numbers = timers
+            .map(|&(name, ms, _)| (name, ms))
+            .chain([MAX_POLL_RECORDS]);
         texts
             .map(|(name, value)| (name.to_owned(), value.to_owned()))
-            .chain(numbers.map(|&(name, value)| (name.to_owned(), value.to_string())))
+            .chain(numbers.map(|(name, value)| (name.to_owned(), value.to_string())))
             .collect()
     }
 
@@ -118,10 +125,10 @@ impl GroupConfig {
     pub(super) fn recorded(&self) -> GroupSettings {
         let session_ms = match self.rebalance {
             RebalanceProtocol::Consumer => BROKER_SESSION_TIMEOUT_MS_MAX,
-            _ => self.number(SESSION_TIMEOUT),
+            _ => self.timer_ms(SESSION_TIMEOUT),
         };
         // A dead member expires, a request times out, and the rebalance waits for a straggler.
-        let round_ms = session_ms + self.number(REQUEST_TIMEOUT) + self.max_poll_interval_ms();
+        let round_ms = session_ms + self.timer_ms(REQUEST_TIMEOUT) + self.max_poll_interval_ms();
         GroupSettings {
             commit: self.commit,
             rebalance: self.rebalance,
@@ -132,11 +139,22 @@ impl GroupConfig {
     }
 
     pub(super) fn max_poll_interval_ms(&self) -> u64 {
-        self.number(MAX_POLL_INTERVAL)
+        self.timer_ms(MAX_POLL_INTERVAL)
+    }
+
+    fn timer_ms(&self, (name, short_ms, default_ms): Timer) -> u64 {
+        self.number((
+            name,
+            if self.default_timers {
+                default_ms
+            } else {
+                short_ms
+            },
+        ))
     }
 
     /// The library rejects a value that is not a number.
-    fn number(&self, (name, default): Setting) -> u64 {
+    fn number(&self, (name, default): (&str, u64)) -> u64 {
         let given = self
             .overrides
             .get(name)

@@ -31,6 +31,7 @@ use plimsoll_engine::session::{
     self, ClientId, NodeIndex, Phase, Role, SessionSettings, Side, TimerKind, key,
 };
 use plimsoll_engine::{ClientError, Workload};
+pub use polls::READ_TIMEOUT_MS;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 pub use topic_creation::{CreationError, TOPIC_ALREADY_EXISTS, TopicCreation};

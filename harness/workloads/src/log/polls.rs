@@ -20,7 +20,8 @@ const MAX_BYTES: i32 = 64 * 1024;
 /// Consumers fetch more bytes when records are large, to keep ahead of retention.
 const RECORDS_PER_POLL: i32 = 64;
 const MAX_BYTES_LARGE: i32 = 4 << 20;
-const READ_TIMEOUT_MS: u64 = 1500;
+/// How long the raw consumer waits for the response to a fetch.
+pub const READ_TIMEOUT_MS: u64 = 1500;
 
 impl LogWorkload {
     pub(super) fn start_poll(

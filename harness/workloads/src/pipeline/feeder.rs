@@ -27,7 +27,8 @@ const BATCH_BYTES: usize = 64 << 10;
 /// How far the schedule catches up after a late wakeup, so that a busy machine keeps the rate.
 const CATCH_UP_NS: u64 = 250_000_000;
 const REPLICATION_TIMEOUT_MS: i32 = 2000;
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long the raw producer of the input waits for a response.
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 const BACKOFF: Duration = Duration::from_millis(100);
 
 /// The inputs that have no output.

@@ -28,6 +28,7 @@ use serde_json::json;
 
 pub use self::context::PipelineContext;
 use self::feeder::Feeder;
+pub use self::feeder::REQUEST_TIMEOUT;
 pub use self::subject::Subject;
 pub use crate::clients::records::Record;
 use crate::clients::{NewTopic, RecordFormat};

@@ -68,6 +68,12 @@ impl TxnConfig {
         }
     }
 
+    /// Iterates over the settings of a member's producer and consumer.
+    pub fn member_settings(&self) -> impl Iterator<Item = (String, String)> + use<> {
+        let consumer = self.consumer(&self.id, "read_committed", false);
+        self.producer(&self.id).into_iter().chain(consumer)
+    }
+
     pub(super) fn producer(&self, transactional_id: &str) -> Settings {
         let timeout_ms = self.recorded().timeout_ms;
         self.settings(

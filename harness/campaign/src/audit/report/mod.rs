@@ -89,6 +89,7 @@ impl Report<'_> {
         document.summary = vec![
             Block::Settings(self.settings()),
             summary_table("incident", rows, medium).into(),
+            self.result.changed_timers.note(),
             Block::Note(self.legend(medium)),
             Block::List(self.explanations()),
         ];

@@ -5,8 +5,8 @@ use std::path::Path;
 use plimsoll_checkers::Validity;
 use plimsoll_report::document::{Block, Cell, Document, Fact, Headline, Section, Table};
 use plimsoll_report::numbers::{NOT_MEASURED, count, counted, duration_ms, measured, share};
-use plimsoll_report::row;
 use plimsoll_report::text::{join, text_if};
+use plimsoll_report::{ChangedTimers, row};
 
 use super::bars;
 use super::format::{read_write, wrappable};
@@ -144,9 +144,14 @@ fn availability(rows: &[(Cell, &Figures)]) -> Section {
         }
         table.push(row);
     }
+    let timers = ChangedTimers::union(rows.iter().map(|(_, figures)| &figures.changed_timers));
     Section::new(
         "Availability",
-        vec![table.into(), Block::Note(AVAILABILITY_NOTE.into())],
+        vec![
+            table.into(),
+            timers.note(),
+            Block::Note(AVAILABILITY_NOTE.into()),
+        ],
     )
 }
 

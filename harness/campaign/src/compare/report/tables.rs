@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use plimsoll_checkers::models::Unit;
 use plimsoll_report::document::{Block, Cell, Section, Table};
 use plimsoll_report::numbers::{after_ms, count, duration_ms, measured, outage_ms};
-use plimsoll_report::row;
 use plimsoll_report::text::{join, text_if};
+use plimsoll_report::{ChangedTimers, row};
 
 use crate::compare::format;
 use crate::compare::result::ComparisonResult;
@@ -43,7 +43,11 @@ pub fn overview(result: &ComparisonResult) -> Section {
         }
         false => note,
     };
-    Section::new("Results", vec![table.into(), Block::Note(note.into())])
+    let timers = ChangedTimers::union(result.cells.iter().map(|cell| &cell.changed_timers));
+    Section::new(
+        "Results",
+        vec![table.into(), timers.note(), Block::Note(note.into())],
+    )
 }
 
 /// Shows the duplicates and measurements of pipeline workloads, with a column per configuration.

@@ -8,7 +8,10 @@ use std::time::Duration;
 
 use plimsoll_broker::small_file;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_spec::options::{Key, Overrides};
+use plimsoll_report::secret::redact;
+use plimsoll_spec::Invocation;
+use plimsoll_spec::options::{Key, Overrides, Setting};
+use toml::Value;
 
 /// The suite that is used when none is given.
 pub const BUILT_IN: &str = include_str!("../../../../suites/nightly.toml");
@@ -67,14 +70,17 @@ impl Suite {
     }
 
     /// Loads the suite at `path`, or else one that runs the `given` options, or else the built-in one.
-    /// Also returns its name and source text.
+    /// Also returns its name, and its source text without secrets.
     pub fn load(
         path: Option<&Path>,
         given: &Overrides,
     ) -> Result<(Suite, String, String), UsageError> {
         let (name, text) = match path {
             None if given.iter().any(|it| !MACHINE_OPTIONS.contains(&it.key())) => {
-                say!("soak: the test options replace the nightly suite and its canaries");
+                // A program that is built on `Test` has no nightly suite.
+                if Invocation::current().is_plimsoll() && !given.iter().any(Setting::is_custom) {
+                    say!("soak: the test options replace the nightly suite and its canaries");
+                }
                 ("of one test".to_owned(), SINGLE_RUN.to_owned())
             }
             None => (BUILT_IN_NAME.to_owned(), BUILT_IN.to_owned()),
@@ -90,7 +96,31 @@ impl Suite {
             plimsoll_clusters::resolve(given).map_err(|e| UsageError(e.to_string()))?;
         }
         let suite = Suite::parse(&name, &text, given)?;
-        Ok((suite, name, text))
+        for cell in &suite.cells {
+            cell.overrides
+                .iter()
+                .try_for_each(Setting::refuse_redacted)?;
+        }
+        Ok((suite, name, without_secrets(text)))
+    }
+}
+
+/// Returns the text of a suite for the results directory. It keeps its comments unless it has a secret.
+fn without_secrets(text: String) -> String {
+    fn hide(value: &mut Value) {
+        match value {
+            Value::String(text) => *text = redact(text),
+            Value::Array(items) => items.iter_mut().for_each(hide),
+            Value::Table(table) => table.iter_mut().for_each(|(_, it)| hide(it)),
+            _ => {}
+        }
+    }
+    let table: toml::Table = toml::from_str(&text).unwrap_or_default();
+    let mut redacted = table.clone();
+    redacted.iter_mut().for_each(|(_, it)| hide(it));
+    match redacted == table && redact(&text) == text {
+        true => text,
+        false => redacted.to_string(),
     }
 }
 

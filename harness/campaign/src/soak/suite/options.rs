@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_report::secret::redact;
 use plimsoll_spec::options::{Key, Overrides, PER_RUN_OPTIONS, Setting, option_text};
 use plimsoll_spec::scenario;
 
@@ -98,7 +99,7 @@ impl Combination {
             .values
             .push((offset, name.to_owned(), value.to_owned()));
         if is_list {
-            combination.varied.push(format!("{name}={value}"));
+            combination.varied.push(format!("{name}={}", redact(value)));
         }
         combination
     }

@@ -176,6 +176,7 @@ fn cells(ledger: &Ledger) -> Vec<Block> {
     vec![
         Block::Note(text_if(!pending.is_empty(), note)),
         table.into(),
+        ledger.total.changed_timers.note(),
     ]
 }
 

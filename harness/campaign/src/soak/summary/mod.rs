@@ -76,10 +76,15 @@ pub fn headline(ledger: &Ledger, manifest: &SoakManifest) -> String {
         "CANARY MISSED: a known bug was not caught, so other bugs may have been missed too",
     );
     let shards = &manifest.header.incomplete_shards;
-    let mut cells = ledger.cells.iter().filter(|_| conclusive > 0);
-    let untested = cells.find(|cell| cell.outcomes.are_never_conclusive());
-    let untested = untested.map_or_else(String::new, |cell| {
-        format!("No run of \"{}\" was conclusive", cell.name)
+    let cells = ledger.cells.iter().filter(|_| conclusive > 0);
+    let untested = Vec::from_iter(cells.filter(|cell| cell.outcomes.are_inconclusive()));
+    let untested = untested.first().map_or_else(String::new, |cell| {
+        let others = counted(untested.len() as u64 - 1, "other configuration");
+        let others = text_if(untested.len() > 1, format!(" or of {others}"));
+        format!(
+            "NOT TESTED: no run of \"{}\"{others} was conclusive",
+            cell.name
+        )
     });
     join([result, canary, untested].iter().chain(shards), ". ") + "."
 }
@@ -150,6 +155,32 @@ mod tests {
     use super::*;
     use crate::shard::Shard;
 
+    fn manifest() -> SoakManifest {
+        serde_json::from_value(json!({ "plimsoll": "0", "suite": "mine.toml",
+            "seed": 7, "started_utc": "2026-01-01T00:00:00Z", "time_limit_ms": 1000, "runs": null,
+            "jobs": 1, "stop_on_violation": false, "max_disk_bytes": 1, "run_limit_ms": null,
+            "finished": false, "options": [] }))
+        .expect("manifest")
+    }
+
+    #[test]
+    fn the_headline_names_a_cell_whose_only_run_was_inconclusive() {
+        let text = "[[run]]\nname='a'\n[[run]]\nname='b'\n[[run]]\nname='not started'\n";
+        let suite = Suite::parse("mine", text, &Default::default()).expect("valid");
+        let mut ledger = Ledger::new(&suite, Shard::WHOLE);
+        ledger.add(&Record {
+            status: RunStatus::Unknown,
+            ..passed(0, "b")
+        });
+        assert_eq!(ledger.exit(), plimsoll_engine::exit::Exit::Unknown);
+        ledger.add(&passed(1, "a"));
+        let text = headline(&ledger, &manifest());
+        assert!(
+            text.ends_with("NOT TESTED: no run of \"b\" was conclusive."),
+            "{text}"
+        );
+    }
+
     #[test]
     fn interrupted_soak_prints_the_resume_command() {
         let suite =
@@ -160,12 +191,7 @@ mod tests {
             dir: Some("kept/000001-a-100".to_owned()),
             ..passed(0, "a")
         });
-        let manifest: SoakManifest =
-            serde_json::from_value(json!({ "plimsoll": "0", "suite": "mine.toml",
-            "seed": 7, "started_utc": "2026-01-01T00:00:00Z", "time_limit_ms": 1000, "runs": null,
-            "jobs": 1, "stop_on_violation": false, "max_disk_bytes": 1, "run_limit_ms": null,
-            "finished": false, "options": [] }))
-            .expect("manifest");
+        let manifest = manifest();
         let mut summary = Summary {
             title: "",
             manifest: &manifest,

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
+use plimsoll_report::secret;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const QUOTED_CHARS_MAX: usize = 200;
@@ -22,6 +23,7 @@ impl<'a> Running<'a> {
     /// Starts `command` in `dir`. Its output goes to a file, because a server that it leaves running
     /// would keep a pipe open.
     pub fn start(command: &str, dir: &Path, output: &'a Path) -> Result<Self, String> {
+        secret::remember(command);
         let spawn = || {
             // Such a server may still be writing to the previous file.
             let _ = fs::remove_file(output);
@@ -65,7 +67,7 @@ impl<'a> Running<'a> {
         let output = String::from_utf8_lossy(&output);
         // The error goes into the results, and the output may contain a secret.
         if let Some(line) = output.trim().lines().last() {
-            let line = String::from_iter(line.chars().take(QUOTED_CHARS_MAX));
+            let line = String::from_iter(secret::hide_known(line).chars().take(QUOTED_CHARS_MAX));
             say!("plimsoll: a command {problem}: {line}");
         }
         Err(problem)

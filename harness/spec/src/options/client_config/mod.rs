@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;
 
-use self::names::is_secret;
+use plimsoll_report::secret::is_secret;
 use plimsoll_systems::{BrokerConfig, properties};
 
 /// Default `delivery.timeout.ms`. An operation stays open until the library gives up on its record.

@@ -154,20 +154,3 @@ pub fn is_ignored(name: &str) -> bool {
                 | "delivery.report.only.error"
         )
 }
-
-/// Returns whether the name suggests a credential.
-pub fn is_secret(name: &str) -> bool {
-    let name = name.to_lowercase();
-    let hints = [
-        "passw",
-        "passphrase",
-        "secret",
-        "token",
-        "credential",
-        "jaas",
-        "user.info",
-        "key.pem",
-        "oauthbearer.config",
-    ];
-    hints.iter().any(|hint| name.contains(hint)) || name.ends_with("key")
-}

@@ -86,10 +86,6 @@ public final class Adapter implements ConsumerRebalanceListener {
         Properties properties = properties(given);
         properties.put("key.serializer", StringSerializer.class);
         properties.put("value.serializer", StringSerializer.class);
-        if (!given.has("transactional.id")) {
-            // A send that blocks for metadata also delays the sends behind it.
-            properties.putIfAbsent("max.block.ms", "2000");
-        }
         return properties;
     }
 

@@ -1,0 +1,282 @@
+//! Keeps the passwords in commands out of results and messages.
+//!
+//! [`redact`] finds secrets in a command by their syntax. A process may print one in any form, so
+//! [`hide_known`] removes the values themselves from its output.
+
+use std::ops::Range;
+use std::sync::{PoisonError, RwLock};
+
+/// The text that replaces a secret.
+pub const HIDDEN: &str = "[hidden]";
+/// A shorter value would match unrelated output.
+const KNOWN_BYTES_MIN: usize = 4;
+const QUOTES: [char; 2] = ['"', '\''];
+
+/// The secrets of the commands that this process runs, longest first.
+static KNOWN: RwLock<Vec<String>> = RwLock::new(Vec::new());
+
+/// Returns whether the name suggests a credential.
+pub fn is_secret(name: &str) -> bool {
+    let name = name.to_lowercase();
+    let hints = [
+        "passw",
+        "passphrase",
+        "secret",
+        "token",
+        "credential",
+        "jaas",
+        "user.info",
+        "key.pem",
+        "oauthbearer.config",
+    ];
+    let endings = ["key", "pwd", "pass", "_auth", "authorization"];
+    hints.iter().any(|hint| name.contains(hint)) || endings.iter().any(|end| name.ends_with(end))
+}
+
+/// Replaces the values of secret-like names, and the passwords in URLs. References such as `$NAME`
+/// and `$(command)` stay.
+pub fn redact(text: &str) -> String {
+    let mut redacted = text.to_owned();
+    for range in find(text).into_iter().rev() {
+        redacted.replace_range(range, HIDDEN);
+    }
+    redacted
+}
+
+/// Refuses to run `command` if it was redacted. `subject` says where it is from.
+///
+/// # Errors
+/// A message that says what to do.
+pub fn refuse_hidden(subject: &str, command: &str) -> Result<(), String> {
+    match command.contains(HIDDEN) {
+        false => Ok(()),
+        true => Err(format!(
+            "{subject} has {HIDDEN} in place of a secret, which results never store; start a new run with the real value, or with a reference such as $PASSWORD, which can be repeated and resumed"
+        )),
+    }
+}
+
+/// Makes [`hide_known`] remove the secrets of `command`.
+pub fn remember(command: &str) {
+    for range in find(command) {
+        let value = command[range].trim_matches(['"', '\'', '\\']);
+        // A JAAS string has a password of its own.
+        remember(value);
+        let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
+        if value.len() >= KNOWN_BYTES_MIN && !known.iter().any(|it| it == value) {
+            known.push(value.to_owned());
+            known.sort_by_key(|it| std::cmp::Reverse(it.len()));
+        }
+    }
+}
+
+/// Returns whether any secret has been remembered.
+pub fn any_known() -> bool {
+    !KNOWN
+        .read()
+        .unwrap_or_else(PoisonError::into_inner)
+        .is_empty()
+}
+
+/// Replaces the remembered secrets in the output of a process.
+pub fn hide_known(output: &str) -> String {
+    let known = KNOWN.read().unwrap_or_else(PoisonError::into_inner);
+    known
+        .iter()
+        .fold(output.to_owned(), |text, it| text.replace(it, HIDDEN))
+}
+
+fn is_in_name(c: char) -> bool {
+    c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-')
+}
+
+/// Returns the positions of the secrets, in order.
+fn find(text: &str) -> Vec<Range<usize>> {
+    let (mut found, mut at) = (Vec::new(), 0);
+    while let Some(offset) = text[at..].find(is_in_name) {
+        let start = at + offset;
+        at = text.len() - text[start..].trim_start_matches(is_in_name).len();
+        if let Some(range) = secret_after(text, start..at).filter(|it| !it.is_empty()) {
+            // The arguments of a command substitution are searched as well.
+            if !is_reference(text, range.clone()) {
+                at = range.end;
+                found.push(range);
+            }
+        }
+    }
+    found
+}
+
+/// Returns the position of the secret that the word at `word` introduces, if any.
+fn secret_after(text: &str, word: Range<usize>) -> Option<Range<usize>> {
+    let (name, rest) = (&text[word.clone()], &text[word.end..]);
+    let position = |rest: &str| text.len() - rest.len();
+    if let Some(url) = rest.strip_prefix("://") {
+        let password = url_password(url)?;
+        return Some(position(url) + password.start..position(url) + password.end);
+    }
+    let is_quoted = text[..word.start].ends_with(QUOTES);
+    let start = position(match name {
+        "-u" | "--user" if text.contains("curl") => {
+            let login = rest.trim_start_matches([' ', '=']);
+            &login[login.split(' ').next()?.find(':')? + 1..]
+        }
+        _ => value_of(name, rest, is_quoted)?,
+    });
+    Some(start..start + value_length(&text[start..], open_quote(&text[..start])))
+}
+
+/// Returns the position of the password in `user:password@host`. It may contain `@` and `/`.
+fn url_password(url: &str) -> Option<Range<usize>> {
+    let url = url.split(char::is_whitespace).next()?;
+    let (user, rest) = url.split_once(':')?;
+    let after_port = rest.trim_start_matches(|c: char| c.is_ascii_digit());
+    let is_port = after_port.len() < rest.len() && after_port.starts_with(['/', '?', ',', ';']);
+    let (start, first) = (user.len() + 1, rest.find('@')?);
+    let host = rest[first..].split(['?', ',', '"', '\'']).next()?;
+    let end = start + first + host.rfind('@')?;
+    (!is_port && !user.contains(['/', '?', '[', '"', '\''])).then_some(start..end)
+}
+
+/// Returns the text from the value of `name` on, if it is a secret. `rest` follows the name.
+fn value_of<'a>(name: &str, rest: &'a str, is_quoted: bool) -> Option<&'a str> {
+    let lowercase = name.to_lowercase();
+    let is_harmless = [".ms", "file", "path", "location", "url"]
+        .iter()
+        .any(|end| lowercase.ends_with(end));
+    (is_secret(name) && !is_harmless).then_some(())?;
+    let after_quote = rest.trim_start_matches(['"', '\'', '\\']);
+    if let Some(value) = rest.strip_prefix('=') {
+        Some(value)
+    } else if let Some(value) = rest.trim_start_matches(' ').strip_prefix('=') {
+        Some(value.trim_start())
+    } else if let Some(value) = after_quote.strip_prefix(':') {
+        // An HTTP header or a JSON field, as opposed to the colon in a sentence.
+        let value = value.trim_start();
+        let scheme = ["bearer ", "basic ", "token ", "apikey "]
+            .into_iter()
+            .find(|it| value.to_ascii_lowercase().starts_with(it));
+        (is_quoted || lowercase == "authorization")
+            .then(|| value[scheme.map_or(0, str::len)..].trim_start())
+    } else {
+        let value = rest.strip_prefix(' ')?.trim_start();
+        (name.starts_with('-') && !name.starts_with("--no-") && !value.starts_with('-'))
+            .then_some(value)
+    }
+}
+
+/// Iterates over the characters that are not escaped, each with the shell quote that is open after it.
+fn quoting(text: &str) -> impl Iterator<Item = (usize, char, Option<char>)> {
+    let (mut open, mut is_escaped) = (None, false);
+    text.char_indices().filter_map(move |(at, c)| {
+        if std::mem::take(&mut is_escaped) {
+            return None;
+        }
+        match c {
+            '\\' if open != Some('\'') => is_escaped = true,
+            _ if open == Some(c) => open = None,
+            '"' | '\'' if open.is_none() => open = Some(c),
+            _ => {}
+        }
+        Some((at, c, open))
+    })
+}
+
+fn open_quote(text: &str) -> Option<char> {
+    quoting(text).last()?.2
+}
+
+/// Returns the length of the value that starts `text`, inside the quote `enclosing`.
+fn value_length(text: &str, enclosing: Option<char>) -> usize {
+    let Some(enclosing) = enclosing else {
+        let ends = |c: char| c.is_whitespace() || ";&|)<>".contains(c);
+        let end = quoting(text).find(|(_, c, open)| open.is_none() && ends(*c));
+        return end.map_or(text.len(), |(at, ..)| at);
+    };
+    for quote in ["\\\"", "\"", "'"] {
+        if let Some(length) = text.strip_prefix(quote).and_then(|it| it.find(quote)) {
+            return length + 2 * quote.len();
+        }
+    }
+    // A password may contain these separators, unless another parameter follows.
+    let is_last = |rest: &str| {
+        let after_name = rest.trim_start_matches(is_in_name);
+        after_name.starts_with('=') || rest.is_empty() || rest.starts_with([' ', enclosing])
+    };
+    let ends = |&(at, c): &(usize, char)| {
+        c == enclosing || c.is_whitespace() || "&;".contains(c) && is_last(&text[at + 1..])
+    };
+    text.char_indices()
+        .find(ends)
+        .map_or(text.len(), |(at, _)| at)
+}
+
+/// Returns whether a value only says where the secret comes from.
+fn is_reference(text: &str, range: Range<usize>) -> bool {
+    let is_literal =
+        text[range.start..].starts_with('\'') && open_quote(&text[..range.start]).is_none();
+    let value = text[range].trim_matches(['"', '\'', '\\']);
+    let is_variable = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    let has_default = value.contains(":-") || value.contains(":=");
+    value.is_empty()
+        || !is_literal
+            && (value.strip_prefix('$').is_some_and(is_variable)
+                || value.starts_with("${") && value.ends_with('}') && !has_default
+                || value.starts_with("$(")
+                || value.starts_with('`'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hides_every_form_of_secret() {
+        // Each line is a command in which the secrets are between guillemets.
+        let cases = r#"
+            PGPASSWORD=«s3» psql -c 'SELECT 1'
+            DB_PASS=«'a b'\''c'» app
+            API_KEY=«"a \" b"»; app
+            TOKEN=«'$ecret'» TOKEN=«${T:-s3}» app
+            app --password «s3» --api-key=«s3» --token «"a b"» -v
+            java -Ddb.password=«s3» -jar app.jar
+            psql "host=db password=«s3»" -c "SELECT 1"
+            psql "password = «'a b'» host=db"
+            docker run -e "DB_PASSWORD=«a&b;c»" app
+            app 'jdbc:postgresql://db:5432/x?user=a&password=«s3»&ssl=true'
+            app "jdbc:sqlserver://db:1433;user=a;pwd=«s3»;"
+            app -X 'sasl.jaas.config=«a.Module» required username="a" password=«"a b"»;'
+            app "a.Module required password=«\"a b\"»;"
+            curl -H "Authorization: Bearer «a.b-c=»" -H 'X-Api-Key: «s3»' -u me:«s3» host
+            curl -d '{"user": "a", "password": «"a b"»}' host
+            psql postgres://me:«p@s/s»@db:5432/x redis://:«s3»@cache
+            TOKEN=$(login --password «s3») app --secret «é»"#;
+        for case in cases.lines() {
+            let parts = || case.split(['«', '»']);
+            let expected = parts().zip([false, true].into_iter().cycle());
+            let expected =
+                String::from_iter(expected.map(|(part, hide)| if hide { HIDDEN } else { part }));
+            assert_eq!(redact(&String::from_iter(parts())), expected);
+            assert_eq!(redact(&expected), expected);
+        }
+    }
+
+    #[test]
+    fn keeps_references_and_ordinary_arguments() {
+        let cases = r#"
+            PGPASSWORD=$PW TOKEN="${T}" SECRET="$(cat file)" PASSWORD= app --password "$PW"
+            sh -c 'psql postgres://me:$PW@db/x "password=$PW"'
+            curl -H "Authorization: Bearer $TOKEN" http://host:80/a@b http://me@host/ http://[::1]/@
+            app --password-file /run/pw --token --verbose --no-password db token.lifetime.ms=5
+            cannot get a token: HTTP 401"#;
+        for case in cases.lines() {
+            assert_eq!(redact(case), case);
+        }
+    }
+
+    #[test]
+    fn removes_a_remembered_secret_from_output() {
+        remember(r#"JAAS='Module required password="hunter2";' PIN_KEY=1 app"#);
+        assert_eq!(hide_known("1: wrong hunter2"), "1: wrong [hidden]");
+    }
+}

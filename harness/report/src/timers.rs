@@ -1,0 +1,92 @@
+//! The non-default timers of a run. Downtime depends on them, so every report of it names them.
+
+use serde::{Deserialize, Serialize};
+
+use crate::document::Block;
+use crate::text::{join, text_if};
+
+/// The number of timers that a summary names.
+const SUMMARY_MAX: usize = 4;
+/// Parts of the names of the timers that decide most of a failover's duration.
+const DECISIVE: [&str; 4] = ["session.timeout", "lag.time", "request.timeout", "raw "];
+
+/// A timer of a broker or client that does not have its usual default.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangedTimer {
+    /// The name of the setting.
+    pub name: String,
+    /// The value in force, in milliseconds.
+    pub ms: u64,
+}
+
+/// The non-default timers of one or more runs, without duplicates and with the decisive ones first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangedTimers(Vec<ChangedTimer>);
+
+impl ChangedTimers {
+    /// Returns whether every timer has its default.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns the timers that any of several runs had.
+    pub fn union<'a>(runs: impl IntoIterator<Item = &'a Self>) -> Self {
+        let timers = runs.into_iter().flat_map(|it| &it.0);
+        timers.map(|it| (it.name.as_str(), it.ms)).collect()
+    }
+
+    /// Returns one short sentence to show next to a downtime. It is empty if no timer was changed.
+    pub fn note(&self) -> Block {
+        self.note_with(SUMMARY_MAX)
+    }
+
+    /// Like [`Self::note`], but names up to `max` timers.
+    pub(crate) fn note_with(&self, max: usize) -> Block {
+        let named = self.0.iter().take(max);
+        let named = join(named.map(|it| format!("{}={}", it.name, it.ms)), ", ");
+        let rest = self.0.len().saturating_sub(max);
+        let rest = text_if(
+            rest > 0,
+            format!(" and {rest} more (`changed_timers` in JSON)"),
+        );
+        let note = format!("Measured with non-default timers: {named}{rest}.");
+        Block::Note(text_if(!self.is_empty(), note))
+    }
+}
+
+impl<S: Into<String>> FromIterator<(S, u64)> for ChangedTimers {
+    fn from_iter<I: IntoIterator<Item = (S, u64)>>(pairs: I) -> Self {
+        let mut timers = Vec::new();
+        for (name, ms) in pairs {
+            let timer = ChangedTimer {
+                name: name.into(),
+                ms,
+            };
+            if !timers.contains(&timer) {
+                timers.push(timer);
+            }
+        }
+        timers.sort_by_key(|timer| !DECISIVE.iter().any(|part| timer.name.contains(part)));
+        Self(timers)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_note_names_each_timer_once_and_the_decisive_ones_first() {
+        let first = ChangedTimers::from_iter([("linger.ms", 0), ("request.timeout.ms", 1500)]);
+        let second = ChangedTimers::from_iter([("linger.ms", 0), ("session.timeout.ms", 6000)]);
+        let Block::Note(note) = ChangedTimers::union([&first, &second]).note_with(2) else {
+            panic!("not a note");
+        };
+        assert_eq!(
+            note,
+            "Measured with non-default timers: request.timeout.ms=1500, session.timeout.ms=6000 \
+             and 1 more (`changed_timers` in JSON)."
+        );
+        assert!(matches!(ChangedTimers::default().note(), Block::Note(text) if text.is_empty()));
+    }
+}
