@@ -3,7 +3,7 @@
 //! | Campaign | Chooses runs by | Resumable | Shardable |
 //! |---|---|---|---|
 //! | [`audit`] | incident catalog and its results | yes | no |
-//! | [`compare`] | configuration and seed | yes | yes |
+//! | [`compare`] | configuration, incident and seed | yes | yes |
 //! | [`soak`] | weighted suite | yes | yes |
 //! | [`explore`] | search strategy | no | yes |
 //! | [`cap`] | replication scheme | no | no |

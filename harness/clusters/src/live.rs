@@ -9,6 +9,7 @@ use plimsoll_engine::usage::UsageError;
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::inject::{CompositeNemesis, Nemesis};
 use plimsoll_nemesis::lab::{Lab, UNPINNED_NETNS, pinned_netns};
+use plimsoll_workloads::transport::ElectionNemesis;
 
 use crate::cluster::Execution;
 use crate::effective::Effective;
@@ -57,6 +58,10 @@ impl LiveNodes {
     ) -> anyhow::Result<()> {
         if info.speaks_kafka() && effective.options.workload.uses_topics() {
             preflight(info, effective, self.nodes()?)?;
+        }
+        if effective.faults().contains(FaultKind::FORCE_ELECTION) {
+            let client = info.kafka_client(&effective.options.topic);
+            self.nemeses.push(Box::new(ElectionNemesis::new(client)));
         }
         if effective.faults().any(FaultKind::affects_requests) {
             let nodes = info.layout.names();

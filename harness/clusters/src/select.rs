@@ -78,7 +78,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
     }
     if !matches!(options.system, SystemChoice::Kafka(_)) {
         cluster.refuse_faults(
-            FaultKind::is_operation,
+            FaultKind::needs_kafka,
             "operations require Apache Kafka in KRaft mode; use --system kafka",
         );
     }

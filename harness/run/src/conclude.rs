@@ -119,6 +119,7 @@ fn finished(
         facts: ClusterFacts::new(run),
         settings: settings(run).into_iter().collect(),
         services: run.cluster.services.clone(),
+        situations: crate::situation::reached(history),
         scenario: has_steps.then(|| {
             ScenarioMeasures::new(
                 history,

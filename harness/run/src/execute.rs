@@ -67,14 +67,24 @@ pub fn run_job_file(file: &Path, job: &Job, components: Components) -> anyhow::R
     result
 }
 
+/// The options that configure only a test's topic and clients.
+#[rustfmt::skip]
+const PER_TOPIC: [Key; 14] = [
+    Key::Scenario, Key::Seed, Key::Acks, Key::Idempotent, Key::Retries, Key::Compression,
+    Key::ClientConfig, Key::RecordSize, Key::Keys, Key::MinInsync, Key::UncleanElections,
+    Key::TopicConfig, Key::Partitions, Key::ReplicationFactor,
+];
+
 /// Returns whether `next` can run on the cluster that was started for `first`.
 pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
     let (options, cluster) = (first.options(), capabilities(first.options()));
-    let shared = |spec: &RunSpec| spec.given().clone().without(&[Key::Scenario, Key::Seed]);
+    let shared = |spec: &RunSpec| spec.given().clone().without(&PER_TOPIC);
+    // The first test's topic settings become the brokers' defaults, which `next` must not inherit.
+    let is_inherited = |key: &Key| first.is_set(*key) && !next.is_set(*key);
     let changes_cluster = |kind: FaultKind| {
         kind.affects_clock()
             || kind.is_impairment()
-            || kind.is_operation()
+            || kind.needs_kafka()
             || kind.affects_requests()
     };
     // Only this workload can start again under a new name, and needs no client instances.
@@ -82,6 +92,8 @@ pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
         && !cluster.has_virtual_time
         && Description::load(&options.system).is_ok_and(|it| it.speaks == Protocol::Kafka)
         && shared(first) == shared(next)
+        && !PER_TOPIC.iter().any(is_inherited)
+        && first.options().flush == next.options().flush
         && cluster.uses_fuse(&first.faults()) == cluster.uses_fuse(&next.faults())
         && !first.faults().any(changes_cluster)
         && !next.faults().any(changes_cluster)

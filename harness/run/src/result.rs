@@ -1,6 +1,6 @@
 //! What a child run returns to its parent.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::measure::ScenarioMeasures;
 use crate::resolved::ClusterFacts;
+use crate::situation::Situation;
 
 /// How one test ended.
 #[derive(Debug, Serialize, Deserialize)]
@@ -44,6 +45,8 @@ pub struct Finished {
     pub settings: BTreeMap<String, String>,
     /// The prefix of Kafka's variables in each compose service that has any.
     pub services: BTreeMap<String, String>,
+    /// The situations that the run reached.
+    pub situations: BTreeSet<Situation>,
     /// Present if a scenario with steps ran.
     pub scenario: Option<ScenarioMeasures>,
 }

@@ -56,7 +56,7 @@ pub struct AuditArgs {
     dir: Option<PathBuf>,
 }
 
-fn incident_parser() -> PossibleValuesParser {
+pub(super) fn incident_parser() -> PossibleValuesParser {
     PossibleValuesParser::new(incident_names())
 }
 

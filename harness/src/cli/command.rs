@@ -31,7 +31,7 @@ pub enum Command {
     /// and lasts until Ctrl-C.
     #[command(after_help = examples::WATCH)]
     Watch,
-    /// Compare configurations under the same workload, faults and seeds
+    /// Compare what configurations lose, and how long they are down, in the same incidents
     #[command(after_help = examples::COMPARE)]
     Compare(super::compare::CompareArgs),
     /// Compare the consistency and availability of replication modes in a network partition

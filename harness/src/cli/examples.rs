@@ -40,11 +40,14 @@ Examples:
   plimsoll heal";
 
 pub const COMPARE: &str = "\
-Repeat any test option to compare its values. Each combination of values is one configuration.
+Repeat any test option to compare its values. Each combination of values is one configuration. If
+none is repeated, they are acks 0, 1 and all, the last with min.insync.replicas 1, 2 and 3. A fault
+option, such as --faults or --scenario, replaces the incidents.
 
 Examples:
-  plimsoll compare --acks 1 --acks all --runs 5
-  plimsoll compare --unclean-elections=false --unclean-elections=true --faults kill
+  plimsoll compare
+  plimsoll compare --system kafka --min-insync 1 --min-insync 2
+  plimsoll compare --acks 1 --acks all --faults kill,partition --runs 5
   plimsoll compare --resume results/20260101T000000Z-compare";
 
 pub const EXPLORE: &str = "\

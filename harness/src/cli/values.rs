@@ -12,18 +12,6 @@ pub fn count_up_to(max: u64) -> RangedU64ValueParser<usize> {
     (1..=max).into()
 }
 
-/// Parses a positive fraction, such as `0.02` or `2%`.
-pub fn parse_fraction(value: &str) -> Result<f64, &'static str> {
-    let number = match value.strip_suffix('%') {
-        Some(percent) => percent.trim().parse().map(|percent: f64| percent / 100.0),
-        None => value.parse(),
-    };
-    number
-        .ok()
-        .filter(|share| *share > 0.0 && *share <= 1.0)
-        .ok_or("expected a fraction above 0 and at most 1, such as 0.02 or 2%")
-}
-
 /// Parses a duration from zero to one day.
 pub fn parse_budget(text: &str) -> Result<Duration, String> {
     Ok(Duration::from_millis(parse_duration(text)?.ms))

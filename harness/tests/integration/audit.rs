@@ -65,7 +65,7 @@ fn the_recommended_changes_make_the_whole_audit_pass() {
         &format!("{SIMULATED} --seed 2 --elr --flush batch"),
         0,
     );
-    assert_eq!(with_status(&fixed, "survived").len(), 11);
+    assert_eq!(with_status(&fixed, "survived").len(), 12);
 }
 
 #[test]

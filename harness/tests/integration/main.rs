@@ -20,6 +20,7 @@ mod broker;
 mod browser;
 mod cli;
 mod clients;
+mod compare;
 mod config_file;
 mod containers;
 mod existing;

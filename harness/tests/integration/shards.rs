@@ -158,14 +158,7 @@ fn merged_compare_shards_match_an_unsharded_comparison_after_resume() {
     let unsharded = plimsoll(dir.path(), &format!("{line} --out alone --format json"));
     let (merged, unsharded) = (stdout_json(&merged), stdout_json(&unsharded));
     for cell in 0..2 {
-        for name in [
-            "label",
-            "runs",
-            "stopped",
-            "acked",
-            "lost_acked",
-            "lost_share",
-        ] {
+        for name in ["label", "trials", "acked", "lost", "lost_share"] {
             assert_eq!(
                 merged["cells"][cell][name], unsharded["cells"][cell][name],
                 "{name}"

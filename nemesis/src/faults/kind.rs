@@ -49,7 +49,7 @@ pub enum FaultKind {
     ClockJump,
     /// Replaces a container. It cannot be simulated.
     Recreate,
-    /// A maintenance operation, which only a scenario step can start. It cannot be simulated.
+    /// A maintenance operation, which only a scenario step can start.
     Operation(OperationKind),
     /// Disturbs single Kafka requests. It cannot be simulated.
     Request(RequestAction),
@@ -61,6 +61,9 @@ impl FaultKind {
     /// Adds a client instance, and stops it gracefully when the fault is healed.
     pub const RESCALE: Self =
         Self::Custom(&FaultSpec::new("rescale", Effect::Other).with_past_tense("was added"));
+
+    /// An unclean election that an operator requests.
+    pub const FORCE_ELECTION: Self = Self::Operation(OperationKind::ForceElection);
 
     /// The kinds that act on processes and links.
     pub const PROCESS_AND_NETWORK: [Self; 10] = [
@@ -163,6 +166,11 @@ impl FaultKind {
     /// Returns whether this is a maintenance operation.
     pub fn is_operation(self) -> bool {
         matches!(self, Self::Operation(_))
+    }
+
+    /// Returns whether this is one of [`OperationKind::KAFKA_ONLY`].
+    pub fn needs_kafka(self) -> bool {
+        matches!(self, Self::Operation(kind) if OperationKind::KAFKA_ONLY.contains(&kind))
     }
 
     /// Returns whether the fault acts on a node's disk or clock.

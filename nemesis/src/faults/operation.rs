@@ -24,11 +24,14 @@ pub enum OperationKind {
     Decommission,
     /// Shuts a node down and restarts it on a newly formatted disk.
     ReplaceDisk,
+    /// Elects any live replica for each partition that has no leader, even one that is out of sync
+    /// (KIP-460).
+    ForceElection,
 }
 
 impl OperationKind {
-    /// Every kind of operation.
-    pub const ALL: [Self; 7] = [
+    /// The operations that need Apache Kafka and its admin client.
+    pub const KAFKA_ONLY: [Self; 7] = [
         Self::Upgrade,
         Self::FinalizeUpgrade,
         Self::Reassign,
@@ -48,6 +51,7 @@ impl OperationKind {
             Self::FinalizeUpgrade => online("finalize-upgrade"),
             Self::Reassign => online("reassign"),
             Self::ElectLeaders => online("elect-leaders"),
+            Self::ForceElection => online("force-election"),
             Self::AddBroker => online("add-broker").with_past_tense("was added"),
             Self::Decommission => online("decommission").with_past_tense("was decommissioned"),
             Self::ReplaceDisk => FaultSpec::new("replace-disk", Effect::Shutdown)

@@ -34,6 +34,17 @@ pub struct ClusterView {
     pub working: Vec<String>,
 }
 
+impl ClusterView {
+    /// Iterates over the topic and number of each partition that has no leader.
+    pub fn offline_partitions(&self) -> impl Iterator<Item = (&str, i32)> {
+        let offline = self.partitions.iter().filter(|(_, it)| it.leader.is_none());
+        offline.filter_map(|(name, _)| {
+            let (topic, number) = name.rsplit_once('-')?;
+            Some((topic, number.parse().ok()?))
+        })
+    }
+}
+
 /// Returns the name of a client instance, such as `app-1`. Numbers start at 1.
 pub fn instance_name(number: usize) -> String {
     format!("app-{number}")

@@ -68,6 +68,18 @@ pub struct VerifiedFault {
     pub bytes_lost: BTreeMap<String, u64>,
 }
 
+impl VerifiedFault {
+    /// Reports that the controller has given a leader to each partition that is offline in `view`.
+    pub fn forced_election(view: &ClusterView) -> Self {
+        let offline = view.offline_partitions();
+        let names = Vec::from_iter(offline.map(|(topic, number)| format!("{topic}-{number}")));
+        Self {
+            proof: format!("the controller confirmed a leader for {}", names.join(", ")),
+            ..Self::default()
+        }
+    }
+}
+
 /// The result of healing a fault.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HealReport {

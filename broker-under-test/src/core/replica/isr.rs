@@ -75,9 +75,7 @@ impl Replica {
         }
         let lags = |node: &NodeId| {
             leader_state.followers.get(node).is_some_and(|progress| {
-                let since_ms = ctx.now.mono_ms.saturating_sub(progress.caught_up_ms);
-                let slow = since_ms > ctx.timers.replica_lag_time_max_ms;
-                (progress.leo != self.written_end && slow) || self.lags_in_messages(ctx, progress)
+                self.lags_in_time(ctx, progress) || self.lags_in_messages(ctx, progress)
             })
         };
         let isr: Vec<NodeId> = self
@@ -90,6 +88,12 @@ impl Replica {
         if isr.len() < self.partition.isr.len() {
             self.propose_isr(ctx, &isr, fx);
         }
+    }
+
+    /// Returns `true` if the follower has been behind for longer than `replica.lag.time.max.ms`.
+    pub(super) fn lags_in_time(&self, ctx: &Context<'_>, progress: &FollowerProgress) -> bool {
+        let since_ms = ctx.now.mono_ms.saturating_sub(progress.caught_up_ms);
+        progress.leo != self.written_end && since_ms > ctx.timers.replica_lag_time_max_ms
     }
 
     /// Returns `true` if the follower has fetched in this epoch and exceeds the message lag limit.

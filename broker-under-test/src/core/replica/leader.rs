@@ -105,10 +105,24 @@ impl Replica {
     }
 
     /// Rechecks followers that were not eligible for the ISR when they last fetched.
+    ///
+    /// A lagging follower must fetch again first. Below `min.insync.replicas` the high watermark
+    /// stands still, so even a follower that is cut off has reached it.
     fn check_isr_expansion(&mut self, ctx: &Context<'_>, fx: &mut Vec<ReplicaEffect>) {
+        let Role::Leader(leader_state) = &self.role else {
+            return;
+        };
         let outside = |node: &NodeId| !self.partition.isr.contains(node) && *node != ctx.node;
+        let keeps_up = |node: &NodeId| {
+            let progress = leader_state.followers.get(node);
+            progress.is_some_and(|it| !self.lags_in_time(ctx, it))
+        };
         let replicas = self.partition.replicas.iter().copied();
-        for node in replicas.filter(outside).collect::<Vec<_>>() {
+        for node in replicas
+            .filter(outside)
+            .filter(keeps_up)
+            .collect::<Vec<_>>()
+        {
             self.maybe_expand_isr(ctx, node, fx);
         }
     }

@@ -12,7 +12,9 @@ pub const REFERENCE: &str = "broker-crash";
 pub const CONTROLLER_LOSS: &str = "controller-loss";
 /// The incident that needs a consumer group.
 pub const COORDINATOR_LOSS: &str = "coordinator-loss";
-/// The incident in which the ISR shrinks to the leader.
+/// The incident in which the ISR shrinks to the leader, which is then lost for good.
+pub const FORCED_ELECTION: &str = "forced-election";
+/// The incident in which the ISR shrinks to the leader, which then loses power.
 pub const LAGGING_FOLLOWERS: &str = "lagging-followers";
 /// The incident that erases every page cache at once.
 pub const POWER_OUTAGE: &str = "power-outage";
@@ -21,7 +23,7 @@ pub const RACK_OUTAGE: &str = "rack-outage";
 
 /// Each name with its typical duration relative to the others, in execution order. Incidents that
 /// can share a cluster are adjacent, and those most likely to end a series come last in it.
-const CATALOG: [(&str, u32); 12] = [
+const CATALOG: [(&str, u32); 13] = [
     (REFERENCE, 5),
     ("long-pause", 2),
     ("isolated-leader", 2),
@@ -30,6 +32,7 @@ const CATALOG: [(&str, u32); 12] = [
     (RACK_OUTAGE, 2),
     (COORDINATOR_LOSS, 5),
     ("disk-replacement", 5),
+    (FORCED_ELECTION, 7),
     ("full-disk", 3),
     ("power-loss", 3),
     (LAGGING_FOLLOWERS, 6),

@@ -64,6 +64,9 @@ pub struct Summary {
     pub failed_trials: usize,
     pub acked: Option<u64>,
     pub lost: Option<u64>,
+    /// The records that were sent with acks=0 and are not in the log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missing: Option<u64>,
     pub duplicated: Option<u64>,
     pub reordered: Option<u64>,
     pub producer_downtime_ms: Option<u64>,
@@ -77,10 +80,11 @@ pub struct Summary {
 
 impl Summary {
     /// Combines the records of an incident that should have `planned` trials.
-    pub fn new(records: &[&TrialRecord], planned: usize, limits: &Thresholds) -> Self {
+    pub fn new<T>(records: &[&TrialRecord<T>], planned: usize, limits: &Thresholds) -> Self {
         let runs = Vec::from_iter(records.iter().filter_map(|record| record.measurements()));
-        let failed = |record: &TrialRecord| record.measurements().map(|it| limits.failures(it));
-        let has_failed = |record: &&&TrialRecord| failed(record).is_some_and(|it| !it.is_empty());
+        let failed = |record: &TrialRecord<T>| record.measurements().map(|it| limits.failures(it));
+        let has_failed =
+            |record: &&&TrialRecord<T>| failed(record).is_some_and(|it| !it.is_empty());
         let mut failures: Vec<Failure> = Vec::new();
         for failure in records.iter().filter_map(|it| failed(it)).flatten() {
             if failures.iter().all(|known| known.kind != failure.kind) {
@@ -92,7 +96,7 @@ impl Summary {
             _ if !failures.is_empty() => (Status::Failed, None),
             Some((status, reason)) => (status, Some(reason)),
             None if records.len() < planned => {
-                let reason = "the audit was interrupted".to_owned();
+                let reason = "not every trial has run".to_owned();
                 (Status::Inconclusive, Some(reason))
             }
             None => (Status::Survived, None),
@@ -116,6 +120,7 @@ impl Summary {
             failed_trials: records.iter().filter(has_failed).count(),
             acked: sum(|it| it.totals.acked),
             lost: sum(|it| it.totals.lost_acked),
+            missing: sum(|it| it.detail.missing_unacknowledged),
             duplicated: sum(|it| it.totals.duplicates),
             reordered: sum(|it| it.reordered),
             producer_downtime_ms: max(|it| it.totals.unavailable_ms),
@@ -150,7 +155,7 @@ impl Status {
     }
 }
 
-impl TrialRecord {
+impl<T> TrialRecord<T> {
     pub fn measurements(&self) -> Option<&Measurements> {
         match &self.outcome {
             Outcome::Measured(measurements) => Some(measurements),
@@ -184,6 +189,11 @@ impl Thresholds {
             let acked = counted(totals.acked.unwrap_or(lost), "acknowledged record");
             format!("{} of {acked} lost", count(lost))
         });
+        let missing = run
+            .detail
+            .missing_unacknowledged
+            .filter(|it| *it > self.max_lost);
+        let lost = lost.or(missing.map(|it| format!("{} missing", counted(it, "record"))));
         let duplicates = totals.duplicates.zip(self.max_duplicates);
         let duplicates = duplicates
             .filter(|(found, limit)| found > limit)
@@ -225,7 +235,7 @@ impl Thresholds {
     }
 
     /// Explains why a trial without failures does not show that the setup survived.
-    fn doubt(&self, record: &TrialRecord) -> Option<(Status, String)> {
+    fn doubt<T>(&self, record: &TrialRecord<T>) -> Option<(Status, String)> {
         let run = match &record.outcome {
             Outcome::NotApplicable(reason) => return Some((Status::NotApplicable, reason.clone())),
             Outcome::Error(reason) => return Some((Status::Inconclusive, reason.clone())),

@@ -5,10 +5,11 @@
 //! run log alone. An audit runs those trials until none is missing, so resuming needs no other state.
 
 mod baseline;
-mod catalog;
+pub(crate) mod catalog;
 mod change;
 mod execute;
-mod gate;
+pub(crate) mod executor;
+pub(crate) mod gate;
 mod index;
 mod junit;
 mod manifest;
@@ -16,16 +17,15 @@ mod manifest;
 mod output;
 mod progress;
 mod remedy;
-mod report;
+pub(crate) mod report;
 mod result;
 mod stored;
-mod subject;
+pub(crate) mod subject;
 #[cfg(test)]
-mod tests;
-mod trial;
+pub(crate) mod tests;
+pub(crate) mod trial;
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
 
 use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
@@ -33,7 +33,7 @@ use plimsoll_engine::usage::UsageError;
 use plimsoll_spec::options::{Format, Overrides, shell_quote};
 
 pub use self::catalog::incident_names;
-use self::execute::Executor;
+use self::execute::AuditPlan;
 pub use self::gate::Thresholds;
 pub(crate) use self::index::index_entry;
 use self::manifest::AuditDir;
@@ -118,14 +118,8 @@ pub fn resume(path: &Path, format: Format) -> anyhow::Result<Exit> {
 fn complete(mut dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
     say!("audit: {}", dir.path().display());
     let interrupted = interrupt_flag("audit")?;
-    let mut executor = Executor::new(&dir, &interrupted)?;
-    let result = loop {
-        let (result, missing) = result::evaluate(&dir.manifest, executor.records());
-        if missing.is_empty() || interrupted.load(Ordering::Relaxed) {
-            break result;
-        }
-        executor.run_some(&missing)?;
-    };
+    let records = executor::execute(&AuditPlan { dir: &dir }, &dir, 1, &interrupted)?;
+    let (result, _) = result::evaluate(&dir.manifest, &records);
     dir.finish(!result.is_complete)?;
     output::publish(&dir, &result, format)?;
     if !result.is_complete {

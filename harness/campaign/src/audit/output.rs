@@ -16,9 +16,6 @@ use super::result::AuditResult;
 use super::stored::JSON_FILE;
 use crate::engine::print_json;
 
-/// The width that the table needs for its full column names.
-const WIDE_COLUMNS: usize = 100;
-
 /// Writes the report files and prints the summary.
 pub fn publish(dir: &AuditDir, result: &AuditResult, format: Format) -> anyhow::Result<()> {
     let manifest = &dir.manifest;
@@ -54,11 +51,7 @@ pub fn publish(dir: &AuditDir, result: &AuditResult, format: Format) -> anyhow::
         &render::junit("plimsoll", &[junit::suite(manifest, result)])?,
     )?;
     let screen = Screen::stderr();
-    let medium = match screen.columns < WIDE_COLUMNS {
-        true => Medium::NarrowTerminal,
-        false => Medium::Terminal,
-    };
-    let summary = render::terminal(&report.document(medium), screen);
+    let summary = render::terminal(&report.document(Medium::terminal(screen)), screen);
     plimsoll_report::say::raw(&format!("\n{summary}"));
     say!("Report:  {}/audit.html", dir.path().display());
     print_json(format, &json)

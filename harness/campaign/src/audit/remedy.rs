@@ -4,7 +4,9 @@ use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::Options;
 use plimsoll_systems::{SystemChoice, check_version};
 
-use super::catalog::{COORDINATOR_LOSS, LAGGING_FOLLOWERS, POWER_OUTAGE, RACK_OUTAGE};
+use super::catalog::{
+    COORDINATOR_LOSS, FORCED_ELECTION, LAGGING_FOLLOWERS, POWER_OUTAGE, RACK_OUTAGE,
+};
 use super::change::Change;
 use super::gate::{FailureKind, Summary, Thresholds};
 use super::subject::speaks_kafka;
@@ -94,7 +96,8 @@ impl Problem<'_> {
                 .filter(|_| facts.replication_factor == 1),
         );
         let is_lagging = self.incident == LAGGING_FOLLOWERS;
-        if is_lagging && facts.min_insync == 1 && facts.brokers >= REPLICAS {
+        let shrinks_isr = is_lagging || self.incident == FORCED_ELECTION;
+        if shrinks_isr && facts.min_insync == 1 && facts.brokers >= REPLICAS {
             changes.extend(self.more_replicas());
             changes.push(Change::MinInsync(2));
         }

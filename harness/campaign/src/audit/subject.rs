@@ -12,7 +12,9 @@ use plimsoll_spec::options::{
 use plimsoll_systems::{BrokerConfig, Description, Protocol, SystemChoice};
 use plimsoll_workloads::{PipelineKind, WorkloadChoice};
 
-use super::catalog::{self, CONTROLLER_LOSS, COORDINATOR_LOSS, LAGGING_FOLLOWERS, REFERENCE};
+use super::catalog::{
+    self, CONTROLLER_LOSS, COORDINATOR_LOSS, FORCED_ELECTION, LAGGING_FOLLOWERS, REFERENCE,
+};
 
 /// The options of `plimsoll test` that choose faults, which an audit takes from its catalog.
 pub const FAULT_OPTIONS: [Key; 10] = [
@@ -57,7 +59,8 @@ pub fn with_audit_defaults(given: &Overrides) -> anyhow::Result<Overrides> {
     }
 }
 
-fn defaults(options: &Options) -> Vec<Setting> {
+/// Returns the defaults in which an incident differs from a test.
+pub fn defaults(options: &Options) -> Vec<Setting> {
     // The short timeouts of a test would understate the downtime.
     let kafka_timers = |session_ms| {
         vec![
@@ -105,7 +108,7 @@ pub fn for_incident(
         .unwrap_or(options.workload);
     let has_groups = protocol == Protocol::Kafka && workload.uses_topics();
     let has_isr = has_groups && options.mode.mode == Mode::Isr;
-    let has_followers = facts.is_none_or(|facts| facts.replication_factor > 1);
+    let has_followers = facts.map_or(options.replication_factor, |it| it.replication_factor) > 1;
     let mut test = setup
         .clone()
         .with(Setting::Scenario(catalog::scenario_name(incident).into()));
@@ -116,8 +119,11 @@ pub fn for_incident(
         COORDINATOR_LOSS if !has_groups => "it requires Kafka's consumer groups",
         CONTROLLER_LOSS if protocol.store().is_some() => "this system has no controller",
         COORDINATOR_LOSS if workload.is_log() => return with_consumer_group(test),
-        LAGGING_FOLLOWERS if !has_isr => "it requires a log with an ISR",
-        LAGGING_FOLLOWERS if !has_followers => "the topic has one replica, so it has no followers",
+        FORCED_ELECTION if workload.is_pipeline() => "it requires the log workload",
+        FORCED_ELECTION | LAGGING_FOLLOWERS if !has_isr => "it requires a log with an ISR",
+        FORCED_ELECTION | LAGGING_FOLLOWERS if !has_followers => {
+            "the topic has one replica, so it has no followers"
+        }
         _ => {
             let is_used = |name: &str| !workload.is_log() || !is_consumer_only(name);
             edit_pairs(&mut test, Key::ClientConfig, |it| it.filter(is_used));

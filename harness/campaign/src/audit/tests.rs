@@ -36,7 +36,7 @@ fn manifest(incidents: &[&str]) -> AuditManifest {
 }
 
 /// Returns a valid run on three brokers with Kafka's default `min.insync.replicas`.
-fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
+pub fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
     let mut run = Measurements {
         valid: Validity::Valid,
         reason: None,
@@ -65,6 +65,8 @@ fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
         },
         settings: BTreeMap::new(),
         services: BTreeMap::new(),
+        situations: Default::default(),
+        detail: Default::default(),
     };
     edit(&mut run);
     Outcome::Measured(Box::new(run))

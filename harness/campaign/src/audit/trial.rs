@@ -1,10 +1,11 @@
-//! One run of one incident, and what an audit keeps of it in `trials.jsonl`.
+//! One run of one incident, and what an audit or a comparison keeps of it in its log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::{StoredVerdict, Totals, Validity};
+use plimsoll_checkers::models::Unit;
+use plimsoll_checkers::{Latency, StoredVerdict, Totals, Validity};
 use plimsoll_report::ORDER_ANOMALIES;
-use plimsoll_run::{ClusterFacts, Finished};
+use plimsoll_run::{ClusterFacts, Finished, Situation};
 use serde::{Deserialize, Serialize};
 
 use super::change::Change;
@@ -19,12 +20,12 @@ pub struct Trial {
     pub number: usize,
 }
 
-/// One line of `trials.jsonl`.
+/// One line of the log.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct TrialRecord {
+pub struct TrialRecord<T = Trial> {
     #[serde(flatten)]
-    pub trial: Trial,
-    /// Relative to the audit's directory.
+    pub trial: T,
+    /// Relative to the campaign's directory.
     pub run_dir: Option<String>,
     /// The time since the previous trial ended, which includes starting a cluster.
     pub wall_ms: u64,
@@ -50,7 +51,7 @@ pub struct Measurements {
     pub reason: Option<String>,
     /// The anomalies that the configuration does not permit.
     pub violations: Vec<String>,
-    /// The latency is that before the first fault.
+    /// If a scenario has steps, the latency is that before the first fault.
     pub totals: Totals,
     pub reordered: Option<u64>,
     /// How long the incident waited in vain for writes to resume during the fault.
@@ -66,26 +67,60 @@ pub struct Measurements {
     pub settings: BTreeMap<String, String>,
     /// The prefix of Kafka's variables in each compose service that has any.
     pub services: BTreeMap<String, String>,
+    #[serde(default)]
+    pub situations: BTreeSet<Situation>,
+    #[serde(default)]
+    pub detail: WorkloadFigures,
+}
+
+/// The measurements that only some workloads have, under their names in a verdict.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct WorkloadFigures {
+    /// The records that were sent with acks=0.
+    pub unacknowledged: Option<u64>,
+    /// Those of them that are not in the log.
+    pub missing_unacknowledged: Option<u64>,
+    #[serde(default)]
+    pub metrics: Vec<Metric>,
+}
+
+/// A measurement of the `app`, `group` and `txn` workloads, such as consumer lag.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Metric {
+    pub label: String,
+    pub value: Option<u64>,
+    pub unit: Unit,
 }
 
 impl Measurements {
-    /// Extracts what an audit needs from the result of an incident's scenario.
+    /// Extracts what the reports need from the result of a run.
     pub fn new(run: Finished) -> Result<Self, String> {
-        let verdict: StoredVerdict = run.verdict()?;
-        let steps = run.scenario.ok_or("the scenario has no steps")?;
+        let verdict: StoredVerdict<WorkloadFigures> = run.verdict()?;
+        let (reordered, steps) = (reordered(&verdict), run.scenario.as_ref());
+        let (mut totals, mut detail) = (verdict.totals, verdict.detail.0);
+        if let Some(steps) = steps {
+            totals.reads_unavailable_ms = steps.consumer_downtime_ms;
+            totals.latency_ms = steps.healthy_latency_ms;
+        }
+        // With acks=0, no acknowledged record can be lost and no send waits for a broker. Neither
+        // count is known without a final read.
+        detail.unacknowledged.take_if(|sent| *sent == 0);
+        let was_read = detail.unacknowledged.and(totals.lost_acked).is_some();
+        detail.missing_unacknowledged.take_if(|_| !was_read);
+        if detail.unacknowledged.is_some() {
+            (totals.lost_acked, totals.latency_ms) = (None, Latency::default());
+        }
         Ok(Self {
-            reordered: reordered(&verdict),
             valid: verdict.valid,
             reason: verdict.reason,
             violations: verdict.violations,
-            totals: Totals {
-                reads_unavailable_ms: steps.consumer_downtime_ms,
-                latency_ms: steps.healthy_latency_ms,
-                ..verdict.totals
-            },
-            writes_stalled_ms: steps.writes_stalled_ms,
-            consumers_stalled_ms: steps.consumers_stalled_ms,
-            incident_ms: steps.incident_ms,
+            totals,
+            reordered,
+            detail,
+            situations: run.situations,
+            writes_stalled_ms: steps.and_then(|it| it.writes_stalled_ms),
+            consumers_stalled_ms: steps.and_then(|it| it.consumers_stalled_ms),
+            incident_ms: steps.map_or(0, |it| it.incident_ms),
             system: run.system,
             facts: run.facts,
             settings: run.settings,
@@ -95,7 +130,7 @@ impl Measurements {
 }
 
 /// Sums the findings of the order checks, if any of them ran.
-fn reordered(verdict: &StoredVerdict) -> Option<u64> {
+fn reordered(verdict: &StoredVerdict<WorkloadFigures>) -> Option<u64> {
     let is_order = |name: &str| name == "reordered-output" || ORDER_ANOMALIES.contains(&name);
     let checks = verdict.checked_anomalies.iter();
     let found = checks.filter(|it| is_order(&it.anomaly)).map(|it| it.found);

@@ -7,14 +7,14 @@ use plimsoll_report::index::Entry;
 use plimsoll_spec::options::Key;
 
 use super::manifest::CompareManifest;
-use super::result::{self, StoredResult};
+use super::result::StoredResult;
 use crate::index::fields::{first_existing, outcome, read_json, system_names};
 
 pub fn index_entry(dir: &Path, mut manifest: CompareManifest) -> anyhow::Result<Entry> {
     let report = read_json::<StoredResult>(&dir.join("compare.json"))?;
-    let exit = report.as_ref().map_or(Exit::Unknown, |it| {
-        result::exit(&it.cells, &it.failures, &manifest)
-    });
+    let exit = report
+        .as_ref()
+        .and_then(|it| Exit::from_code(it.exit_code?));
     let mut systems = Vec::from_iter(
         manifest
             .matrix
@@ -27,10 +27,13 @@ pub fn index_entry(dir: &Path, mut manifest: CompareManifest) -> anyhow::Result<
     manifest.matrix = manifest.matrix.without(&[Key::System, Key::Format]);
     Ok(Entry {
         link: first_existing(dir, &["compare.html", "plan.json"]),
-        outcome: outcome(exit, manifest.header.finished && report.is_some()),
+        outcome: outcome(
+            exit.unwrap_or(Exit::Unknown),
+            manifest.header.finished && report.is_some(),
+        ),
         system: system_names(systems),
         settings: manifest.arguments(),
-        summary: report.map(|it| it.recommendation).unwrap_or_default(),
+        summary: report.map(|it| it.headline).unwrap_or_default(),
         started: manifest.header.started_utc,
         ..Entry::default()
     })

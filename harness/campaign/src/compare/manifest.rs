@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use plimsoll_report::text::join;
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Matrix};
 use serde::{Deserialize, Serialize};
 
-use super::run_verdict::RunVerdict;
-use crate::engine::{CampaignDir, Header, Identity, Manifest, Resumable, run_limit_identity};
-use crate::shard::Shard;
+use crate::audit::trial::TrialRecord;
+use crate::engine::{CampaignDir, Header, Identity, Manifest, Resumable};
 
 pub type CompareDir = CampaignDir<CompareManifest>;
 
@@ -19,40 +19,42 @@ pub struct CompareManifest {
     pub header: Header,
     #[serde(rename = "options")]
     pub matrix: Matrix,
-    /// Runs per cell, across all shards.
-    pub runs: usize,
+    /// The incidents that the user named.
+    #[serde(default)]
+    pub incidents: Vec<String>,
+    /// The value of `--runs`, across all shards.
+    pub runs: Option<usize>,
 }
 
-/// One line of `runs.jsonl`. Runs without a verdict are not logged, so resuming retries them.
-#[derive(Serialize, Deserialize)]
-pub struct RunRecord {
-    pub cell: usize,
-    /// The cell's label.
-    pub settings: String,
-    /// The index of `seed` among the shard's seeds.
-    pub run: usize,
+/// The identity of a run.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Trial {
+    /// Counts from 0.
+    pub configuration: usize,
+    /// `None` if the options choose the faults.
+    pub incident: Option<String>,
     pub seed: u64,
-    pub run_dir: Option<String>,
-    pub verdict: RunVerdict,
 }
+
+/// One line of `runs.jsonl`.
+pub type RunRecord = TrialRecord<Trial>;
 
 impl CompareManifest {
-    pub fn new(matrix: Matrix, runs: usize, shard: Shard) -> Self {
-        Self {
-            header: Header::new(shard),
-            matrix,
-            runs,
-        }
-    }
-
     /// Returns the shell command that repeats the comparison.
     pub fn replay_command(&self) -> String {
-        Invocation::current().command("compare") + " " + &self.arguments()
+        join(
+            [Invocation::current().command("compare"), self.arguments()],
+            " ",
+        )
     }
 
     /// Returns the quoted arguments of [`Self::replay_command`].
     pub fn arguments(&self) -> String {
-        let mut args = format!("{} --runs {}", self.matrix.flags(), self.runs);
+        let mut args = self.matrix.flags();
+        if !self.incidents.is_empty() {
+            args += &format!(" --incident {}", self.incidents.join(","));
+        }
+        args.extend(self.runs.map(|runs| format!(" --runs {runs}")));
         if !self.header.shard.is_whole() {
             args += &format!(" --shard {}", self.header.shard);
         }
@@ -75,7 +77,12 @@ impl Manifest for CompareManifest {
         let matrix = self.matrix.clone().without(&[Key::Format]);
         Ok(vec![
             ("set of options", matrix.flags()),
-            run_limit_identity(Some(self.runs as u64)),
+            ("set of incidents", self.incidents.join(",")),
+            (
+                "value of --runs",
+                self.runs
+                    .map_or("the default".to_owned(), |it| it.to_string()),
+            ),
         ])
     }
 }

@@ -6,12 +6,10 @@ use anyhow::Context;
 use plimsoll_engine::exit::Exit;
 use plimsoll_spec::options::Format;
 
-use super::cells::Comparison;
+use super::comparison::Comparison;
 use super::manifest::{CompareDir, CompareManifest};
 use super::output::publish;
 use super::result::{ComparisonResult, StoredResult};
-use super::schedule::{Limits, StopReason};
-use super::scheduler::CompareScheduler;
 use crate::engine::Shards;
 use crate::index::fields::read_json;
 
@@ -23,29 +21,17 @@ pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Ex
         &shards.merged.header.unused_dir(out, "compare"),
         shards.merged.clone(),
     )?;
-    let mut records = Vec::new();
-    for mut record in shards.records(dir.path())? {
-        // A seed is absent if `--runs` was lowered on resume.
-        if let Ok(run) = comparison.seeds.binary_search(&record.seed) {
-            record.run = run;
-            records.push(record);
-        }
-    }
-    records.sort_by_key(|record| (record.run, record.cell));
+    let records = shards.records(dir.path())?;
     dir.append(&records)?;
-    let mut state = CompareScheduler::load(&comparison, &dir, Limits::default())?;
-    state.schedule.stop(StopReason::Shards);
+    let mut failures = Vec::new();
     for part in &shards.parts {
         // The run log does not contain the failed runs. A shard that was killed has no report.
         let file = part.path.join("compare.json");
         let report = read_json(&file).with_context(|| format!("reading {}", file.display()))?;
         let report: StoredResult = report.unwrap_or_default();
-        state.failures.extend(report.failures);
-        for (total, cell) in state.failed_runs.iter_mut().zip(report.cells) {
-            *total += cell.failed_runs;
-        }
+        failures.extend(report.failures);
     }
-    let result = ComparisonResult::new(state, false);
+    let result = ComparisonResult::new(&comparison, &dir.manifest, &records, failures, false);
     publish(&dir, &result, format)?;
-    Ok(result.exit())
+    Ok(result.exit)
 }

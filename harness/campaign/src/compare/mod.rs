@@ -1,124 +1,112 @@
-//! Runs the same workload, faults and seeds under several configurations and compares the verdicts.
+//! Runs the same incidents, or the same random faults, under several configurations.
+//!
+//! A comparison is an [audit](crate::audit)'s catalog times configurations. It uses the audit's
+//! executor, measurements and tables, and recommends no change.
 
-mod advice;
-mod breakdown;
-mod cells;
-mod format;
+mod comparison;
+mod conclusion;
 mod index;
 mod intervals;
 mod manifest;
 mod merge;
-mod metrics;
 mod output;
-mod progress;
+mod plan;
 mod report;
 mod result;
-mod run_verdict;
 #[cfg(test)]
-mod samples;
-mod schedule;
-mod scheduler;
-mod statistics;
-mod sums;
+mod tests;
 
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
 
 use plimsoll_engine::exit::Exit;
 use plimsoll_spec::Invocation;
-use plimsoll_spec::options::{Format, Key, Matrix, Setting, shell_quote};
+use plimsoll_spec::options::{Key, Matrix, shell_quote};
 
-use self::cells::Comparison;
+use self::comparison::Comparison;
 pub(crate) use self::index::index_entry;
 use self::manifest::CompareDir;
 pub(crate) use self::manifest::CompareManifest;
 pub(crate) use self::merge::merge;
-pub(crate) use self::progress::progress;
+use self::plan::ComparePlan;
+pub(crate) use self::plan::progress;
 use self::result::ComparisonResult;
-pub use self::schedule::Limits;
-use self::scheduler::CompareScheduler;
-use crate::engine::{Pool, default_jobs, interrupt_flag, run_child};
+use crate::audit::executor::execute;
+use crate::engine::{Header, interrupt_flag};
 use crate::shard::Shard;
-
-/// The default number of runs per configuration.
-pub const RUNS_DEFAULT: usize = 3;
 
 /// The parameters of a comparison.
 #[derive(Debug)]
 pub struct CompareOptions {
     /// The test options. Each combination of axis values is one configuration.
     pub matrix: Matrix,
-    /// The maximum number of runs per configuration, across all shards.
+    /// The incidents to run. Empty means those that bear on the varied settings.
+    pub incidents: Vec<String>,
+    /// The number of runs per configuration and incident, across all shards.
     pub runs: Option<usize>,
-    /// The conditions for stopping early.
-    pub limits: Limits,
+    /// The time after which no run starts.
+    pub budget: Option<Duration>,
     /// The number of parallel runs.
     pub jobs: Option<usize>,
     /// The subset of seeds to run.
     pub shard: Shard,
     /// The comparison's directory. Defaults to a new one in the results directory.
     pub out: Option<PathBuf>,
-    /// A comparison to continue, in which case `matrix`, `shard` and `out` are ignored.
+    /// A comparison to continue, in which case `matrix`, `incidents`, `shard` and `out` are ignored.
     pub resume: Option<PathBuf>,
 }
 
 /// Runs a comparison, prints its table and writes its reports.
 ///
 /// # Errors
-/// If a configuration is invalid, or the directory is in use or not writable.
+/// If a configuration is invalid, the directory is in use or not writable, or the system cannot be
+/// tested at all.
 pub fn run(options: &CompareOptions) -> anyhow::Result<Exit> {
     let (comparison, mut dir) = open(options)?;
-    let mut scheduler = CompareScheduler::load(&comparison, &dir, options.limits)?;
-    say!(
-        "compare: {}{}",
-        dir.path().display(),
-        dir.manifest.header.shard.label_suffix()
-    );
+    let shard = dir.manifest.header.shard.label_suffix();
+    say!("compare: {}{shard}", dir.path().display());
+    say!("compare: {comparison}");
     let interrupted = interrupt_flag("compare")?;
-    let jobs = options
-        .jobs
-        .unwrap_or_else(|| default_jobs(comparison.is_simulated()));
-    Pool::new(jobs, &interrupted).run(&mut scheduler, &|&(cell, run)| {
-        let given = comparison.cells[cell].spec.given().clone();
-        run_child(
-            &given.with(Setting::Seed(comparison.seeds[run])),
-            &dir.runs_dir(),
-            &interrupted,
-        )
-        .verdict
-    })?;
+    let plan = ComparePlan {
+        comparison: &comparison,
+        runs_dir: dir.runs_dir(),
+        deadline: options.budget.and_then(|it| Instant::now().checked_add(it)),
+    };
+    let jobs = options.jobs.unwrap_or_else(|| comparison.default_jobs());
+    let records = execute(&plan, &dir, jobs, &interrupted)?;
     let interrupted = interrupted.load(Ordering::Relaxed);
-    let result = ComparisonResult::new(scheduler, interrupted);
     dir.finish(interrupted)?;
-    let format = comparison
-        .cells
-        .first()
-        .map_or(Format::Human, |cell| cell.spec.options().format);
-    output::publish(&dir, &result, format)?;
+    let result = ComparisonResult::new(
+        &comparison,
+        &dir.manifest,
+        &records,
+        Vec::new(),
+        interrupted,
+    );
+    output::publish(&dir, &result, dir.manifest.matrix.last().options().format)?;
     if interrupted {
-        dir.remove_unfinished_runs();
         let path = shell_quote(&dir.path().to_string_lossy());
         say!(
             "Resume:  {} compare --resume {path}",
             Invocation::current().program
         );
     }
-    Ok(result.exit().unless_interrupted(interrupted))
+    Ok(result.exit)
 }
 
 fn open(options: &CompareOptions) -> anyhow::Result<(Comparison, CompareDir)> {
     if let Some(path) = &options.resume {
-        let dir = CompareDir::resume(path, |manifest| {
-            manifest.runs = options.runs.unwrap_or(manifest.runs)
-        })?;
+        let dir = CompareDir::resume(path, |it| it.runs = options.runs.or(it.runs))?;
         dir.remove_unfinished_runs();
         return Ok((Comparison::new(&dir.manifest)?, dir));
     }
-    let manifest = CompareManifest::new(
-        options.matrix.clone().without(&[Key::Out]),
-        options.runs.unwrap_or(RUNS_DEFAULT),
-        options.shard,
-    );
+    let manifest = CompareManifest {
+        header: Header::new(options.shard),
+        matrix: options.matrix.clone().without(&[Key::Out]),
+        incidents: options.incidents.clone(),
+        runs: options.runs,
+    };
     let path = options.out.clone().unwrap_or_else(|| {
         manifest
             .header

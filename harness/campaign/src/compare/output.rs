@@ -1,5 +1,6 @@
 //! Writes and prints the reports of a comparison.
 
+use plimsoll_report::document::Table;
 use plimsoll_report::escape::printable_json;
 use plimsoll_report::{Screen, render};
 use plimsoll_spec::options::Format;
@@ -7,37 +8,62 @@ use serde_json::{Value, json};
 
 use super::manifest::CompareDir;
 use super::result::ComparisonResult;
-use super::{advice, report};
+use crate::audit::report::Medium;
 use crate::engine::print_json;
 
+/// The keys of a cell that are the columns of `compare.csv`.
+#[rustfmt::skip]
+const CSV_COLUMNS: [&str; 18] = [
+    "label", "incident", "status", "trials", "invalid", "unknown", "failed_runs", "runs_with_loss",
+    "acked", "lost", "missing", "unverified", "duplicated", "reordered", "producer_downtime_ms",
+    "consumer_downtime_ms", "latency_p50_ms", "latency_p99_ms",
+];
+
 /// Writes the report files and prints the summary.
-pub fn publish(dir: &CompareDir, result: &ComparisonResult, format: Format) -> anyhow::Result<()> {
-    let json = format!("{:#}", to_json(result));
+pub fn publish(
+    dir: &CompareDir,
+    result: &ComparisonResult<'_>,
+    format: Format,
+) -> anyhow::Result<()> {
+    let cells = Vec::from_iter(result.cells().map(|it| json!(it)));
+    let json = json!({
+        "plimsoll": result.manifest.header.version,
+        "started_utc": result.manifest.header.started_utc,
+        "exit_code": result.exit.code(),
+        "headline": result.headline(),
+        "summary": result.tradeoffs(),
+        "unexercised": Vec::from_iter(result.unexercised().iter().map(|it| it.0)),
+        "cells": cells,
+        "failures": result.failures,
+        "replay": result.manifest.replay_command(),
+    });
+    let json = format!("{json:#}");
     dir.write("compare.json", &(printable_json(&json) + "\n"))?;
-    let document = report::document(result);
-    dir.write("compare.md", &render::markdown(&document))?;
-    dir.write("compare.csv", &render::csv(&report::csv::table(result))?)?;
-    dir.write("compare.html", &render::html(&document))?;
-    say!(
-        "{}",
-        render::terminal(&report::summary(result), Screen::stderr())
-    );
+    dir.write("compare.csv", &render::csv(&csv_table(&cells))?)?;
+    dir.write(
+        "compare.md",
+        &render::markdown(&result.document(Medium::Markdown)),
+    )?;
+    dir.write(
+        "compare.html",
+        &render::html(&result.document(Medium::Html)),
+    )?;
+    let screen = Screen::stderr();
+    let summary = render::terminal(&result.document(Medium::terminal(screen)), screen);
+    plimsoll_report::say::raw(&format!("\n{summary}"));
     say!("Report:  {}/compare.html", dir.path().display());
     print_json(format, &json)
 }
 
-fn to_json(result: &ComparisonResult) -> Value {
-    json!({
-        "plimsoll": result.manifest.header.version,
-        "started_utc": result.manifest.header.started_utc,
-        "axes": result.axes,
-        "cells": result.cells,
-        "recommendation": result.recommendation,
-        "pairs": result.pairs.iter().map(advice::Pair::json).collect::<Vec<_>>(),
-        "questions": result.questions.iter()
-            .map(|(question, answer)| json!({"question": question, "answer": answer}))
-            .collect::<Vec<_>>(),
-        "failures": result.failures,
-        "replay": result.replay,
-    })
+/// A value that was not measured is an empty field.
+fn csv_table(cells: &[Value]) -> Table {
+    let mut table = Table::new(&CSV_COLUMNS);
+    for cell in cells {
+        table.push(Vec::from(CSV_COLUMNS.map(|name| match &cell[name] {
+            Value::Null => "".into(),
+            Value::String(text) => text.into(),
+            number => number.to_string().into(),
+        })));
+    }
+    table
 }

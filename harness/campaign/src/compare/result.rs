@@ -1,101 +1,249 @@
 //! The result of a comparison, from which all of its reports are rendered.
+//!
+//! Every measured value is included, whatever the verdict. The absence of loss is evidence only in a
+//! conclusive cell.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
-use serde::Deserialize;
+use plimsoll_report::numbers::{count, duration_ms, sum_measured};
+use plimsoll_report::text::{join, text_if};
+use plimsoll_run::Situation;
+use serde::{Deserialize, Serialize};
 
-use super::advice;
-use super::cells::Cell;
-use super::manifest::CompareManifest;
-use super::schedule::StopReason;
-use super::scheduler::CompareScheduler;
-use super::statistics::CellSummary;
+use super::comparison::Comparison;
+use super::intervals::{Interval, ratio};
+use super::manifest::{CompareManifest, RunRecord};
+use crate::audit::gate::{FailureKind, Status, Summary, Thresholds};
+use crate::audit::trial::{Measurements, Metric, Outcome};
 
-/// The cell summaries and the conclusions that follow from them.
-pub struct ComparisonResult {
-    pub manifest: CompareManifest,
-    pub axes: Vec<String>,
-    pub cells: Vec<CellSummary>,
-    pub recommendation: String,
-    pub pairs: Vec<advice::Pair>,
-    pub questions: Vec<(&'static str, String)>,
-    pub failures: Vec<String>,
-    /// The command that repeats the comparison.
-    pub replay: String,
+/// The runs of one configuration under one incident. docs/reference/results.md describes the fields.
+#[derive(Debug, Serialize)]
+pub struct Cell {
+    pub label: String,
+    pub incident: Option<String>,
+    #[serde(flatten)]
+    pub summary: Summary,
+    pub invalid: usize,
+    pub unknown: usize,
+    /// Runs that have no verdict because the harness failed.
+    pub failed_runs: usize,
+    pub runs_with_loss: usize,
+    pub unverified: Option<u64>,
+    pub lost_share: Option<Interval>,
+    pub mean_downtime_ms: Option<Interval>,
+    pub situations: BTreeSet<Situation>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub metrics: Vec<Metric>,
+    pub run_dirs: Vec<String>,
 }
 
-impl ComparisonResult {
-    pub fn new(state: CompareScheduler<'_>, interrupted: bool) -> Self {
-        let (comparison, manifest) = (state.comparison, &state.dir.manifest);
-        let summarize = |(index, cell): (usize, &Cell)| {
-            let verdicts = state.schedule.verdicts(index);
-            let runs = Vec::from_iter(verdicts.values());
-            let run_dir = |run: &usize| state.run_dirs.get(&(index, *run)).cloned();
-            let is_partial = interrupted && runs.len() < comparison.seeds.len();
-            CellSummary {
-                failed_runs: state.failed_runs[index],
-                stopped: match state.schedule.stopped(index) {
-                    StopReason::Runs if is_partial => StopReason::Interrupted,
-                    reason => reason,
-                },
-                run_dirs: verdicts.keys().map(run_dir).collect(),
-                ..CellSummary::new(cell, &comparison.axes, &runs)
-            }
-        };
-        let cells = Vec::from_iter(comparison.cells.iter().enumerate().map(summarize));
-        let mut sentences = manifest.header.incomplete_shards.clone();
-        sentences.extend(interrupted.then(|| "The comparison was interrupted".to_owned()));
-        sentences.push(advice::recommendation(&cells));
-        Self {
-            recommendation: sentences.join(". "),
-            pairs: advice::pairs(&cells, &comparison.axes),
-            questions: advice::questions(&cells),
-            axes: comparison.axes.clone(),
-            replay: manifest.replay_command(),
-            manifest: manifest.clone(),
-            cells,
-            failures: state.failures,
-        }
-    }
-
-    /// Returns the exit code.
-    pub fn exit(&self) -> Exit {
-        let cells = self.cells.iter();
-        let counts = cells.map(|cell| RunCounts {
-            runs: cell.runs,
-            invalid: cell.invalid,
-            unknown: cell.unknown,
-            failed_runs: cell.failed_runs,
-        });
-        exit(&Vec::from_iter(counts), &self.failures, &self.manifest)
-    }
+/// The cells of a comparison.
+pub struct ComparisonResult<'a> {
+    pub comparison: &'a Comparison,
+    pub manifest: &'a CompareManifest,
+    /// One row per configuration, with one cell per incident.
+    pub rows: Vec<Vec<Cell>>,
+    /// The runs that have a verdict.
+    pub runs: Vec<&'a Measurements>,
+    /// Why runs have no verdict.
+    pub failures: Vec<String>,
+    /// Sentences that say why runs were left out.
+    pub gaps: Vec<String>,
+    pub exit: Exit,
 }
 
 /// The part of `compare.json` that merging and the results index read.
 #[derive(Default, Deserialize)]
+#[serde(default)]
 pub struct StoredResult {
-    pub recommendation: String,
+    pub exit_code: Option<i32>,
+    #[serde(alias = "recommendation")]
+    pub headline: String,
     pub failures: Vec<String>,
-    pub cells: Vec<RunCounts>,
 }
 
-/// The runs of one configuration, by verdict.
-#[derive(Deserialize)]
-pub struct RunCounts {
-    runs: u64,
-    invalid: u64,
-    unknown: u64,
-    pub failed_runs: u64,
+impl Cell {
+    pub fn new(label: &str, incident: Option<&str>, records: &[&RunRecord]) -> Self {
+        let runs = Vec::from_iter(records.iter().filter_map(|it| it.measurements()));
+        let with = |valid| runs.iter().filter(|it| it.valid == valid).count();
+        let losses = Vec::from_iter(runs.iter().filter_map(|it| losses(it)));
+        let downtimes = runs
+            .iter()
+            .filter_map(|it| Some((it.totals.unavailable_ms?, 1)));
+        let errors = records
+            .iter()
+            .filter(|it| matches!(it.outcome, Outcome::Error(_)));
+        Self {
+            label: label.to_owned(),
+            incident: incident.map(str::to_owned),
+            summary: Summary::new(records, 1, &Thresholds::default()),
+            invalid: with(Validity::Invalid),
+            unknown: with(Validity::Unknown),
+            failed_runs: errors.count(),
+            runs_with_loss: losses.iter().filter(|(lost, _)| *lost > 0).count(),
+            unverified: sum_measured(runs.iter().map(|it| it.totals.unverified)),
+            lost_share: ratio(&losses, 1.0),
+            mean_downtime_ms: ratio(&Vec::from_iter(downtimes), f64::INFINITY),
+            situations: runs.iter().flat_map(|it| it.situations.clone()).collect(),
+            metrics: mean_metrics(&runs),
+            run_dirs: records.iter().filter_map(|it| it.run_dir.clone()).collect(),
+        }
+    }
+
+    pub fn applies(&self) -> bool {
+        self.summary.status != Status::NotApplicable
+    }
+
+    /// Returns whether the cell applies, and has no run or one without a definite verdict.
+    pub fn is_inconclusive(&self) -> bool {
+        self.applies() && (self.summary.trials == 0 || self.unknown + self.failed_runs > 0)
+    }
 }
 
-/// Returns a comparison's exit code. A violation takes precedence, and permitted loss is not a failure.
-pub fn exit(cells: &[RunCounts], failures: &[String], manifest: &CompareManifest) -> Exit {
-    if cells.iter().any(|cell| cell.invalid > 0) {
+/// Formats the loss and the write downtime, as in "481 lost, 12.0 s down".
+impl fmt::Display for Cell {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let summary = &self.summary;
+        let loss = match (summary.missing, summary.lost) {
+            _ if !self.applies() => "not applicable".to_owned(),
+            _ if summary.trials == 0 => "no verdict".to_owned(),
+            (Some(missing), _) => count(missing) + " missing",
+            (_, Some(lost)) => count(lost) + " lost",
+            _ => "loss not measured".to_owned(),
+        };
+        let downtime = match summary.producer_downtime_ms {
+            _ if summary.has(FailureKind::WritesStopped) => "down until healed".to_owned(),
+            Some(0) => "no downtime".to_owned(),
+            Some(ms) => duration_ms(ms as f64) + " down",
+            None => String::new(),
+        };
+        let extra = |number: Option<u64>, what: &str| {
+            number
+                .filter(|it| *it > 0)
+                .map(|it| format!("{} {what}", count(it)))
+                .unwrap_or_default()
+        };
+        let parts = [
+            loss,
+            downtime,
+            extra(summary.duplicated, "duplicated"),
+            extra(summary.reordered, "reordered"),
+            extra(self.unverified, "unverified"),
+            text_if(self.invalid > 0, "VIOLATION"),
+            text_if(self.is_inconclusive(), "inconclusive"),
+        ];
+        f.write_str(&join(parts, ", "))
+    }
+}
+
+/// Returns (lost, acknowledged), or (missing, sent) with acks=0. `None` if loss was not measured.
+fn losses(run: &Measurements) -> Option<(u64, u64)> {
+    let missing = run
+        .detail
+        .missing_unacknowledged
+        .zip(run.detail.unacknowledged);
+    missing
+        .or(run.totals.lost_acked.zip(run.totals.acked))
+        .filter(|(_, all)| *all > 0)
+}
+
+/// Returns each metric's mean over the runs that measured it, in order of first occurrence.
+fn mean_metrics(runs: &[&Measurements]) -> Vec<Metric> {
+    let all = || runs.iter().flat_map(|run| &run.detail.metrics);
+    let mean = |metric: &Metric| {
+        let same = all().filter(|other| other.label == metric.label);
+        let values = Vec::from_iter(same.filter_map(|other| other.value));
+        let sum = values.iter().copied().reduce(u64::saturating_add);
+        Metric {
+            // Rounding up keeps a rare event from being shown as 0.
+            value: sum.map(|sum| sum.div_ceil(values.len() as u64)),
+            ..metric.clone()
+        }
+    };
+    let mut seen = BTreeSet::new();
+    all()
+        .filter(|it| seen.insert(&it.label))
+        .map(mean)
+        .collect()
+}
+
+impl<'a> ComparisonResult<'a> {
+    /// Builds the result. `failures` are those that `records` do not have.
+    pub fn new(
+        comparison: &'a Comparison,
+        manifest: &'a CompareManifest,
+        records: &'a [RunRecord],
+        mut failures: Vec<String>,
+        interrupted: bool,
+    ) -> Self {
+        // `--runs` may have been lowered on resume.
+        let mut records = Vec::from_iter(
+            records
+                .iter()
+                .filter(|it| comparison.seeds.contains(&it.trial.seed)),
+        );
+        records.sort_by_key(|it| &it.trial);
+        let mut groups: BTreeMap<_, Vec<&RunRecord>> = BTreeMap::new();
+        for record in &records {
+            let key = (record.trial.configuration, &record.trial.incident);
+            groups.entry(key).or_default().push(record);
+            if let Outcome::Error(reason) = &record.outcome {
+                let label = &comparison.configurations[key.0].label;
+                failures.push(format!("{label}, seed {}: {reason}", record.trial.seed));
+            }
+        }
+        let rows = comparison
+            .configurations
+            .iter()
+            .enumerate()
+            .map(|(index, it)| {
+                Vec::from_iter(comparison.incidents.iter().map(|incident| {
+                    let records = groups
+                        .get(&(index, incident))
+                        .map_or(&[][..], Vec::as_slice);
+                    Cell::new(&it.label, incident.as_deref(), records)
+                }))
+            });
+        let rows = Vec::from_iter(rows);
+        let mut gaps = manifest.header.incomplete_shards.clone();
+        gaps.extend(interrupted.then(|| "The comparison was interrupted".to_owned()));
+        let exit = exit(&rows, &failures, manifest).unless_incomplete(&gaps);
+        let (done, planned) = (records.len(), comparison.run_count());
+        gaps.extend((done < planned).then(|| format!("It has {done} of {planned} runs")));
+        let runs = records.iter().filter_map(|it| it.measurements()).collect();
+        Self {
+            comparison,
+            manifest,
+            rows,
+            runs,
+            failures,
+            gaps,
+            exit,
+        }
+    }
+
+    pub fn cells(&self) -> impl Iterator<Item = &Cell> {
+        self.rows.iter().flatten()
+    }
+}
+
+/// A violation takes precedence, and permitted loss is not a failure.
+fn exit(rows: &[Vec<Cell>], failures: &[String], manifest: &CompareManifest) -> Exit {
+    let cells = || rows.iter().flatten();
+    let is_untested = |row: &Vec<Cell>| match manifest.incidents.is_empty() {
+        true => !row.iter().any(Cell::applies),
+        false => !row.iter().all(Cell::applies),
+    };
+    if cells().any(|cell| cell.invalid > 0) {
         Exit::Violation
     } else if !failures.is_empty() {
         Exit::HarnessFailure
-    } else if cells.iter().any(|cell| cell.unknown > 0 || cell.runs == 0) {
+    } else if cells().any(Cell::is_inconclusive) || rows.iter().any(is_untested) {
         Exit::Unknown
     } else {
-        Exit::Valid.unless_incomplete(&manifest.header.incomplete_shards)
+        Exit::Valid
     }
 }

@@ -99,7 +99,10 @@ impl<'a> Pool<'a> {
     }
 
     /// Calls `step` on each worker until it returns `false` there, or fails on any worker.
-    fn repeat(self, step: &(dyn Fn() -> anyhow::Result<bool> + Sync)) -> anyhow::Result<()> {
+    pub(crate) fn repeat(
+        self,
+        step: &(dyn Fn() -> anyhow::Result<bool> + Sync),
+    ) -> anyhow::Result<()> {
         let failure = std::sync::OnceLock::new();
         let work = || {
             while failure.get().is_none() && !self.interrupted.load(Ordering::Relaxed) {

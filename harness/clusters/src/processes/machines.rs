@@ -49,7 +49,7 @@ pub fn prepare(spec: &RunSpec, system: &mut ResolvedSystem) -> anyhow::Result<()
     let Some(kafka) = system
         .kafka
         .as_ref()
-        .filter(|_| faults.any(FaultKind::is_operation))
+        .filter(|_| faults.any(FaultKind::needs_kafka))
     else {
         return Ok(());
     };

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use plimsoll_checkers::SCENARIO_INCOMPLETE;
-use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::faults::{ClusterView, Fault, Operation, TargetRole, TargetSelector};
+use plimsoll_nemesis::faults::{FaultKind, OperationKind};
 use plimsoll_nemesis::schedule::script::{Action, Condition, NodeGroup, Script, Span, Step, Wait};
 use plimsoll_nemesis::schedule::{PlannedFault, Timers, UNTIL_HEALED_MS};
 use serde_json::{Value, json};
@@ -56,6 +56,8 @@ pub(super) struct ScriptRunner {
     before_fault: Option<ClusterView>,
     /// The id of the operation that the current step is waiting for.
     operation: Option<u64>,
+    /// Whether the last wait for writes timed out, so that there is nothing to consume.
+    lacks_writes: bool,
     has_failed: bool,
 }
 
@@ -161,6 +163,14 @@ impl ScriptRunner {
             Action::Sleep(span) => return Ok(self.sleep(*span, context)),
             Action::Assign(roles) => self.assign(roles, context)?,
             Action::ForEach(group, body) => self.unroll(&step.number, *group, body, context),
+            // Recording an election that did not happen could excuse a loss.
+            Action::Operate { operation, .. }
+                if operation.kind == OperationKind::ForceElection
+                    && self.operation.is_none()
+                    && context.cluster.view().offline_partitions().next().is_none() =>
+            {
+                json!({ "operation": operation.kind, "skipped": "every partition has a leader" })
+            }
             Action::Operate {
                 operation,
                 in_background,
@@ -380,6 +390,9 @@ impl ScriptRunner {
             }
             _ => return Ok(Progress::CheckAgainInMs(CHECK_INTERVAL_MS)),
         }
+        if wait.condition == Condition::Writes {
+            self.lacks_writes = line.get("timed_out").is_some();
+        }
         Ok(Progress::Done(line))
     }
 
@@ -412,6 +425,7 @@ impl ScriptRunner {
         };
         match (wait.timeout, &wait.condition) {
             (Some(span), _) => span.ms(timers),
+            (None, Condition::Consumed) if wait.is_optional && self.lacks_writes => 0,
             // A cluster that cannot recover costs the whole timeout, so it is shorter.
             (None, _) if wait.is_optional => {
                 Span::PercentOfSession(200).ms(timers)

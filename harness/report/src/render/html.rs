@@ -212,7 +212,9 @@ impl Render for Table {
 impl Render for Cell {
     fn render(&self) -> Markup {
         match &self.link {
-            Some(link) => html! { a href=(link) data-t=[link.strip_prefix("#t=")] { (self.text) } },
+            Some(link) => {
+                html! { a href=(link) class=[self.is_alert.then_some("alert")] data-t=[link.strip_prefix("#t=")] { (self.text) } }
+            }
             None if self.is_alert => html! { b.alert { (self.text) } },
             None => self.text.render(),
         }

@@ -72,6 +72,9 @@ fn describe(context: &Context<'_>, end_ns: u64, step: &Json) -> Option<StepRow> 
         let fault = window(id)?;
         (row.time_ns, row.action, row.is_disruptive) = (fault.from_ns, fault_label(fault), true);
         row.result = fault_result(context, fault, step.get("operation").is_some());
+    } else if let Some(reason) = step["skipped"].as_str() {
+        step["operation"].as_str()?.clone_into(&mut row.action);
+        (row.result, row.is_disruptive) = (format!("skipped, because {reason}"), true);
     } else if let Some(ids) = step["heal"].as_array() {
         let labels = ids.iter().filter_map(window).map(fault_label);
         row.action = format!("heal {}", join(labels, "; "));

@@ -57,7 +57,7 @@ pub fn resolve(
     layers.add_system(&description)?;
     if description.speaks != Protocol::Kafka {
         cluster.refuse_faults(
-            FaultKind::affects_requests,
+            |kind| kind.affects_requests() || kind == FaultKind::FORCE_ELECTION,
             format!(
                 "{} does not speak the Kafka protocol",
                 layers.options.system

@@ -91,6 +91,7 @@ pub const INCIDENTS: &[(&str, &str)] = &[
     incident!("rolling-restart"),
     incident!("rack-outage"),
     incident!("disk-replacement"),
+    incident!("forced-election"),
     incident!("full-disk"),
     incident!("power-loss"),
     incident!("power-outage"),

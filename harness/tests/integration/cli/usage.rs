@@ -75,7 +75,10 @@ fn usage_errors_include_a_hint() {
     assert_usage_error("compare --acks 1 --acks 7", "acks");
     assert_usage_error("compare --runs many", "--runs");
     assert_usage_error("compare --nope 1", "unexpected argument '--nope'");
-    assert_usage_error("compare --min-runs 5 --runs 2", "--min-runs 5");
+    assert_usage_error(
+        "compare --incident long-pause --faults kill",
+        "--incident cannot be used with --faults",
+    );
     assert_usage_error("check x --model toaster", "cas-register");
     assert_usage_error("convert x y.edn --from yaml", "etcd");
 }
@@ -85,7 +88,7 @@ fn usage_errors_show_the_subcommand_usage() {
     for (line, usage) in [
         ("test --nodes 2", "plimsoll test [OPTIONS]"),
         ("compare --nodes 2", "plimsoll compare [OPTIONS]"),
-        ("compare --min-runs 5", "plimsoll compare [OPTIONS]"),
+        ("compare --min-insync 5", "plimsoll compare [OPTIONS]"),
         ("soak nowhere.toml", "plimsoll soak [OPTIONS] [SUITE.toml]"),
         (
             "soak --resume nowhere",

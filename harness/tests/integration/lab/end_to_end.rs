@@ -136,13 +136,10 @@ fn compare_has_one_cell_per_combination() {
     let cells = table["cells"].as_array().unwrap();
     assert_eq!(cells.len(), 2, "{message}");
     for cell in cells {
-        assert_eq!(cell["runs"], 2, "{message}");
+        assert_eq!(cell["trials"], 2, "{message}");
         assert!(cell["acked"].as_u64() > Some(0), "{cell:#}");
     }
-    assert_eq!(
-        cells[1]["lost_acked"], 0,
-        "acks=all loses nothing: {message}"
-    );
+    assert_eq!(cells[1]["lost"], 0, "acks=all loses nothing: {message}");
 }
 
 #[test]

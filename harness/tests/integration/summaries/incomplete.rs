@@ -42,9 +42,10 @@ fn runs_without_a_final_read_are_not_summarized_as_lossless() {
         for summary in [&compared["cells"][0], &explored, &soaked["cells"][0]] {
             assert_eq!(summary["unknown"], 2, "{summary:#}");
             assert!(summary["acked"].as_u64() > Some(0), "{summary:#}");
-            assert!(summary["lost_acked"].is_null(), "{summary:#}");
+            let lost = summary.get("lost").or(summary.get("lost_acked"));
+            assert!(lost.unwrap().is_null(), "{summary:#}");
         }
-        assert!(text(&compared["recommendation"]).ends_with("2 of 2 runs ended UNKNOWN."));
+        assert_eq!(compared["headline"], "The comparison is inconclusive.");
         assert_eq!(explored["valid"], "unknown");
         assert!(text(&soaked["headline"]).starts_with("Inconclusive"));
     }

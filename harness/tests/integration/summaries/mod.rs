@@ -4,7 +4,7 @@ mod incomplete;
 
 use std::path::Path;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::binary::{plimsoll, stderr};
 
@@ -66,6 +66,12 @@ fn assert_sums(summary: &Value, verdicts: &[Value], names: &[&str]) {
     }
 }
 
+/// Returns the counts of a comparison's cell under the names that a verdict has for them.
+fn counts(cell: &Value) -> Value {
+    json!({ "runs": cell["trials"], "acked": cell["acked"], "lost_acked": cell["lost"],
+        "duplicates": cell["duplicated"] })
+}
+
 fn cell_verdicts(comparison: &Path, cell: &Value) -> Vec<Value> {
     let read = |dir: &Value| {
         let json = std::fs::read(comparison.join(text(dir)).join("verdict.json"));
@@ -98,35 +104,23 @@ fn compare_explore_merge_and_check_report_the_losses_of_their_runs() {
         );
         let compared = run(dir, &format!("compare {options} --mode raft --out c"), 0);
         let (lossy, safe) = (&compared["cells"][0], &compared["cells"][1]);
-        let names = [
-            "acked",
-            "lost_acked",
-            "duplicates",
-            "leader_changes",
-            "faults",
-        ];
+        let names = ["acked", "lost_acked", "duplicates"];
         for cell in [lossy, safe] {
-            assert_sums(cell, &cell_verdicts(&dir.join("c"), cell), &names);
-            assert!(cell["leader_changes"].as_u64() > Some(0), "{cell:#}");
-            assert!(cell["latency_ms"]["p99"].is_number(), "{cell:#}");
+            assert_sums(&counts(cell), &cell_verdicts(&dir.join("c"), cell), &names);
+            assert!(cell["latency_p99_ms"].is_number(), "{cell:#}");
             assert_eq!(
-                cell["duplicates"].is_null(),
+                cell["duplicated"].is_null(),
                 matches!(workload, "register" | "counter")
             );
         }
-        assert!(lossy["lost_acked"].as_u64() > Some(0), "{lossy:#}");
-        assert_eq!(lossy["guarantee"], "acknowledged loss is permitted");
-        assert_eq!(safe["lost_acked"], 0);
-        assert_eq!(safe["guarantee"], "no acknowledged loss");
-        assert!(safe["unavailable_ms_mean"].as_f64() > Some(0.0), "{safe:#}");
-        assert!(
-            text(&compared["recommendation"])
-                .starts_with(&format!("Only {} lost nothing", text(&safe["label"])))
-        );
+        assert!(lossy["lost"].as_u64() > Some(0), "{lossy:#}");
+        assert_eq!(safe["lost"], 0);
+        assert!(safe["producer_downtime_ms"].as_u64() > Some(0), "{safe:#}");
+        assert_eq!(compared["headline"], "1 of 2 configurations lost records.");
 
         let verdicts = cell_verdicts(&dir.join("c"), lossy);
         assert_sums(
-            &merged(dir, &format!("compare {options}"), 0)["cells"][0],
+            &counts(&merged(dir, &format!("compare {options}"), 0)["cells"][0]),
             &verdicts,
             &names,
         );

@@ -152,6 +152,8 @@ pub enum Request {
     CreateTopic(NewTopic),
     /// Deletes the connection's topic.
     DeleteTopic,
+    /// Elects a leader for each of these partitions that has none, even from outside the ISR.
+    ForceElection(Vec<i32>),
     /// Allocates an ID for an idempotent producer.
     InitProducerId,
     /// Appends a record.
@@ -258,6 +260,11 @@ pub enum Response {
     /// The response to [`Request::DeleteTopic`].
     TopicDeleted {
         /// The Kafka error code, or 0.
+        code: i16,
+    },
+    /// The response to [`Request::ForceElection`].
+    Elected {
+        /// A Kafka error code, or 0 if every partition has a leader.
         code: i16,
     },
     /// The response to [`Request::DescribeConfigs`].

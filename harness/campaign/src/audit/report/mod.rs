@@ -5,6 +5,7 @@ mod recommendations;
 use std::path::Path;
 
 use plimsoll_checkers::Validity;
+use plimsoll_report::Screen;
 use plimsoll_report::document::{
     self, Block, Cell, Document, Fact, Headline, Item, Section, Table,
 };
@@ -42,7 +43,7 @@ const NARROW_COLUMNS: [&str; 7] = [
     "trials",
 ];
 /// The settings of a run's report that decide what an incident costs.
-const SETTINGS: [&str; 17] = [
+pub const SETTINGS: [&str; 17] = [
     "nodes",
     "controllers",
     "racks",
@@ -71,6 +72,16 @@ pub enum Medium {
     Terminal,
     Markdown,
     Html,
+}
+
+impl Medium {
+    /// Returns the kind of terminal that `screen` is. Full column names need 100 columns.
+    pub fn terminal(screen: Screen) -> Self {
+        match screen.columns {
+            ..100 => Self::NarrowTerminal,
+            _ => Self::Terminal,
+        }
+    }
 }
 
 /// The inputs of a report.
@@ -248,7 +259,7 @@ impl Report<'_> {
 }
 
 /// Returns a table with one row of measurements per summary.
-fn summary_table<'a>(
+pub fn summary_table<'a>(
     key: &str,
     rows: impl Iterator<Item = (String, &'a Summary)>,
     medium: Medium,
@@ -261,6 +272,8 @@ fn summary_table<'a>(
     let mut table = Table::new(&[&[key], columns].concat()).align_right(2..8);
     for (name, summary) in rows {
         let number = |value: Option<u64>| value.map_or(NOT_MEASURED.to_owned(), count);
+        let missing = summary.missing.map(|it| count(it) + " missing");
+        let lost = missing.unwrap_or_else(|| number(summary.lost));
         let evidence = summary.evidence.as_ref().map(|path| match medium {
             Medium::Html => Cell::from("report").link(path),
             _ => Cell::from(path),
@@ -268,7 +281,7 @@ fn summary_table<'a>(
         table.push(row![
             name,
             Cell::from(summary.status.label()).alert_if(summary.status == Status::Failed),
-            Cell::from(number(summary.lost)).alert_if(summary.lost > Some(0)),
+            Cell::from(lost).alert_if(summary.lost.or(summary.missing) > Some(0)),
             number(summary.duplicated),
             number(summary.reordered),
             downtime(summary.producer_downtime_ms),

@@ -3,6 +3,7 @@
 
 mod clients;
 mod coverage;
+mod election;
 mod machine_faults;
 mod nemesis;
 mod pending_faults;
@@ -213,7 +214,8 @@ impl Runner<'_> {
                 }
             }
             SimEvent::Client(event) => {
-                let reply = self.clients.receive(&mut self.cluster, event);
+                let elected = self.nemesis.finish_election(&event);
+                let reply = elected.or_else(|| self.clients.receive(&mut self.cluster, event));
                 self.events.extend(reply);
             }
             SimEvent::Timer(number) => {

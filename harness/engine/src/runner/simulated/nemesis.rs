@@ -5,17 +5,18 @@ use std::collections::BTreeMap;
 
 use plimsoll_broker::core::ids::NodeId;
 use plimsoll_broker::simulation::disk::Loss;
-use plimsoll_broker::simulation::{self, Cluster, Link, LinkImpairment, Side};
+use plimsoll_broker::simulation::{self, ClientEvent, Cluster, Link, LinkImpairment, Side};
 use plimsoll_nemesis::faults::{
-    ClusterView, Fault, Grudge, Impairment, ImpairmentFault, Kill, KillMode, LinkSelection,
-    MachineFault, MachineFaultKind, NodePair, Partition, Plane,
+    ClusterView, Fault, FaultKind, Grudge, Impairment, ImpairmentFault, Kill, KillMode,
+    LinkSelection, MachineFault, MachineFaultKind, NodePair, Partition, Plane,
 };
 use plimsoll_nemesis::inject::VerifiedFault;
 use plimsoll_nemesis::lab::UNPINNED_NETNS;
 use plimsoll_nemesis::schedule::PlannedFault;
 
+use super::election::PendingElection;
 use super::machine_faults;
-use crate::session::FaultStep;
+use crate::session::{Event, FaultStep};
 
 /// The state needed to heal a fault.
 #[derive(Debug)]
@@ -40,6 +41,7 @@ pub struct Nemesis {
     selection: LinkSelection,
     active: BTreeMap<u64, ActiveFault>,
     stopping: Vec<PendingShutdown>,
+    election: Option<PendingElection>,
 }
 
 impl Nemesis {
@@ -53,6 +55,7 @@ impl Nemesis {
             selection,
             active: BTreeMap::new(),
             stopping: Vec::new(),
+            election: None,
         }
     }
 
@@ -65,7 +68,7 @@ impl Nemesis {
         self.nodes.get(name).copied().unwrap_or(-1)
     }
 
-    /// Injects a fault, or returns the reason to skip it. A shutdown completes later.
+    /// Injects a fault, or returns the reason to skip it. A shutdown or election completes later.
     pub fn inject(
         &mut self,
         cluster: &mut Cluster,
@@ -88,10 +91,25 @@ impl Nemesis {
             Fault::Impair(impair) => self.impair(cluster, id, impair, view),
             Fault::Machine(fault) => self.machine_fault(cluster, id, fault, view),
             Fault::Request(_) => Err("request faults cannot be simulated".to_owned()),
+            fault if fault.kind() == FaultKind::FORCE_ELECTION => {
+                let mut brokers = view.brokers.iter().map(|name| self.id(name));
+                let broker =
+                    brokers.find(|it| cluster.node(*it).is_some() && !cluster.is_paused(*it));
+                let broker = broker.ok_or("no broker is running")?;
+                self.election = Some(PendingElection::start(cluster, broker, id, view));
+                Ok(FaultStep::Started)
+            }
             Fault::Operation(_) | Fault::Custom(_) => {
                 Err(format!("{} cannot be simulated", planned.fault.name()))
             }
         }
+    }
+
+    /// Returns the result of a forced election, if `event` ends its request.
+    pub fn finish_election(&mut self, event: &ClientEvent) -> Option<Event> {
+        let result = self.election.as_ref()?.finish(event)?;
+        self.election = None;
+        Some(result)
     }
 
     fn kill(

@@ -133,7 +133,7 @@ impl Maintenance {
 
 impl Nemesis for Maintenance {
     fn kinds(&self) -> Vec<FaultKind> {
-        OperationKind::ALL.map(FaultKind::Operation).into()
+        OperationKind::KAFKA_ONLY.map(FaultKind::Operation).into()
     }
 
     fn start(

@@ -369,7 +369,7 @@ fn offsets_request() -> Request {
     })
 }
 
-fn every_request() -> [Request; 18] {
+fn every_request() -> [Request; 19] {
     let partitions = vec![0];
     [
         produce_request(),
@@ -385,6 +385,7 @@ fn every_request() -> [Request; 18] {
         Request::Features,
         Request::Cluster { topics: true },
         Request::DeleteTopic,
+        Request::ForceElection(vec![0]),
         Request::Group(GroupRequest::List),
         Request::Group(GroupRequest::FindCoordinator(CoordinatorKey::Transaction(
             "t".to_owned(),

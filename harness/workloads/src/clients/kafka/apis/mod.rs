@@ -8,6 +8,7 @@ mod delete_topics;
 mod describe_configs;
 mod describe_log_dirs;
 mod describe_quorum;
+mod elect_leaders;
 mod features;
 mod fetch;
 pub(super) mod groups;
@@ -63,6 +64,8 @@ pub enum Api {
     ConsumerGroupDescribe,
     /// Deletes topics.
     DeleteTopics,
+    /// Elects partition leaders (KIP-460).
+    ElectLeaders,
 }
 
 /// How much a test depends on an API.
@@ -78,7 +81,7 @@ pub enum Requirement {
 
 impl Api {
     /// All supported APIs, in declaration order.
-    pub const ALL: [Api; 16] = [
+    pub const ALL: [Api; 17] = [
         Api::Metadata,
         Api::CreateTopics,
         Api::Produce,
@@ -95,6 +98,7 @@ impl Api {
         Api::DescribeGroups,
         Api::ConsumerGroupDescribe,
         Api::DeleteTopics,
+        Api::ElectLeaders,
     ];
 
     /// Returns the API that carries `request`.
@@ -102,6 +106,7 @@ impl Api {
         match request {
             Request::Metadata | Request::Cluster { .. } => Api::Metadata,
             Request::DeleteTopic => Api::DeleteTopics,
+            Request::ForceElection(_) => Api::ElectLeaders,
             Request::CreateTopic(_) => Api::CreateTopics,
             Request::InitProducerId => Api::InitProducerId,
             Request::Produce(_) | Request::ProduceBatch(_) => Api::Produce,
@@ -132,6 +137,7 @@ impl Api {
             Api::Metadata => (ApiKey::Metadata, metadata::VERSIONS),
             Api::CreateTopics => (ApiKey::CreateTopics, create_topics::VERSIONS),
             Api::DeleteTopics => (ApiKey::DeleteTopics, delete_topics::VERSIONS),
+            Api::ElectLeaders => (ApiKey::ElectLeaders, elect_leaders::VERSIONS),
             Api::Produce => (ApiKey::Produce, produce::VERSIONS),
             Api::Fetch => (ApiKey::Fetch, fetch::VERSIONS),
             Api::ListOffsets => (ApiKey::ListOffsets, list_offsets::VERSIONS),
@@ -171,6 +177,7 @@ impl Api {
             Api::DescribeConfigs => Requirement::ForReport("the effective configuration"),
             Api::ApiVersions => Requirement::ForReport("feature levels"),
             Api::DeleteTopics => Requirement::ForOption("--bootstrap-server without --keep-topic"),
+            Api::ElectLeaders => Requirement::ForOption("force-election"),
             Api::ListGroups => Requirement::ForOption("--workload app"),
             Api::FindCoordinator | Api::OffsetFetch => {
                 Requirement::ForOption("--workload app, group or txn")
@@ -195,6 +202,9 @@ pub(super) fn encode(
         Request::Metadata => metadata::request(topic, version).encode(out, version),
         Request::Cluster { topics } => metadata::cluster_request(*topics).encode(out, version),
         Request::DeleteTopic => delete_topics::request(topic).encode(out, version),
+        Request::ForceElection(partitions) => {
+            elect_leaders::request(partitions, topic).encode(out, version)
+        }
         Request::CreateTopic(new) => create_topics::request(new).encode(out, version),
         Request::InitProducerId => init_producer_id::request().encode(out, version),
         Request::Produce(send) => produce::request(send, topic, timestamp_ms)?.encode(out, version),
@@ -237,6 +247,7 @@ pub(super) fn decode(
         Request::Metadata => metadata::response(reader, topic, version),
         Request::Cluster { .. } => metadata::cluster_response(reader, version),
         Request::DeleteTopic => delete_topics::response(reader),
+        Request::ForceElection(_) => elect_leaders::response(reader),
         Request::CreateTopic(_) => create_topics::response(reader),
         Request::InitProducerId => init_producer_id::response(reader),
         Request::Produce(_) | Request::ProduceBatch(_) => produce::response(reader),

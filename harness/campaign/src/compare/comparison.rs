@@ -1,0 +1,227 @@
+//! Derives the configurations, incidents and seeds of a comparison from its options.
+
+use std::fmt;
+
+use plimsoll_clusters::resolve;
+use plimsoll_engine::usage::UsageError;
+use plimsoll_report::numbers::counted;
+use plimsoll_report::text::{and_list, join};
+use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::{Acks, Key, Options, Overrides, Setting};
+use plimsoll_systems::SystemChoice;
+
+use super::manifest::CompareManifest;
+use crate::audit::catalog::{
+    self, FORCED_ELECTION, LAGGING_FOLLOWERS, POWER_OUTAGE, RACK_OUTAGE, REFERENCE,
+};
+use crate::audit::{FAULT_OPTIONS, subject};
+use crate::engine::default_jobs;
+
+const CONFIGURATIONS_MAX: usize = 200;
+/// Random faults differ between seeds, so they need more runs than an incident.
+const RANDOM_RUNS_DEFAULT: usize = 3;
+/// The `acks` and `min.insync.replicas` that are compared if no option is repeated.
+const PLAIN: [(Acks, Option<u16>); 5] = [
+    (Acks::None, None),
+    (Acks::Leader, None),
+    (Acks::All, Some(1)),
+    (Acks::All, Some(2)),
+    (Acks::All, Some(3)),
+];
+/// A failover with and without an old leader that keeps running. Nearly every setting bears on these.
+const ALWAYS: [&str; 2] = [REFERENCE, "isolated-leader"];
+/// The further incidents that a setting bears on.
+const RELEVANT: [(Key, &[&str]); 10] = [
+    (Key::Acks, &[FORCED_ELECTION]),
+    (Key::MinInsync, &[FORCED_ELECTION]),
+    (Key::ReplicationFactor, &[FORCED_ELECTION]),
+    (Key::UncleanElections, &[LAGGING_FOLLOWERS]),
+    (Key::Elr, &[LAGGING_FOLLOWERS]),
+    (Key::ReplicaLagTimeMax, &[LAGGING_FOLLOWERS]),
+    (Key::Flush, &[LAGGING_FOLLOWERS, POWER_OUTAGE]),
+    (Key::BrokerSessionTimeout, &["long-pause"]),
+    (Key::Controllers, &[catalog::CONTROLLER_LOSS]),
+    (Key::Racks, &[RACK_OUTAGE]),
+];
+
+/// One combination of settings.
+#[derive(Debug)]
+pub struct Configuration {
+    /// The settings in which it differs from the others, such as `acks=all min-insync=2`.
+    pub label: String,
+    /// The options of its runs, without an incident.
+    pub setup: Overrides,
+    /// One of its runs.
+    pub spec: RunSpec,
+}
+
+/// What a comparison runs.
+#[derive(Debug)]
+pub struct Comparison {
+    pub configurations: Vec<Configuration>,
+    /// The only element is `None` if the options choose the faults.
+    pub incidents: Vec<Option<String>>,
+    /// Shards divide the seeds, so the runs that are compared always use the same machine.
+    pub seeds: Vec<u64>,
+    /// The option that chooses the faults.
+    fault_option: Option<Key>,
+}
+
+impl Configuration {
+    fn new(given: Overrides, varied: &Overrides, has_incidents: bool) -> anyhow::Result<Self> {
+        let mut setup = given.with_all(varied);
+        let spec = if has_incidents {
+            // The brokers' default of one replica would leave nothing to compare.
+            let defaults = Overrides::from_iter(subject::defaults(&setup.options()));
+            setup = defaults.without(&[Key::ClusterDefaults]).with_all(&setup);
+            resolve(&subject::for_incident(&setup, REFERENCE, None)?)?
+        } else {
+            resolve(&setup)?
+        };
+        let label = match join(varied.iter().map(Setting::to_string), " ") {
+            label if label.is_empty() => format!("workload={}", spec.options().workload),
+            label => label,
+        };
+        Ok(Self { label, setup, spec })
+    }
+
+    /// Returns the value of an option, also if a Kafka setting implies it.
+    pub fn get(&self, key: Key) -> Option<Setting> {
+        self.spec.options().get(key)
+    }
+}
+
+impl Comparison {
+    pub fn new(manifest: &CompareManifest) -> anyhow::Result<Self> {
+        let given = manifest.matrix.last();
+        // The incidents assume a bundled system and workload.
+        let custom = given.iter().find(|it| it.is_custom()).map(Setting::key);
+        let fault_option = given.first_of(&FAULT_OPTIONS).or(custom);
+        if let Some(key) = fault_option.filter(|_| !manifest.incidents.is_empty()) {
+            let message = format!("--incident cannot be used with {key}; remove one of them");
+            return Err(UsageError(message).into());
+        }
+        let has_incidents = fault_option.is_none();
+        let is_plain =
+            manifest.matrix.axes().is_empty() && custom.is_none() && !given.contains(Key::Scenario);
+        let configurations = match is_plain.then(|| plain(&given, has_incidents)) {
+            Some(plain) if plain.len() > 1 => plain,
+            _ => combinations(manifest, has_incidents)?,
+        };
+        let runs = manifest.runs.unwrap_or(if has_incidents {
+            1
+        } else {
+            RANDOM_RUNS_DEFAULT
+        });
+        let first = configurations
+            .first()
+            .and_then(|it| it.spec.options().seed)
+            .unwrap_or(1);
+        let seeds = first..first.saturating_add(runs as u64);
+        let mut comparison = Self {
+            configurations,
+            incidents: vec![None],
+            seeds: seeds
+                .filter(|it| manifest.header.shard.contains_seed(*it))
+                .collect(),
+            fault_option,
+        };
+        if has_incidents {
+            let names = match manifest.incidents.is_empty() {
+                true => &comparison.relevant_incidents(),
+                false => &manifest.incidents,
+            };
+            comparison.incidents = catalog::select(names, &[])?.into_iter().map(Some).collect();
+        }
+        Ok(comparison)
+    }
+
+    fn relevant_incidents(&self) -> Vec<String> {
+        let varied = RELEVANT.iter().filter(|(key, _)| self.varies(*key));
+        let names = varied.flat_map(|(_, names)| *names).chain(&ALWAYS);
+        names.map(|name| (*name).to_owned()).collect()
+    }
+
+    /// Returns whether the configurations differ in an option.
+    pub fn varies(&self, key: Key) -> bool {
+        let mut pairs = self.configurations.windows(2);
+        pairs.any(|pair| pair[0].get(key) != pair[1].get(key))
+    }
+
+    pub fn has_incidents(&self) -> bool {
+        self.fault_option.is_none()
+    }
+
+    /// Returns the number of runs, if none is left out.
+    pub fn run_count(&self) -> usize {
+        self.configurations.len() * self.incidents.len() * self.seeds.len()
+    }
+
+    /// The built-in broker spends an incident waiting for its timers, so one core is enough for it.
+    pub fn default_jobs(&self) -> usize {
+        let is_light = |options: &Options| {
+            let is_builtin = options.system == SystemChoice::Builtin && options.workload.is_log();
+            options.simulate || self.has_incidents() && is_builtin && !options.client.is_library()
+        };
+        default_jobs(
+            self.configurations
+                .iter()
+                .all(|it| is_light(it.spec.options())),
+        )
+    }
+}
+
+impl fmt::Display for Comparison {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let count = counted(self.configurations.len() as u64, "configuration");
+        let incidents = and_list(&Vec::from_iter(self.incidents.iter().flatten()));
+        match self.fault_option {
+            None => write!(f, "{count} under {incidents}"),
+            Some(Key::Scenario) => write!(f, "{count} under a scenario"),
+            Some(key) => write!(f, "{count} under random faults, because {key} is set"),
+        }
+    }
+}
+
+/// Returns the configurations of [`PLAIN`] that the system and the `given` options allow.
+fn plain(given: &Overrides, has_incidents: bool) -> Vec<Configuration> {
+    let mut variations = Vec::from_iter(PLAIN.map(|(acks, min_insync)| {
+        let settings = [
+            Some(Setting::Acks(acks)),
+            min_insync.map(Setting::MinInsync),
+        ];
+        let is_free = |setting: &Setting| !given.iter().any(|it| it.sets(setting.key()));
+        Overrides::from_iter(settings.into_iter().flatten().filter(is_free))
+    }));
+    variations.retain(|it| *it != Overrides::default());
+    variations.dedup();
+    let allowed = |varied| Configuration::new(given.clone(), varied, has_incidents).ok();
+    let allowed = variations.iter().filter_map(allowed);
+    allowed
+        .filter(|it| it.spec.options().workload.is_log())
+        .collect()
+}
+
+fn combinations(
+    manifest: &CompareManifest,
+    has_incidents: bool,
+) -> anyhow::Result<Vec<Configuration>> {
+    let all = manifest
+        .matrix
+        .combinations(CONFIGURATIONS_MAX)
+        .ok_or_else(|| {
+            UsageError(format!(
+                "more than {CONFIGURATIONS_MAX} configurations; repeat fewer options"
+            ))
+        })?;
+    let axes = manifest.matrix.axes();
+    let configuration = |given: Overrides| {
+        let varied = axes
+            .iter()
+            .filter_map(|axis| given.get(*axis))
+            .cloned()
+            .collect();
+        Configuration::new(given, &varied, has_incidents)
+    };
+    all.into_iter().map(configuration).collect()
+}

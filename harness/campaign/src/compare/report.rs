@@ -1,0 +1,253 @@
+//! Builds the report of a comparison: a matrix of configurations and incidents, and an audit's table
+//! for each incident.
+
+use std::collections::BTreeSet;
+
+use plimsoll_checkers::models::Unit;
+use plimsoll_clusters::capabilities;
+use plimsoll_report::FUSE_LATENCY_NOTE;
+use plimsoll_report::document::{self, Block, Document, Fact, Headline, Item, Section, Table};
+use plimsoll_report::numbers::{NOT_MEASURED, counted, duration_ms, measured};
+use plimsoll_report::text::{join, text_if};
+
+use super::intervals::Interval;
+use super::result::{Cell, ComparisonResult};
+use crate::audit::catalog::{self, REFERENCE};
+use crate::audit::gate::{FailureKind, Status};
+use crate::audit::report::{Medium, SETTINGS, summary_table};
+
+const KEY_COLUMN: &str = "configuration";
+
+impl ComparisonResult<'_> {
+    /// Builds the report. If there are incidents, a terminal gets only their matrix.
+    pub fn document(&self, medium: Medium) -> Document {
+        let header = &self.manifest.header;
+        let runs = counted(self.runs.len() as u64, "run");
+        let has_violation = self.cells().any(|it| it.invalid > 0);
+        let mut document = Document::new(Headline {
+            // Permitted loss is expected in a comparison, so only a violation sets the status.
+            status: has_violation.then_some(document::Status::Invalid),
+            label: "Comparison",
+            text: self.headline(),
+            context: format!(
+                "plimsoll {}, {}, {runs}",
+                header.version, header.started_utc
+            ),
+            ..Headline::default()
+        });
+        document.summary = vec![
+            Block::List(self.tradeoffs().into_iter().map(Item::from).collect()),
+            self.matrix().into(),
+            Block::Note(self.legend()),
+            Block::List(self.problems()),
+            Block::Settings(self.shared_settings()),
+        ];
+        let is_file = matches!(medium, Medium::Markdown | Medium::Html);
+        if is_file || !self.comparison.has_incidents() {
+            let columns = 0..self.comparison.incidents.len();
+            document.sections = columns.map(|it| self.section(it, medium)).collect();
+        }
+        if is_file {
+            let repeat = Block::Command("Repeat".to_owned(), self.manifest.replay_command());
+            document.summary.push(repeat);
+        }
+        document
+    }
+
+    fn matrix(&self) -> Table {
+        let incidents = self.comparison.incidents.iter();
+        let names = incidents.map(|it| it.as_deref().unwrap_or("loss and write downtime"));
+        let mut table = Table::new(&Vec::from_iter([KEY_COLUMN].into_iter().chain(names)));
+        for (configuration, cells) in self.comparison.configurations.iter().zip(&self.rows) {
+            let mut row = row![&configuration.label];
+            row.extend(cells.iter().map(|cell| {
+                let text = document::Cell::from(cell.to_string())
+                    .alert_if(cell.summary.status == Status::Failed);
+                match &cell.summary.evidence {
+                    Some(path) => text.link(format!("./{path}")),
+                    None => text,
+                }
+            }));
+            table.push(row);
+        }
+        table
+    }
+
+    fn legend(&self) -> String {
+        let runs = self.cells().map(|it| it.summary.trials).max().unwrap_or(0);
+        let sentences = [
+            "Downtime is the time in which the worst partition acknowledged no write.".to_owned(),
+            text_if(
+                runs > 1,
+                format!(
+                    "Counts are sums over up to {runs} runs, and downtime is that of the worst run."
+                ),
+            ),
+            text_if(
+                self.runs
+                    .iter()
+                    .any(|it| it.detail.unacknowledged.is_some()),
+                "With acks=0 nothing is acknowledged, so records are missing rather than lost, and downtime is not measurable.",
+            ),
+        ];
+        join(sentences, " ")
+    }
+
+    /// Lists what the matrix does not explain.
+    fn problems(&self) -> Vec<Item> {
+        let explain = |cell: &Cell| {
+            let status = match cell.invalid {
+                1.. => document::Status::Invalid,
+                _ if cell.unknown > 0
+                    || !cell.applies()
+                    || cell.summary.has(FailureKind::ConsumersStopped) =>
+                {
+                    document::Status::Unknown
+                }
+                _ => return None,
+            };
+            let name = join(cell.incident.iter().chain([&cell.label]), " with ");
+            let unknown = text_if(
+                cell.unknown > 0,
+                counted(cell.unknown as u64, "UNKNOWN run"),
+            );
+            let text = join([unknown, cell.summary.explanation()], "; ");
+            Some(Item::new(status, format!("{name}: {text}.")))
+        };
+        let failed =
+            |reason| Item::new(document::Status::Unknown, format!("A run failed: {reason}"));
+        self.cells()
+            .filter_map(explain)
+            .chain(self.failures.iter().map(failed))
+            .collect()
+    }
+
+    /// Returns the settings that all runs report with the same value.
+    fn shared_settings(&self) -> Vec<Fact> {
+        let shared = |name: &str, values: BTreeSet<Option<&String>>| {
+            Some(Fact::new(
+                name,
+                (*values.first().filter(|_| values.len() == 1)?)?,
+            ))
+        };
+        let system = shared(
+            "system",
+            self.runs.iter().map(|it| Some(&it.system)).collect(),
+        );
+        let faults = ["faults", "time limit"]
+            .iter()
+            .filter(|_| !self.comparison.has_incidents());
+        let settings = SETTINGS.iter().chain(faults).filter_map(|name| {
+            shared(
+                name,
+                self.runs.iter().map(|it| it.settings.get(*name)).collect(),
+            )
+        });
+        system.into_iter().chain(settings).collect()
+    }
+
+    /// Shows the details of the incident in one `column` of the matrix.
+    fn section(&self, column: usize, medium: Medium) -> Section {
+        let cells = Vec::from_iter(self.rows.iter().map(|row| &row[column]));
+        let incident = self.comparison.incidents[column].as_deref();
+        let rows = cells.iter().map(|it| (it.label.clone(), &it.summary));
+        let mut blocks = vec![
+            Block::Paragraph(
+                incident
+                    .map(|it| catalog::title(it) + ".")
+                    .unwrap_or_default(),
+            ),
+            summary_table(KEY_COLUMN, rows, medium).into(),
+        ];
+        if cells.iter().any(|it| it.summary.trials > 1) {
+            blocks.extend(averages(&cells));
+        }
+        // The other incidents start too soon to measure a healthy cluster.
+        if incident.is_none_or(|it| it == REFERENCE) {
+            blocks.extend(self.latencies(&cells));
+        }
+        blocks.push(metrics(&cells).into());
+        Section::new(incident.unwrap_or("Details"), blocks)
+    }
+
+    fn latencies(&self, cells: &[&Cell]) -> [Block; 2] {
+        let mut table = Table::new(&[KEY_COLUMN, "median write latency", "p99"]).align_right(1..);
+        let latency = |ms: Option<f64>| ms.map_or(NOT_MEASURED.to_owned(), duration_ms);
+        for Cell { label, summary, .. } in cells {
+            table.push(row![
+                label,
+                latency(summary.latency_p50_ms),
+                latency(summary.latency_p99_ms)
+            ]);
+        }
+        let mut specs = self.comparison.configurations.iter().map(|it| &it.spec);
+        let uses_fuse = specs.any(|it| capabilities(it.options()).uses_fuse(&it.faults()));
+        [
+            table.into(),
+            Block::Note(text_if(uses_fuse, FUSE_LATENCY_NOTE)),
+        ]
+    }
+}
+
+fn averages(cells: &[&Cell]) -> [Block; 2] {
+    let estimate = |interval: Option<Interval>, scale: f64, unit: &str| {
+        let Some(Interval { point, bounds }) = interval else {
+            return NOT_MEASURED.to_owned();
+        };
+        let decimals = if point > 0.0 && point * scale < 0.1 {
+            4
+        } else {
+            2
+        };
+        let number = |value: f64| format!("{:.decimals$}", value * scale);
+        let bounds = bounds.map(|it| format!(" [{}]", it.map(number).join(", ")));
+        format!("{} {unit}{}", number(point), bounds.unwrap_or_default())
+    };
+    let mut table = Table::new(&[
+        KEY_COLUMN,
+        "runs with loss",
+        "loss rate",
+        "mean write downtime",
+    ]);
+    for cell in cells {
+        let lossy = cell
+            .lost_share
+            .map(|_| format!("{} of {}", cell.runs_with_loss, cell.summary.trials));
+        table.push(row![
+            &cell.label,
+            lossy.as_deref().unwrap_or(NOT_MEASURED),
+            estimate(cell.lost_share, 100.0, "%"),
+            estimate(cell.mean_downtime_ms, 0.001, "s"),
+        ]);
+    }
+    let note = "Brackets are 95 % confidence intervals over runs.";
+    [table.into(), Block::Note(note.to_owned())]
+}
+
+/// Shows the mean of each measurement of a pipeline workload, with a column per configuration.
+fn metrics(cells: &[&Cell]) -> Table {
+    let labels = cells.iter().map(|it| it.label.as_str());
+    let mut table =
+        Table::new(&Vec::from_iter(["mean"].into_iter().chain(labels))).align_right(1..);
+    let mut listed = BTreeSet::new();
+    for metric in cells
+        .iter()
+        .flat_map(|it| &it.metrics)
+        .filter(|it| listed.insert(&it.label))
+    {
+        let value = |cell: &&Cell| {
+            let own = cell.metrics.iter().find(|own| own.label == metric.label);
+            document::Cell::from(match (own.and_then(|own| own.value), metric.unit) {
+                (Some(ms), Unit::Milliseconds) => duration_ms(ms as f64),
+                (value, _) => measured(value),
+            })
+        };
+        table.push(
+            row![&metric.label]
+                .into_iter()
+                .chain(cells.iter().map(value))
+                .collect(),
+        );
+    }
+    table
+}

@@ -1,0 +1,213 @@
+//! Comparisons whose runs are made up instead of executed.
+
+use plimsoll_checkers::Validity;
+use plimsoll_engine::exit::Exit;
+use plimsoll_report::render;
+use plimsoll_run::{Situation, can_share_cluster};
+
+use super::comparison::Comparison;
+use super::manifest::{CompareManifest, RunRecord, Trial};
+use super::plan::ComparePlan;
+use super::result::{Cell, ComparisonResult};
+use crate::audit::executor::Plan;
+use crate::audit::report::Medium;
+use crate::audit::tests::run;
+use crate::audit::trial::Outcome;
+use crate::engine::Header;
+
+fn manifest(line: &str) -> CompareManifest {
+    CompareManifest {
+        header: Header::new(Default::default()),
+        matrix: line
+            .split_whitespace()
+            .map(|it| it.parse().unwrap())
+            .collect(),
+        incidents: Vec::new(),
+        runs: None,
+    }
+}
+
+fn comparison(line: &str) -> Comparison {
+    Comparison::new(&manifest(line)).unwrap()
+}
+
+fn plan(comparison: &Comparison) -> ComparePlan<'_> {
+    ComparePlan {
+        comparison,
+        runs_dir: "runs".into(),
+        deadline: None,
+    }
+}
+
+fn record(trial: Trial, outcome: Outcome) -> RunRecord {
+    RunRecord {
+        trial,
+        run_dir: None,
+        wall_ms: 0,
+        outcome,
+    }
+}
+
+/// Returns the exit code and the Markdown report of a comparison with these outcomes.
+fn compare(line: &str, outcome: impl Fn(&Trial) -> Outcome) -> (Exit, String) {
+    let (manifest, comparison) = (manifest(line), comparison(line));
+    let ended = |trial: Trial| record(trial.clone(), outcome(&trial));
+    let records = Vec::from_iter(plan(&comparison).missing(&[]).into_iter().map(ended));
+    let result = ComparisonResult::new(&comparison, &manifest, &records, Vec::new(), false);
+    (
+        result.exit,
+        render::markdown(&result.document(Medium::Markdown)),
+    )
+}
+
+#[test]
+fn without_a_repeated_option_it_compares_the_durability_settings_that_are_free() {
+    for (line, labels) in [
+        (
+            "",
+            "acks=0, acks=1, acks=all min-insync=1, acks=all min-insync=2, acks=all min-insync=3",
+        ),
+        (
+            "topic-config=min.insync.replicas=2",
+            "acks=0, acks=1, acks=all",
+        ),
+        (
+            "acks=all replication-factor=2",
+            "min-insync=1, min-insync=2",
+        ),
+        ("workload=register", "workload=register"),
+        (
+            "acks=1 acks=all rate=5 rate=6",
+            "acks=1 rate=5, acks=1 rate=6, acks=all rate=5, acks=all rate=6",
+        ),
+    ] {
+        let all = comparison(line)
+            .configurations
+            .into_iter()
+            .map(|it| it.label);
+        assert_eq!(Vec::from_iter(all).join(", "), labels);
+    }
+}
+
+#[test]
+fn the_varied_settings_choose_the_incidents_unless_an_option_chooses_the_faults() {
+    for (line, incidents) in [
+        ("", "broker-crash, isolated-leader and forced-election"),
+        ("retries=0 retries=1", "broker-crash and isolated-leader"),
+        (
+            "topic-config=flush.messages=1 topic-config=segment.ms=5000",
+            "lagging-followers and power-outage",
+        ),
+        ("faults=kill", "random faults, because --faults is set"),
+    ] {
+        let text = comparison(line).to_string();
+        assert!(text.ends_with(incidents), "{text}");
+    }
+}
+
+#[test]
+fn an_invalid_or_oversized_matrix_is_refused() {
+    let axes =
+        ["rate", "keys"].map(|name| String::from_iter((2..50).map(|it| format!("{name}={it} "))));
+    for (line, hint) in [
+        ("min-insync=1 min-insync=4", "--min-insync 4"),
+        (&axes.concat(), "more than 200"),
+    ] {
+        let error = Comparison::new(&manifest(line)).unwrap_err().to_string();
+        assert!(error.contains(hint), "{error}");
+    }
+}
+
+#[test]
+fn every_seed_is_compared_in_one_shard() {
+    let seeds = |shard: &str| {
+        let mut manifest = manifest("acks=1 acks=all seed=5");
+        (manifest.runs, manifest.header.shard) = (Some(5), shard.parse().unwrap());
+        Comparison::new(&manifest).unwrap().seeds
+    };
+    assert_eq!([seeds("1/2"), seeds("2/2")], [vec![5, 7, 9], vec![6, 8]]);
+}
+
+#[test]
+fn configurations_share_a_cluster_unless_one_would_inherit_a_setting() {
+    let specs = |line| {
+        let comparison = comparison(line);
+        let plan = plan(&comparison);
+        Vec::from_iter(
+            plan.missing(&[])
+                .iter()
+                .map(|it| plan.resolve(it, &[]).unwrap()),
+        )
+    };
+    let plain = specs("system=kafka");
+    assert!(plain.iter().all(|it| can_share_cluster(&plain[0], it)));
+    assert!(!can_share_cluster(&plain[2], &plain[0]));
+    let elr = specs("elr=false elr=true");
+    assert!(!can_share_cluster(&elr[0], &elr[1]));
+}
+
+#[test]
+fn a_cell_marks_what_is_not_a_plain_measurement() {
+    let unread = run(|it| (it.valid, it.totals.lost_acked) = (Validity::Unknown, None));
+    let violation = run(|it| (it.valid, it.totals.lost_acked) = (Validity::Invalid, Some(7)));
+    for (outcome, text) in [
+        (run(|_| {}), "0 lost, 9.0 s down"),
+        (unread, "loss not measured, 9.0 s down, inconclusive"),
+        (violation, "7 lost, 9.0 s down, VIOLATION"),
+        (
+            run(|it| it.writes_stalled_ms = Some(1)),
+            "0 lost, down until healed",
+        ),
+        (Outcome::Error(String::new()), "no verdict, inconclusive"),
+        (Outcome::NotApplicable(String::new()), "not applicable"),
+    ] {
+        let trial = Trial {
+            configuration: 0,
+            incident: None,
+            seed: 1,
+        };
+        assert_eq!(
+            Cell::new("", None, &[&record(trial, outcome)]).to_string(),
+            text
+        );
+    }
+}
+
+#[test]
+fn a_setting_is_exercised_only_if_every_value_met_its_situation() {
+    for reached_by in [0, 1, 2] {
+        let (exit, text) = compare("min-insync=1 min-insync=2 faults=kill", |trial| {
+            run(|it| {
+                it.situations.extend(
+                    (trial.configuration < reached_by).then_some(Situation::LastReplicaLost),
+                )
+            })
+        });
+        assert_eq!(exit, Exit::Valid);
+        assert_eq!(
+            text.contains("did not exercise min-insync"),
+            reached_by < 2,
+            "{text}"
+        );
+        assert_eq!(text.contains("lost nothing"), reached_by == 2, "{text}");
+    }
+}
+
+#[test]
+fn runs_without_a_definite_verdict_support_no_conclusion() {
+    for (outcome, expected) in [
+        (run(|it| it.valid = Validity::Unknown), Exit::Unknown),
+        (Outcome::Error("no Java".to_owned()), Exit::HarnessFailure),
+        (Outcome::NotApplicable("no racks".to_owned()), Exit::Unknown),
+    ] {
+        let (exit, text) = compare("retries=0 retries=1", |trial| match trial.configuration {
+            0 => run(|_| {}),
+            _ => outcome.clone(),
+        });
+        assert_eq!(exit, expected);
+        assert!(
+            !text.contains("Only") && !text.contains("retries=1 lost nothing"),
+            "{text}"
+        );
+    }
+}
