@@ -5,7 +5,7 @@
 //!
 //! Sources: Kafka's design documentation, "Unclean leader election", and KIP-966.
 
-use super::faults::{describe, storage_cause};
+use super::faults::{after, storage_cause};
 use super::timeline::{Isr, METADATA_LAG_NS, MONITOR_LAG_NS, Term};
 use super::{Cause, CauseKind, Permission, Timeline, and_list};
 use crate::facts::faults::FaultWindow;
@@ -144,14 +144,31 @@ impl Election<'_> {
             return self.damaged(damage, eligible, Permission::Permitted);
         }
         let forced = self.forced_by();
-        let evidence = format!(
+        let (faults, seen_ns) = (&self.timeline.faults, self.term.seen_ns);
+        let hits_member = |fault: &&FaultWindow| {
+            eligible
+                .members
+                .iter()
+                .any(|id| fault.has_target(&self.timeline.name(*id)))
+        };
+        let involved = Vec::from_iter(
+            faults
+                .during(self.term.from_ns, seen_ns)
+                .filter(hits_member),
+        );
+        let election = format!(
             "{}{} from outside the ISR, which was {}.",
             self.summary(),
             forced.map_or("", |_| " by a forced election"),
             self.names(eligible)
         );
+        let evidence = after(&involved, election);
         Cause {
-            faults: Vec::from_iter(forced.map(|fault| fault.id)),
+            faults: involved
+                .into_iter()
+                .chain(forced)
+                .map(|fault| fault.id)
+                .collect(),
             ..CauseKind::UncleanElection
                 .because(Permission::granted_if(self.may_be_unclean()), evidence)
         }
@@ -202,11 +219,10 @@ impl Election<'_> {
             .iter()
             .filter_map(|node| self.damage(*node));
         let faults = Vec::from_iter(others.chain([damage]));
-        let evidence = format!(
-            "{}. Then {} without having recovered its data. The ISR had been {}.",
-            describe(&faults),
-            self.summary(),
-            self.names(eligible)
+        let (election, isr) = (self.summary(), self.names(eligible));
+        let evidence = after(
+            &faults,
+            format!("{election} without having recovered its data. The ISR had been {isr}."),
         );
         storage_cause(damage, &faults, permission, evidence)
     }

@@ -196,7 +196,7 @@ pub(super) fn storage_cause(
 }
 
 /// Formats faults as in "n1 was killed at 1.0 s and n2 lost power at 2.5 s".
-pub(super) fn describe(faults: &[&FaultWindow]) -> String {
+fn describe(faults: &[&FaultWindow]) -> String {
     let ordered = BTreeMap::from_iter(faults.iter().map(|it| ((it.from_ns, it.id), it)));
     let each = ordered.values().take(LISTED_MAX).map(|fault| {
         let (verb, time) = (&fault.description.past_tense, seconds(fault.from_ns));
@@ -213,4 +213,12 @@ pub(super) fn describe(faults: &[&FaultWindow]) -> String {
     });
     let more = (ordered.len() > LISTED_MAX).then(|| "more faults followed".to_owned());
     and_list(&Vec::from_iter(each.chain(more)))
+}
+
+/// Puts the `faults` that preceded an event, if there are any, before its `sentence`.
+pub(super) fn after(faults: &[&FaultWindow], sentence: String) -> String {
+    match faults.is_empty() {
+        true => sentence,
+        false => format!("{}. Then {sentence}", describe(faults)),
+    }
 }

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::election::Election;
-use super::faults::describe;
+use super::faults::after;
 use super::timeline::{METADATA_LAG_NS, MONITOR_LAG_NS, Term};
 use super::{Cause, CauseKind, Fate, Permission, Quorum, Timeline, Trace};
 use crate::facts::faults::FaultWindow;
@@ -410,10 +410,7 @@ impl Search<'_> {
         let from_ns = self.trace.sent_ns.min(election.term.from_ns);
         let involved = Vec::from_iter(faults.during(from_ns, seen_ns).filter(stops_replication));
         let replaced = format!("{} without the last writes of {old}.", election.summary());
-        let evidence = match involved.is_empty() {
-            true => replaced,
-            false => format!("{}, and {replaced}", describe(&involved)),
-        };
+        let evidence = after(&involved, replaced);
         Some(Cause {
             faults: involved.iter().map(|fault| fault.id).collect(),
             ..CauseKind::LeaderChange.because(permission, evidence)

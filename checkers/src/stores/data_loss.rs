@@ -11,6 +11,7 @@ use super::indexed::HistoryIndex;
 use super::{DEADLINE_MS, GuaranteedLevel, StoreGuarantees};
 use crate::causes::{Cause, CauseKind, Permission, Quorum, Ruling, Timeline};
 use crate::finding::Finding;
+use crate::models::Model;
 
 /// What a store still guarantees after it has lost data.
 const AFTER_DATA_LOSS: StoreGuarantees = StoreGuarantees {
@@ -109,11 +110,15 @@ fn interval(indexed: &HistoryIndex<'_>, finding: &Finding) -> (u64, u64) {
     let times = positions
         .flat_map(|at| indexed.history.partner(at))
         .map(|at| ops[at].time);
-    let (first_ns, last_ns) = (times.clone().min(), times.max());
+    // A counter does not show which adds it lost, and stays short of them for good.
+    let first_ns = times
+        .clone()
+        .min()
+        .filter(|_| indexed.model != Model::Counter);
+    let last_ns = times.max();
     match finding.anomaly {
         // A write is known to be lost only at the end of the run.
         "lost-write" => (finding.time_ns.saturating_sub(MARGIN_NS), u64::MAX),
-        // A counter does not show which adds it lost.
         "lost-update" => (first_ns.unwrap_or(0), u64::MAX),
         _ => (
             first_ns.unwrap_or(0),

@@ -132,6 +132,7 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
     let capabilities = discovered_capabilities(spec, &compose);
     let info = ClusterInfo {
         title: compose.title()?,
+        is_disposable: !compose.was_running,
         services: compose.setting_prefixes(),
         ..ClusterInfo::new(system, compose.layout(), "container network", capabilities)
     };

@@ -30,6 +30,8 @@ pub struct ClusterInfo {
     pub layout: Layout,
     /// The faults, operations and options that the cluster supports.
     pub capabilities: Capabilities,
+    /// Whether the run started the nodes, and removes them with their data.
+    pub is_disposable: bool,
     /// The client instances, which the workload starts.
     pub instances: Instances,
     /// The proxy for request faults, once it has started.
@@ -52,6 +54,7 @@ impl ClusterInfo {
             network,
             system,
             layout,
+            is_disposable: !capabilities.is_discovered && !capabilities.is_shared,
             capabilities,
             instances: Instances::default(),
             proxy: None,

@@ -4,7 +4,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::time::Instant;
 
-use anyhow::{Context, anyhow};
+use anyhow::{Context, anyhow, ensure};
 use plimsoll_clusters::{
     Cluster, Effective, Execution, OpenRequest, Opened, ResolvedSystem, capabilities, open,
     random_seed,
@@ -25,6 +25,7 @@ use crate::components::{Components, WorkloadFactory};
 use crate::conclude::conclude;
 use crate::context::{Run, RunRecord};
 use crate::failure::{panic_message, report_failure};
+use crate::follow_up::run_follow_up;
 use crate::header::{header, write_test_files};
 use crate::job::{JOB_COMMAND, Job};
 use crate::progress::Progress;
@@ -159,6 +160,10 @@ impl Executor<'_> {
             self.cluster.info(),
             spec.options().seed.unwrap_or_else(random_seed),
         );
+        ensure!(
+            self.job.follow_up.is_none() || info.is_disposable,
+            "the cluster is running, and plimsoll does not reconfigure it; stop it, and plimsoll starts a disposable copy"
+        );
         let mut effective = Effective::new(spec, seed, &info.capabilities, info.system.elr)?;
         library::adopt(&mut effective, &info.system)?;
         self.cluster.adapt(&mut effective)?;
@@ -235,6 +240,11 @@ impl Executor<'_> {
             start,
             watcher: &mut Progress::new(effective),
         };
-        self.cluster.execute(effective, execution)
+        let outcome = self.cluster.execute(effective, execution)?;
+        let has_finished = outcome.failure.is_none() && !outcome.aborted;
+        if let Some(script) = self.job.follow_up.as_ref().filter(|_| has_finished) {
+            run_follow_up(script, Run::new(effective, self.cluster.info(), record))?;
+        }
+        Ok(outcome)
     }
 }

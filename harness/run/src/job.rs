@@ -23,6 +23,9 @@ pub struct Job {
     pub invocation: Invocation,
     /// Replaces the command that a report suggests for repeating its run.
     pub replay: Option<String>,
+    /// A shell script that runs after each workload, with the bootstrap servers and the topic as its
+    /// arguments. The job is refused unless its cluster is disposable.
+    pub follow_up: Option<String>,
     /// The file that receives one [`RunResult`](crate::RunResult) per line.
     pub(crate) results: Option<PathBuf>,
 }
@@ -34,6 +37,7 @@ impl Job {
             tests,
             invocation: Invocation::current(),
             replay: None,
+            follow_up: None,
             results: None,
         }
     }

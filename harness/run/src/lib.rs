@@ -13,6 +13,7 @@ mod conclude;
 mod context;
 mod execute;
 mod failure;
+mod follow_up;
 mod guarantees;
 mod header;
 mod job;

@@ -54,11 +54,18 @@ pub struct ClusterFacts {
     /// The timers that do not have their defaults.
     #[serde(default)]
     pub changed_timers: ChangedTimers,
+    /// The same for `default.replication.factor`.
+    pub default_replication_factor: Option<u16>,
+    /// The same for `transaction.state.log.replication.factor`.
+    pub transaction_replication_factor: Option<u16>,
+    /// The same for `transaction.state.log.min.isr`.
+    pub transaction_min_insync: Option<u16>,
 }
 
 impl ClusterFacts {
     pub(crate) fn new(run: Run<'_>) -> Self {
         let options = run.options;
+        let reported = |name| run.effective.broker_minimum(name);
         Self {
             brokers: options.nodes,
             controllers: options.controllers,
@@ -71,7 +78,10 @@ impl ClusterFacts {
             elr: run.effective.elr,
             uses_zookeeper: run.effective.uses_zookeeper(),
             session_timeout_ms: options.session_timeout.ms,
-            offsets_replication_factor: run.effective.offsets_replication_factor(),
+            offsets_replication_factor: reported("offsets.topic.replication.factor"),
+            default_replication_factor: reported("default.replication.factor"),
+            transaction_replication_factor: reported("transaction.state.log.replication.factor"),
+            transaction_min_insync: reported("transaction.state.log.min.isr"),
             changed_timers: changed_timers(run),
         }
     }

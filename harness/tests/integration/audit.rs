@@ -31,7 +31,7 @@ fn with_status<'a>(audit: &'a Value, status: &str) -> Vec<&'a str> {
 }
 
 #[test]
-fn the_recommended_changes_make_the_whole_audit_pass() {
+fn the_verified_changes_make_the_whole_audit_pass() {
     let sandbox = Sandbox::new();
     let first = audit(&sandbox, &format!("{SIMULATED} --seed 2 --out first"), 1);
     assert_eq!(
@@ -41,11 +41,13 @@ fn the_recommended_changes_make_the_whole_audit_pass() {
     assert_eq!(with_status(&first, "not-applicable"), ["coordinator-loss"]);
     assert_eq!(
         first["changes"],
-        json!({"eligible.leader.replicas.version": "1", "flush.messages": "1"})
+        json!({"eligible.leader.replicas.version": "1"})
     );
+    assert_eq!(first["costly_changes"], json!({"flush.messages": "1"}));
     let read = |name: &str| fs::read_to_string(sandbox.path().join("first").join(name)).unwrap();
-    assert!(read("audit.md").contains("set flush.messages=1 (verified)"));
-    assert!(read("recommended.properties").contains("flush.messages=1"));
+    assert!(read("audit.md").contains("survives with flush.messages=1 (verified)"));
+    let properties = read("recommended.properties");
+    assert!(properties.contains("eligible") && !properties.contains("flush"));
     let junit = read("junit.xml");
     assert_eq!(
         (
@@ -131,7 +133,9 @@ fn each_weak_setting_fails_its_incident_and_gets_its_own_fix() {
             kind,
             "{options}"
         );
-        assert_eq!(result["changes"], changes, "{options}");
+        let advice = &incident(&result, name)["recommendation"];
+        assert_eq!(advice["verified"], true, "{options}");
+        assert_eq!(advice["changes"], changes, "{options}");
     }
 }
 

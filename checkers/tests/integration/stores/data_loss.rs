@@ -11,8 +11,8 @@ use super::recorder::{Recorder, Request};
 enum Event {
     StaleRead,
     PowerLoss(&'static [&'static str]),
-    /// A read of the value from before the last writes.
-    OldRead,
+    /// A stale read right after the previous event.
+    StaleReadAtOnce,
 }
 
 fn request(f: &'static str) -> Request {
@@ -31,13 +31,20 @@ fn check(vulnerable_to: &[&str], events: &[Event]) -> Validity {
     recorder.header["store"]["vulnerable_to"] = json!(vulnerable_to);
     let mut value = 0;
     for event in events {
-        for _ in 0..1_000 {
+        let writes = if matches!(event, Event::StaleReadAtOnce) {
+            0
+        } else {
+            1_000
+        };
+        for _ in 0..writes {
             value += 1;
             recorder.ok_op(0, &request("write"), json!(value), json!(value));
         }
         match event {
-            Event::StaleRead => recorder.ok_op(0, &request("read"), Json::Null, json!(value - 1)),
-            Event::OldRead => recorder.ok_op(0, &request("read"), Json::Null, json!(1)),
+            Event::StaleRead | Event::StaleReadAtOnce => {
+                recorder.ok_op(0, &request("read"), Json::Null, json!(value - 1))
+            }
+
             Event::PowerLoss(nodes) => {
                 for phase in ["installed", "healed"] {
                     recorder.nemesis("power", json!({"id": 1, "phase": phase, "targets": nodes}));
@@ -52,7 +59,7 @@ fn check(vulnerable_to: &[&str], events: &[Event]) -> Validity {
 
 #[test]
 fn a_power_loss_permits_a_later_stale_read_unless_the_store_syncs() {
-    let events = [Event::PowerLoss(&["n1", "n2"]), Event::OldRead];
+    let events = [Event::PowerLoss(&["n1", "n2"]), Event::StaleReadAtOnce];
     assert_eq!(check(&["any", "unsynced"], &events), Validity::Valid);
     assert_eq!(check(&["any"], &events), Validity::Invalid);
 }

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::subject::{edit_pairs, speaks_kafka};
 
 const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
+const DEFAULT_REPLICAS: &str = "default.replication.factor";
 
 /// A setting and its new value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -28,7 +29,10 @@ pub enum Change {
     MinInsync(u16),
     CleanElections,
     EligibleLeaderReplicas,
+    DefaultReplicationFactor(u16),
     OffsetsReplicationFactor(u16),
+    TransactionReplicationFactor(u16),
+    TransactionMinInsync(u16),
     BrokerSessionMs(u64),
     ZookeeperSessionMs(u64),
     SyncBatches,
@@ -56,6 +60,11 @@ impl Change {
             Self::CleanElections => property(UNCLEAN_ELECTIONS, &false),
             Self::EligibleLeaderReplicas => property("eligible.leader.replicas.version", &1),
             Self::OffsetsReplicationFactor(count) => property(OFFSETS_REPLICAS, &count),
+            Self::DefaultReplicationFactor(count) => property(DEFAULT_REPLICAS, &count),
+            Self::TransactionReplicationFactor(count) => {
+                property("transaction.state.log.replication.factor", &count)
+            }
+            Self::TransactionMinInsync(count) => property("transaction.state.log.min.isr", &count),
             Self::BrokerSessionMs(ms) => property(BROKER_SESSION, &ms),
             Self::ZookeeperSessionMs(ms) => property(ZOOKEEPER_SESSION, &ms),
             Self::SyncBatches => property(TOPIC_FLUSH, &1),
@@ -66,7 +75,7 @@ impl Change {
     fn broker_name(self) -> Option<&'static str> {
         match self {
             Self::AcksAll | Self::Idempotence | Self::EligibleLeaderReplicas => None,
-            Self::ReplicationFactor(_) => Some("default.replication.factor"),
+            Self::ReplicationFactor(_) => Some(DEFAULT_REPLICAS),
             Self::SyncBatches => Some(BROKER_FLUSH),
             _ => Some(self.property().0),
         }
@@ -81,7 +90,10 @@ impl Change {
             Self::MinInsync(count) => Setting::MinInsync(count),
             Self::CleanElections => Setting::UncleanElections(false),
             Self::EligibleLeaderReplicas => Setting::Elr(true),
-            Self::OffsetsReplicationFactor(_) => return None,
+            Self::DefaultReplicationFactor(_)
+            | Self::OffsetsReplicationFactor(_)
+            | Self::TransactionReplicationFactor(_)
+            | Self::TransactionMinInsync(_) => return None,
             Self::BrokerSessionMs(ms) | Self::ZookeeperSessionMs(ms) => {
                 Setting::BrokerSessionTimeout(Duration { ms })
             }
@@ -98,9 +110,8 @@ impl Change {
         match self {
             Self::AcksAll | Self::Idempotence => Scope::Producer,
             Self::EligibleLeaderReplicas => Scope::Feature,
-            Self::OffsetsReplicationFactor(_)
-            | Self::BrokerSessionMs(_)
-            | Self::ZookeeperSessionMs(_) => Scope::Broker,
+            Self::BrokerSessionMs(_) | Self::ZookeeperSessionMs(_) => Scope::Broker,
+            _ if self.option().is_none() => Scope::Broker,
             _ if capabilities(&options).is_discovered && !is_given => Scope::Broker,
             _ => Scope::Topic,
         }
@@ -115,9 +126,10 @@ impl Change {
             Self::MinInsync(count) => facts.min_insync == count,
             Self::CleanElections => !facts.unclean_elections,
             Self::EligibleLeaderReplicas => facts.elr,
-            Self::OffsetsReplicationFactor(count) => {
-                facts.offsets_replication_factor == Some(count)
-            }
+            Self::DefaultReplicationFactor(count)
+            | Self::OffsetsReplicationFactor(count)
+            | Self::TransactionReplicationFactor(count)
+            | Self::TransactionMinInsync(count) => self.reported(facts) == Some(count),
             Self::BrokerSessionMs(ms) | Self::ZookeeperSessionMs(ms) => {
                 facts.session_timeout_ms == ms
             }
@@ -125,15 +137,35 @@ impl Change {
         }
     }
 
-    /// Returns what an operator should know before making the change on a running cluster.
+    /// Returns the brokers' value of a setting that has no test option.
+    pub fn reported(self, facts: &ClusterFacts) -> Option<u16> {
+        match self {
+            Self::DefaultReplicationFactor(_) => facts.default_replication_factor,
+            Self::OffsetsReplicationFactor(_) => facts.offsets_replication_factor,
+            Self::TransactionReplicationFactor(_) => facts.transaction_replication_factor,
+            Self::TransactionMinInsync(_) => facts.transaction_min_insync,
+            _ => None,
+        }
+    }
+
+    /// Returns what a healthy cluster pays for the change. One with a price is never recommended.
+    pub fn price(self) -> Option<&'static str> {
+        match self {
+            Self::SyncBatches => Some(
+                "Every replica syncs each batch to disk, which raises latency and lowers throughput by an amount that depends on the disk. Most operators accept this loss instead, and spread the replicas over independent power supplies. Otherwise, set it only on the topics that need it.",
+            ),
+            Self::BrokerSessionMs(_) | Self::ZookeeperSessionMs(_) => Some(
+                "A garbage collection or network delay that outlasts the shorter timeout causes a needless failover.",
+            ),
+            _ => None,
+        }
+    }
+
+    /// Returns what an operator should know before making the change.
     pub fn caveat(self) -> Option<&'static str> {
         Some(match self {
-            Self::AcksAll | Self::Idempotence => return None,
-            Self::ReplicationFactor(_) => {
-                "An existing topic needs a reassignment to get more replicas."
-            }
             Self::MinInsync(_) => {
-                "A partition refuses acks=all writes while it has fewer in-sync replicas than min.insync.replicas. On a running cluster, set it with kafka-configs, and check for topics that override it."
+                "A partition refuses acks=all writes while it has fewer in-sync replicas than min.insync.replicas."
             }
             Self::CleanElections => {
                 "Without unclean elections, a partition stays offline until an in-sync replica returns."
@@ -141,15 +173,7 @@ impl Change {
             Self::EligibleLeaderReplicas => {
                 "Eligible leader replicas (KIP-966) require Kafka 4.0 or later in KRaft mode."
             }
-            Self::OffsetsReplicationFactor(_) => {
-                "offsets.topic.replication.factor applies only when __consumer_offsets is created. A running cluster needs a reassignment of that topic."
-            }
-            Self::BrokerSessionMs(_) | Self::ZookeeperSessionMs(_) => {
-                "With a shorter session timeout, a long garbage collection causes a failover."
-            }
-            Self::SyncBatches => {
-                "The cost of syncing each batch depends on the disk. Many operators accept this loss instead, and spread the replicas over independent power supplies."
-            }
+            _ => return None,
         })
     }
 }

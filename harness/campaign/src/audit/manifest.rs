@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::baseline::Baseline;
 use super::gate::Thresholds;
-use super::trial::TrialRecord;
+use super::trial::{Trial, TrialRecord};
 use crate::engine::{CampaignDir, Header, Identity, Manifest, Resumable};
 
 pub type AuditDir = CampaignDir<AuditManifest>;
@@ -33,6 +33,15 @@ pub struct AuditManifest {
     pub baseline_path: Option<PathBuf>,
     pub reruns: bool,
     pub notes: Vec<String>,
+}
+
+impl AuditManifest {
+    /// Returns whether `trial` was planned from the start, unlike a rerun.
+    pub fn plans(&self, trial: &Trial) -> bool {
+        trial.changes.is_empty()
+            && trial.number < self.trials
+            && self.incidents.contains(&trial.incident)
+    }
 }
 
 impl Manifest for AuditManifest {

@@ -7,6 +7,7 @@
 mod baseline;
 pub(crate) mod catalog;
 mod change;
+mod cost;
 mod execute;
 pub(crate) mod executor;
 pub(crate) mod gate;
@@ -16,6 +17,7 @@ mod manifest;
 
 mod output;
 mod progress;
+mod recipe;
 mod remedy;
 pub(crate) mod report;
 mod result;
@@ -26,6 +28,7 @@ pub(crate) mod tests;
 pub(crate) mod trial;
 
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 
 use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
@@ -39,6 +42,7 @@ pub(crate) use self::index::index_entry;
 use self::manifest::AuditDir;
 pub(crate) use self::manifest::AuditManifest;
 pub(crate) use self::progress::progress;
+use self::recipe::{Recipe, SCRIPT_FILE};
 pub use self::subject::FAULT_OPTIONS;
 use crate::engine::{Header, Manifest, interrupt_flag};
 use crate::shard::Shard;
@@ -119,7 +123,14 @@ fn complete(mut dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
     say!("audit: {}", dir.path().display());
     let interrupted = interrupt_flag("audit")?;
     let records = executor::execute(&AuditPlan { dir: &dir }, &dir, 1, &interrupted)?;
-    let (result, _) = result::evaluate(&dir.manifest, &records);
+    let (mut result, _) = result::evaluate(&dir.manifest, &records);
+    if let Some(recipe) = Recipe::of(&result, &dir.manifest.overrides)
+        && let Some(script) = recipe.script().filter(|_| result.is_complete)
+    {
+        dir.write(SCRIPT_FILE, &script)?;
+        result.existing_cluster = Some(recipe::verify(&recipe, &dir, &interrupted));
+        result.is_complete = !interrupted.load(Ordering::Relaxed);
+    }
     dir.finish(!result.is_complete)?;
     output::publish(&dir, &result, format)?;
     if !result.is_complete {

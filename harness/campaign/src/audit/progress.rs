@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use plimsoll_report::numbers::duration_ms;
+use plimsoll_report::numbers::{counted, duration_ms};
 use plimsoll_report::text::text_if;
 
 use super::catalog::weight;
@@ -20,21 +20,26 @@ pub fn line(manifest: &AuditManifest, records: &[TrialRecord], planned: &[Trial]
     };
     let is_left = |trial: &&Trial| records.iter().all(|it| it.trial != **trial);
     let left = Vec::from_iter(planned.iter().filter(is_left));
-    let mut line = format!(
-        "[{}/{}] {}",
-        records.len(),
-        records.len() + left.len(),
-        outcome(manifest, last)
-    );
+    let outcome = outcome(manifest, last);
+    // Each rerun decides whether another one follows, so they have no total.
+    if !manifest.plans(&last.trial) {
+        return format!("[rerun {}] {outcome}", reruns(manifest, records));
+    }
+    let total = manifest.incidents.len() * manifest.trials;
+    let mut line = format!("[{}/{total}] {outcome}", total.saturating_sub(left.len()));
     if let Some(ms) = estimate_ms(records, &left) {
-        let may_rerun = left.iter().any(|it| it.changes.is_empty()) && manifest.reruns;
-        let qualifier = text_if(may_rerun, " before reruns");
+        let qualifier = text_if(manifest.reruns, " before reruns");
         line += &match ms.div_ceil(1000) {
             seconds @ ..90 => format!("; about {seconds} s left{qualifier}"),
             seconds => format!("; about {} min left{qualifier}", seconds.div_ceil(60)),
         };
     }
     line
+}
+
+fn reruns(manifest: &AuditManifest, records: &[TrialRecord]) -> usize {
+    let reruns = records.iter().filter(|it| !manifest.plans(&it.trial));
+    reruns.count()
 }
 
 fn outcome(manifest: &AuditManifest, record: &TrialRecord) -> String {
@@ -69,17 +74,15 @@ pub fn progress(dir: &Path) -> anyhow::Result<Progress> {
         (false, true) => "finished",
         (false, false) => "not running",
     };
-    let left = match manifest.header.finished {
-        true => 0,
-        false => evaluate(&manifest, &records).1.len(),
-    };
+    let missing = evaluate(&manifest, &records).1;
+    let is_left = |trial: &&Trial| manifest.plans(trial) && !manifest.header.finished;
+    let total = manifest.incidents.len() * manifest.trials;
+    let done = total - missing.iter().filter(is_left).count();
+    let reruns = reruns(&manifest, &records) as u64;
+    let reruns = text_if(reruns > 0, format!(", and {}", counted(reruns, "rerun")));
     let runs = records.iter().zip(1..);
     Ok(Progress {
-        headline: format!(
-            "audit, {state}: {} of {} trials done",
-            records.len(),
-            records.len() + left
-        ),
+        headline: format!("audit, {state}: {done} of {total} trials done{reruns}"),
         runs: runs
             .map(|(record, nth)| format!("{nth:5}  {}", outcome(&manifest, record)))
             .collect(),

@@ -1,5 +1,6 @@
 //! Proposes the changes that may fix a failed incident, cheapest first.
 
+use plimsoll_clusters::capabilities;
 use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::Options;
 use plimsoll_systems::{SystemChoice, check_version};
@@ -12,9 +13,35 @@ use super::gate::{FailureKind, Summary, Thresholds};
 use super::subject::speaks_kafka;
 
 /// Three replicas allow one to be down while two acknowledge.
-const REPLICAS: u16 = 3;
+pub const REPLICAS: u16 = 3;
 /// Kafka's default heartbeat interval is two seconds.
 const SESSION_MS_MIN: u64 = 3000;
+
+/// Returns changes to the user's broker settings with which a new topic, a group or a transaction
+/// would not outlive one broker. The incidents miss these unless they use the affected topic.
+pub fn weak_settings(facts: &ClusterFacts, options: &Options) -> Vec<Change> {
+    let is_discovered = capabilities(options).is_discovered;
+    let is_users = |change: &Change| {
+        let mut given = options.broker_config.iter();
+        is_discovered || given.any(|(name, _)| name == change.property().0)
+    };
+    let log_replicas = facts.transaction_replication_factor.unwrap_or(0);
+    let is_weak = |change: &Change| match (change, change.reported(facts)) {
+        (_, None) => false,
+        (Change::TransactionMinInsync(_), Some(count)) => {
+            count < 2 || count >= log_replicas.max(REPLICAS)
+        }
+        (_, Some(count)) => count < REPLICAS,
+    };
+    let changes = [
+        Change::DefaultReplicationFactor(REPLICAS),
+        Change::OffsetsReplicationFactor(REPLICAS),
+        Change::TransactionReplicationFactor(REPLICAS),
+        Change::TransactionMinInsync(2),
+    ];
+    let possible = changes.into_iter().filter(|_| facts.brokers >= REPLICAS);
+    possible.filter(is_users).filter(is_weak).collect()
+}
 
 /// The failure to fix.
 pub struct Problem<'a> {

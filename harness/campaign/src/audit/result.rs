@@ -1,18 +1,18 @@
 //! Derives an audit's result, and the trials that it still lacks, from the trials so far.
 
-use std::collections::BTreeSet;
-
 use plimsoll_checkers::Validity;
 use plimsoll_report::ChangedTimers;
+use plimsoll_report::text::and_list;
 use plimsoll_spec::options::Options;
 use serde::Serialize;
 
 use super::baseline;
 use super::catalog::{self, REFERENCE};
-use super::change::{self, Change};
+use super::change::{self, Change, Scope};
+use super::cost::{self, Cost};
 use super::gate::{Status, Summary, Thresholds};
 use super::manifest::AuditManifest;
-use super::remedy::Problem;
+use super::remedy::{Problem, weak_settings};
 use super::trial::{Measurements, Trial, TrialRecord};
 
 /// The contents of `audit.json`.
@@ -23,9 +23,19 @@ pub struct AuditResult {
     pub is_complete: bool,
     pub thresholds: Thresholds,
     pub incidents: Vec<IncidentResult>,
-    /// The changes of all verified recommendations.
+    /// The recommended changes: the verified ones that have no price, and `weak_settings`.
     #[serde(serialize_with = "as_properties")]
     pub changes: Vec<Change>,
+    /// The changes that follow from the brokers' settings instead of an incident.
+    #[serde(serialize_with = "as_properties")]
+    pub weak_settings: Vec<Change>,
+    /// The verified changes that have a price.
+    #[serde(serialize_with = "as_properties")]
+    pub costly_changes: Vec<Change>,
+    /// Whether `changes` work together on a new cluster. `None` if there are none.
+    pub new_cluster: Option<Verification>,
+    /// Whether the script works on a cluster that has data. `None` if there is no script.
+    pub existing_cluster: Option<Verification>,
     /// The time of the incidents' trials, without reruns.
     pub wall_ms: u64,
     /// The part of it from each trial's first fault until its cluster had recovered.
@@ -35,6 +45,23 @@ pub struct AuditResult {
     /// The first trial that has a verdict, which describes the setup.
     #[serde(skip)]
     pub setup: Option<Measurements>,
+}
+
+/// Whether a recipe was shown to work.
+#[derive(Debug, Serialize)]
+pub struct Verification {
+    pub verified: bool,
+    /// What was observed, or why the recipe is not verified. It has no final period.
+    pub detail: String,
+}
+
+impl Verification {
+    pub fn new(result: Result<String, String>) -> Self {
+        Self {
+            verified: result.is_ok(),
+            detail: result.unwrap_or_else(|reason| reason),
+        }
+    }
 }
 
 /// The result of one incident.
@@ -63,10 +90,19 @@ pub struct Recommendation {
     pub advice: Option<&'static str>,
     /// The reruns in order. The last one survived if the recommendation is verified.
     pub attempts: Vec<Attempt>,
-    /// A broker crash without and with the verified changes.
-    pub cost: Option<[Summary; 2]>,
-    /// The incident with the changes of all recommendations, if there are others.
+    /// How the changes make a broker crash fail, if it did not fail like that before.
+    pub harm: Option<String>,
+    /// The costs that exceed the noise. `None` means not measured.
+    pub costs: Option<Vec<Cost>>,
+    /// The incident with all recommended changes, if they include `changes` and others.
     pub with_all_changes: Option<Summary>,
+}
+
+impl Recommendation {
+    /// Returns whether one of the changes has a price.
+    pub fn is_costly(&self) -> bool {
+        self.changes.iter().any(|it| it.price().is_some())
+    }
 }
 
 /// The rerun of an incident with some changes.
@@ -104,26 +140,47 @@ pub fn evaluate(manifest: &AuditManifest, records: &[TrialRecord]) -> (AuditResu
     for incident in &mut incidents {
         incident.recommendation = trials.recommend(&incident.name, &incident.summary, &options);
     }
-    let changes = trials.combine(&mut incidents);
+    let planned = || records.iter().filter(|it| manifest.plans(&it.trial));
+    let setup = planned().find_map(TrialRecord::measurements).cloned();
+    let verified = incidents.iter().flat_map(|it| &it.recommendation);
+    let verified = verified.filter(|it| it.verified).flat_map(|it| &it.changes);
+    let (costly, fixes): (Vec<Change>, Vec<Change>) = verified.partition(|it| it.price().is_some());
+    let sets_default = |fix: &Change| {
+        matches!(fix, Change::ReplicationFactor(_))
+            && fix.scope(&manifest.overrides) == Scope::Broker
+    };
+    let weak = setup
+        .iter()
+        .flat_map(|it| weak_settings(&it.facts, &options));
+    let weak = Vec::from_iter(weak.filter(|it| match it {
+        Change::DefaultReplicationFactor(_) => !fixes.iter().any(sets_default),
+        _ => !fixes.contains(it),
+    }));
+    let changes = change::combine(&[&fixes[..], &weak].concat());
+    let new_cluster =
+        (!changes.is_empty()).then(|| Verification::new(trials.combine(&mut incidents, &changes)));
     let missing = match first_round.is_empty() {
         true => trials.missing,
         false => first_round,
     };
-    let unchanged = || records.iter().filter(|it| it.trial.changes.is_empty());
     let result = AuditResult {
         valid: validity(manifest, &incidents),
         is_complete: missing.is_empty(),
         thresholds: manifest.thresholds,
         incidents,
         changes,
-        wall_ms: unchanged().map(|it| it.wall_ms).sum(),
-        incident_ms: unchanged()
+        weak_settings: weak,
+        costly_changes: change::combine(&costly),
+        new_cluster,
+        existing_cluster: None,
+        wall_ms: planned().map(|it| it.wall_ms).sum(),
+        incident_ms: planned()
             .filter_map(|it| Some(it.measurements()?.incident_ms))
             .sum(),
         changed_timers: ChangedTimers::union(
-            unchanged().filter_map(|it| Some(&it.measurements()?.facts.changed_timers)),
+            planned().filter_map(|it| Some(&it.measurements()?.facts.changed_timers)),
         ),
-        setup: unchanged().find_map(TrialRecord::measurements).cloned(),
+        setup,
     };
     (result, missing)
 }
@@ -144,9 +201,10 @@ fn validity(manifest: &AuditManifest, incidents: &[IncidentResult]) -> Validity 
     }
 }
 
-/// Returns whether a change makes the reference incident fail in a new way.
-fn is_harmful([before, after]: &[Summary; 2]) -> bool {
-    before.trials > 0 && after.failures.iter().any(|it| !before.has(it.kind))
+/// Describes how a change makes the reference incident fail in a new way.
+fn harm([before, after]: &[Summary; 2]) -> Option<String> {
+    let is_new = after.failures.iter().any(|it| !before.has(it.kind));
+    (before.trials > 0 && is_new).then(|| after.explanation())
 }
 
 /// Looks up trials, and collects those that have not run.
@@ -157,10 +215,35 @@ struct Trials<'a> {
 }
 
 impl<'a> Trials<'a> {
+    /// Returns the trials that decide a result. Further ones only measure a cost.
     fn recorded(&self, incident: &str, changes: &[Change]) -> Vec<&'a TrialRecord> {
         let matches =
             |it: &&TrialRecord| it.trial.incident == incident && it.trial.changes == changes;
-        self.records.iter().filter(matches).collect()
+        let is_decisive = |it: &&TrialRecord| it.trial.number < self.manifest.trials;
+        self.records
+            .iter()
+            .filter(matches)
+            .filter(is_decisive)
+            .collect()
+    }
+
+    /// Returns the record of a trial, or else adds the trial to the missing ones.
+    fn require(
+        &mut self,
+        incident: &str,
+        changes: &[Change],
+        number: usize,
+    ) -> Option<&'a TrialRecord> {
+        let trial = Trial {
+            incident: incident.to_owned(),
+            changes: changes.to_vec(),
+            number,
+        };
+        let record = self.records.iter().find(|it| it.trial == trial);
+        if record.is_none() && !self.missing.contains(&trial) {
+            self.missing.push(trial);
+        }
+        record
     }
 
     /// Returns the summary so far, and whether it is final.
@@ -168,19 +251,9 @@ impl<'a> Trials<'a> {
         let records = self.recorded(incident, changes);
         let summary = Summary::new(&records, self.manifest.trials, &self.manifest.thresholds);
         let mut is_final = true;
-        for number in 0..self.manifest.trials {
-            let (incident, changes) = (incident.to_owned(), changes.to_vec());
-            let trial = Trial {
-                incident,
-                changes,
-                number,
-            };
-            if summary.status != Status::NotApplicable && records.iter().all(|it| it.trial != trial)
-            {
-                is_final = false;
-                if !self.missing.contains(&trial) {
-                    self.missing.push(trial);
-                }
+        if summary.status != Status::NotApplicable {
+            for number in 0..self.manifest.trials {
+                is_final &= self.require(incident, changes, number).is_some();
             }
         }
         (summary, is_final)
@@ -224,14 +297,16 @@ impl<'a> Trials<'a> {
         };
         let candidates = problem.changes();
         let mut recommendation = self.try_in_order(incident, &candidates);
-        if recommendation.verified {
-            let before = self.finished(REFERENCE, &[]);
-            let after = self.finished(REFERENCE, &recommendation.changes);
-            recommendation.cost = before.zip(after).map(<[Summary; 2]>::from);
-        }
-        if recommendation.cost.as_ref().is_some_and(is_harmful) {
-            recommendation.verified = false;
-            recommendation.changes.clear();
+        if recommendation.verified
+            && let Some(reference) = self.reference(&recommendation.changes)
+        {
+            recommendation.harm = harm(&reference);
+            if recommendation.harm.is_some() {
+                recommendation.verified = false;
+                recommendation.changes.clear();
+            } else {
+                recommendation.costs = self.costs(&recommendation.changes);
+            }
         }
         if recommendation.changes.is_empty() {
             recommendation.advice = Some(problem.advice());
@@ -262,19 +337,75 @@ impl<'a> Trials<'a> {
         recommendation
     }
 
-    /// Returns all verified changes. Settings interact, so each fixed incident is rerun with them.
-    fn combine(&mut self, incidents: &mut [IncidentResult]) -> Vec<Change> {
-        let mut fixed = Vec::from_iter(incidents.iter_mut().filter_map(|it| {
-            let recommendation = it.recommendation.as_mut().filter(|it| it.verified)?;
-            Some((&it.name, recommendation))
-        }));
-        let all = BTreeSet::from_iter(fixed.iter().flat_map(|(_, it)| it.changes.clone()));
-        let all = change::combine(&Vec::from_iter(all));
-        if self.missing.is_empty() {
-            for (name, recommendation) in fixed.iter_mut().filter(|(_, it)| it.changes != all) {
-                recommendation.with_all_changes = self.finished(name, &all);
+    /// Returns the reference incident without and with `changes`.
+    fn reference(&mut self, changes: &[Change]) -> Option<[Summary; 2]> {
+        let [before, after] = [&[], changes].map(|it| self.finished(REFERENCE, it));
+        Some([before?, after?])
+    }
+
+    /// Repeats the reference incident for as long as a cost exceeds the noise of the trials so far.
+    fn costs(&mut self, changes: &[Change]) -> Option<Vec<Cost>> {
+        let (mut before, mut after, mut costs) = (Vec::new(), Vec::new(), Vec::new());
+        for number in 0..self.manifest.trials.max(cost::TRIALS_MIN) {
+            let pair = [&[], changes].map(|it| self.require(REFERENCE, it, number));
+            before.push(pair[0]?.measurements()?);
+            after.push(pair[1]?.measurements()?);
+            costs = cost::above_noise(&before, &after)?;
+            if costs.is_empty() {
+                break;
             }
         }
-        all
+        Some(costs)
+    }
+
+    /// Settings interact, so the reference incident and each fixed one are rerun with `all` changes.
+    fn combine(
+        &mut self,
+        incidents: &mut [IncidentResult],
+        all: &[Change],
+    ) -> Result<String, String> {
+        const INTERRUPTED: &str = "the audit was interrupted";
+        if !self.manifest.reruns {
+            return Err("--no-reruns is set".to_owned());
+        } else if !self.missing.is_empty() {
+            return Err(INTERRUPTED.to_owned());
+        }
+        let reference = self.reference(all);
+        let mut reruns = Vec::new();
+        for incident in incidents {
+            let fix = incident.recommendation.as_mut();
+            if let Some(fix) = fix.filter(|it| it.verified && !it.is_costly()) {
+                let rerun = self.finished(&incident.name, all);
+                fix.with_all_changes = rerun.clone().filter(|_| fix.changes != all);
+                reruns.push((incident.name.as_str(), rerun));
+            }
+        }
+        let reference = reference.ok_or(INTERRUPTED)?;
+        let is_known_failure =
+            reference.iter().all(|it| it.status == Status::Failed) && harm(&reference).is_none();
+        if !is_known_failure && reruns.iter().all(|(name, _)| *name != REFERENCE) {
+            let [_, after] = reference;
+            reruns.insert(0, (REFERENCE, Some(after)));
+        }
+        let mut survived = Vec::new();
+        for (name, rerun) in reruns {
+            let rerun = rerun.ok_or(INTERRUPTED)?;
+            if rerun.status != Status::Survived {
+                let outcome = match rerun.status {
+                    Status::Failed => "failed",
+                    _ => "was not tested",
+                };
+                return Err(format!(
+                    "{name} {outcome} with these settings: {}",
+                    rerun.explanation()
+                ));
+            }
+            survived.push(name);
+        }
+        let outcome = match survived.is_empty() {
+            true => format!("{REFERENCE} got no worse"),
+            false => format!("survived {}", and_list(&survived)),
+        };
+        Ok(format!("a new copy reported these settings, and {outcome}"))
     }
 }

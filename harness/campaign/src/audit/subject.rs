@@ -1,14 +1,18 @@
 //! Turns the user's options into those of each incident's test.
 
+use std::path::Path;
+
 use plimsoll_broker::core::metadata::Mode;
 use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
+use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::{
     Acks, Key, Options, Overrides, PER_RUN_OPTIONS, Setting, equivalent_option, is_consumer_only,
     is_producer_only,
 };
+use plimsoll_spec::scenario;
 use plimsoll_systems::{BrokerConfig, Description, Protocol, SystemChoice};
 use plimsoll_workloads::{PipelineKind, WorkloadChoice};
 
@@ -109,10 +113,10 @@ pub fn for_incident(
     let has_groups = protocol == Protocol::Kafka && workload.uses_topics();
     let has_isr = has_groups && options.mode.mode == Mode::Isr;
     let has_followers = facts.map_or(options.replication_factor, |it| it.replication_factor) > 1;
-    let mut test = setup
-        .clone()
-        .with(Setting::Scenario(catalog::scenario_name(incident).into()));
-    if !incident.starts_with("power-") {
+    let name = catalog::scenario_name(incident);
+    let faults = scenario::find(Path::new(&name))?.fault_kinds();
+    let mut test = setup.clone().with(Setting::Scenario(name.into()));
+    if !faults.contains(&FaultKind::Power) {
         test = test.without(&[Key::WritebackAge, Key::TornWrites]);
     }
     let reason = match incident {

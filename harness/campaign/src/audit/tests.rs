@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::{Totals, Validity};
 use plimsoll_run::ClusterFacts;
-use plimsoll_spec::options::Overrides;
+use plimsoll_spec::options::{Key, Overrides};
 use plimsoll_spec::scenario::INCIDENTS;
 
 use super::catalog;
 use super::change::{self, Change};
 use super::gate::{Status, Thresholds};
 use super::manifest::AuditManifest;
+use super::progress;
 use super::result::{AuditResult, Recommendation, evaluate};
+use super::subject;
 use super::trial::{Measurements, Outcome, Trial, TrialRecord};
 use crate::engine::Header;
 
@@ -77,11 +79,18 @@ fn losing(count: u64) -> Outcome {
 }
 
 fn audit(manifest: &AuditManifest, outcome: impl Fn(&Trial) -> Outcome) -> AuditResult {
-    let mut records = Vec::new();
+    audit_with_progress(manifest, outcome).0
+}
+
+fn audit_with_progress(
+    manifest: &AuditManifest,
+    outcome: impl Fn(&Trial) -> Outcome,
+) -> (AuditResult, Vec<String>) {
+    let (mut records, mut lines) = (Vec::new(), Vec::new());
     loop {
         let (result, missing) = evaluate(manifest, &records);
-        let Some(trial) = missing.into_iter().next() else {
-            return result;
+        let Some(trial) = missing.first().cloned() else {
+            return (result, lines);
         };
         assert!(records.len() < 100, "the audit does not end");
         records.push(TrialRecord {
@@ -90,6 +99,7 @@ fn audit(manifest: &AuditManifest, outcome: impl Fn(&Trial) -> Outcome) -> Audit
             run_dir: None,
             wall_ms: 0,
         });
+        lines.push(progress::line(manifest, &records, &missing));
     }
 }
 
@@ -164,7 +174,7 @@ fn changes_are_added_only_until_the_incident_survives() {
         let is_fixed = |trial: &Trial| needed[..count].iter().all(|it| trial.changes.contains(it));
         let result = audit(&manifest, |trial| losing(u64::from(!is_fixed(trial))));
         let advice = recommendation(&result, 0);
-        assert!(advice.verified && advice.cost.is_some());
+        assert!(advice.verified && advice.costs == Some(Vec::new()));
         assert_eq!(
             (&advice.changes[..], advice.attempts.len()),
             (&needed[..count], count)
@@ -208,6 +218,101 @@ fn changes_that_work_alone_are_also_rerun_together() {
         [together(0), together(1)],
         [Some(Status::Failed), Some(Status::Survived)]
     );
+    assert!(!result.new_cluster.unwrap().verified);
+}
+
+#[test]
+fn a_change_with_a_price_is_verified_but_not_recommended() {
+    let result = audit(&manifest(&["lagging-followers", "power-outage"]), |trial| {
+        let is_fixed = match trial.incident.as_str() {
+            "lagging-followers" => trial.changes.contains(&Change::MinInsync(2)),
+            "power-outage" => trial.changes.contains(&Change::SyncBatches),
+            _ => true,
+        };
+        losing(u64::from(!is_fixed))
+    });
+    assert_eq!(result.changes, [Change::MinInsync(2)]);
+    assert_eq!(result.costly_changes, [Change::SyncBatches]);
+    assert!(recommendation(&result, 1).verified && result.new_cluster.unwrap().verified);
+}
+
+#[test]
+fn a_cost_must_exceed_the_noise_of_repeated_trials() {
+    let manifest = manifest(&["broker-crash", "power-outage"]);
+    for (before, after, is_cost) in [
+        ([34.0, 34.0, 34.0], [11.0, 11.0, 11.0], false),
+        ([11.0, 34.0, 12.0], [34.0, 35.0, 36.0], false),
+        ([10.0, 11.0, 12.0], [40.0, 40.0, 16.0], false),
+        ([10.0, 10.0, 10.0], [11.0, 11.0, 11.0], false),
+        ([10.0, 11.0, 12.0], [30.0, 34.0, 32.0], true),
+    ] {
+        let result = audit(&manifest, |trial| {
+            let is_changed = !trial.changes.is_empty();
+            let latencies = if is_changed { after } else { before };
+            match trial.incident.as_str() {
+                "power-outage" => losing(u64::from(!is_changed)),
+                _ => run(|it| it.totals.latency_ms.p99 = Some(latencies[trial.number])),
+            }
+        });
+        let costs = recommendation(&result, 1).costs.as_ref().unwrap();
+        assert_eq!(costs.len(), usize::from(is_cost), "{before:?} {after:?}");
+        assert_eq!(result.incidents[0].summary.trials, 1);
+    }
+}
+
+#[test]
+fn weak_broker_settings_are_found_without_a_failed_incident() {
+    let mut manifest = manifest(&["long-pause"]);
+    let with = |replicas, min_insync| {
+        move |_: &Trial| {
+            run(|it| {
+                it.facts.default_replication_factor = Some(replicas);
+                it.facts.offsets_replication_factor = Some(3);
+                it.facts.transaction_replication_factor = Some(replicas);
+                it.facts.transaction_min_insync = Some(min_insync);
+            })
+        }
+    };
+    // These would be the settings of plimsoll's own cluster.
+    assert_eq!(audit(&manifest, with(1, 1)).changes, []);
+    manifest.overrides = overrides("system=compose:x.yml");
+    assert_eq!(audit(&manifest, with(3, 2)).changes, []);
+    let min_insync = Change::TransactionMinInsync(2);
+    assert_eq!(audit(&manifest, with(3, 3)).changes, [min_insync]);
+    let result = audit(&manifest, with(1, 1));
+    let replicas = [
+        Change::DefaultReplicationFactor(3),
+        Change::TransactionReplicationFactor(3),
+    ];
+    assert_eq!(result.changes, [&replicas[..], &[min_insync]].concat());
+    assert_eq!(result.valid, Validity::Valid);
+}
+
+#[test]
+fn reruns_do_not_change_the_progress_total() {
+    let (_, lines) = audit_with_progress(&manifest(&["long-pause", "power-outage"]), |trial| {
+        losing(u64::from(
+            trial.incident == "power-outage" && trial.changes.is_empty(),
+        ))
+    });
+    let counters = Vec::from_iter(lines.iter().filter_map(|it| it.split(']').next()));
+    assert_eq!(
+        counters,
+        ["[1/2", "[2/2", "[rerun 1", "[rerun 2", "[rerun 3"]
+    );
+}
+
+#[test]
+fn exactly_the_incidents_with_a_power_fault_keep_its_options() {
+    let setup = overrides("system=kafka writeback-age=5s");
+    for (incident, keeps) in [
+        ("lagging-followers", true),
+        ("power-loss", true),
+        ("full-disk", false),
+    ] {
+        let test = subject::for_incident(&setup, incident, None).unwrap();
+        assert_eq!(test.contains(Key::WritebackAge), keeps, "{incident}");
+    }
 }
 
 #[test]

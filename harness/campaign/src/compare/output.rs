@@ -2,7 +2,7 @@
 
 use plimsoll_report::document::Table;
 use plimsoll_report::escape::printable_json;
-use plimsoll_report::{Screen, render};
+use plimsoll_report::{ChangedTimers, Screen, render};
 use plimsoll_spec::options::Format;
 use serde_json::{Value, json};
 
@@ -34,7 +34,8 @@ pub fn publish(
         "summary": result.tradeoffs(),
         "unexercised": Vec::from_iter(result.unexercised().iter().map(|it| it.0)),
         "cells": cells,
-        "failures": result.failures,
+        "changed_timers": ChangedTimers::union(result.runs.iter().map(|it| &it.facts.changed_timers)),
+    "failures": result.failures,
         "replay": result.manifest.replay_command(),
     });
     let json = format!("{json:#}");

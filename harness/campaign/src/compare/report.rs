@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers::models::Unit;
 use plimsoll_clusters::capabilities;
-use plimsoll_report::FUSE_LATENCY_NOTE;
 use plimsoll_report::document::{self, Block, Document, Fact, Headline, Item, Section, Table};
 use plimsoll_report::numbers::{NOT_MEASURED, counted, duration_ms, measured};
 use plimsoll_report::text::{join, text_if};
+use plimsoll_report::{ChangedTimers, FUSE_LATENCY_NOTE};
 
 use super::intervals::Interval;
 use super::result::{Cell, ComparisonResult};
@@ -39,6 +39,7 @@ impl ComparisonResult<'_> {
             Block::List(self.tradeoffs().into_iter().map(Item::from).collect()),
             self.matrix().into(),
             Block::Note(self.legend()),
+            ChangedTimers::union(self.runs.iter().map(|it| &it.facts.changed_timers)).note(),
             Block::List(self.problems()),
             Block::Settings(self.shared_settings()),
         ];
@@ -107,11 +108,21 @@ impl ComparisonResult<'_> {
                 _ => return None,
             };
             let name = join(cell.incident.iter().chain([&cell.label]), " with ");
+            // The summary gives no reason for a run that also has failures.
+            let reason = cell
+                .unknown_reason
+                .as_ref()
+                .filter(|_| cell.summary.reason.is_none());
             let unknown = text_if(
                 cell.unknown > 0,
                 counted(cell.unknown as u64, "UNKNOWN run"),
             );
-            let text = join([unknown, cell.summary.explanation()], "; ");
+            let text = join(
+                [&unknown, &cell.summary.explanation()]
+                    .into_iter()
+                    .chain(reason),
+                "; ",
+            );
             Some(Item::new(status, format!("{name}: {text}.")))
         };
         let failed =
@@ -124,6 +135,13 @@ impl ComparisonResult<'_> {
 
     /// Returns the settings that all runs report with the same value.
     fn shared_settings(&self) -> Vec<Fact> {
+        if self
+            .rows
+            .iter()
+            .any(|row| row.iter().all(|it| it.summary.trials == 0))
+        {
+            return Vec::new();
+        }
         let shared = |name: &str, values: BTreeSet<Option<&String>>| {
             Some(Fact::new(
                 name,

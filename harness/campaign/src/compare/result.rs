@@ -28,6 +28,8 @@ pub struct Cell {
     pub summary: Summary,
     pub invalid: usize,
     pub unknown: usize,
+    /// The reason of the first UNKNOWN run.
+    pub unknown_reason: Option<String>,
     /// Runs that have no verdict because the harness failed.
     pub failed_runs: usize,
     pub runs_with_loss: usize,
@@ -82,6 +84,7 @@ impl Cell {
             summary: Summary::new(records, 1, &Thresholds::default()),
             invalid: with(Validity::Invalid),
             unknown: with(Validity::Unknown),
+            unknown_reason: runs.iter().find_map(|it| it.reason.clone()),
             failed_runs: errors.count(),
             runs_with_loss: losses.iter().filter(|(lost, _)| *lost > 0).count(),
             unverified: sum_measured(runs.iter().map(|it| it.totals.unverified)),

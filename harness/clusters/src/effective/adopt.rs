@@ -140,9 +140,9 @@ impl Effective<'_> {
         }
     }
 
-    /// Returns the replication factor with which the brokers create `__consumer_offsets`.
-    pub fn offsets_replication_factor(&self) -> Option<u16> {
-        values(&self.brokers, "offsets.topic.replication.factor").min()
+    /// Returns the lowest value that a broker reports for the setting `name`.
+    pub fn broker_minimum(&self, name: &str) -> Option<u16> {
+        values(&self.brokers, name).min()
     }
 
     /// Adopts the settings that the topic has after its creation.

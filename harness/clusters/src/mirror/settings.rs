@@ -15,7 +15,8 @@ use plimsoll_spec::options::{Setting, equivalent_option};
 
 const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
 
-/// Settings that the bundled descriptions change, so they are copied even if they have their default.
+/// Settings that the bundled descriptions change or an audit checks, so they are copied even if they
+/// have their default.
 pub const TUNED: &str = "\
     broker.session.timeout.ms broker.heartbeat.interval.ms initial.broker.registration.timeout.ms
     zookeeper.session.timeout.ms zookeeper.connection.timeout.ms controller.socket.timeout.ms
@@ -26,7 +27,7 @@ pub const TUNED: &str = "\
     group.consumer.min.heartbeat.interval.ms offsets.topic.replication.factor
     transaction.state.log.replication.factor transaction.state.log.min.isr
     transaction.abort.timed.out.transaction.cleanup.interval.ms log.retention.check.interval.ms
-    log.cleaner.backoff.ms";
+    log.cleaner.backoff.ms default.replication.factor";
 
 /// Prefixes of the broker settings that are copied, unless a [`REASONS`] entry matches.
 const FAMILIES: &str = "\
@@ -34,13 +35,12 @@ const FAMILIES: &str = "\
     controller.quorum. controller.socket. fetch.max. group. initial.broker. leader.imbalance. log.
     message.max. metadata.log.max. metadata.max. min.insync. num.recovery. num.replica. offsets.
     producer.id. replica. request.timeout. socket.request.max. transaction unclean.
-    zookeeper.connection.timeout. zookeeper.session.";
+    zookeeper.connection.timeout. zookeeper.session. default.replication.";
 
 /// Settings that name the nodes or size the cluster. The copy has its own, and that is no difference.
 const OWN: &str = "\
     broker.id node.id broker.rack process.roles controller.quorum.voters zookeeper.connect
-    controller.quorum.bootstrap.servers num.partitions default.replication.factor
-    inter.broker.protocol.version";
+    controller.quorum.bootstrap.servers num.partitions inter.broker.protocol.version";
 
 /// Parts of names, and why such settings are not copied. The first match applies.
 pub const REASONS: [(&str, &str); 7] = [

@@ -6,8 +6,6 @@
 use plimsoll_checkers::history::Op;
 use serde_json::Value as Json;
 
-
-
 /// One node's response to the monitor.
 pub(crate) struct Observation<'h> {
     pub time_ns: u64,
@@ -21,7 +19,7 @@ pub(crate) struct Observation<'h> {
 pub(crate) struct ReplicaState<'h> {
     pub key: &'h str,
     pub node: &'h str,
-    
+
     /// The time of the response.
     pub time_ns: u64,
     pub is_leader: bool,
@@ -36,14 +34,14 @@ pub(crate) struct ReplicaState<'h> {
 impl<'h> Observation<'h> {
     pub(super) fn parse(&(op, value): &(&'h Op, &'h Json)) -> Option<Self> {
         let node = value["node"].as_str().filter(|_| op.f == "observe")?;
-        
+
         let list = |json: &'h Json| json.as_array().into_iter().flatten();
         let replica = |json: &'h Json| {
             let known = |name: &str| json[name].as_i64().filter(|number| *number >= 0);
             Some(ReplicaState {
                 key: json["key"].as_str()?,
                 node,
-                
+
                 time_ns: op.time,
                 is_leader: json["role"] == "leader",
                 leader_id: known("leader"),

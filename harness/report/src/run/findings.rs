@@ -204,17 +204,18 @@ fn permission(context: &Context<'_>, findings: &[&EvaluatedFinding]) -> String {
     if !context.losses.ranges.is_empty() && findings.iter().all(follows_loss) {
         return "This is a consequence of the lost records.".to_owned();
     }
-    // Each lost record has its own cause, and the report lists them.
+    // An observed cause is in complete sentences, and may begin with the name of a node.
     let reason = match findings
         .iter()
         .all(|it| it.permitted_because.as_ref() == Some(reason))
     {
-        true => reason.trim_end_matches('.').to_owned(),
-        false => format!("For example: {}", reason.trim_end_matches('.')),
+        true if reason.ends_with('.') => reason.clone(),
+        true => sentence(reason),
+        false => format!("For example: {}.", reason.trim_end_matches('.')),
     };
     let components = by_component(findings).into_keys().map(Component::name);
     let components = join(components, ", ");
-    format!("{} Attribution: {components}.", sentence(&reason))
+    format!("{reason} Attribution: {components}.")
 }
 
 /// Returns the first evidence and the number of findings for each responsible component.

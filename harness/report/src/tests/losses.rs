@@ -185,10 +185,7 @@ fn offsets_lost_twice_form_separate_ranges() {
     let history = golden("lost-write-invalid");
     let mut verdict = log_verdict(&history);
     let template = verdict.measures.lost[0].clone();
-    verdict
-        .measures
-        .causes
-        .push(verdict.measures.causes[0].clone());
+    verdict.measures.causes.extend_from_within(..);
     let record = |node: &str, cause, offset| LostRecord {
         offset: Some(offset),
         node: Some(node.to_owned()),

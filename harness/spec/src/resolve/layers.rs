@@ -107,7 +107,10 @@ impl<'a> Layers<'a> {
             .options
             .iter()
             .map(|(name, text)| Setting::parse(name, text));
-        self.add(&options.collect::<Result<_, _>>().map_err(invalid)?);
+        let options: Overrides = options.collect::<Result<_, _>>().map_err(invalid)?;
+        // A description may shorten timers, which `default-timers` undoes.
+        let restored = Vec::from_iter(self.options.timer_defaults().iter().map(Setting::key));
+        self.add(&options.without(&restored));
         // Only the built-in broker has a Raft mode with a minimum of its own.
         if self.options.mode.mode == Mode::Raft && description.speaks != Protocol::Kafka {
             self.options.min_insync = Some(self.options.replication_factor / 2 + 1);

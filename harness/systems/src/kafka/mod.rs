@@ -2,6 +2,7 @@
 
 mod jars;
 mod maintenance;
+mod tools;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -9,6 +10,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, anyhow, bail};
 
 pub use self::maintenance::{Maintenance, MaintenanceTool};
+pub use self::tools::kafka_tools;
 use super::java;
 use super::kafka_version::{MinorVersion, check_version};
 

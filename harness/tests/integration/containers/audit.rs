@@ -1,8 +1,8 @@
-//! An audit of a compose file finds the cluster's own weak settings, and its override fixes them.
+//! An audit of a compose file finds the cluster's own weak settings, and its recipes fix them.
 
 use serde_json::json;
 
-use super::fixture::Fixture;
+use super::fixture::{Fixture, run_valid, wait_until};
 use crate::audit::incident;
 use crate::binary::{assert_exit_code, plimsoll, stdout_json};
 
@@ -11,7 +11,7 @@ const AUDIT: &str = "audit --system compose:compose.yml --replication-factor 3 -
 
 #[test]
 #[ignore = "nightly: requires Docker, FUSE, Java, Maven and confluent-kafka"]
-fn nightly_the_printed_override_fixes_the_weak_settings_of_a_kafka_cluster() {
+fn nightly_the_recipes_fix_a_new_kafka_cluster_and_one_that_has_data() {
     let fixture = Fixture::kafka("orders-cluster.yml", "4.4.0");
     let before = (fixture.inventory(), fixture.shell("cat compose.yml"));
     let output = plimsoll(&fixture.path(""), &format!("{AUDIT} --out first"));
@@ -25,12 +25,60 @@ fn nightly_the_printed_override_fixes_the_weak_settings_of_a_kafka_cluster() {
     }
     assert_eq!(
         audit["changes"],
-        json!({"min.insync.replicas": "2", "offsets.topic.replication.factor": "3"})
+        json!({
+            "min.insync.replicas": "2",
+            "default.replication.factor": "3",
+            "offsets.topic.replication.factor": "3",
+        })
     );
+    for recipe in ["new_cluster", "existing_cluster"] {
+        assert_eq!(audit[recipe]["verified"], true, "{}", audit[recipe]);
+    }
     let fixed = format!("{AUDIT} --compose-override first/recommended.override.yml");
     assert_exit_code(&plimsoll(&fixture.path(""), &fixed), 0);
     assert_eq!(
         (fixture.inventory(), fixture.shell("cat compose.yml")),
         before
     );
+    the_script_fixes_the_running_project(&fixture);
+}
+
+fn the_script_fixes_the_running_project(fixture: &Fixture) {
+    let tools = plimsoll_systems::kafka_tools().unwrap();
+    let shell = |script: &str| {
+        fixture.shell(&format!(
+            r#"PATH='{}':$PATH
+            kafka() {{ tool=$1; shift; kafka-$tool.sh --bootstrap-server localhost:17011 "$@"; }}
+            {script}"#,
+            tools.display()
+        ))
+    };
+    shell("compose up -d");
+    wait_until("three brokers", || {
+        shell("kafka broker-api-versions || true")
+            .matches("-> (")
+            .count()
+            == 3
+    });
+    // The run leaves its topic, which overrides min.insync.replicas, and its group's offsets.
+    run_valid(
+        &mut fixture.test("--workload group --set topic=orders --faults none --time-limit 8"),
+    );
+    let offsets = || shell("kafka topics --describe --topic __consumer_offsets");
+    assert!(offsets().contains("ReplicationFactor: 1"));
+
+    // An audit recommends changes to a running project, but does not make them.
+    let line = "audit --system compose:compose.yml --replication-factor 3 --format json --incident broker-crash";
+    let audit = stdout_json(&plimsoll(&fixture.path(""), line));
+    assert_eq!(audit["existing_cluster"]["verified"], false);
+    assert!(offsets().contains("ReplicationFactor: 1"));
+
+    shell("sh first/recommended.sh localhost:17011");
+    assert!(offsets().contains("ReplicationFactor: 3"));
+    for entity in ["brokers --entity-name 12", "topics --entity-name orders"] {
+        let settings = shell(&format!(
+            "kafka configs --describe --all --entity-type {entity}"
+        ));
+        assert!(settings.contains("  min.insync.replicas=2 "), "{settings}");
+    }
 }

@@ -1,5 +1,6 @@
 //! Builds an audit's report: one table of incidents, and what to do about each failure.
 
+mod recipes;
 mod recommendations;
 
 use std::path::Path;
@@ -9,7 +10,7 @@ use plimsoll_report::Screen;
 use plimsoll_report::document::{
     self, Block, Cell, Document, Fact, Headline, Item, Section, Table,
 };
-use plimsoll_report::numbers::{count, counted, duration_ms, outage_ms};
+use plimsoll_report::numbers::{count, counted, outage_ms};
 use plimsoll_spec::options::{Options, Setting, shell_quote};
 use plimsoll_systems::SystemChoice;
 
@@ -18,9 +19,9 @@ use super::gate::{Status, Summary};
 use super::manifest::AuditManifest;
 use super::result::{AuditResult, IncidentResult};
 
-/// The verified changes as a compose file.
+/// The recommended changes as a compose file.
 pub const OVERRIDE_FILE: &str = "recommended.override.yml";
-/// The verified changes as properties.
+/// The recommended changes as properties.
 pub const PROPERTIES_FILE: &str = "recommended.properties";
 const NOT_MEASURED: &str = "-";
 const COLUMNS: [&str; 8] = [
@@ -107,7 +108,9 @@ impl Report<'_> {
         let notes = self.manifest.notes.iter().cloned().map(Item::from);
         document.sections = vec![
             Section::new("Recommendations", self.recommendations(medium)),
-            Section::new("All verified changes", self.listings()),
+            Section::new("Changes with a price", self.costly_changes(medium)),
+            Section::new("For a new cluster", self.new_cluster()),
+            Section::new("For an existing cluster", self.existing_cluster(medium)),
             Section::new("Notes", vec![Block::List(notes.collect())]),
         ];
         if matches!(medium, Medium::Markdown | Medium::Html) {
@@ -295,8 +298,4 @@ pub fn summary_table<'a>(
 
 fn downtime(ms: Option<u64>) -> String {
     ms.map_or(NOT_MEASURED.to_owned(), outage_ms)
-}
-
-fn latency(ms: Option<f64>) -> String {
-    ms.map_or(NOT_MEASURED.to_owned(), duration_ms)
 }

@@ -1,61 +1,52 @@
 //! The part of the report that says what to change, what that fixed and what it costs.
 
 use plimsoll_report::document::{self, Block, Item};
-use plimsoll_report::numbers::counted;
-use plimsoll_report::text::text_if;
-use plimsoll_spec::options::{Overrides, shell_quote};
+use plimsoll_report::numbers::duration_ms;
+use plimsoll_report::text::join;
+use plimsoll_spec::options::Overrides;
 
-use super::{Medium, OVERRIDE_FILE, Report, downtime, latency, summary_table};
-use crate::audit::change::{self, Change, Scope};
-use crate::audit::gate::{Status, Summary};
+use super::{Medium, Report, summary_table};
+use crate::audit::change::{self, Change};
+use crate::audit::cost::Cost;
+use crate::audit::gate::Status;
 use crate::audit::result::{IncidentResult, Recommendation};
 use crate::audit::subject::speaks_kafka;
 
-const COST_NOTE: &str =
-    "Costs compare separate runs on this machine, so other load on it distorts them.";
-
 impl Report<'_> {
     pub(super) fn recommendations(&self, medium: Medium) -> Vec<Block> {
-        let mut blocks = Vec::new();
-        let incidents = self.result.incidents.iter();
-        let mut all = incidents.filter_map(|it| it.recommendation.as_ref());
-        if all.any(|it| it.cost.is_some()) {
-            blocks.push(Block::Note(COST_NOTE.to_owned()));
-        }
-        for incident in &self.result.incidents {
-            if let Some(recommendation) = &incident.recommendation {
-                blocks.extend(self.recommendation(incident, recommendation, medium));
-            }
+        let mut blocks = self.select(false, medium);
+        let weak = self.result.weak_settings.iter().filter_map(|change| {
+            let found = change.reported(&self.result.setup.as_ref()?.facts)?;
+            let (name, value) = change.property();
+            Some(Item::from(format!("{name} is {found}. Set it to {value}.")))
+        });
+        if !self.result.weak_settings.is_empty() {
+            let heading = "Broker settings that put other topics at risk when one broker fails (read from the brokers, not found by an incident)";
+            blocks.push(Block::Heading(Item::new(
+                document::Status::Unknown,
+                heading.to_owned(),
+            )));
+            blocks.push(Block::List(weak.collect()));
         }
         blocks
     }
 
-    /// Returns the verified changes that a compose file can make.
-    pub fn compose_override(&self) -> Option<String> {
-        let services = &self.result.setup.as_ref()?.services;
-        let text =
-            change::compose_override(&self.result.changes, &self.manifest.overrides, services)?;
-        Some(self.with_warning(text))
-    }
-
-    /// Returns the verified changes as Kafka properties.
-    pub fn properties(&self) -> Option<String> {
-        let changes = &self.result.changes;
-        (speaks_kafka(self.options) && !changes.is_empty())
-            .then(|| self.with_warning(change::properties(changes, &self.manifest.overrides)))
-    }
-
-    /// Adds a comment if the changes were verified only one by one.
-    fn with_warning(&self, text: String) -> String {
-        let incidents = self.result.incidents.iter();
-        let mut combined =
-            incidents.filter_map(|it| it.recommendation.as_ref()?.with_all_changes.as_ref());
-        match self.result.is_complete && combined.all(|it| it.status == Status::Survived) {
-            true => text,
-            false => format!(
-                "# These changes were not shown to work together; see the audit's report.\n{text}"
-            ),
+    pub(super) fn costly_changes(&self, medium: Medium) -> Vec<Block> {
+        let mut blocks = self.select(true, medium);
+        if !blocks.is_empty() {
+            let note = "A change with a price is not in the recommended files. Make it only if the incident matters more to you.";
+            blocks.insert(0, Block::Note(note.to_owned()));
         }
+        blocks
+    }
+
+    fn select(&self, is_costly: bool, medium: Medium) -> Vec<Block> {
+        let blocks = |incident: &IncidentResult| {
+            let advice = incident.recommendation.as_ref()?;
+            (advice.is_costly() == is_costly).then(|| self.recommendation(incident, advice, medium))
+        };
+        let incidents = self.result.incidents.iter();
+        incidents.filter_map(blocks).flatten().collect()
     }
 
     /// Names changes as Kafka settings, or for other systems as options.
@@ -78,6 +69,9 @@ impl Report<'_> {
     ) -> Vec<Block> {
         let (name, changes) = (&incident.name, self.describe(&advice.changes));
         let heading = match (advice.verified, advice.advice) {
+            (true, _) if advice.is_costly() => {
+                format!("{name}: survives with {changes} (verified)")
+            }
             (true, _) => format!("{name}: set {changes} (verified)"),
             (_, Some(_)) => format!("{name}: no verified change"),
             (_, None) => format!("{name}: try {changes} (not verified)"),
@@ -102,22 +96,26 @@ impl Report<'_> {
             rows.push(("combined".to_owned(), summary));
             if summary.status != Status::Survived {
                 notes.push(format!(
-                    "It did not pass with all verified changes combined: {}.",
+                    "It did not pass with all recommended changes combined: {}.",
                     summary.explanation()
                 ));
             }
         }
-        if let Some(last) = advice
-            .attempts
-            .last()
-            .filter(|_| advice.cost.is_some() && !advice.verified)
-        {
+        if let Some((last, harm)) = advice.attempts.last().zip(advice.harm.as_ref()) {
             notes.push(format!(
-                "It survived with {}, but that breaks broker-crash.",
+                "It survived with {}, but that breaks broker-crash: {harm}.",
                 self.describe(&last.changes)
             ));
         }
-        notes.extend(advice.cost.as_ref().map(cost));
+        for change in &advice.changes {
+            let name = self.describe(&[*change]);
+            notes.extend(
+                change
+                    .price()
+                    .map(|it| format!("The price of {name}: {it}")),
+            );
+        }
+        notes.extend(advice.verified.then(|| costs(advice.costs.as_deref())));
         notes.extend(
             advice
                 .advice
@@ -137,52 +135,25 @@ impl Report<'_> {
             .flatten()
             .collect()
     }
-
-    /// Prints the verified changes in the form in which the user applies them.
-    pub(super) fn listings(&self) -> Vec<Block> {
-        let Some(file) = self.compose_override() else {
-            let caption = "As properties".to_owned();
-            return vec![Block::Listing(
-                caption,
-                self.properties().unwrap_or_default(),
-            )];
-        };
-        let setup = &self.manifest.overrides;
-        let mut others = self.result.changes.clone();
-        others.retain(|change| change.scope(setup) != Scope::Broker);
-        let path = shell_quote(&self.dir.join(OVERRIDE_FILE).to_string_lossy());
-        vec![
-            Block::Listing(format!("As a compose override ({path})"), file),
-            Block::Listing(
-                "And outside the compose file".to_owned(),
-                change::properties(&others, setup),
-            ),
-        ]
-    }
 }
 
-fn cost([before, after]: &[Summary; 2]) -> String {
-    if before.trials == 0 || after.trials == 0 {
-        let reason = before.reason.as_ref().or(after.reason.as_ref());
-        return format!(
-            "The cost was not measured: {}.",
-            reason.map_or("", String::as_str)
-        );
-    }
-    let change =
-        |format: &dyn Fn(&Summary) -> String| format!("{} -> {}", format(before), format(after));
-    let problem = text_if(
-        after.status != before.status && after.status != Status::Survived,
+fn costs(costs: Option<&[Cost]>) -> String {
+    let range = |ms: [f64; 2]| ms.map(duration_ms).join(" to ");
+    let describe = |it: &Cost| {
+        let (before, after) = (range(it.before_ms), range(it.after_ms));
         format!(
-            " The broker crash no longer passes: {}.",
-            after.explanation()
+            "{} was {before} without the change, and {after} with it",
+            it.measure
+        )
+    };
+    match costs {
+        None => {
+            "The cost was not measured, because a trial of broker-crash has no result.".to_owned()
+        }
+        Some([]) => "No cost in latency or downtime exceeded the noise on this machine.".to_owned(),
+        Some(costs) => format!(
+            "Cost on this machine, in repeated trials: {}.",
+            join(costs.iter().map(describe), "; ")
         ),
-    );
-    format!(
-        "Cost, in {}: median latency {}, p99 {}, producer downtime in a broker crash {}.{problem}",
-        counted(after.trials as u64, "trial"),
-        change(&|it| latency(it.latency_p50_ms)),
-        change(&|it| latency(it.latency_p99_ms)),
-        change(&|it| downtime(it.producer_downtime_ms)),
-    )
+    }
 }

@@ -77,7 +77,7 @@ mod tests {
         let classes = FaultClasses {
             process: true,
             disk,
-            only_unsynced: false,
+            ..FaultClasses::default()
         };
         let mut settings = Settings {
             acks: Acks::All,

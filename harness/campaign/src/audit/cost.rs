@@ -1,0 +1,55 @@
+//! Decides whether a change costs more than repeated measurements vary.
+
+use serde::Serialize;
+
+use super::trial::Measurements;
+
+/// The number of trials, both without and with a change, that a cost needs.
+pub const TRIALS_MIN: usize = 3;
+/// Few trials can agree closely by chance, so the noise is at least this share of a value.
+const NOISE_SHARE_MIN: f64 = 0.2;
+
+type Measure = (&'static str, fn(&Measurements) -> Option<f64>);
+
+const MEASURES: [Measure; 3] = [
+    ("median latency", |it| it.totals.latency_ms.p50),
+    ("p99 latency", |it| it.totals.latency_ms.p99),
+    ("producer downtime in a broker crash", |it| {
+        Some(it.totals.unavailable_ms? as f64)
+    }),
+];
+
+/// A measure that a change made worse, with its lowest and highest value on each side.
+#[derive(Debug, PartialEq, Serialize)]
+pub struct Cost {
+    pub measure: &'static str,
+    pub before_ms: [f64; 2],
+    pub after_ms: [f64; 2],
+}
+
+/// Returns the measures whose two ranges are further apart than either is wide, or `None` if nothing
+/// was measured. Further trials can only remove costs.
+pub fn above_noise(before: &[&Measurements], after: &[&Measurements]) -> Option<Vec<Cost>> {
+    let compare = |(measure, get): Measure| {
+        let range = |runs: &[&Measurements]| {
+            let mut values: Vec<f64> = runs.iter().map(|it| get(it)).collect::<Option<_>>()?;
+            values.sort_by(f64::total_cmp);
+            Some([*values.first()?, *values.last()?])
+        };
+        Some(Cost {
+            measure,
+            before_ms: range(before)?,
+            after_ms: range(after)?,
+        })
+    };
+    let compared = Vec::from_iter(MEASURES.into_iter().filter_map(compare));
+    (!compared.is_empty()).then(|| compared.into_iter().filter(Cost::exceeds_noise).collect())
+}
+
+impl Cost {
+    fn exceeds_noise(&self) -> bool {
+        let ([low, high], [after_low, after_high]) = (self.before_ms, self.after_ms);
+        let noise = (high - low).max(after_high - after_low);
+        after_low - high > noise.max(high * NOISE_SHARE_MIN)
+    }
+}
