@@ -115,7 +115,10 @@ fn stream_lines(header: &Header, lines: &[u8]) -> Findings {
     for bytes in [header.as_bytes(), lines] {
         reader.push_bytes(bytes).expect("valid lines");
     }
-    reader.finish().findings().expect("no suspicions")
+    let result = reader
+        .finish()
+        .conclude(plimsoll_checkers::stream::Accuracy::VerdictOnly);
+    result.expect("no suspicions").0
 }
 
 /// Prints one table row and returns the overhead in percent.

@@ -11,7 +11,7 @@ use crate::finding::FindingSink;
 use crate::history::{History, Process};
 use crate::measures::{Measures, measure};
 use crate::run_status::{faults_incomplete, harness_failure, stopped};
-use crate::stream::{Accuracy, LogStream};
+use crate::stream::{Accuracy, Excerpts, LogStream};
 
 /// Checks a log history for every anomaly.
 ///
@@ -68,6 +68,7 @@ pub fn check_full(history: &History) -> Findings {
         provenance: Provenance::collect(&facts, &sink.findings),
         loss_evidence,
         findings: sink.findings,
+        excerpts: Excerpts::default(),
         unknown_reasons,
         measures,
         harness_failure: harness_failure(history),

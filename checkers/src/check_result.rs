@@ -5,6 +5,7 @@ use crate::causes::LossEvidence;
 use crate::consistency::Consistency;
 use crate::finding::Finding;
 use crate::measures::Measures;
+use crate::stream::Excerpts;
 
 /// The anomalies and measurements of a log history, before [`evaluate`](crate::evaluate) compares
 /// them with the guarantees.
@@ -12,6 +13,9 @@ use crate::measures::Measures;
 pub struct Findings {
     /// The verified anomalies.
     pub findings: Vec<Finding>,
+    /// The operations on the missing records of a streamed history. There can be too many findings to
+    /// hold, so `evaluate` derives them and the list of lost records from these.
+    pub(crate) excerpts: Excerpts,
     /// The evidence for attributing them.
     pub provenance: Provenance,
     /// The evidence for deciding whether a failure permits them.

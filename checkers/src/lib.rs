@@ -33,6 +33,7 @@ mod level;
 mod measures;
 pub mod models;
 pub mod pipeline;
+mod rulings;
 mod run_status;
 pub mod search;
 mod statistics;

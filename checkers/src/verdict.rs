@@ -1,6 +1,7 @@
 //! The verdict type of all workloads, and the evaluation of a log's findings.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroUsize;
 use std::ops::{Deref, DerefMut};
 
 use serde::{Deserialize, Serialize, Serializer};
@@ -13,12 +14,12 @@ use crate::consistency::Consistency;
 use crate::finding::Finding;
 use crate::guarantees::Guarantees;
 use crate::measures::Measures;
-use crate::run_status::UNRELIABLE_RUN;
+use crate::rulings::Rulings;
 use crate::totals::Totals;
 use crate::validity::Validity;
 
-/// The maximum number of findings listed in a log verdict's JSON. All of them are counted.
-const ANOMALIES_IN_JSON: usize = 5_000;
+/// The maximum number of findings, and of lost records, in a log verdict's JSON. All are counted.
+pub(crate) const LISTED_IN_JSON: usize = 5_000;
 
 /// A finding that has been compared with the guarantees and attributed to a component.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -173,6 +174,9 @@ pub struct LogDetail {
     /// Counts, availability and latency.
     #[serde(flatten)]
     pub measures: Measures,
+    /// The number of lost records that the JSON leaves out of `lost`, if any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lost_omitted: Option<NonZeroUsize>,
     /// The names of the fields that are empty because the history was checked as a stream.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unmeasured: Vec<&'static str>,
@@ -183,41 +187,20 @@ pub struct LogDetail {
 impl Detail for LogDetail {
     type Finding = EvaluatedFinding;
     type Name = &'static str;
-    const FINDINGS_IN_JSON: usize = ANOMALIES_IN_JSON;
+    const FINDINGS_IN_JSON: usize = LISTED_IN_JSON;
 }
 
 /// Compares `findings` with `guarantees` and returns the verdict.
 ///
 /// Any violation makes the verdict invalid. Otherwise it is unknown if there is an unknown reason,
-/// and valid if there is none. After a harness failure it is always unknown. The verdict lists all
+/// and valid if there is none. After a harness failure it is always unknown. The verdict counts all
 /// findings, permitted or not.
 pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> Verdict {
-    let failed = findings.harness_failure.take();
-    let rules = findings.loss_evidence.under(guarantees);
-    rules.explain_losses(&mut findings.measures);
-    let configured = guarantees.without_strict();
-    let decide = |(index, finding): (usize, Finding)| {
-        if failed.is_some() {
-            return EvaluatedFinding::new(
-                Some(UNRELIABLE_RUN.to_owned()),
-                Attribution::for_failed_harness(),
-                finding,
-            );
-        }
-        let cause = rules.cause(index, &finding, &findings.measures);
-        let by_settings = rules.decide(&configured, &finding.for_attribution(), cause.as_ref());
-        let attribution = findings
-            .provenance
-            .attribute(&finding, &configured, &by_settings);
-        EvaluatedFinding::ruled(
-            rules.decide(guarantees, &finding, cause.as_ref()),
-            attribution,
-            finding,
-        )
-    };
-    let mut evaluated = Vec::from_iter(findings.findings.into_iter().enumerate().map(decide));
-    // The sort is stable, so each group stays in order of severity.
-    evaluated.sort_by_key(|it| std::cmp::Reverse(it.permission()));
+    let rulings = Rulings::new(&mut findings, guarantees);
+    let (failed, anomaly_counts) = (findings.harness_failure.take(), rulings.by_anomaly());
+    let checked_anomalies = checked_anomalies(&rulings, guarantees, &findings.measures);
+    let evaluated = rulings.listed;
+    let found: u64 = anomaly_counts.values().sum();
     let violated = evaluated.iter().any(is_violation);
     findings
         .unknown_reasons
@@ -245,17 +228,20 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> Verdict {
         stopped: findings.stopped,
         permitted: names_where(|entry| entry.permitted),
         violations: names_where(is_violation),
-        anomaly_counts: count(&evaluated),
-        checked_anomalies: checked_anomalies(&evaluated, guarantees, &findings.measures),
+        anomaly_counts,
+        checked_anomalies,
         counts: shared_counts(&findings.measures, &evaluated),
         totals: Totals::from_log(&findings.measures, guarantees, loss),
-        anomalies_omitted: evaluated.len().saturating_sub(ANOMALIES_IN_JSON) as u64,
+        anomalies_omitted: found.saturating_sub(LISTED_IN_JSON as u64),
         anomalies: evaluated,
         seed: findings.seed,
         run: None,
         replay: None,
         detail: LogDetail {
             consistency: findings.consistency,
+            lost_omitted: NonZeroUsize::new(
+                findings.measures.lost.len().saturating_sub(LISTED_IN_JSON),
+            ),
             measures: findings.measures,
             unmeasured: Vec::new(),
             guarantees: guarantees.clone(),
@@ -265,8 +251,11 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> Verdict {
 
 /// Returns whether a finding is a violation. A finding about availability only makes a run unknown.
 pub(crate) fn is_violation(evaluated: &EvaluatedFinding) -> bool {
-    evaluated.permission() == Permission::Forbidden
-        && ![not_recovered::NAME, failed_restart::NAME].contains(&evaluated.finding.anomaly)
+    evaluated.permission() == Permission::Forbidden && is_about_safety(evaluated.finding.anomaly)
+}
+
+fn is_about_safety(anomaly: &str) -> bool {
+    ![not_recovered::NAME, failed_restart::NAME].contains(&anomaly)
 }
 
 impl EvaluatedFinding {
@@ -320,14 +309,6 @@ pub(crate) fn undecided_reason(evaluated: &[EvaluatedFinding]) -> Option<String>
     ))
 }
 
-fn count(evaluated: &[EvaluatedFinding]) -> BTreeMap<&'static str, u64> {
-    let mut counts = BTreeMap::new();
-    for entry in evaluated {
-        *counts.entry(entry.finding.anomaly).or_insert(0) += 1;
-    }
-    counts
-}
-
 /// Returns the log's counts under the names that the other models use.
 fn shared_counts(
     measures: &Measures,
@@ -353,23 +334,22 @@ fn shared_counts(
 }
 
 fn checked_anomalies(
-    evaluated: &[EvaluatedFinding],
+    rulings: &Rulings,
     guarantees: &Guarantees,
     measures: &Measures,
 ) -> Vec<AnomalySummary> {
+    let found = rulings.by_anomaly();
     // Omit the anomalies whose checks do not apply to this run.
     let is_checked = |anomaly: &str| match anomaly {
         stale_read::NAME | "monotonic-reads" | "read-your-writes" => guarantees.linearizable_reads,
         producer_order::NAME => measures.reordered.is_some(),
-        failed_restart::NAME => evaluated.iter().any(|entry| entry.kind == anomaly),
+        failed_restart::NAME => found.contains_key(anomaly),
         "never-converged" => guarantees.eventual,
         _ => true,
     };
-    let tally = |anomaly: &str, keep: fn(&EvaluatedFinding) -> bool| {
-        let matching = evaluated
-            .iter()
-            .filter(|entry| entry.finding.anomaly == anomaly);
-        matching.filter(|entry| keep(entry)).count() as u64
+    let violations = |anomaly| {
+        let count = rulings.counts.get(&(anomaly, Permission::Forbidden));
+        count.copied().filter(|_| is_about_safety(anomaly))
     };
     CHECKS
         .iter()
@@ -377,8 +357,8 @@ fn checked_anomalies(
         .map(|checker| AnomalySummary {
             anomaly: checker.anomaly,
             definition: checker.definition,
-            found: tally(checker.anomaly, |_| true),
-            violations: tally(checker.anomaly, is_violation),
+            found: found.get(checker.anomaly).copied().unwrap_or(0),
+            violations: violations(checker.anomaly).unwrap_or(0),
         })
         .collect()
 }

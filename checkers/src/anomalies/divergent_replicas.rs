@@ -95,7 +95,7 @@ fn report(
     sink: &mut FindingSink,
 ) {
     let offset = difference.offset;
-    let covering = |log: &FinalLog<'_>| log.covering(offset, &partition.reads);
+    let covering = |log: &FinalLog<'_>| log.covering(offset);
     let (Some(first), Some(other)) = (covering(left), covering(right)) else {
         return;
     };

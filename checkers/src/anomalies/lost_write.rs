@@ -29,10 +29,10 @@ pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
 
 fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
     if partition.has_final_log() {
-        let sends = partition.sends.iter();
+        let (sends, mut values) = (partition.sends.iter(), witness::ReadValues::default());
         for send in sends.filter(|send| partition.is_lost(send)) {
             if let Some(log) = partition.covering_log(send, send.offset) {
-                report_missing(facts, partition, log, send, sink);
+                report_missing(facts, partition, log, send, &mut values, sink);
             }
         }
         return;
@@ -103,10 +103,11 @@ fn report_missing(
     partition: &Partition<'_>,
     log: &FinalLog<'_>,
     send: &Send,
+    values: &mut witness::ReadValues,
     sink: &mut FindingSink,
 ) {
     let barrier = partition.barrier.map_or(log.end, |barrier| barrier.offset);
-    let Some(row) = log.covering(send.offset.unwrap_or(barrier), &partition.reads) else {
+    let Some(row) = log.covering(send.offset.unwrap_or(barrier)) else {
         return;
     };
     let (ack, read) = (
@@ -114,11 +115,10 @@ fn report_missing(
         facts.op(partition.reads[row as usize].completion),
     );
     let proved = witness::acknowledges(ack, partition.key, send.value)
-        && !witness::reads_value(read, partition.key, send.value);
-    let replacement =
-        witness::records(read, partition.key).find(|record| Some(record.0) == send.offset);
+        && !values.contains(read, partition.key, send.value);
+    let replacement = (send.offset).and_then(|at| witness::value_at(read, partition.key, at));
     let detail = match (replacement, send.offset) {
-        (Some(record), _) => format!("; that offset holds {}", partition.describe(record.1)),
+        (Some(value), _) => format!("; that offset holds {}", partition.describe(value)),
         // The barrier was the last record to be written.
         (None, Some(offset)) if offset > barrier => format!("; the log ends at {barrier}"),
         (None, Some(offset)) if send.absence.is_some() => rule_out_cleanup(partition, send, offset),

@@ -111,6 +111,13 @@ pub(crate) const TRANSACTION_CHECKS: [AnomalyCheck; 10] = [
     cycles::G0,
 ];
 
+/// The checks that can report a record which one offset held for a time, and no final log has.
+pub(crate) const LOSS_CHECKS: [AnomalyCheck; 3] = [
+    lost_write::CHECK,
+    vanished_read::CHECK,
+    inconsistent_offsets::CHECK,
+];
+
 /// Returns the names of all log anomalies, most severe first.
 #[must_use]
 pub fn anomaly_names() -> Vec<&'static str> {

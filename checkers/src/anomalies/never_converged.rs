@@ -59,7 +59,7 @@ fn report(
         return;
     };
     let covering_op = |log: &FinalLog<'_>| {
-        let row = log.covering(record.0, &partition.reads)?;
+        let row = log.covering(record.0)?;
         Some(facts.op(partition.reads[row as usize].completion))
     };
     let (Some(present), Some(missing)) = (covering_op(present_in), covering_op(absent_from)) else {

@@ -26,6 +26,7 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
 }
 
 fn find_missing(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
+    let mut values = witness::ReadValues::default();
     for send in &partition.sends {
         // Reading a record of an aborted transaction is `G1a`.
         let is_aborted = send.outcome == Outcome::Fail && facts.op(send.invoke).f == TXN;
@@ -42,8 +43,16 @@ fn find_missing(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut Finding
         let Some(log) = partition.covering_log(send, Some(offset)) else {
             continue;
         };
-        if let Some(row) = log.covering(offset, &partition.reads) {
-            report(facts, partition, send, seen, offset, row, sink);
+        if let Some(row) = log.covering(offset) {
+            report(
+                facts,
+                partition,
+                send,
+                (seen, offset),
+                row,
+                &mut values,
+                sink,
+            );
         }
     }
 }
@@ -67,6 +76,7 @@ fn find_skipped(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut Finding
         .collect();
     skipped.sort_unstable();
     skipped.dedup_by_key(|(send, ..)| *send);
+    let mut values = witness::ReadValues::default();
     for (send, offset, read) in skipped {
         let send = &partition.sends[send];
         if send.barrier || send.last_read == NEVER {
@@ -74,7 +84,15 @@ fn find_skipped(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut Finding
         }
         let last = &partition.reads[send.last_read as usize];
         if last.completion < partition.reads[read as usize].invoke {
-            report(facts, partition, send, last, offset, read, sink);
+            report(
+                facts,
+                partition,
+                send,
+                (last, offset),
+                read,
+                &mut values,
+                sink,
+            );
         }
     }
 }
@@ -88,16 +106,16 @@ fn report(
     facts: &Facts<'_>,
     partition: &Partition<'_>,
     send: &Send,
-    seen: &Read<'_>,
-    offset: i64,
+    (seen, offset): (&Read<'_>, i64),
     missing: u32,
+    values: &mut witness::ReadValues,
     sink: &mut FindingSink,
 ) {
     let missing = &partition.reads[missing as usize];
     let (seen_op, missing_op) = (facts.op(seen.completion), facts.op(missing.completion));
     let proved = seen.completion < missing.completion
         && witness::reads_at(seen_op, partition.key, offset, send.value)
-        && !witness::reads_value(missing_op, partition.key, send.value);
+        && !values.contains(missing_op, partition.key, send.value);
     let sentence = format!(
         "A consumer read record {} at offset {offset} of {}, but the record later disappeared.",
         words::display(send.value),

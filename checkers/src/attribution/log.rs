@@ -15,7 +15,7 @@ use crate::facts::records::Send;
 use crate::fault_description::{DataLoss, FaultDescription};
 use crate::finding::Finding;
 use crate::guarantees::{Guarantees, Scope};
-use crate::history::{Header, Outcome};
+use crate::history::{Header, Op, Outcome};
 
 /// Anomalies that some Kafka configuration permits.
 const CONFIGURABLE: [&str; 4] = [
@@ -36,7 +36,7 @@ pub struct Provenance {
     /// Duplicated values whose producer had a failed or timed-out send before they completed.
     after_failure: BTreeSet<i64>,
     /// Whether a container was replaced whose data was not on a volume.
-    lacks_volume: bool,
+    pub(crate) lacks_volume: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -72,7 +72,7 @@ impl Provenance {
         let cited = findings.iter().flat_map(|finding| &finding.ops);
         Self {
             sender: sender(facts),
-            lacks_volume: lacks_volume(facts),
+            lacks_volume: lacks_volume(facts.nemesis_ops()),
             after_failure: duplicates_after_failure(facts),
             copies: copies.collect(),
             sends: cited.copied().filter(is_send).collect(),
@@ -200,8 +200,8 @@ fn duplicates_after_failure(facts: &Facts<'_>) -> BTreeSet<i64> {
 }
 
 /// A recreated node reports 0 bytes lost only if all of its data was on volumes.
-fn lacks_volume(facts: &Facts<'_>) -> bool {
-    facts.nemesis_ops().any(|op| {
+pub(crate) fn lacks_volume<'h>(mut nemesis: impl Iterator<Item = &'h Op>) -> bool {
+    nemesis.any(|op| {
         let fields = op.value.to_json();
         let mut targets = fields["targets"]
             .as_array()

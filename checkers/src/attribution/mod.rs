@@ -9,6 +9,7 @@ mod log;
 use serde::{Deserialize, Serialize};
 
 pub use log::Provenance;
+pub(crate) use log::lacks_volume;
 
 use crate::causes::{Permission, Ruling};
 

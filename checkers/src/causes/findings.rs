@@ -98,13 +98,18 @@ impl LossEvidence {
         if findings.is_empty() {
             return Self::default();
         }
-        let subjects = findings.iter().enumerate();
-        Self {
+        let mut evidence = Self {
             timeline: Timeline::new(facts.history),
-            subjects: subjects
-                .filter_map(|(index, it)| Some((index, Subject::new(facts, it)?)))
-                .collect(),
-        }
+            ..Self::default()
+        };
+        evidence.set_subjects(facts, findings);
+        evidence
+    }
+
+    /// Replaces the findings that the evidence refers to.
+    pub(crate) fn set_subjects(&mut self, facts: &Facts<'_>, findings: &[Finding]) {
+        let subject = |(index, finding)| Some((index, Subject::new(facts, finding)?));
+        self.subjects = findings.iter().enumerate().filter_map(subject).collect();
     }
 
     /// Returns the judge for these guarantees.

@@ -105,18 +105,19 @@ impl View {
 
 impl Timeline {
     pub(crate) fn new(history: &History) -> Self {
-        let ops = history.ops().iter();
-        let nemesis = ops.filter(|op| op.process == Process::Nemesis);
-        let mut timeline = Self {
-            faults: Faults::new(nemesis.clone()),
-            is_shared: (history.header()).is_some_and(|it| it.extra.contains_key("external")),
-            ..Self::default()
-        };
-        nemesis.for_each(|op| timeline.observe(op));
-        for partition in timeline.partitions.values_mut() {
+        let mut timeline = Self::default();
+        nemesis_ops(history).for_each(|op| timeline.observe(op));
+        timeline.finish(history)
+    }
+
+    /// Ends the observations, and adds the faults in `history`.
+    pub(crate) fn finish(mut self, history: &History) -> Self {
+        self.faults = Faults::new(nemesis_ops(history));
+        self.is_shared = (history.header()).is_some_and(|it| it.extra.contains_key("external"));
+        for partition in self.partitions.values_mut() {
             partition.terms.sort_by_key(|it| (it.epoch, it.seen_ns));
         }
-        timeline
+        self
     }
 
     pub(super) fn name(&self, id: i64) -> String {
@@ -124,7 +125,8 @@ impl Timeline {
         known.unwrap_or_else(|| format!("n{id}"))
     }
 
-    fn observe(&mut self, op: &Op) {
+    /// Processes one nemesis operation.
+    pub(crate) fn observe(&mut self, op: &Op) {
         let Some(fields) = nemesis_value(op) else {
             return;
         };
@@ -262,6 +264,10 @@ impl Term {
         let samples = &self.samples;
         samples.get(samples.partition_point(|it| it.requested_ns <= time_ns))
     }
+}
+
+fn nemesis_ops(history: &History) -> impl Iterator<Item = &Op> + Clone {
+    (history.ops().iter()).filter(|op| op.process == Process::Nemesis)
 }
 
 fn list<'j>(fields: &'j Map<String, Json>, name: &str) -> impl Iterator<Item = &'j Json> {

@@ -12,6 +12,8 @@ pub(crate) struct FinalLog<'h> {
     pub replica: i32,
     /// The rows of its reads, in order.
     pub reads: Vec<u32>,
+    /// The highest offset at which each of those reads, or an earlier one, ended.
+    reached: Vec<Option<i64>>,
     /// The first fetch offset.
     pub start: i64,
     /// First offset that was not covered.
@@ -55,6 +57,7 @@ impl<'h> FinalLog<'h> {
             node: read.node,
             replica: read.info.map_or(-1, |info| info.replica),
             reads: Vec::new(),
+            reached: Vec::new(),
             start: from,
             end: from,
             gaps: Vec::new(),
@@ -66,7 +69,9 @@ impl<'h> FinalLog<'h> {
 
     fn append(&mut self, row: u32, read: &Read<'h>) {
         self.reads.push(row);
-        if let Some(&(last, _)) = read.records.last() {
+        let last = read.records.last().map(|record| record.0);
+        (self.reached).push(last.max(self.reached.last().copied().flatten()));
+        if let Some(last) = last {
             self.end = self.end.max(last.saturating_add(1));
         }
     }
@@ -90,17 +95,9 @@ impl<'h> FinalLog<'h> {
     }
 
     /// Returns the row of the first read that reached `offset`, or else of the last read.
-    pub(crate) fn covering(&self, offset: i64, reads: &[Read<'h>]) -> Option<u32> {
-        self.reads
-            .iter()
-            .copied()
-            .find(|&row| {
-                reads[row as usize]
-                    .records
-                    .last()
-                    .is_some_and(|&(last, _)| last >= offset)
-            })
-            .or(self.reads.last().copied())
+    pub(crate) fn covering(&self, offset: i64) -> Option<u32> {
+        let first = self.reached.partition_point(|last| *last < Some(offset));
+        self.reads.get(first).or(self.reads.last()).copied()
     }
 
     /// Returns all records in the order they were read.

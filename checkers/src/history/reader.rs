@@ -4,14 +4,14 @@
 //! leaves behind, is dropped and reported by [`History::torn_line`]. Any other malformed line is an
 //! error.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::lines::Lines;
 use super::op::ParsedOp;
-use super::{Header, History, HistoryError, Op, OpType, Process, Value};
+use super::{Header, History, HistoryError, Op, Process, Value};
 
 /// The limit on the estimated memory use of a history, in bytes.
 pub const MAX_HISTORY_BYTES: u64 = 8 << 30;
@@ -26,51 +26,12 @@ pub struct HistoryReader {
     lines: Lines,
     names: NamedProcesses,
     bytes_kept: u64,
-    filter: Option<PartitionFilter>,
-}
-
-/// The partitions to keep, and the processes that have an open operation on one of them.
-#[derive(Debug)]
-struct PartitionFilter {
-    keys: BTreeSet<String>,
-    open: BTreeSet<Process>,
-}
-
-impl PartitionFilter {
-    fn keeps(&mut self, op: &Op) -> bool {
-        if op.process == Process::Nemesis {
-            return true;
-        }
-        if op.kind != OpType::Invoke {
-            return self.open.remove(&op.process);
-        }
-        let mut sends = op.value.sends().iter();
-        let mut reads = op.reads.keys();
-        let keeps = sends.any(|send| self.keys.contains(&send.key))
-            || reads.any(|key| self.keys.contains(key))
-            || (op.value.polls() && op.reads.is_empty());
-        if keeps {
-            self.open.insert(op.process);
-        }
-        keeps
-    }
 }
 
 impl HistoryReader {
     /// Creates an empty reader.
     pub fn new() -> Self {
         Self::default()
-    }
-
-    /// Creates a reader that keeps only nemesis operations and operations on these partitions.
-    pub fn for_partitions(keys: impl IntoIterator<Item = String>) -> Self {
-        Self {
-            filter: Some(PartitionFilter {
-                keys: keys.into_iter().collect(),
-                open: BTreeSet::new(),
-            }),
-            ..Self::default()
-        }
     }
 
     /// Parses the next chunk of input. A line may span chunks.
@@ -165,22 +126,11 @@ impl HistoryReader {
 
     /// Adds an operation that was parsed from line `number`, in any format.
     pub(crate) fn take(&mut self, number: u64, line: ParsedOp) -> Result<(), HistoryError> {
-        let named = line.process_name.is_some();
         if let Some(name) = &line.process_name {
             self.names.record(self.ops.len(), name);
         }
         let previous = self.ops.last().map(|op| (op.index, op.time));
         let op = with_defaults(line, previous);
-        if self
-            .filter
-            .as_mut()
-            .is_some_and(|filter| !filter.keeps(&op))
-        {
-            if named {
-                self.names.remove_last();
-            }
-            return Ok(());
-        }
         self.bytes_kept += estimated_size(&op);
         if self.bytes_kept > MAX_HISTORY_BYTES {
             return Err(HistoryError::new(
@@ -220,10 +170,6 @@ impl NamedProcesses {
             None => *self.known.entry(name.to_owned()).or_insert(next),
         };
         self.ops.push((position, id));
-    }
-
-    fn remove_last(&mut self) {
-        self.ops.pop();
     }
 
     /// Gives each named process an unused number. Its name becomes the default client name.

@@ -46,6 +46,7 @@ pub(super) fn count(facts: &Facts<'_>) -> Measures {
         for send in partition.sends.iter().filter(|send| !send.barrier) {
             count_send(partition, send, &skipped, &mut measures);
         }
+        measures.recovered.extend(recovered(partition));
         measures.late += late(partition);
         measures.stale_reads += anomalies::count_stale_reads(partition);
         measures.reads += partition.reads.iter().filter(|read| read.ok).count() as u64;
@@ -86,6 +87,17 @@ fn is_unverified(partition: &Partition<'_>, send: &Send, skipped: &BTreeSet<i64>
             && !partition.is_lost(send);
     }
     send.read_offsets.is_none() && !skipped.contains(&send.value)
+}
+
+/// Returns each copy of an indeterminate record that a final read returned.
+fn recovered<'p>(partition: &'p Partition<'_>) -> impl Iterator<Item = (String, i64, i64)> + 'p {
+    let finals = partition.reads.iter().filter(|it| it.ok && it.is_final);
+    let records = finals.flat_map(|read| read.records);
+    records.filter_map(|&(offset, value)| {
+        let send = &partition.sends[partition.send_of(value)?];
+        (send.outcome == Outcome::Info && !send.barrier)
+            .then(|| (partition.key.to_owned(), offset, value))
+    })
 }
 
 /// Counts the distinct workload records above the barrier in the final logs.

@@ -1,11 +1,12 @@
 //! Lists the lost records with the broker that acknowledged each.
 
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use crate::anomalies;
 use crate::causes::{Timeline, Trace};
 use crate::facts::records::Send;
 use crate::facts::{Facts, Partition};
+use crate::verdict::LISTED_IN_JSON;
 
 /// An acknowledged record that was lost.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -35,7 +36,14 @@ pub struct LostRecord {
     pub trace: Trace,
 }
 
-pub(super) fn list(facts: &Facts<'_>, timeline: &Timeline) -> Vec<LostRecord> {
+pub(super) fn serialize_first<S: Serializer>(
+    lost: &[LostRecord],
+    to: S,
+) -> Result<S::Ok, S::Error> {
+    to.collect_seq(lost.iter().take(LISTED_IN_JSON))
+}
+
+pub(crate) fn list(facts: &Facts<'_>, timeline: &Timeline) -> Vec<LostRecord> {
     let mut lost = Vec::new();
     for partition in &facts.partitions {
         let record = |send| record(facts, timeline, partition, send);

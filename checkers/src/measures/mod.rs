@@ -11,6 +11,8 @@ mod stalls;
 mod unseen;
 mod windows;
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 
 pub use availability::{Availability, Downtime, LocationAvailability};
@@ -19,6 +21,7 @@ pub use counts::RemovedRecords;
 pub use latency::Latency;
 pub(crate) use latency::LatencyHistogram;
 pub use lost::LostRecord;
+pub(crate) use lost::list as list_lost;
 pub(crate) use outages::OutageTracker;
 pub use realtime_lag::{Lag, realtime_lag};
 pub use stalls::stalled_ns;
@@ -62,6 +65,9 @@ pub struct Measures {
     pub missing_unacknowledged: u64,
     /// Indeterminate records that are in the final logs.
     pub unacked_but_present: u64,
+    /// The partition, offset and value of each copy of those records.
+    #[serde(skip)]
+    pub recovered: BTreeSet<(String, i64, i64)>,
     /// Records that appeared after the barrier.
     pub late: u64,
     /// Acknowledged records that were neither read nor proved lost.
@@ -109,6 +115,7 @@ pub struct Measures {
     /// The measurements for each fault.
     pub fault_windows: Vec<FaultWindowMeasures>,
     /// The lost records, ordered by acknowledgment time.
+    #[serde(serialize_with = "lost::serialize_first")]
     pub lost: Vec<LostRecord>,
     /// The distinct causes of those losses.
     pub causes: Vec<Cause>,

@@ -1,9 +1,11 @@
 //! Completes a streaming check: resolves open sends and computes the measurements.
 
+use std::collections::BTreeSet;
+
 use super::availability::AvailabilityTracker;
 use super::client::Activity;
 use super::lags::MaxLag;
-use super::{LogStream, StreamResult};
+use super::{LogStream, Pass, StreamResult};
 use crate::consistency::{Consistency, convergence_ms};
 use crate::facts::faults::FaultWindow;
 use crate::level::{Level, SessionGuarantee};
@@ -22,10 +24,18 @@ impl LogStream {
         }
         StreamResult {
             torn_line: None,
-            nemesis_ops: None,
+            nemesis_ops: Vec::from_iter(self.stop.take()),
+            has_observations: false,
             consistency: self.consistency(),
             suspicions: std::mem::take(&mut self.suspicions),
             header: self.header.take(),
+            missing: match std::mem::take(&mut self.pass) {
+                Pass::Excerpt(mut kept) => {
+                    kept.0.keys.clone_from(&self.names);
+                    Some(kept)
+                }
+                _ => None,
+            },
             measures: self.measures(),
         }
     }
@@ -61,24 +71,26 @@ impl LogStream {
         }
     }
 
-    /// Returns the consistency level. Linearizability implies all session guarantees, and any
-    /// weaker level needs a full check.
+    /// Returns the consistency level. Linearizability implies all session guarantees, and a
+    /// loss refutes all but convergence. Any level in between needs a full check.
     fn consistency(&self) -> Consistency {
         let refutable_reads = self.tally.refutable_reads;
-        let unknown = self.tally.refuted || !self.suspicions.is_empty();
+        let has_loss = matches!(self.pass, Pass::Excerpt(_));
+        let unknown = self.tally.refuted || has_loss || !self.suspicions.is_empty();
         let held = SessionGuarantee::ALL.iter().filter(|_| !unknown);
         let settled = self.cluster.settled.filter(|(_, settled)| *settled);
+        let settled_ns = settled.map(|(settled_ns, _)| settled_ns);
         Consistency {
-            level: match unknown || refutable_reads == 0 {
-                true => Level::Unknown,
+            level: match has_loss {
+                _ if refutable_reads == 0 => Level::Unknown,
+                true if settled.is_some() => Level::Eventual,
+                true => Level::None,
+                false if unknown => Level::Unknown,
                 false => Level::Linearizable,
             },
             refutable_reads,
             session_guarantees: held.map(|guarantee| (guarantee.name(), true)).collect(),
-            convergence_ms: convergence_ms(
-                &self.cluster.faults.windows,
-                settled.map(|(settled_ns, _)| settled_ns),
-            ),
+            convergence_ms: convergence_ms(&self.cluster.faults.windows, settled_ns),
         }
     }
 
@@ -88,7 +100,10 @@ impl LogStream {
         let acks = self.tally.acks.clone();
         let mut by_location = vec![ReadWriteOutages::default(); self.locations.names.len()];
         let mut all = ReadWriteOutages::default();
+        let mut recovered = BTreeSet::new();
         for (partition, key) in self.partitions.into_iter().zip(&self.names) {
+            let records = partition.recovered.iter();
+            recovered.extend(records.map(|&(offset, value)| (key.clone(), offset, value)));
             add(
                 &mut all,
                 key,
@@ -105,6 +120,8 @@ impl LogStream {
         let outages: Vec<_> = all.writes.into_values().collect();
         Measures {
             reordered: self.producers.are_recorded().then_some(0),
+            unacked_but_present: recovered.len() as u64,
+            recovered,
             worst_realtime_lag: worst,
             faults: windows.len() as u64,
             leaders_observed: self.cluster.tracker.cluster.has_leaders(),

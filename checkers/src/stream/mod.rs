@@ -7,12 +7,16 @@
 //!
 //! It is the fast path for histories without anomalies. It also checks large files, and lets a long
 //! run stop at its first violation.
+//!
+//! [`check_lines`] also handles a history in which records were lost. A survey finds the missing
+//! records. The next pass sets their operations aside, and must find nothing wrong with the rest.
 
 mod availability;
 mod client;
 mod cluster;
 mod escalation;
 mod event;
+mod excerpts;
 mod finish;
 mod floors;
 mod lags;
@@ -27,6 +31,7 @@ mod reads;
 mod replicas;
 mod result;
 mod scan;
+mod survey;
 mod tally;
 #[cfg(test)]
 mod tests;
@@ -36,7 +41,8 @@ mod watermarks;
 use std::collections::BTreeMap;
 
 pub use event::{Event, EventKind, FetchResponse};
-pub use reader::StreamReader;
+pub(crate) use excerpts::Excerpts;
+pub use reader::{StreamReader, check_lines};
 pub use result::{Accuracy, StreamResult, Suspicion};
 
 use self::client::{Activity, Client};
@@ -45,17 +51,30 @@ use self::escalation::Escalation;
 use self::lags::{LagTracker, Poll};
 use self::locations::Locations;
 use self::partition::Partition;
-use self::reads::{Read, SharedState};
+use self::reads::{Read, SharedState, trim_to_fetch_offset};
+use self::survey::Survey;
 use self::tally::Tally;
 use self::values::Values;
+use crate::causes::Timeline;
 use crate::facts::producers::ProducerInstances;
 use crate::guarantees::{Guarantees, Scope};
-use crate::history::{Header, HistoryError, words};
+use crate::history::{Header, HistoryError, Op, words};
 
 /// The partition id of a read that does not specify its partition.
 const NO_PARTITION: u32 = u32::MAX;
 /// The initial limit on process numbers. The limit grows with each event.
 const INITIAL_PROCESS_LIMIT: u64 = 1 << 12;
+
+/// What a pass over the history does besides checking it.
+#[derive(Default)]
+enum Pass {
+    #[default]
+    Plain,
+    /// It finds the missing records.
+    Survey(Survey),
+    /// It collects what the full checker needs to know about them.
+    Excerpt(Box<(Excerpts, Timeline)>),
+}
 
 /// An incremental checker for log histories.
 pub struct LogStream {
@@ -71,6 +90,9 @@ pub struct LogStream {
     lags: LagTracker,
     cluster: ClusterState,
     suspicions: Vec<Suspicion>,
+    pass: Pass,
+    /// The operation that records an early stop.
+    stop: Option<Op>,
     /// The number of events so far, which serves as a logical clock.
     stamp: u64,
     index: Option<u64>,
@@ -96,6 +118,8 @@ impl LogStream {
             lags: LagTracker::default(),
             cluster: ClusterState::default(),
             suspicions: Vec::new(),
+            pass: Pass::Plain,
+            stop: None,
             stamp: 0,
             index: None,
             time: 0,
@@ -124,13 +148,10 @@ impl LogStream {
         !self.cluster.faults.windows.is_empty()
     }
 
-    /// Returns whether the whole run or every partition is under suspicion, so that further
-    /// streaming is pointless.
-    pub fn needs_full_check(&self) -> bool {
-        let is_global = |suspicion: &Suspicion| suspicion.key.is_empty();
-        self.suspicions.iter().any(is_global)
-            || (!self.partitions.is_empty()
-                && self.partitions.iter().all(|partition| partition.escalated))
+    /// Returns whether further streaming is pointless. A survey expects suspicions of partitions.
+    pub fn is_stuck(&self) -> bool {
+        let is_survey = matches!(self.pass, Pass::Survey(_));
+        (self.suspicions.iter()).any(|suspicion| !is_survey || suspicion.key.is_empty())
     }
 
     /// Returns the first suspected anomaly that `guarantees` cannot permit.
@@ -185,6 +206,26 @@ impl LogStream {
     #[inline]
     fn location(&self, client: Option<&str>) -> u8 {
         self.locations.lookup(client)
+    }
+
+    /// Shows an event to the survey or the excerpts, with its response if it is a successful read.
+    #[inline]
+    fn collect(
+        &mut self,
+        line: (u64, &Event, Option<&str>),
+        read: Option<(&FetchResponse, &[(i64, i64)])>,
+    ) {
+        let read = read.map(|(response, all)| (response, trim_to_fetch_offset(response, all)));
+        match &mut self.pass {
+            Pass::Plain => {}
+            Pass::Survey(survey) => {
+                let records = read.map_or(&[][..], |(_, records)| records);
+                if survey.record(line.1, records).is_none() {
+                    self.require_full_check("an anomaly other than a loss");
+                }
+            }
+            Pass::Excerpt(kept) => kept.0.record(&self.values.places, line, read),
+        }
     }
 
     /// Returns the index and time of the previous event.

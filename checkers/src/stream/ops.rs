@@ -3,7 +3,7 @@
 use serde_json::Value as Json;
 
 use super::event::{Event, EventKind, FetchResponse};
-use super::{LogStream, NO_PARTITION, client_number};
+use super::{LogStream, NO_PARTITION, Pass, client_number};
 use crate::history::{Op, OpType, Process};
 use crate::run_status::{HARNESS_FAILED, OLD_HARNESS_FAILED};
 
@@ -56,6 +56,7 @@ impl LogStream {
             value: send.value,
             offset: send.offset.unwrap_or(-1),
         };
+        self.collect((op.index, &event, op.node.as_deref()), None);
         self.step(&event, op.index)
     }
 
@@ -79,6 +80,7 @@ impl LogStream {
             offset: -1,
         };
         if op.kind != OpType::Ok {
+            self.collect((op.index, &event, None), None);
             return self.step(&event, op.index);
         }
         let (Some((key, info)), false) = (fetch, op.extra.contains_key("rebalance-log")) else {
@@ -101,6 +103,8 @@ impl LogStream {
         let records = polled
             .and_then(|polled| polled.get(key))
             .map_or(&[][..], Vec::as_slice);
+        let line = (op.index, &event, op.node.as_deref());
+        self.collect(line, Some((&response, records)));
         self.step_read(&event, op.index, &response, records)
     }
 
@@ -109,7 +113,7 @@ impl LogStream {
             return;
         };
         if op.f == "stopped" {
-            self.require_full_check("a run that was stopped early");
+            self.stop.get_or_insert_with(|| op.clone());
         }
         if op.f == crate::run_status::SCENARIO_INCOMPLETE {
             self.require_full_check("a scenario that did not finish");
@@ -119,6 +123,9 @@ impl LogStream {
         }
         if op.f == HARNESS_FAILED || op.f == OLD_HARNESS_FAILED {
             self.require_full_check("a run in which the harness failed");
+        }
+        if let Pass::Excerpt(kept) = &mut self.pass {
+            kept.1.observe(op);
         }
         self.cluster.observe(op, &mut self.tally.acks);
         if op.f == "settled" {

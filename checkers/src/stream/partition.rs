@@ -59,6 +59,8 @@ pub(super) struct Partition {
     pub(super) cursors: BTreeMap<u32, Cursor>,
     pub(super) highest_acked: i64,
     pub(super) late: BTreeSet<i64>,
+    /// The offset and value of each indeterminate record that was read.
+    pub(super) recovered: Vec<(i64, i64)>,
     pub availability: AvailabilityTracker,
     /// Availability for each client location. Empty unless there are several locations.
     pub by_location: Vec<AvailabilityTracker>,
@@ -84,6 +86,7 @@ impl Partition {
             cursors: BTreeMap::new(),
             highest_acked: -1,
             late: BTreeSet::new(),
+            recovered: Vec::new(),
             availability: AvailabilityTracker::default(),
             by_location: vec![AvailabilityTracker::default(); locations],
         }
@@ -237,6 +240,12 @@ impl Partition {
         if client.acks_zero {
             return Err(Escalation::Unsupported("an offset for a send with acks=0"));
         }
+        if values.places.is_missing(value) {
+            values.mark_stored(value);
+            tally.lost += 1;
+            self.offset_times.record(offset, event.time);
+            return self.allow_missing();
+        }
         if offset <= client.floors.reached {
             return Err(Escalation::Anomaly("realtime-order", offset, value));
         }
@@ -268,6 +277,30 @@ impl Partition {
         Ok(())
     }
 
+    /// Checks that the absence of a record that is observed now can only mean that it was lost.
+    pub(super) fn allow_missing(&self) -> Result<(), Escalation> {
+        let is_compacted = self.cleanup.is_some_and(|it| it.compacted_keys.is_some());
+        match self.barrier.is_none() && self.barriers.is_empty() && !is_compacted {
+            true => Ok(()),
+            false => Err(Escalation::Unsupported(
+                "a missing record that was compacted or followed the barrier",
+            )),
+        }
+    }
+
+    /// Records that a read returned a record that had no acknowledged offset.
+    pub(super) fn mark_present(
+        &mut self,
+        record: (i64, i64),
+        status: AckStatus,
+        tally: &mut Tally,
+    ) {
+        match status {
+            AckStatus::Unknown => self.recovered.push(record),
+            _ => tally.read_unacknowledged = true,
+        }
+    }
+
     fn await_offset(
         &mut self,
         client: &Client,
@@ -279,7 +312,7 @@ impl Partition {
             return;
         }
         if client.read_offset >= 0 {
-            return tally.record_present(ack_status == AckStatus::Unknown);
+            return self.mark_present((client.read_offset, client.value), ack_status, tally);
         }
         let unlocated = UnlocatedSend {
             reached: client.floors.reached,

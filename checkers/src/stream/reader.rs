@@ -4,12 +4,13 @@
 //! general JSON parser, with the same result.
 
 use super::scan::{self, ScannedLine};
-use super::{EventKind, LogStream, StreamResult, at_line};
+use super::survey::{Places, Survey};
+use super::{EventKind, LogStream, Pass, StreamResult, at_line};
 use crate::history::{
     HistoryError, Lines, Op, Process, estimated_size, looks_like_header, read_header, read_op,
 };
 
-/// The memory limit for retained nemesis operations, which suffices for a run of a few hours.
+/// The memory limit for retained nemesis operations, which suffices for a run of about an hour.
 const MAX_NEMESIS_BYTES: u64 = 128 << 20;
 
 /// An incremental parser that checks JSON lines without storing the history.
@@ -24,27 +25,49 @@ struct Feed {
     stream: Option<LogStream>,
     records: Vec<(i64, i64)>,
     nemesis_ops: NemesisOps,
+    /// The initial state of the stream.
+    start: (Pass, Places),
 }
 
-/// The nemesis and monitor operations. All are discarded if they exceed the memory limit.
+/// The nemesis and monitor operations. The latter are all discarded at the memory limit.
 #[derive(Default)]
 struct NemesisOps {
     ops: Vec<Op>,
     bytes: u64,
+    is_full: bool,
 }
 
 impl NemesisOps {
     fn push(&mut self, op: Op) {
+        if self.is_full && op.f == "observe" {
+            return;
+        }
         self.bytes += estimated_size(&op);
-        match self.bytes <= MAX_NEMESIS_BYTES {
-            true => self.ops.push(op),
-            false => self.ops = Vec::new(),
+        self.ops.push(op);
+        if !self.is_full && self.bytes > MAX_NEMESIS_BYTES {
+            self.is_full = true;
+            self.ops.retain(|op| op.f != "observe");
         }
     }
+}
 
-    fn into_ops(self) -> Option<Vec<Op>> {
-        (self.bytes <= MAX_NEMESIS_BYTES).then_some(self.ops)
+/// Checks a history without storing it, even if records were lost. Returns `None` if it needs the full
+/// checker.
+///
+/// `read` must push the history into the reader from the start, until it ends or the reader
+/// [is stuck](StreamReader::is_stuck), and return `None` on an error. It is called up to three times.
+pub fn check_lines(mut read: impl FnMut(&mut StreamReader) -> Option<()>) -> Option<StreamResult> {
+    let mut run = |pass, places| {
+        let mut reader = StreamReader::new();
+        reader.feed.start = (pass, places);
+        read(&mut reader).map(|()| reader)
+    };
+    let finish = |reader: StreamReader| Some(reader.finish()).filter(|it| it.suspicions.is_empty());
+    if let Some(result) = finish(run(Pass::Plain, Places::default())?) {
+        return Some(result);
     }
+    let places = run(Pass::Survey(Survey::default()), Places::default())?.into_places()?;
+    finish(run(Pass::Excerpt(Box::default()), places)?)
 }
 
 impl StreamReader {
@@ -68,19 +91,38 @@ impl StreamReader {
         self.feed.stream.as_ref()
     }
 
+    /// Returns whether further input is pointless, because this pass cannot succeed.
+    pub fn is_stuck(&self) -> bool {
+        self.stream().is_some_and(LogStream::is_stuck)
+    }
+
     /// Ends the input and returns the result, dropping a torn last line.
     pub fn finish(mut self) -> StreamResult {
-        let rest = self.lines.take_rest();
-        let feed = &mut self.feed;
-        let last = self
-            .lines
-            .push_line(&rest, &mut |number, line: &[u8]| feed.line(number, line));
+        let torn_line = self.flush();
         let stream = self.feed.stream.unwrap_or_else(|| LogStream::new(None));
         StreamResult {
-            torn_line: last.err().map(|error| error.line),
-            nemesis_ops: self.feed.nemesis_ops.into_ops(),
+            torn_line,
+            nemesis_ops: self.feed.nemesis_ops.ops,
+            has_observations: !self.feed.nemesis_ops.is_full,
             ..stream.finish()
         }
+    }
+
+    /// Ends a survey.
+    fn into_places(mut self) -> Option<Places> {
+        self.flush();
+        match self.feed.stream.filter(|stream| !stream.is_stuck())?.pass {
+            Pass::Survey(survey) => survey.finish(),
+            _ => None,
+        }
+    }
+
+    /// Processes a last line without a newline. Returns its number if it is torn.
+    fn flush(&mut self) -> Option<u64> {
+        let (rest, feed) = (self.lines.take_rest(), &mut self.feed);
+        let mut line = |number, line: &[u8]| feed.line(number, line);
+        let last = self.lines.push_line(&rest, &mut line);
+        last.err().map(|error| error.line)
     }
 }
 
@@ -102,7 +144,10 @@ impl Feed {
         let text = std::str::from_utf8(line)
             .map_err(|error| HistoryError::new(number, format!("not UTF-8: {error}")))?;
         if self.stream.is_none() && looks_like_header(text) {
-            self.stream = Some(LogStream::new(Some(read_header(number, text)?)));
+            let stream = self
+                .stream
+                .insert(LogStream::new(Some(read_header(number, text)?)));
+            (stream.pass, stream.values.places) = std::mem::take(&mut self.start);
             return Ok(());
         }
         let stream = self.stream.get_or_insert_with(|| LogStream::new(None));
@@ -113,7 +158,7 @@ impl Feed {
         match read_op(number, text, stream.last())? {
             Some(op) => {
                 stream.push(&op).map_err(at_line(number))?;
-                if op.process == Process::Nemesis {
+                if op.process == Process::Nemesis && !matches!(stream.pass, Pass::Survey(_)) {
                     self.nemesis_ops.push(op);
                 }
                 Ok(())
@@ -143,6 +188,8 @@ fn feed(
             .producers
             .lookup(event.process.into(), scanned.client);
     }
+    let read = (scanned.response.as_ref()).map(|response| (response, records));
+    stream.collect((scanned.index, &event, scanned.node), read);
     match &scanned.response {
         Some(response) => stream.step_read(&event, scanned.index, response, records),
         None => stream.step(&event, scanned.index),
@@ -166,10 +213,8 @@ mod tests {
         for _ in 0..lines {
             reader.push_bytes(line.as_bytes()).unwrap();
         }
-        reader
-            .finish()
-            .nemesis_ops
-            .map(|nemesis_ops| nemesis_ops.len())
+        let result = reader.finish();
+        result.has_observations.then_some(result.nemesis_ops.len())
     }
 
     #[test]

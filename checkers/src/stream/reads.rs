@@ -6,8 +6,9 @@ use super::escalation::Escalation;
 use super::event::FetchResponse;
 use super::floors::MAX_OFFSET;
 use super::offsets::Slot;
-use super::partition::{AckStatus, Partition};
+use super::partition::Partition;
 use super::replicas::{Cursor, FinalLog, Mismatch};
+use super::survey::Places;
 use super::tally::Tally;
 use super::values::{SendState, Values};
 use super::watermarks::{Contradiction, WatermarkSample};
@@ -60,9 +61,10 @@ impl Partition {
             self.track_final_read(response, records);
         }
         self.track_read_availability(read)?;
-        self.compare(read, records, shared)?;
-        let last = records.last().map_or(-1, |record| record.0);
-        self.check_watermark(read, last)?;
+        let kept = self.without_missing(records, &shared.values.places)?;
+        self.compare(read, kept, shared)?;
+        self.check_watermark(read, records.last().map_or(-1, |record| record.0))?;
+        let last = kept.last().map_or(-1, |record| record.0);
         self.floors.reached = self.floors.reached.max(last);
         self.floors.key = self.floors.key.max(2 * (last + 1));
         if !response.is_final {
@@ -81,6 +83,25 @@ impl Partition {
             self.offset_times.record(returned, read.time);
         }
         Ok(returned.unwrap_or(response.from - 1))
+    }
+
+    /// Drops the trailing records that were later lost. They are no evidence about the surviving log.
+    #[inline]
+    fn without_missing<'r>(
+        &self,
+        records: &'r [(i64, i64)],
+        places: &Places,
+    ) -> Result<&'r [(i64, i64)], Escalation> {
+        let [kept, rest] = places.split(records);
+        if rest.is_empty() {
+            return Ok(kept);
+        }
+        self.allow_missing()?;
+        let is_tail = rest.iter().all(|record| places.is_missing(record.1));
+        match is_tail && records.is_sorted_by(|a, b| a.0 < b.0) {
+            true => Ok(kept),
+            false => Err(Escalation::Unsupported("a loss in the middle of a read")),
+        }
     }
 
     /// Records a successful read for availability, unless it is a final read.
@@ -217,9 +238,7 @@ impl Partition {
             }
             SendState::AwaitingOffset => {
                 let send = self.unlocated.remove(&value).ok_or(phantom)?;
-                shared
-                    .tally
-                    .record_present(send.ack_status == AckStatus::Unknown);
+                self.mark_present((offset, value), send.ack_status, shared.tally);
                 (send.reached, send.submission)
             }
         };
@@ -314,7 +333,7 @@ fn has_gaps(from: i64, records: &[(i64, i64)]) -> bool {
 
 /// Drops the records below the fetch offset, which a fetch returns as part of a whole batch.
 #[inline]
-fn trim_to_fetch_offset<'r>(
+pub(super) fn trim_to_fetch_offset<'r>(
     response: &FetchResponse,
     records: &'r [(i64, i64)],
 ) -> &'r [(i64, i64)] {

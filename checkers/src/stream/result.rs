@@ -1,13 +1,15 @@
 //! The results of the streaming checker.
 
-use crate::attribution::Provenance;
-use crate::causes::LossEvidence;
+use super::Excerpts;
+use crate::attribution::{Provenance, lacks_volume};
+use crate::causes::{LossEvidence, Timeline};
 use crate::check_result::Findings;
 use crate::consistency::Consistency;
 use crate::exercised::FaultCoverage;
 use crate::history::{Header, History, Op};
 use crate::level::Level;
 use crate::measures::Measures;
+use crate::run_status::stopped;
 
 /// A possible anomaly, or another reason that the history needs a full check.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,8 +36,8 @@ pub enum Accuracy {
 /// The result of streaming a complete history.
 #[derive(Debug, Clone)]
 pub struct StreamResult {
-    /// The reasons for a full check. If empty, there are no anomalies and the final reads are
-    /// complete.
+    /// The reasons for a full check. If empty, the final reads are complete, and there are no
+    /// anomalies apart from the losses that [`check_lines`](super::check_lines) set aside.
     pub suspicions: Vec<Suspicion>,
     /// The measurements, which are reliable only if there are no suspicions.
     pub measures: Measures,
@@ -45,45 +47,45 @@ pub struct StreamResult {
     pub header: Option<Header>,
     /// The number of the last line if it was incomplete and dropped.
     pub torn_line: Option<u64>,
-    /// The nemesis and monitor operations, for reports. `None` if they exceeded the memory limit or
-    /// the result did not come from a [`StreamReader`](super::StreamReader).
-    pub nemesis_ops: Option<Vec<Op>>,
+    /// The nemesis operations. Only a [`StreamReader`](super::StreamReader) keeps more than a stop.
+    pub(super) nemesis_ops: Vec<Op>,
+    /// Whether they include the monitor's observations, which are dropped if they are too large.
+    pub has_observations: bool,
+    /// What is known about the missing records, if there are any.
+    pub(super) missing: Option<Box<(Excerpts, Timeline)>>,
 }
 
 impl StreamResult {
     /// Returns the findings, and a history of the retained nemesis operations for the report.
     ///
     /// `None` means that the caller must fall back to [`check_full`](crate::check_full).
-    pub fn conclude(mut self, accuracy: Accuracy) -> Option<(Findings, History)> {
+    pub fn conclude(self, accuracy: Accuracy) -> Option<(Findings, History)> {
         let consistency = &self.consistency;
         let lacks_level = consistency.level == Level::Unknown && consistency.refutable_reads > 0;
-        if lacks_level && accuracy == Accuracy::Exact {
+        if !self.suspicions.is_empty() || (lacks_level && accuracy == Accuracy::Exact) {
             return None;
         }
-        let ops = self.nemesis_ops.take().unwrap_or_default();
-        let history = History::new(self.header.clone(), ops).ok()?;
-        Some((self.findings().ok()?, history))
-    }
-
-    /// Converts the result to [`Findings`].
-    ///
-    /// # Errors
-    /// Returns the suspicions if there are any. Use [`check_full`](crate::check_full) in that case.
-    pub fn findings(self) -> Result<Findings, Vec<Suspicion>> {
-        if !self.suspicions.is_empty() {
-            return Err(self.suspicions);
+        let history = History::new(self.header.clone(), self.nemesis_ops).ok()?;
+        let (mut excerpts, mut loss_evidence) = (Excerpts::default(), LossEvidence::default());
+        if let Some(missing) = self.missing {
+            (excerpts, loss_evidence.timeline) = (missing.0, missing.1.finish(&history));
+            excerpts.header.clone_from(&self.header);
+            excerpts.lacks_volume = lacks_volume(history.ops().iter());
         }
         let missed_goal = FaultCoverage::from_log(&self.measures).missed_goal(self.header.as_ref());
-        Ok(Findings {
+        let missed_goal = missed_goal.filter(|_| self.measures.lost_acked == 0);
+        let findings = Findings {
             findings: Vec::new(),
+            excerpts,
             provenance: Provenance::default(),
-            loss_evidence: LossEvidence::default(),
+            loss_evidence,
             consistency: self.consistency,
             measures: self.measures,
             unknown_reasons: missed_goal.into_iter().collect(),
             harness_failure: None,
-            stopped: None,
+            stopped: stopped(&history),
             seed: self.header.map(|header| header.seed),
-        })
+        };
+        Some((findings, history))
     }
 }

@@ -11,6 +11,7 @@ pub(super) struct ScannedLine<'l> {
     /// The event. The caller must set its partition from `key`.
     pub event: Event,
     pub key: Option<&'l str>,
+    pub node: Option<&'l str>,
     pub client: Option<&'l str>,
     /// The response metadata of a successful read.
     pub response: Option<FetchResponse>,
@@ -49,6 +50,7 @@ pub(super) fn line<'l>(bytes: &'l [u8], records: &mut Vec<(i64, i64)>) -> Option
     };
     let Parts {
         key,
+        node,
         client,
         response,
     } = match f {
@@ -60,6 +62,7 @@ pub(super) fn line<'l>(bytes: &'l [u8], records: &mut Vec<(i64, i64)>) -> Option
         index,
         event,
         key,
+        node,
         client,
         response,
     })
@@ -67,6 +70,7 @@ pub(super) fn line<'l>(bytes: &'l [u8], records: &mut Vec<(i64, i64)>) -> Option
 
 struct Parts<'l> {
     key: Option<&'l str>,
+    node: Option<&'l str>,
     client: Option<&'l str>,
     response: Option<FetchResponse>,
 }
@@ -94,7 +98,7 @@ fn scan_send<'l>(scan: &mut Scanner<'l>, kind: &[u8], event: &mut Event) -> Opti
     if event.offset < -1 || crate::history::words::is_word(event.value) {
         return None;
     }
-    let client = scan.string_fields()?;
+    let [_, node, client] = scan.string_fields()?;
     if scan.skip(b",\"acks\":").is_some() {
         event.acks = i8::try_from(scan.signed()?).ok();
     }
@@ -104,6 +108,7 @@ fn scan_send<'l>(scan: &mut Scanner<'l>, kind: &[u8], event: &mut Event) -> Opti
     scan.skip(b"}")?;
     Some(Parts {
         key: Some(std::str::from_utf8(key).ok()?),
+        node,
         client,
         response: None,
     })
@@ -131,7 +136,7 @@ fn scan_poll<'l>(
         scan.skip(b"}")?;
     }
     scan.skip(b"]]")?;
-    let client = scan.string_fields()?;
+    let [_, node, client] = scan.string_fields()?;
     let mut read = None;
     if scan.skip(b",\"reads\":{\"").is_some() {
         let key = scan.until_quote()?;
@@ -148,6 +153,7 @@ fn scan_poll<'l>(
             .ok()?;
         return Some(Parts {
             key,
+            node,
             client,
             response: None,
         });
@@ -156,6 +162,7 @@ fn scan_poll<'l>(
     (polled_key == Some(key)).then_some(())?;
     Some(Parts {
         key: Some(std::str::from_utf8(key).ok()?),
+        node,
         client,
         response: Some(response),
     })
@@ -206,17 +213,17 @@ impl<'l> Scanner<'l> {
         Some(&bytes[..end])
     }
 
-    /// Consumes the optional `error`, `node` and `client` fields, and returns the client.
+    /// Consumes and returns the optional `error`, `node` and `client` fields.
     #[inline]
-    fn string_fields(&mut self) -> Option<Option<&'l str>> {
-        let mut last = None;
-        for field in [&b",\"error\":\""[..], b",\"node\":\"", b",\"client\":\""] {
-            last = match self.skip(field) {
-                Some(()) => Some(std::str::from_utf8(self.until_quote()?).ok()?),
-                None => None,
-            };
+    fn string_fields(&mut self) -> Option<[Option<&'l str>; 3]> {
+        let names = [&b",\"error\":\""[..], b",\"node\":\"", b",\"client\":\""];
+        let mut fields = [None; 3];
+        for (field, name) in fields.iter_mut().zip(names) {
+            if self.skip(name).is_some() {
+                *field = Some(std::str::from_utf8(self.until_quote()?).ok()?);
+            }
         }
-        Some(last)
+        Some(fields)
     }
 
     #[inline]

@@ -10,7 +10,7 @@ pub(super) struct Tally {
     acked: u64,
     pub failed: u64,
     pub unacknowledged: u64,
-    present: u64,
+    pub lost: u64,
     pub reads: u64,
     pub missing_unacknowledged: u64,
     pub late: u64,
@@ -18,7 +18,7 @@ pub(super) struct Tally {
     /// The number of consumer reads that could have refuted linearizability.
     pub refutable_reads: u64,
     pub refuted: bool,
-    read_unacknowledged: bool,
+    pub read_unacknowledged: bool,
     latencies: LatencyHistogram,
     pub acks: AckCounter,
 }
@@ -37,17 +37,11 @@ impl Tally {
         self.refutable_reads += u64::from(hw >= 0 || has_records);
     }
 
-    /// Records that a read returned a record that had no acknowledged offset.
-    pub(super) fn record_present(&mut self, unknown: bool) {
-        self.present += u64::from(unknown);
-        self.read_unacknowledged |= !unknown;
-    }
-
     pub(super) fn nothing_was_tested(&self) -> bool {
         self.attempted + self.reads == 0 || (self.acked == 0 && !self.read_unacknowledged)
     }
 
-    /// Returns the measurements, assuming that no record was lost or duplicated.
+    /// Returns the measurements, assuming that no record was duplicated.
     pub(super) fn measures(self) -> Measures {
         let determinate = self.acked + self.failed + self.unacknowledged;
         Measures {
@@ -57,7 +51,7 @@ impl Tally {
             indeterminate: self.attempted.saturating_sub(determinate),
             unacknowledged: self.unacknowledged,
             missing_unacknowledged: self.missing_unacknowledged,
-            unacked_but_present: self.present,
+            lost_acked: self.lost,
             late: self.late,
             stale_reads: self.stale_reads,
             reads: self.reads,

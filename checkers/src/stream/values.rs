@@ -3,6 +3,8 @@
 //! Values are grouped into chunks. A chunk is freed once each of its values is stored or has
 //! failed.
 
+use super::survey::Places;
+
 /// The number of values per chunk.
 const CHUNK: usize = 4096;
 /// The maximum number of chunks, which bounds the supported values.
@@ -40,6 +42,8 @@ pub(super) enum SendState {
 /// The states of all values in a run. Values must be unique across partitions.
 #[derive(Default)]
 pub(super) struct Values {
+    /// The result of a survey. Empty if there was none.
+    pub places: Places,
     chunks: Vec<Chunk>,
     /// Buffers of settled chunks, for reuse.
     spare: Vec<Box<[u32]>>,

@@ -42,16 +42,19 @@ pub fn conclude(
     }
     // If the handlers cannot be installed, the check still runs to completion.
     let _handlers = stop::handle_signals_during_check(result.stopped, dir);
-    let can_stream = run.cluster.capabilities.is_shared && custom.is_empty();
-    if can_stream && let Some((history, verdict)) = check_if_large(&run.record.dir.journal()) {
-        return publish(run, &history, verdict.into(), results);
+    let can_stream = custom.is_empty() && result.violation.is_none();
+    if can_stream && let Some((history, verdict)) = check_if_large(run) {
+        // The disk evidence is as large as the log, and its analysis needs the client operations.
+        let meta = meta_without_disks(run, &history);
+        return publish(run, &history, (verdict.into(), meta), results);
     }
     let history = read_history(&run.record.dir.journal())?;
     let checkers = Vec::from_iter(result.session.checkers().into_iter().chain(custom));
     let mut verdict = plimsoll_checkers::check_all(&checkers, &history)?;
     verdict.set_seed(Some(run.effective.seed));
+    let meta = meta(run, &history)?;
     let AnyVerdict::Log(mut verdict) = verdict else {
-        return publish(run, &history, verdict, results);
+        return publish(run, &history, (verdict, meta), results);
     };
     let at = (result.violation.as_ref()).map(|violation| describe_stop(violation, &verdict));
     if let Some((stopped, at)) = verdict.stopped.as_mut().zip(at) {
@@ -62,17 +65,17 @@ pub fn conclude(
     {
         reason.push_str(&format!("; the most common send error was: {error}"));
     }
-    publish(run, &history, verdict.into(), results)
+    publish(run, &history, (verdict.into(), meta), results)
 }
 
 /// Writes the reports, seals the run directory and prints the verdict.
 fn publish(
     run: Run<'_>,
     history: &History,
-    verdict: AnyVerdict,
+    (verdict, meta): (AnyVerdict, RunMeta),
     results: Option<&Path>,
 ) -> anyhow::Result<Exit> {
-    let mut report = RunReport::new(history, verdict, meta(run, history)?);
+    let mut report = RunReport::new(history, verdict, meta);
     report.write(run.record.dir.path())?;
     let verdict = report.verdict();
     run.record
@@ -158,12 +161,18 @@ fn describe_stop(suspicion: &str, verdict: &Verdict) -> String {
 }
 
 pub fn meta(run: Run<'_>, history: &History) -> anyhow::Result<RunMeta> {
-    let dir = run.record.dir.path().display().to_string();
     Ok(RunMeta {
         disks: DiskEvidence::load(run.record.dir.path())?,
+        ..meta_without_disks(run, history)
+    })
+}
+
+fn meta_without_disks(run: Run<'_>, history: &History) -> RunMeta {
+    let dir = run.record.dir.path().display().to_string();
+    RunMeta {
         run: Some(dir.clone()),
         ..RunMeta::from_history(history, &dir)
-    })
+    }
 }
 
 #[cfg(test)]

@@ -55,7 +55,7 @@ pub struct CheckArgs {
     #[arg(long)]
     pub strict: bool,
     /// Use the low-memory streaming checker, which is the default for large log histories. It falls
-    /// back to the full checker if it suspects an anomaly
+    /// back to the full checker if it suspects an anomaly other than a loss
     #[arg(long)]
     pub stream: bool,
     /// Output format

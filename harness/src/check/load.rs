@@ -96,7 +96,7 @@ pub fn load(path: &Path, format: Option<Format>) -> Result<LoadedHistory, CheckE
 
 /// Returns the root cause of a parse error. Corrupt compressed data often decodes to garbage long
 /// before the decoder reaches a checksum, so this reads ahead.
-pub(super) fn root_cause(path: &Path, chunks: &mut Chunks, source: HistoryError) -> CheckError {
+fn root_cause(path: &Path, chunks: &mut Chunks, source: HistoryError) -> CheckError {
     let path = path.to_owned();
     match chunks.damage() {
         Some(source) => CheckError::Unreadable { path, source },

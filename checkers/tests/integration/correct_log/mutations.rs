@@ -333,6 +333,21 @@ fn every_mutation_is_reported_with_its_operations() {
     assert!(applied.iter().all(|&count| count >= 3), "{applied:?}");
 }
 
+#[test]
+fn a_loss_does_not_hide_a_mutation_from_the_streaming_checker() {
+    for seed in 0..8 {
+        let history = Model::new(seed, Acks::Leader, false).run(600);
+        let header = history.header().expect("a header");
+        for (name, mutate) in MUTATIONS {
+            let mut ops = history.ops().to_vec();
+            if mutate(&mut ops, &mut Rng(seed)).is_some() {
+                let case = format!("seed {seed}: {name}");
+                super::streams::compare_losses(&case, &renumbered(header, ops));
+            }
+        }
+    }
+}
+
 fn is_suspected(history: &History) -> bool {
     let mut stream = LogStream::new(history.header().cloned());
     for op in history.ops() {

@@ -6,9 +6,10 @@
 use plimsoll_checkers::guarantees::{Acks, Guarantees};
 use plimsoll_checkers::history::{History, HistoryReader};
 use plimsoll_checkers::models::Level;
-use plimsoll_checkers::stream::{LogStream, StreamReader, StreamResult};
-use plimsoll_checkers::{Findings, Validity, check, check_full, evaluate};
+use plimsoll_checkers::stream::{Accuracy, LogStream, StreamReader, StreamResult, check_lines};
+use plimsoll_checkers::{Findings, Validity, Verdict, check, check_full, evaluate};
 
+use super::library_run::LibraryRun;
 use super::measured::MeasuredRun;
 use super::model::Model;
 
@@ -50,6 +51,9 @@ pub fn compare(name: &str, history: &History) -> (bool, bool) {
     let findings = check_full(history);
     let streamed = streamed(history);
     let passed = streamed.suspicions.is_empty();
+    if !passed {
+        compare_losses(name, history);
+    }
     let clean = is_clean(&findings);
     if passed {
         let sentences: Vec<_> = findings
@@ -71,6 +75,55 @@ pub fn compare(name: &str, history: &History) -> (bool, bool) {
         }
     }
     (passed, clean)
+}
+
+/// Returns the verdict if the history can be streamed, after comparing it with the full checker's.
+pub fn compare_losses(name: &str, history: &History) -> Option<Verdict> {
+    let lines = lines(history);
+    let result = check_lines(|reader| reader.push_bytes(&lines).ok())?;
+    let (findings, _) = result.conclude(Accuracy::VerdictOnly)?;
+    let guarantees = &history.header()?.guarantees;
+    let mut streamed = evaluate(findings, guarantees);
+    let mut full = evaluate(check_full(history), guarantees);
+    if streamed.consistency.level == Level::Unknown {
+        full.consistency.level = Level::Unknown;
+    }
+    for verdict in [&mut full, &mut streamed] {
+        verdict.consistency.session_guarantees.clear();
+        (verdict.anomalies).sort_by_key(|it| (it.kind, it.message.clone()));
+    }
+    assert_eq!(streamed, full, "{name}");
+    Some(streamed)
+}
+
+#[test]
+fn streamed_losses_equal_those_of_the_full_checker() {
+    for (acks, bug) in [(Acks::Leader, false), (Acks::All, true)] {
+        let (mut lossy, mut streamed) = (0, 0);
+        for seed in 100..250 {
+            let history = Model::new(seed, acks, bug).run(400);
+            let verdict = compare_losses(&format!("seed {seed} {acks:?}"), &history);
+            lossy += u32::from(check_full(&history).measures.lost_acked > 0);
+            streamed += u32::from(verdict.is_some_and(|it| it.measures.lost_acked > 0));
+        }
+        assert!(streamed * 10 > lossy * 9, "{streamed} of {lossy}");
+    }
+}
+
+#[test]
+fn a_large_loss_is_counted_in_full_and_listed_in_part() {
+    const LOST: i64 = 5_100;
+    let mut run = LibraryRun::new(&[]);
+    for offset in 0..=LOST {
+        run.submit("a", &[offset + 1]).ack(&[(offset, offset + 1)]);
+    }
+    let verdict = compare_losses("a large loss", &run.history(&[(0, 1)])).unwrap();
+    assert_eq!(verdict.anomaly_counts["lost-write"], LOST as u64);
+    assert_eq!(verdict.measures.lost.len(), LOST as usize);
+    assert!(verdict.anomalies.len() < LOST as usize);
+    let json = serde_json::to_value(&verdict).unwrap();
+    assert_eq!(json["lost"].as_array().map(Vec::len), Some(5_000));
+    assert_eq!(json["lost_omitted"], 100);
 }
 
 #[test]

@@ -154,7 +154,7 @@ fn find_copies<'a>(
 }
 
 /// Returns the records whose last send ended with `info` or never completed.
-pub(crate) fn indeterminate_sends(history: &History) -> BTreeSet<RecordId<'_>> {
+fn indeterminate_sends(history: &History) -> BTreeSet<RecordId<'_>> {
     let mut pending = BTreeSet::new();
     for op in history.ops().iter().filter(|op| op.f != "barrier") {
         for send in op.value.sends() {

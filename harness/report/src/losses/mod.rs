@@ -24,7 +24,6 @@ use crate::events::RunEvents;
 use crate::evidence::DiskEvidence;
 use crate::meta::is_external;
 use disks::DiskAnalysis;
-pub(crate) use disks::indeterminate_sends;
 use partitions::Partitions;
 pub(crate) use ranges::{LostRange, fault_labels};
 pub(crate) use recovery::{DurationSummary, Recovery};
@@ -35,13 +34,14 @@ pub(crate) use uninjected::uninjected_faults;
 /// The entry in a verdict's `unmeasured` list if the times of acknowledgments were not kept.
 pub const TO_FIRST_ACK: &str = "to_first_ack_ms";
 
-/// The entry in a verdict's `unmeasured` list if the nemesis operations were not kept.
+/// The entry in a verdict's `unmeasured` list if the monitor's observations were not kept. The report
+/// then describes only the lost records.
 pub const LOSS_REPORT: &str = "loss_report";
 
 /// Returns the verdict fields that only the full checker could have measured.
-pub fn unmeasured_by_stream(verdict: &Verdict, has_nemesis_ops: bool) -> Vec<&'static str> {
+pub fn unmeasured_by_stream(verdict: &Verdict, has_observations: bool) -> Vec<&'static str> {
     let mut fields = Vec::new();
-    if !has_nemesis_ops {
+    if !has_observations {
         fields.push(LOSS_REPORT);
     } else if verdict.measures.faults > 0 {
         fields.push(TO_FIRST_ACK);
@@ -86,11 +86,7 @@ impl LossReport {
 
             ..Self::default()
         };
-        if verdict.unmeasured.contains(&LOSS_REPORT) {
-            return report;
-        }
         let lost = &verdict.measures.lost;
-        let partitions = Partitions::new(events);
         for record in lost {
             *report
                 .causes
@@ -98,6 +94,11 @@ impl LossReport {
                 .or_default() += 1;
         }
         report.ranges = ranges::group(lost);
+        if verdict.unmeasured.contains(&LOSS_REPORT) {
+            report.narrative = narrative::with_loss(&verdict.measures);
+            return report;
+        }
+        let partitions = Partitions::new(events);
         report.smallest_isr = partitions.smallest_isr();
         report.recoveries = recovery::measure(history, events, &partitions, verdict);
         report.by_kind = recovery::by_kind(&report.recoveries);

@@ -1,6 +1,7 @@
 //! Indexes the monitor's observations by partition.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use crate::events::{ReplicaState, RunEvents};
 
@@ -12,12 +13,21 @@ pub(super) struct Partition<'e> {
     /// The states of all replicas, in order of time.
     pub states: Vec<&'e ReplicaState<'e>>,
     pub nodes: BTreeSet<&'e str>,
+    /// The states that start a new epoch or come from the leader of the newest epoch.
+    pub current: Vec<&'e ReplicaState<'e>>,
+    /// The newest known epoch and the id of its leader, as of each of `states`.
+    newest: Vec<Option<(i64, i64)>>,
+    /// The node that claimed to lead, by epoch and leader id.
+    pub claimants: BTreeMap<(i64, i64), &'e str>,
 }
 
 /// Stands in for a partition that the monitor never observed.
 static UNOBSERVED: Partition<'static> = Partition {
     states: Vec::new(),
     nodes: BTreeSet::new(),
+    current: Vec::new(),
+    newest: Vec::new(),
+    claimants: BTreeMap::new(),
 };
 
 impl<'e> Partitions<'e> {
@@ -35,7 +45,7 @@ impl<'e> Partitions<'e> {
 
     /// Returns the size of the smallest ISR that a current leader reported.
     pub fn smallest_isr(&self) -> Option<usize> {
-        let states = self.0.values().flat_map(Partition::current_states);
+        let states = self.0.values().flat_map(|partition| &partition.current);
         let leaders = states.filter(|state| state.is_leader && !state.isr.is_empty());
         leaders.map(|state| state.isr.len()).min()
     }
@@ -45,33 +55,34 @@ impl<'e> Partition<'e> {
     fn add(&mut self, state: &'e ReplicaState<'e>) {
         self.nodes.insert(state.node);
         self.states.push(state);
+        let is_current = |last: &&ReplicaState<'_>| {
+            state.epoch > last.epoch || (state.epoch == last.epoch && state.is_leader)
+        };
+        if self.current.last().is_none_or(is_current) {
+            self.current.push(state);
+        }
+        let leader = state.leader_id.map(|id| (state.epoch, id));
+        let known = self.newest.last().copied().flatten().into_iter();
+        (self.newest).push(known.chain(leader).max_by_key(|(epoch, _)| *epoch));
+        if let Some(leader) = leader.filter(|_| state.is_leader) {
+            self.claimants.entry(leader).or_insert(state.node);
+        }
     }
 
-    /// Returns the states that start a new epoch or come from the leader of the newest epoch.
-    pub fn current_states(&self) -> impl Iterator<Item = &'e ReplicaState<'e>> {
-        let mut newest = i64::MIN;
-        self.states.iter().copied().filter(move |state| {
-            let is_current = state.epoch > newest || (state.epoch == newest && state.is_leader);
-            newest = newest.max(state.epoch);
-            is_current
-        })
-    }
-
-    /// Returns the states in which a node claims leadership, even in an old epoch.
-    pub fn leader_states(&self) -> impl Iterator<Item = &'e ReplicaState<'e>> {
-        self.states.iter().copied().filter(|state| state.is_leader)
-    }
-
-    fn until(&self, time_ns: u64) -> &[&'e ReplicaState<'e>] {
-        let states = &self.states;
-        &states[..states.partition_point(|state| state.time_ns <= time_ns)]
+    /// Returns the states in an interval in which a node claims leadership, even in an old epoch.
+    pub fn leader_states(
+        &self,
+        during_ns: Range<u64>,
+    ) -> impl Iterator<Item = &'e ReplicaState<'e>> {
+        let first = (self.states).partition_point(|state| state.time_ns < during_ns.start);
+        let later = self.states[first..].iter().copied();
+        let states = later.take_while(move |state| state.time_ns < during_ns.end);
+        states.filter(|state| state.is_leader)
     }
 
     /// Returns the newest epoch that was known at `time_ns`, and the id of its leader.
     pub fn leader_at(&self, time_ns: u64) -> Option<(i64, i64)> {
-        self.until(time_ns)
-            .iter()
-            .filter_map(|state| Some((state.epoch, state.leader_id?)))
-            .max_by_key(|(epoch, _)| *epoch)
+        let known = (self.states).partition_point(|state| state.time_ns <= time_ns);
+        self.newest[known.checked_sub(1)?]
     }
 }

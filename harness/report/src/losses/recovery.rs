@@ -8,6 +8,7 @@ use plimsoll_checkers::history::{History, OpType};
 use plimsoll_checkers::{FAULT_MARGIN_NS, FaultWindow, FaultWindowMeasures, Verdict};
 use serde::Serialize;
 
+use super::TO_FIRST_ACK;
 use super::partitions::{Partition, Partitions};
 use crate::events::RunEvents;
 use crate::numbers::median;
@@ -108,11 +109,17 @@ pub(super) fn measure(
 ) -> Vec<Recovery> {
     let replicas = replication_factor(history, partitions);
     let faults = &verdict.measures.fault_windows;
+    let starts = Vec::from_iter(
+        events
+            .named("start")
+            .map(|(ns, start)| (ns, start["node"].as_str())),
+    );
+    let has_acks = !verdict.unmeasured.contains(&TO_FIRST_ACK);
     let recovery = |measures: &FaultWindowMeasures| {
         let fault = &measures.window;
         // Anything after the next fault may be an effect of that fault.
-        let starts = faults.iter().map(|other| other.window.from_ns);
-        let next_fault = starts.filter(|start| *start > fault.from_ns).min();
+        let others = faults.iter().map(|other| other.window.from_ns);
+        let next_fault = others.filter(|start| *start > fault.from_ns).min();
         let until_ns = next_fault.unwrap_or(u64::MAX);
         let mut led = Vec::from_iter(partitions.0.keys().copied());
         led.retain(|key| is_led_by_target(partitions.get(key), fault));
@@ -121,10 +128,9 @@ pub(super) fn measure(
         let shrank_ns = partitions
             .0
             .values()
-            .flat_map(Partition::leader_states)
+            .flat_map(|partition| partition.leader_states(fault.from_ns..until_ns))
             .filter(|state| state.isr.len() < replicas)
             .map(|state| state.time_ns)
-            .filter(|time_ns| (fault.from_ns..until_ns).contains(time_ns))
             .min();
         let since_fault = |time_ns: u64| time_ns.saturating_sub(fault.from_ns) / 1_000_000;
         Recovery {
@@ -132,9 +138,12 @@ pub(super) fn measure(
             led: led.len() as u64,
             changed_leader: elections.len() as u64,
             to_new_leader_ms: elections.into_iter().max().map(since_fault),
-            to_first_ack_ms: first_ack_ns(history, led, fault.from_ns).map(since_fault),
+            to_first_ack_ms: has_acks
+                .then(|| first_ack_ns(history, led, fault.from_ns))
+                .flatten()
+                .map(since_fault),
             shrank: shrank_ns.is_some(),
-            heal_to_full_isr_ms: heal_ns(events, fault).and_then(|heal_ns| {
+            heal_to_full_isr_ms: heal_ns(&starts, fault).and_then(|heal_ns| {
                 // After a short fault, the ISR may not shrink until after the heal.
                 let full_ns = full_isr_ns(partitions, heal_ns.max(shrank_ns?), replicas)?;
                 Some((full_ns - heal_ns) / 1_000_000)
@@ -160,13 +169,13 @@ fn replication_factor(history: &History, partitions: &Partitions<'_>) -> usize {
 ///
 /// The window of a fault that stops a node ends only when the node serves requests again. It may
 /// have rejoined the ISR by then, so this uses the time of the restart instead.
-fn heal_ns(events: &RunEvents<'_>, fault: &FaultWindow) -> Option<u64> {
-    let restarts = events.named("start").filter(|(time_ns, start)| {
+fn heal_ns(starts: &[(u64, Option<&str>)], fault: &FaultWindow) -> Option<u64> {
+    let restart = starts.iter().rfind(|(time_ns, node)| {
         fault.description.stops_node()
             && fault.contains(*time_ns)
-            && fault.targets.iter().any(|node| start["node"] == *node)
+            && node.is_some_and(|node| fault.has_target(node))
     });
-    Some(restarts.last().map_or(fault.to_ns?, |(time_ns, _)| time_ns))
+    Some(restart.map_or(fault.to_ns?, |(time_ns, _)| *time_ns))
 }
 
 /// Returns whether a target led `partition`. A fault without targets affects every leader.
@@ -175,11 +184,8 @@ fn is_led_by_target(partition: &Partition<'_>, fault: &FaultWindow) -> bool {
     let Some((epoch, id)) = before.or_else(|| partition.leader_at(fault.from_ns)) else {
         return false;
     };
-    let leader = partition
-        .leader_states()
-        .find(|state| state.epoch == epoch && state.leader_id == Some(id));
-    fault.targets.is_empty()
-        || leader.is_some_and(|leader| fault.targets.iter().any(|node| node == leader.node))
+    let leader = partition.claimants.get(&(epoch, id));
+    fault.targets.is_empty() || leader.is_some_and(|leader| fault.has_target(leader))
 }
 
 /// Returns the time at which another node was first observed to lead a newer epoch.
@@ -189,10 +195,9 @@ fn new_leader_ns(partition: &Partition<'_>, fault: &FaultWindow, until_ns: u64) 
     let first = states.find_map(|state| Some((state.epoch, state.leader_id?)));
     let (epoch, old_leader) = partition.leader_at(from_ns.saturating_sub(1)).or(first)?;
     partition
-        .leader_states()
-        .filter(|state| state.epoch > epoch && state.leader_id.is_some_and(|id| id != old_leader))
+        .leader_states(from_ns..until_ns)
+        .find(|state| state.epoch > epoch && state.leader_id.is_some_and(|id| id != old_leader))
         .map(|state| state.time_ns)
-        .find(|time_ns| (from_ns..until_ns).contains(time_ns))
 }
 
 /// Returns the time by which all `pending` partitions acknowledged a send invoked since `from_ns`.
@@ -219,7 +224,8 @@ fn full_isr_ns(partitions: &Partitions<'_>, from_ns: u64, replicas: usize) -> Op
     let mut latest_ns = from_ns;
     for partition in partitions.0.values() {
         let mut full_since = None;
-        for state in partition.current_states() {
+        let known = (partition.current).partition_point(|state| state.time_ns <= from_ns);
+        for state in &partition.current[known.saturating_sub(1)..] {
             let is_full = state.is_leader && state.isr.len() >= replicas;
             full_since = is_full.then(|| full_since.unwrap_or(state.time_ns));
             if is_full && state.time_ns > from_ns {

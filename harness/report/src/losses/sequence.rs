@@ -26,7 +26,7 @@ pub fn event_sequence(history: &History, verdict: &Verdict, anomaly: &str) -> St
     let step = |time_ns: u64, text: String| (time_ns, format!("{text} at {}", timestamp(time_ns)));
     let mut steps = Vec::new();
     let mut newest = i64::MIN;
-    for state in Partitions::new(&events).get(key).leader_states() {
+    for state in Partitions::new(&events).get(key).leader_states(0..u64::MAX) {
         if steps.is_empty() {
             steps.push((0, format!("{} led {key}", state.node)));
         } else if state.epoch > newest {

@@ -9,6 +9,7 @@ mod screen;
 mod terminal;
 
 pub use self::csv::csv;
+pub(crate) use self::csv::write_csv;
 pub use html::html;
 pub use junit::junit;
 pub use markdown::{markdown, markdown_blocks};

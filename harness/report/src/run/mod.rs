@@ -171,11 +171,14 @@ impl<'h> RunReport<'h> {
         save(dir.join("report.md"), Ok(render::markdown(&summary)))?;
         let suite = test_suite::build(&context, &summary.headline);
         save(dir.join("junit.xml"), render::junit("plimsoll", &[suite]))?;
-        let (name, table) = match &self.verdict {
-            AnyVerdict::Log(log) => ("lost.csv", log::csv_table(&context, log)),
-            _ => ("findings.csv", findings::csv_table(&context)),
-        };
-        save(dir.join(name), render::csv(&table))?;
+        if let AnyVerdict::Log(log) = &self.verdict {
+            let path = dir.join("lost.csv");
+            let written = log::write_lost_csv(&context, log, &path);
+            written.map_err(|source| WriteError { path, source })?;
+        } else {
+            let table = findings::csv_table(&context);
+            save(dir.join("findings.csv"), render::csv(&table))?;
+        }
 
         // The page is last, because it links to the files that exist.
         save(dir.join("report.html"), Ok(self.html_in(Some(dir))))?;

@@ -17,7 +17,7 @@ use crate::document::{Block, Document, Fact, Section};
 use crate::events::fault_label;
 use crate::numbers::{counted, timestamp};
 use crate::text::text_if;
-pub(super) use csv::csv_table;
+pub(super) use csv::write_lost_csv;
 pub use metrics::ORDER_ANOMALIES;
 pub(super) use next_step::next_step;
 
