@@ -357,8 +357,13 @@ impl Search<'_> {
         }
         let needs_one_copy = settings.mode == Replication::PrimaryAsync
             || settings.effective_acks() != Acks::All && self.committed_ns(origin).is_none();
-        let is_destroyed =
-            |cause: &Cause| cause.kind.is_storage() && cause.permission == Permission::Permitted;
+        // Only the leader that appended the record is known to have had a copy to lose.
+        let lost_its_copy = |node| elections().any(|election| election.damage(node).is_some());
+        let is_destroyed = |cause: &Cause| {
+            cause.kind.is_storage()
+                && cause.permission == Permission::Permitted
+                && self.terms[origin].leader.is_some_and(lost_its_copy)
+        };
         if !needs_one_copy || best.as_ref().is_some_and(is_destroyed) {
             return best;
         }

@@ -7,7 +7,6 @@ use serde::de::DeserializeOwned;
 
 use crate::causes::{Permission, Timeline};
 use crate::checker::CheckError;
-
 use crate::facts::faults::FaultWindow;
 use crate::guarantees::Scope;
 use crate::history::pipeline::{
@@ -219,12 +218,14 @@ impl<'h> Facts<'h> {
     fn find_broker_loss(&self) -> Option<String> {
         let guarantees = &self.header.guarantees;
         let reason = guarantees.permits("vanished-read", Scope::Any)?;
+        let hits_broker =
+            |fault: &FaultWindow| fault.targets.iter().any(|name| !self.is_instance(name));
         let Some(settings) = &guarantees.settings else {
-            return Some(reason.to_owned());
+            return (self.faults.iter().any(hits_broker)).then(|| reason.to_owned());
         };
         let cause = self.timeline.explain_any(settings, 0, u64::MAX, true);
         let may_truncate = |fault: &FaultWindow| {
-            fault.targets.iter().any(|name| !self.is_instance(name))
+            hits_broker(fault)
                 && (fault.description.can_destroy_data() || settings.allows_unclean_election())
         };
         match cause.permission {

@@ -188,6 +188,10 @@ fn open_quote(text: &str) -> Option<char> {
 
 /// Returns the length of the value that starts `text`, inside the quote `enclosing`.
 fn value_length(text: &str, enclosing: Option<char>) -> usize {
+    // Redacting twice must not remove more.
+    if text.starts_with(HIDDEN) {
+        return HIDDEN.len();
+    }
     let Some(enclosing) = enclosing else {
         let ends = |c: char| c.is_whitespace() || ";&|)<>".contains(c);
         let end = quoting(text).find(|(_, c, open)| open.is_none() && ends(*c));

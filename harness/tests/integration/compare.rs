@@ -34,7 +34,7 @@ fn assert_separates_the_settings(result: &Value) {
     assert!(unacknowledged["lost"].is_null() && unacknowledged["producer_downtime_ms"].is_null());
     assert_eq!(
         result["headline"],
-        "Only acks=all min-insync=2 survived every incident."
+        "Only acks=all min-insync=2 survived the 3 incidents tested."
     );
 }
 

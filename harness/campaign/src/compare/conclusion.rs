@@ -59,6 +59,7 @@ impl ComparisonResult<'_> {
         let survivors = self.rows.iter().filter(|row| row.iter().all(has_survived));
         let survivors = Vec::from_iter(survivors.filter_map(|row| Some(&row.first()?.label)));
         let is_decided = self.comparison.has_incidents() && self.cells().all(Cell::applies);
+        let incidents = counted(self.rows.first().map_or(0, Vec::len) as u64, "incident");
         match &survivors[..] {
             _ if invalid > 0 => format!("{invalid} of {all} violated a guarantee."),
             _ if is_inconclusive => "The comparison is inconclusive.".to_owned(),
@@ -66,8 +67,13 @@ impl ComparisonResult<'_> {
                 format!("The runs did not exercise {}.", and_list(&unexercised))
             }
             _ if !is_decided => format!("{lossy} of {all} lost records."),
-            [only] if self.rows.len() > 1 => format!("Only {only} survived every incident."),
-            _ => format!("{} of {all} survived every incident.", survivors.len()),
+            [only] if self.rows.len() > 1 => {
+                format!("Only {only} survived the {incidents} tested.")
+            }
+            _ => format!(
+                "{} of {all} survived the {incidents} tested.",
+                survivors.len()
+            ),
         }
     }
 
@@ -94,13 +100,14 @@ impl ComparisonResult<'_> {
                 "No conclusion follows about {name}: it decides what is lost when {clause}, and not every value was tested in that state."
             ));
         }
-        if !self.comparison.has_incidents() {
-            sentences.push(match unexercised.is_empty() {
-                true => "Other faults may give other results.".to_owned(),
-                false => "Without fault options, `compare` runs incidents that reach such states."
-                    .to_owned(),
-            });
-        }
+        let scope = match (self.comparison.has_incidents(), unexercised.is_empty()) {
+            (true, _) => "Other incidents may give other results; an audit runs all of them.",
+            (false, true) => "Other faults may give other results.",
+            (false, false) => {
+                "Without fault options, a comparison runs incidents that reach such states."
+            }
+        };
+        sentences.push(scope.to_owned());
         sentences
     }
 }

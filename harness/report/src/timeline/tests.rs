@@ -55,13 +55,18 @@ fn roles_follow_the_newest_epoch() {
 
 #[test]
 fn stale_leader_has_a_log_end_but_no_high_watermark() {
+    let view = |node: u8, leader: u8, epoch: u8, end: i64| {
+        let role = if node == leader { "leader" } else { "follower" };
+        json!({"node": format!("n{node}"), "up": true, "partitions": [{"key": "log-0", "role": role,
+            "leader": leader, "leader_epoch": epoch, "leo": end, "hw": end, "isr": []}]})
+    };
     let history = Script::new()
-        .observe(100, 1, 1, 0, 5, &[])
-        .observe(1000, 2, 2, 1, 5, &[])
-        .observe(1500, 1, 1, 0, 9, &[])
-        .observe(2000, 2, 2, 1, 6, &[])
+        .nemesis(100, "observe", view(1, 1, 0, 5))
+        .nemesis(1000, "observe", view(2, 2, 1, 5))
+        .nemesis(1500, "observe", view(1, 1, 0, 9))
+        .nemesis(2000, "observe", view(2, 2, 1, 6))
         .nemesis(3000, "observe", json!({"node": "n1", "up": false}))
-        .observe(4000, 1, 2, 1, 6, &[])
+        .nemesis(4000, "observe", view(1, 2, 1, 6))
         .history();
     let events = RunEvents::new(&history);
     let curves = &collect(&events)["log-0"];

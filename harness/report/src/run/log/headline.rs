@@ -149,7 +149,8 @@ fn why_permitted(context: &Context<'_>, guarantees: &Guarantees) -> String {
         _ => "the list of guarantees",
     };
     let names = Vec::from_iter(context.losses.causes.keys().map(name));
-    let only_needs_fsync = durable_options(guarantees).is_some_and(|it| it == "--flush batch");
+    let only_needs_fsync = durable_options(guarantees, context.losses.causes.keys())
+        .is_some_and(|it| it == "--flush batch");
     let remedy = match settings.mode {
         _ if !only_needs_fsync => "",
         Replication::Isr => "; flush.messages=1 prevents it",

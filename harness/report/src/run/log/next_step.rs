@@ -7,28 +7,32 @@ use crate::meta::is_external;
 use crate::run::context::Context;
 use crate::text::text_if;
 
+const FLUSH_PRICE: &str = "; every batch then waits for an fsync";
+
 /// Returns a one-line suggestion. There is none for a clean run or for a history without a run.
 pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
     let meta = context.meta;
     if let AnyVerdict::KeyValue(verdict) = context.verdict {
         let is_unsynced = verdict.data_loss.as_ref()?.kind == CauseKind::PowerLoss;
         let advice = match meta.is_built_in_broker() {
-            true => "use --flush batch instead to prevent this loss",
+            true => format!("use --flush batch instead to prevent this loss{FLUSH_PRICE}"),
             false => {
                 "make the store sync every write; docs/reference/systems.md lists the settings"
+                    .to_owned()
             }
         };
         return (verdict.has_permitted_loss()
             && is_unsynced
             && verdict.guarantees.keeps_acknowledged)
-            .then(|| advice.to_owned());
+            .then_some(advice);
     }
     let (AnyVerdict::Log(verdict), Some(run)) = (context.verdict, &meta.run) else {
         return None;
     };
     if verdict.has_permitted_loss() {
-        let options = durable_options(&verdict.guarantees)?;
-        return Some(format!("use {options} instead to prevent this loss"));
+        let options = durable_options(&verdict.guarantees, context.losses.causes.keys())?;
+        let price = text_if(options.contains("--flush"), FLUSH_PRICE);
+        return Some(format!("use {options} instead to prevent this loss{price}"));
     }
     // `shrink` does not run custom checkers.
     let is_violated = |anomaly| verdict.violations.contains(&anomaly);
@@ -41,8 +45,11 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
     can_shrink.then_some(advice)
 }
 
-/// Returns the options that would forbid loss under the same faults, if there are any.
-pub(super) fn durable_options(guarantees: &Guarantees) -> Option<String> {
+/// Returns the options that would forbid a loss through the observed `causes`, if there are any.
+pub(super) fn durable_options<'a>(
+    guarantees: &Guarantees,
+    causes: impl IntoIterator<Item = &'a CauseKind>,
+) -> Option<String> {
     let mut settings = guarantees.settings.clone()?;
     let mut options = Vec::new();
     if settings.mode == Replication::PrimaryAsync {
@@ -58,7 +65,11 @@ pub(super) fn durable_options(guarantees: &Guarantees) -> Option<String> {
         options.push("--unclean-elections=false");
     }
     let mut classes = guarantees.classes;
-    if classes.only_unsynced {
+    let is_storage = |kind: &CauseKind| matches!(kind, CauseKind::PowerLoss | CauseKind::DiskLoss);
+    if !causes.into_iter().any(is_storage) {
+        // A fault that destroyed no record needs no remedy.
+        (classes.disk, classes.only_unsynced) = (false, false);
+    } else if classes.only_unsynced {
         (settings.flush, classes.disk, classes.only_unsynced) = (Flush::Batch, false, false);
         options.push("--flush batch");
     }
@@ -73,10 +84,11 @@ mod tests {
 
     use super::*;
 
-    fn suggestion(change: impl Fn(&mut Settings), disk: bool) -> Option<String> {
+    fn suggestion(change: impl Fn(&mut Settings), cause: CauseKind) -> Option<String> {
         let classes = FaultClasses {
             process: true,
-            disk,
+            disk: true,
+            only_unsynced: cause != CauseKind::DiskLoss,
             ..FaultClasses::default()
         };
         let mut settings = Settings {
@@ -92,29 +104,37 @@ mod tests {
             mode: Replication::Isr,
         };
         change(&mut settings);
-        durable_options(&Guarantees::resolve(&settings, classes, false))
+        durable_options(&Guarantees::resolve(&settings, classes, false), [&cause])
     }
 
     #[test]
     fn suggests_settings_that_forbid_the_loss() {
-        let acks_1 = suggestion(|settings| settings.acks = Acks::Leader, false);
+        let acks_1 = suggestion(
+            |settings| settings.acks = Acks::Leader,
+            CauseKind::LeaderChange,
+        );
         assert_eq!(acks_1.as_deref(), Some("--acks all"));
         let both = |settings: &mut Settings| {
             settings.acks = Acks::Leader;
             settings.unclean_elections = true;
         };
-        let both = suggestion(both, false);
+        let both = suggestion(both, CauseKind::UncleanElection);
         assert_eq!(
             both.as_deref(),
             Some("--acks all --unclean-elections=false")
         );
-        let asynchronous = suggestion(|settings| settings.mode = Replication::PrimaryAsync, false);
+        let asynchronous = suggestion(
+            |settings| settings.mode = Replication::PrimaryAsync,
+            CauseKind::LeaderChange,
+        );
         assert_eq!(asynchronous.as_deref(), Some("--mode primary-sync"));
+        let unsynced = suggestion(|_| (), CauseKind::PowerLoss);
+        assert_eq!(unsynced.as_deref(), Some("--flush batch"));
     }
 
     #[test]
     fn suggests_nothing_if_no_setting_would_help() {
-        let acks_1 = suggestion(|settings| settings.acks = Acks::Leader, true);
+        let acks_1 = suggestion(|settings| settings.acks = Acks::Leader, CauseKind::DiskLoss);
         assert_eq!(acks_1, None, "a disk fault can destroy the last copy");
     }
 }
