@@ -46,7 +46,7 @@ mod verdict;
 
 pub use anomalies::anomaly_names;
 pub use attribution::{Attribution, Component, Provenance};
-pub use causes::{Cause, CauseKind, FORCE_ELECTION, LossEvidence, Permission, Trace};
+pub use causes::{Cause, CauseKind, FORCE_ELECTION, LossEvidence, Permission, Trace, and_list};
 pub use check::{check, check_full};
 pub use check_result::Findings;
 pub use checker::{

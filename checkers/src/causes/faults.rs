@@ -12,6 +12,8 @@ use crate::statistics::seconds;
 
 /// The most faults that one sentence lists.
 const LISTED_MAX: usize = 4;
+const INCONSISTENT: &str =
+    "An earlier storage fault on a quorum may have left the replicas inconsistent.";
 
 /// The verified faults, indexed by time.
 #[derive(Debug, Clone, Default)]
@@ -107,44 +109,59 @@ impl Timeline {
     ///
     /// A quorum protocol assumes that acknowledged data stays on disk (Ongaro, "Consensus: Bridging
     /// Theory and Practice", section 3.8). A write can be lost once the replicas that lost it, and
-    /// those that a fault kept from receiving it, form a quorum.
+    /// those that a fault kept away at the same time, form a quorum. After faults at different
+    /// times, it depends on whether the first replica had caught up, which is not observed.
     pub(crate) fn explain_quorum_loss(
         &self,
         quorum: Quorum<'_>,
         sent_ns: u64,
         gone_ns: u64,
     ) -> Cause {
-        if let Some(cause) = self.quorum_damage(quorum, sent_ns, gone_ns) {
+        if let Some(cause) = self.quorum_damage(quorum, (sent_ns, gone_ns), 0) {
             return cause;
         }
         let observed = self.faults.around(sent_ns, gone_ns);
-        let first_damage = observed.clone().find(|it| quorum.is_damaged_by(it));
+        let first_damage = observed
+            .clone()
+            .find(|it| it.from_ns <= gone_ns && quorum.is_damaged_by(it));
         let may_have_lagged = first_damage.is_some_and(|damage| {
             damage.from_ns <= sent_ns.saturating_add(FAULT_MARGIN_NS)
                 || quorum.targets(observed) >= quorum.copies
         });
         let doubt = match may_have_lagged {
             true => "It is not known whether the other replicas had caught up.",
-            false if self.quorum_damage(quorum, 0, sent_ns).is_some() => {
-                "An earlier storage fault on a quorum may have left the replicas inconsistent."
-            }
+            false if self.doubt_consistency(quorum, sent_ns).is_some() => INCONSISTENT,
             false => return self.unknown_cause(sent_ns, gone_ns, None),
         };
         self.unknown_cause(sent_ns, gone_ns, Some(doubt))
     }
 
-    fn quorum_damage(&self, quorum: Quorum<'_>, sent_ns: u64, gone_ns: u64) -> Option<Cause> {
+    /// Returns an undecided cause if a quorum may have lost data before `time_ns`.
+    ///
+    /// Such a quorum can elect two leaders for one term, after which nothing repairs the logs.
+    pub(crate) fn doubt_consistency(&self, quorum: Quorum<'_>, time_ns: u64) -> Option<Cause> {
+        let damage = self.quorum_damage(quorum, (0, time_ns), FAULT_MARGIN_NS)?;
+        let evidence = format!("{} {INCONSISTENT}", damage.evidence);
+        Some(CauseKind::Unknown.because(Permission::Undecided, evidence))
+    }
+
+    /// Finds a storage fault that, with the faults within `margin_ns` of it, reached a quorum.
+    fn quorum_damage(
+        &self,
+        quorum: Quorum<'_>,
+        (sent_ns, gone_ns): (u64, u64),
+        margin_ns: u64,
+    ) -> Option<Cause> {
         let damages = self.faults.during(sent_ns, gone_ns);
         damages
             .filter(|it| quorum.is_damaged_by(it))
             .find_map(|damage| {
-                let overlapping = self.faults.around(damage.from_ns, damage.end_ns());
-                let mut faults =
-                    Vec::from_iter(overlapping.chain(self.faults.around(sent_ns, sent_ns)));
-                if quorum.targets(std::iter::once(damage)) >= quorum.copies {
-                    faults = vec![damage];
-                }
-                faults.retain(|it| it.from_ns <= gone_ns);
+                let from_ns = damage.from_ns.saturating_sub(margin_ns);
+                let to_ns = damage.end_ns().saturating_add(margin_ns).min(gone_ns);
+                let faults = match quorum.targets(std::iter::once(damage)) >= quorum.copies {
+                    true => vec![damage],
+                    false => Vec::from_iter(self.faults.during(from_ns, to_ns)),
+                };
                 (quorum.targets(faults.iter().copied()) >= quorum.copies).then(|| {
                     let evidence = format!(
                         "{}, which affected a quorum of the replicas.",

@@ -12,6 +12,17 @@ use crate::measures::{LostRecord, Measures};
 
 /// A send that took this long may have timed out and been retried without any fault.
 const SLOW_SEND_NS: u64 = 1_000_000_000;
+/// The anomalies that follow when the logs of two replicas no longer match.
+const NEED_MATCHING_LOGS: [&str; 8] = [
+    "divergent-replicas",
+    "never-converged",
+    "realtime-order",
+    "nonmonotonic-send",
+    "monotonic-reads",
+    "monotonic-writes",
+    "read-your-writes",
+    "writes-follow-reads",
+];
 
 /// The observations that decide whether a failure explains each finding.
 #[derive(Debug, Clone, Default)]
@@ -220,6 +231,11 @@ impl Rules<'_> {
             .then(|| CauseKind::Unknown.because(Permission::Undecided, evidence.to_owned()))
     }
 
+    fn doubt_log_matching(&self, finding: &Finding) -> Option<Cause> {
+        (NEED_MATCHING_LOGS.contains(&finding.anomaly))
+            .then(|| (self.evidence.timeline).doubt_raft(&self.settings, finding.time_ns))?
+    }
+
     /// Decides a finding with this `cause`. The guarantees and the cause must both permit it.
     pub fn decide(
         &self,
@@ -237,7 +253,13 @@ impl Rules<'_> {
             (_, Some(cause)) if cause.kind == CauseKind::Deleted && !guarantees.strict => {
                 ruling(cause.permission, &cause.evidence)
             }
-            (None, _) => ruling(Permission::Forbidden, ""),
+            (None, _) => match self
+                .doubt_log_matching(finding)
+                .filter(|_| !guarantees.strict)
+            {
+                Some(doubt) => ruling(doubt.permission, &doubt.evidence),
+                None => ruling(Permission::Forbidden, ""),
+            },
             (Some(_), Some(cause)) if permits(&self.derived, finding) => {
                 ruling(cause.permission, &cause.evidence)
             }

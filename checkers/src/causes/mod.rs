@@ -105,7 +105,7 @@ pub struct Cause {
 }
 
 /// Joins items as in "a, b and c".
-fn and_list(items: &[impl AsRef<str>]) -> String {
+pub fn and_list(items: &[impl AsRef<str>]) -> String {
     let items = Vec::from_iter(items.iter().map(AsRef::as_ref));
     match items.split_last() {
         Some((last, rest @ [_, ..])) => format!("{} and {last}", rest.join(", ")),

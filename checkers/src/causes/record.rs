@@ -109,6 +109,12 @@ impl Timeline {
             .unwrap_or_else(|| self.unknown_cause(from_ns, to_ns, doubt))
     }
 
+    /// Returns an undecided cause if a Raft majority may have lost data before `time_ns`.
+    pub(super) fn doubt_raft(&self, settings: &Settings, time_ns: u64) -> Option<Cause> {
+        let quorum = majority(settings, &NO_REPLICAS, vulnerable_to(settings));
+        (settings.mode == Replication::Raft).then(|| self.doubt_consistency(quorum, time_ns))?
+    }
+
     /// Returns whether a node stopped, or a leader that was replaced still led, in an interval.
     pub(crate) fn has_failover(&self, from_ns: u64, to_ns: u64) -> bool {
         let was_replaced = |pair: &[Term]| {

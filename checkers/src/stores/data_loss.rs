@@ -46,15 +46,22 @@ impl Failures {
             vulnerable_to: &store.vulnerable_to,
         };
         let has_primary = indexed.cluster.has_leaders() && !store.mode.starts_with("quorum");
-        for (subject, finding) in &findings.stored {
-            let (from_ns, to_ns) = interval(indexed, finding);
+        for (index, (subject, finding)) in findings.stored.iter().enumerate() {
+            let (from_ns, mut to_ns) = interval(indexed, finding);
+            // A primary orders its writes, so one that accepted a later, surviving write had lost this one.
+            if has_primary && let Some(overtaken_ns) = findings.overtaken_ns.get(&index) {
+                to_ns = *overtaken_ns;
+            }
             failures.has_loss_without_failover |=
                 has_primary && is_loss(finding.anomaly) && !timeline.has_failover(from_ns, to_ns);
-            if AFTER_DATA_LOSS
-                .permits(finding.anomaly, *subject, None)
-                .is_some()
-            {
-                let cause = timeline.explain_quorum_loss(quorum, from_ns, to_ns);
+            let cause = match AFTER_DATA_LOSS.permits(finding.anomaly, *subject, None) {
+                Some(_) => Some(timeline.explain_quorum_loss(quorum, from_ns, to_ns)),
+                None if finding.anomaly == "diverged" && store.mode == "raft" => {
+                    timeline.doubt_consistency(quorum, to_ns)
+                }
+                None => None,
+            };
+            if let Some(cause) = cause {
                 let worst = failures
                     .storage
                     .entry((finding.anomaly, *subject))
@@ -108,7 +115,7 @@ fn interval(indexed: &HistoryIndex<'_>, finding: &Finding) -> (u64, u64) {
         .iter()
         .filter_map(|index| ops.binary_search_by_key(index, |op| op.index).ok());
     let times = positions
-        .flat_map(|at| indexed.history.partner(at))
+        .flat_map(|at| [at, indexed.history.partner(at).unwrap_or(at)])
         .map(|at| ops[at].time);
     // A counter does not show which adds it lost, and stays short of them for good.
     let first_ns = times
@@ -122,10 +129,7 @@ fn interval(indexed: &HistoryIndex<'_>, finding: &Finding) -> (u64, u64) {
         "lost-update" => (first_ns.unwrap_or(0), u64::MAX),
         _ => (
             first_ns.unwrap_or(0),
-            last_ns
-                .unwrap_or(0)
-                .max(finding.time_ns)
-                .saturating_add(MARGIN_NS),
+            last_ns.unwrap_or(0).max(finding.time_ns),
         ),
     }
 }

@@ -26,6 +26,8 @@ pub(super) struct FindingCollector {
     /// The number of findings that failed verification, by anomaly. Any entry indicates a checker
     /// bug.
     pub unverified: BTreeMap<&'static str, u64>,
+    /// For each lost write in `stored`, by index, when a later write that survived was acknowledged.
+    pub overtaken_ns: BTreeMap<usize, u64>,
 }
 
 /// The message and evidence of a finding.
@@ -71,6 +73,22 @@ impl FindingCollector {
             scope: Scope::Any,
         };
         self.stored.push((subject, finding));
+    }
+
+    /// Records a lost write. `overtaken_ns` is when a later write that survived was acknowledged.
+    pub fn add_loss(
+        &mut self,
+        anomaly: &'static str,
+        verified: bool,
+        overtaken_ns: impl FnOnce() -> Option<u64>,
+        describe: impl FnOnce() -> Description,
+    ) {
+        let index = self.stored.len();
+        self.add(anomaly, Subject::Store, verified, describe);
+        if self.stored.len() > index {
+            self.overtaken_ns
+                .extend(overtaken_ns().map(|ns| (index, ns)));
+        }
     }
 
     /// Returns the total number of findings of these anomalies.

@@ -284,6 +284,11 @@ fn raft_permits_a_storage_fault_only_on_a_quorum() {
         .fault(20, "wipe", &["n1"])
         .fault(40, "wipe", &["n2"])
         .assert(1, Validity::Unknown, Unknown);
+    // The paused node may have caught up in the second between the faults.
+    run()
+        .fault(20, "pause", &["n3"])
+        .fault(23, "power", &["n1"])
+        .assert(1, Validity::Unknown, Unknown);
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Builds English phrases and sentences.
 
+pub use plimsoll_checkers::and_list;
+
 use crate::numbers::count;
 
 /// Capitalizes `text`, unless it starts with a name such as `acks=1` or `log-0`.
@@ -30,12 +32,6 @@ pub fn join(parts: impl IntoIterator<Item = impl AsRef<str>>, separator: &str) -
         joined += part.as_ref();
     }
     joined
-}
-
-/// Formats a list as "a, b and c".
-pub fn and_list(items: &[impl AsRef<str>]) -> String {
-    let (rest, last) = items.split_at(items.len().saturating_sub(1));
-    join([join(rest, ", "), join(last, "")], " and ")
 }
 
 /// Formats the nonzero counts as "3 on every replica, 1 unknown".

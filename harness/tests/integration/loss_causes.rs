@@ -74,7 +74,14 @@ impl Inspector for Truth {
 }
 
 impl Truth {
-    fn confirms(&self, kind: CauseKind, record: &LostRecord, has_acks_all: bool) -> bool {
+    /// `lost` are all records that were lost in the run.
+    fn confirms(
+        &self,
+        kind: CauseKind,
+        record: &LostRecord,
+        lost: &[LostRecord],
+        has_acks_all: bool,
+    ) -> bool {
         let truth = &self.0[&record.key];
         let mut elections = truth.states.values().zip(truth.states.values().skip(1));
         let has_happened = match kind {
@@ -88,7 +95,11 @@ impl Truth {
             CauseKind::LeaderChange => !has_acks_all && elections.any(|(old, new)| old.0 != new.0),
             _ => false,
         };
-        has_happened && (!has_acks_all || truth.committed.contains(&record.value))
+        // A log loses a suffix. If that began at a committed record, a commit could not have saved the rest.
+        let mut same_loss = lost.iter().filter(|it| {
+            (&it.key, it.cause) == (&record.key, record.cause) && it.offset <= record.offset
+        });
+        has_happened && (!has_acks_all || same_loss.any(|it| truth.committed.contains(&it.value)))
     }
 }
 
@@ -112,7 +123,12 @@ fn checked_run(options: &str, seed: u64) -> Verdict {
         let cause = &verdict.measures.causes[record.cause];
         assert!(
             cause.permission != Permission::Permitted
-                || truth.confirms(cause.kind, record, !options.contains("acks=1")),
+                || truth.confirms(
+                    cause.kind,
+                    record,
+                    &verdict.measures.lost,
+                    !options.contains("acks=1")
+                ),
             "{}: {cause:?} is not true of {record:?}",
             spec.given().replay_command(seed)
         );
@@ -256,5 +272,38 @@ fn following_the_next_step_removes_the_loss() {
                 && !fixed.contains("INVALID"),
             "{options}: {fixed}"
         );
+    }
+}
+
+/// Returns the first word of the verdict of a simulated run.
+fn verdict_of(options: &str) -> String {
+    let dir = tempfile::tempdir().unwrap();
+    let command = format!(
+        "test --simulate --time-limit 10 --rate 100 --fault-interval 1 --format json {options}"
+    );
+    let verdict: serde_json::Value =
+        serde_json::from_slice(&plimsoll(dir.path(), &command).stdout).unwrap();
+    verdict["valid"].to_string()
+}
+
+#[test]
+fn a_later_storage_fault_does_not_excuse_a_store() {
+    for options in [
+        "--bug old-primary-unfenced --workload register --set client-placement=pinned --faults partition,wipe --seed 364",
+        "--bug ack-all-on-local-append --workload set --faults partition,power --seed 372",
+    ] {
+        assert_ne!(
+            verdict_of(&format!("--fault-target leader {options}")),
+            "true",
+            "{options}"
+        );
+    }
+}
+
+#[test]
+fn raft_replicas_may_diverge_after_a_majority_has_lost_power() {
+    for options in ["--seed 719", "--workload register --seed 87"] {
+        let verdict = verdict_of(&format!("--mode raft --faults power {options}"));
+        assert_eq!(verdict, "\"unknown\"", "{options}");
     }
 }

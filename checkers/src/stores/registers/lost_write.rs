@@ -27,7 +27,7 @@ use std::collections::BTreeSet;
 use super::order::{Evidence, Order};
 use super::table::{Register, Write};
 use super::verification;
-use crate::stores::findings::{Description, FindingCollector, Subject};
+use crate::stores::findings::{Description, FindingCollector};
 use crate::stores::indexed::{HistoryIndex, NEVER, Round, texts};
 
 /// A replica's final version and its predecessors through cas operations.
@@ -113,7 +113,17 @@ pub(super) fn find(
     let lost: Vec<&Write> = register.writes.iter().filter(is_lost).collect();
     for write in latest(&lost, &order) {
         let verified = verify(indexed, register, &order, &lineages, write, round);
-        findings.add("lost-write", Subject::Store, verified, || {
+        let overtaken_ns = || {
+            let mut later =
+                (register.writes.iter()).filter(|it| it.inv > write.ret && it.ret != NEVER);
+            let survivor = later.find(|it| {
+                lineages
+                    .iter()
+                    .any(|lineage| lineage.versions.contains(&it.to))
+            });
+            survivor.map(|it| indexed.op(it.ret).time)
+        };
+        findings.add_loss("lost-write", verified, overtaken_ns, || {
             describe(indexed, register, &order, &lineages, write, round)
         });
     }

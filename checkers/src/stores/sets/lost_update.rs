@@ -4,7 +4,7 @@
 use super::describe;
 use super::table::Set;
 use super::verification;
-use crate::stores::findings::{FindingCollector, Subject};
+use crate::stores::findings::FindingCollector;
 use crate::stores::indexed::{HistoryIndex, NEVER, texts};
 
 /// Reports lost elements and returns their number.
@@ -34,7 +34,13 @@ pub(super) fn find(indexed: &HistoryIndex<'_>, set: &Set, findings: &mut Finding
         let mut reports = round.reports.values();
         let verified = verification::has(indexed, add.access, &add.name)
             && !reports.any(|report| texts(report.values, key).iter().any(is_named));
-        findings.add("lost-update", Subject::Store, verified, || {
+        let overtaken_ns = || {
+            let mut later = set.elements.iter().zip(&is_stored).skip(element as usize);
+            let survivor =
+                later.find(|(it, is_stored)| **is_stored && it.inv > add.ret && it.ret != NEVER);
+            survivor.map(|(it, _)| indexed.op(it.ret).time)
+        };
+        findings.add_loss("lost-update", verified, overtaken_ns, || {
             let sentence = format!(
                 "The add of {} to {} was acknowledged, but no replica has it at the end.",
                 add.name,

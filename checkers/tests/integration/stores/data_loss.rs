@@ -13,6 +13,8 @@ enum Event {
     PowerLoss(&'static [&'static str]),
     /// A stale read right after the previous event.
     StaleReadAtOnce,
+    /// A power loss of a quorum right after the previous event.
+    PowerLossAtOnce,
 }
 
 fn request(f: &'static str) -> Request {
@@ -25,13 +27,19 @@ fn request(f: &'static str) -> Request {
     }
 }
 
+fn lose_power(recorder: &mut Recorder, nodes: &[&str]) {
+    for phase in ["installed", "healed"] {
+        recorder.nemesis("power", json!({"id": 1, "phase": phase, "targets": nodes}));
+    }
+}
+
 /// Checks a linearizable register to which `events` happen a few seconds apart.
 fn check(vulnerable_to: &[&str], events: &[Event]) -> Validity {
     let mut recorder = Recorder::new("cas-register", "raft", json!({"level": "linearizable"}));
     recorder.header["store"]["vulnerable_to"] = json!(vulnerable_to);
     let mut value = 0;
     for event in events {
-        let writes = if matches!(event, Event::StaleReadAtOnce) {
+        let writes = if matches!(event, Event::StaleReadAtOnce | Event::PowerLossAtOnce) {
             0
         } else {
             1_000
@@ -45,11 +53,8 @@ fn check(vulnerable_to: &[&str], events: &[Event]) -> Validity {
                 recorder.ok_op(0, &request("read"), Json::Null, json!(value - 1))
             }
 
-            Event::PowerLoss(nodes) => {
-                for phase in ["installed", "healed"] {
-                    recorder.nemesis("power", json!({"id": 1, "phase": phase, "targets": nodes}));
-                }
-            }
+            Event::PowerLoss(nodes) => lose_power(&mut recorder, nodes),
+            Event::PowerLossAtOnce => lose_power(&mut recorder, &["n1", "n2"]),
         }
     }
     let stored = BTreeMap::from([("k".to_owned(), vec![value.to_string()])]);
@@ -69,6 +74,7 @@ fn a_stale_read_is_a_violation_unless_a_quorum_lost_power_before_it() {
     for events in [
         &[Event::StaleRead, Event::PowerLoss(&["n1", "n2"])][..],
         &[Event::PowerLoss(&["n2"]), Event::StaleRead],
+        &[Event::StaleRead, Event::PowerLossAtOnce],
         &[Event::StaleRead],
     ] {
         assert_eq!(check(&["any", "unsynced"], events), Validity::Invalid);
