@@ -83,7 +83,7 @@ impl Controller {
         true
     }
 
-    /// Restores replicas with accepted data loss to the ISR if both the ISR and the ELR are empty.
+    /// Restores replicas with accepted data loss to the ISR if no other replica can be elected.
     pub(super) fn accept_data_loss(
         &mut self,
         registration: &Registration,
@@ -94,6 +94,8 @@ impl Controller {
             partition.replicas.contains(&node)
                 && partition.isr.is_empty()
                 && partition.elr.members.is_empty()
+// The last known leader has a longer log than a replica that lost data.
+&& partition.elr.last_leader.is_none_or(|last| last == node)
         };
         let restore = |replica: &ReplicaId| {
             let ReplicaId { tp, topic_id } = replica;
