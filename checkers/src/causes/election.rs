@@ -85,13 +85,19 @@ impl Election<'_> {
         isrs.rfind(|isr| isr.members.len() >= minimum)
     }
 
-    /// Returns whether the new leader was in the ISR at least `margin_ns` after the commit.
+    /// Returns whether the new leader appended the record, or was in the ISR at least `margin_ns`
+    /// after the commit.
     fn had_record(&self, margin_ns: u64) -> bool {
         let led = self.since.iter().filter(|term| term.leader.is_some());
-        led.flat_map(|term| &term.isrs).any(|isr| {
-            isr.confirmed_ns >= self.committed_ns.saturating_add(margin_ns)
-                && isr.members.contains(&self.leader)
-        })
+        let is_origin = self
+            .since
+            .first()
+            .is_some_and(|origin| origin.leader == Some(self.leader));
+        is_origin
+            || led.flat_map(|term| &term.isrs).any(|isr| {
+                isr.confirmed_ns >= self.committed_ns.saturating_add(margin_ns)
+                    && isr.members.contains(&self.leader)
+            })
     }
 
     /// Returns the last fault that destroyed the copy on `node`, unless the node caught up again.
@@ -119,6 +125,33 @@ impl Election<'_> {
                 && !pair[0].members.contains(&node)
         });
         (!has_rejoined).then_some(damage)
+    }
+
+    /// Returns whether the winner of a clean election lacked `offset` when the old leader stopped, and
+    /// no fault can have destroyed its copy by then.
+    pub fn never_had(&self, offset: Option<i64>) -> bool {
+        let (name, origin) = (self.timeline.name(self.leader), self.since.first());
+        let Some((origin, sample)) = origin.and_then(|it| Some((it, it.orphans.get(&name)?)))
+        else {
+            return false;
+        };
+        // A log that was cut at an earlier corruption would not reach the leader's last observed end.
+        let is_uncut = |fault: &FaultWindow| {
+            fault.description.effect == FaultEffect::Disk
+                && (origin.samples.last()).is_some_and(|last| {
+                    fault.from_ns < last.requested_ns && last.log_end <= sample.log_end
+                })
+        };
+        let mut faults = self.timeline.faults.during(self.sent_ns, sample.time_ns);
+        Some(sample.log_end) <= offset
+            && sample.requested_ns >= self.committed_ns
+            && !self.may_be_unclean()
+            && self
+                .eligible()
+                .is_some_and(|isr| isr.members.contains(&self.leader))
+            && !faults.any(|it| {
+                it.description.can_destroy_data() && it.has_target(&name) && !is_uncut(it)
+            })
     }
 
     fn forced_by(&self) -> Option<&FaultWindow> {

@@ -296,7 +296,8 @@ impl Search<'_> {
 
     fn explain(&self, settings: &Settings, origin: usize) -> Cause {
         let (window, trace) = (self.window(origin), self.trace);
-        let is_premature = self.was_acknowledged_before_commit(settings, origin);
+        let premature = self.premature_acknowledgment(settings, origin);
+        let is_premature = premature.is_some();
         let explained = self
             .explain_in(settings, origin, &window.terms)
             .filter(|_| !is_premature);
@@ -332,10 +333,7 @@ impl Search<'_> {
                 (has_gap && !is_premature).then_some(UNOBSERVED),
             )
         });
-        if is_premature {
-            cause.evidence +=
-                " The records were acknowledged while they were above the high watermark.";
-        }
+        cause.evidence.extend(premature);
         cause
     }
 
@@ -389,13 +387,26 @@ impl Search<'_> {
         change.or_else(own_damage).or(best)
     }
 
-    /// With `acks=all`, a leader responds only after its high watermark has passed the record.
-    fn was_acknowledged_before_commit(&self, settings: &Settings, origin: usize) -> bool {
-        let later = self.terms[origin].sample_after(self.trace.stored_ns);
-        let high_watermark = later.and_then(|it| it.high_watermark);
-        (settings.mode, settings.acks) == (Replication::Isr, Acks::All)
-            && self.trace.node.is_some()
-            && high_watermark.is_some_and(|it| Some(it) <= self.trace.offset)
+    /// With `acks=all`, a leader responds only after every in-sync replica has the record. Returns the
+    /// evidence that it did not wait, as a sentence that starts with a space.
+    fn premature_acknowledgment(&self, settings: &Settings, origin: usize) -> Option<&'static str> {
+        let trace = self.trace;
+        if (settings.mode, settings.acks) != (Replication::Isr, Acks::All) || trace.node.is_none() {
+            return None;
+        }
+        let later = self.terms[origin].sample_after(trace.stored_ns);
+        if later
+            .and_then(|it| it.high_watermark)
+            .is_some_and(|it| Some(it) <= trace.offset)
+        {
+            return Some(
+                " The records were acknowledged while they were above the high watermark.",
+            );
+        }
+        let next =
+            (origin + 1..self.terms.len()).find_map(|it| self.election(settings, origin, it))?;
+        next.never_had(trace.offset)
+            .then_some(" An in-sync replica did not have the records after they were acknowledged.")
     }
 
     /// Describes the election of term `index`, unless it kept the leader of `origin`.

@@ -53,6 +53,8 @@ pub(super) struct Term {
     pub isrs: Vec<Isr>,
     /// The leader's own reports of its log.
     pub samples: Vec<Sample>,
+    /// The first report of each follower after the leader had stopped, by node name.
+    pub orphans: BTreeMap<String, Sample>,
 }
 
 #[derive(Debug, Clone)]
@@ -85,6 +87,15 @@ struct View {
 }
 
 impl View {
+    fn sample(&self) -> Option<Sample> {
+        Some(Sample {
+            requested_ns: self.requested_ns,
+            time_ns: self.time_ns,
+            log_end: self.log_end?,
+            high_watermark: self.high_watermark,
+        })
+    }
+
     fn parse(state: &Json, requested_ns: u64, time_ns: u64) -> Self {
         let known = |name: &str| state[name].as_i64().filter(|number| *number >= 0);
         let members = state["isr"].as_array().into_iter().flatten();
@@ -205,6 +216,13 @@ impl Partition {
             if known.is_none() || view.is_leader || is_news {
                 self.terms[index].add(&view);
             }
+            let term = &mut self.terms[index];
+            if let Some(sample) = view
+                .sample()
+                .filter(|_| !view.is_leader && view.requested_ns >= term.closed_ns)
+            {
+                term.orphans.entry(node.to_owned()).or_insert(sample);
+            }
         }
         self.replicas.insert(node.to_owned());
         self.views.insert(node.to_owned(), view);
@@ -222,6 +240,7 @@ impl Partition {
             closed_ns: u64::MAX,
             isrs: Vec::new(),
             samples: Vec::new(),
+            orphans: BTreeMap::new(),
         });
         self.terms.len() - 1
     }
@@ -245,13 +264,8 @@ impl Term {
                 confirmed_ns: view.requested_ns,
             }),
         }
-        let log_end = view.log_end.filter(|_| view.is_leader);
-        self.samples.extend(log_end.map(|log_end| Sample {
-            requested_ns: view.requested_ns,
-            time_ns: view.time_ns,
-            log_end,
-            high_watermark: view.high_watermark,
-        }));
+        self.samples
+            .extend(view.sample().filter(|_| view.is_leader));
     }
 
     /// Returns whether the leader began with a log that was too short to contain `offset`.

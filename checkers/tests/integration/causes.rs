@@ -183,6 +183,14 @@ fn an_election_from_outside_the_isr_must_be_allowed_or_forced() {
 }
 
 #[test]
+fn an_unclean_election_of_the_leader_that_appended_a_record_does_not_explain_its_loss() {
+    killed(json!({"unclean_elections": true}), ALL)
+        .observe(15, 2, json!({"leader_epoch": 1, "leo": 1, "isr": [2, 3]}))
+        .leads(30, 1, 2, &[1])
+        .assert(1, Invalid, Unknown);
+}
+
+#[test]
 fn allowing_unclean_elections_does_not_excuse_a_clean_one() {
     let run = || killed(json!({"unclean_elections": true}), ALL);
     run()
@@ -242,6 +250,23 @@ fn a_record_that_was_acknowledged_before_its_commit_is_never_excused() {
         .has_record(11, 0, ALL)
         .fault(12, "power", EVERY_NODE);
     run.leads(15, 2, 1, &[2]).assert(2, Invalid, LeaderChange);
+}
+
+#[test]
+fn a_wipe_does_not_excuse_a_record_that_an_in_sync_replica_never_had() {
+    for (log_end, valid, kind) in [(0, Invalid, LeaderChange), (1, Valid, DiskLoss)] {
+        let follower = json!({"key": "log-0", "role": "follower", "leader": 1, "leader_epoch": 0, "isr": [1, 2], "leo": log_end});
+        Run::new(json!({}), &[1, 2])
+            .fault(11, "wipe", &["n1"])
+            .nemesis(
+                12,
+                "observe",
+                json!({"node": "n2", "took_ms": 1, "partitions": [follower]}),
+            )
+            .fault(14, "wipe", &["n2"])
+            .leads(17, 2, 1, &[2])
+            .assert(2, valid, kind);
+    }
 }
 
 #[test]

@@ -28,6 +28,9 @@ struct PartitionTruth {
     committed: BTreeSet<i64>,
     /// The offsets that a node no longer had when it restarted, with the time.
     destroyed: Vec<(u64, Range<i64>)>,
+    /// The same as `states`, according to each leader, by leader epoch. Two controllers can use one
+    /// partition epoch.
+    terms: BTreeMap<(i32, NodeId), (NodeId, Vec<NodeId>)>,
     /// The leader and the replicas that were eligible to succeed it, by partition epoch.
     states: BTreeMap<i32, (NodeId, Vec<NodeId>)>,
 }
@@ -65,10 +68,13 @@ impl Inspector for Truth {
                     .committed
                     .extend(String::from_utf8_lossy(&record.value.unwrap()).parse::<i64>());
             }
-            truth.states.insert(
-                state.partition_epoch,
-                (state.leader, [state.isr, state.elr].concat()),
-            );
+            let eligible = (state.leader, [state.isr, state.elr].concat());
+            if is_leader {
+                truth
+                    .terms
+                    .insert((state.leader_epoch, id), eligible.clone());
+            }
+            truth.states.insert(state.partition_epoch, eligible);
         }
     }
 }
@@ -83,7 +89,8 @@ impl Truth {
         has_acks_all: bool,
     ) -> bool {
         let truth = &self.0[&record.key];
-        let mut elections = truth.states.values().zip(truth.states.values().skip(1));
+        let mut elections = (truth.states.values().zip(truth.states.values().skip(1)))
+            .chain(truth.terms.values().zip(truth.terms.values().skip(1)));
         let has_happened = match kind {
             CauseKind::PowerLoss | CauseKind::DiskLoss => {
                 truth.destroyed.iter().any(|(time_ns, offsets)| {
@@ -178,7 +185,7 @@ fn nightly_a_correct_broker_has_no_violation_under_any_fault() {
 #[test]
 #[ignore = "nightly: every bug that loses records, with more faults"]
 fn nightly_no_fault_or_setting_hides_a_bug_that_loses_records() {
-    let mut violations = 0;
+    let (mut violations, mut wrong) = (0, 0);
     for bug in Bug::ALL.map(Bug::info) {
         let Some(flags) = bug
             .search()
@@ -201,10 +208,17 @@ fn nightly_no_fault_or_setting_hides_a_bug_that_loses_records() {
             "faults=kill,partition,power,wipe,bit-flip",
             "unclean-elections",
         ] {
-            let verdicts = (0..20).map(|seed| checked_run(&format!("{settings} {more}"), seed));
-            violations += verdicts.filter(|it| it.valid == Validity::Invalid).count();
+            for seed in 0..20 {
+                // One run reports every wrong cause.
+                match std::panic::catch_unwind(|| checked_run(&format!("{settings} {more}"), seed))
+                {
+                    Ok(verdict) => violations += usize::from(verdict.valid == Validity::Invalid),
+                    Err(_) => wrong += 1,
+                }
+            }
         }
     }
+    assert_eq!(wrong, 0, "see the messages above");
     assert!(violations > 50, "only {violations} runs showed a bug");
 }
 
@@ -306,4 +320,10 @@ fn raft_replicas_may_diverge_after_a_majority_has_lost_power() {
         let verdict = verdict_of(&format!("--mode raft --faults power {options}"));
         assert_eq!(verdict, "\"unknown\"", "{options}");
     }
+}
+
+#[test]
+fn a_damaged_follower_is_not_elected_ahead_of_the_last_known_leader() {
+    let verdict = checked_run(&format!("{ALL_FAULTS} elr"), 5765);
+    assert_eq!(verdict.measures.lost_acked, 0);
 }
