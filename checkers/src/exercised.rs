@@ -23,6 +23,8 @@ pub enum Requirement {
     Fault,
     /// A fault is injected on a client instance.
     InstanceFault,
+    /// Several faults hit an instance of an application while it is processing records.
+    WorkingInstance,
     /// Another node becomes leader.
     Failover,
     /// Another node becomes leader, or a follower leaves the ISR.
@@ -47,6 +49,8 @@ pub struct FaultGoal {
 pub(crate) struct FaultCoverage {
     pub faults: u64,
     pub instance_faults: u64,
+    /// The faults that hit an application while it was processing records.
+    pub working_faults: u64,
     pub longest_fault_ms: u64,
     pub leader_changes: u64,
     pub isr_shrinks: u64,
@@ -60,6 +64,7 @@ impl FaultCoverage {
         Self {
             faults: measures.faults,
             instance_faults: 0,
+            working_faults: 0,
             longest_fault_ms: durations.max().unwrap_or(0) / 1_000_000,
             leader_changes: measures.leader_changes,
             isr_shrinks: measures.isr_shrinks,
@@ -100,6 +105,12 @@ impl FaultCoverage {
             Requirement::InstanceFault if self.instance_faults == 0 => {
                 return Some(format!(
                     "no fault hit an instance, so its recovery was not tested. Run with {longer}, or with --fault-target broker to test only broker failures"
+                ));
+            }
+            Requirement::WorkingInstance if self.working_faults < INSTANCE_FAULTS_MIN => {
+                return Some(format!(
+                    "only {} of the faults hit an instance that was processing records, and a verdict needs {INSTANCE_FAULTS_MIN}. Run `plimsoll audit` with the same options, or run with {longer}",
+                    self.working_faults
                 ));
             }
             Requirement::Failover if self.leader_changes == 0 => "failover",

@@ -14,6 +14,7 @@ use crate::inject::{
 const RESERVED_NAMES: &[&str] = &[
     "all",
     "clock",
+    "dependency",
     "disagree",
     "instance-exit",
     "instance-start",
@@ -45,6 +46,7 @@ static KINDS: LazyLock<Mutex<Vec<FaultKind>>> = LazyLock::new(|| {
     Mutex::new(
         standard
             .chain([FaultKind::Recreate])
+            .chain(FaultKind::DEPENDENCY)
             .chain(RequestAction::ALL.map(FaultKind::Request))
             .chain(declared.filter(|kind| kind.is_custom()))
             .collect(),

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::merge::add_unknown_reason;
 use crate::exercised::FaultCoverage;
 use crate::facts::cluster::ClusterTracker;
-use crate::facts::faults::{FaultTracker, FaultWindow};
+use crate::facts::faults::{FaultTracker, FaultWindow, nemesis_value};
 use crate::history::pipeline::FEEDER;
 use crate::history::{History, Op, OpType, Operation, Outcome, Process};
 use crate::measures::{LatencyHistogram, OutageTracker};
@@ -49,6 +49,9 @@ pub(super) fn apply(verdict: &mut ModelVerdict, history: &History) {
     let exercised = FaultCoverage {
         faults: faults.len() as u64,
         instance_faults: count_instance_faults(history, &faults),
+        working_faults: (nemesis_ops(history).filter_map(nemesis_value))
+            .filter(|fault| fault.get("was_working") == Some(&true.into()))
+            .count() as u64,
         longest_fault_ms: durations.max().unwrap_or(0) / 1_000_000,
         leader_changes: cluster.leader_changes,
         isr_shrinks: cluster.isr_shrinks,

@@ -21,6 +21,7 @@ pub mod pipeline;
 mod process;
 mod read_info;
 mod reader;
+mod reference;
 mod stored_batch;
 pub mod txn;
 mod validate;

@@ -10,6 +10,7 @@ use std::num::NonZeroU32;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+pub use super::reference::{Output, Reference, Shape};
 use super::{Header, Op, OpType, Process, Value};
 
 /// Offsets by partition.
@@ -176,6 +177,58 @@ pub struct PartitionRead {
     pub sample: Option<String>,
 }
 
+/// The harness removed a member from its group, as an expired session would have later.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Eviction {
+    /// The instance, which is dead, frozen or isolated.
+    pub instance: String,
+    /// The member id.
+    pub member: String,
+}
+
+/// An input that was deliberately unreadable, and so needs no output.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Malformed {
+    /// The input's id.
+    pub id: i64,
+}
+
+/// Inputs that the final read found in a topic other than the output, such as dead letters.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Diverted {
+    /// The topic. It can have several entries.
+    pub topic: String,
+    /// The ids of the inputs.
+    pub ids: Vec<i64>,
+}
+
+/// The contents of some outputs, in the order of the final read.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Outputs {
+    /// Whether they are from the run without faults, instead of this run.
+    pub is_reference: bool,
+    /// The outputs.
+    pub records: Vec<Output>,
+}
+
+/// The result of `--check-command`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Invariant {
+    /// Whether the command exited with 0.
+    pub holds: bool,
+    /// The end of what it printed.
+    pub output: String,
+}
+
+/// The end of an instance's log, at a time when its group seemed stuck.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InstanceLog {
+    /// The instance.
+    pub instance: String,
+    /// The last lines.
+    pub lines: Vec<String>,
+}
+
 macro_rules! observations {
     ($($type:ty = $name:literal,)*) => {
         $(impl Observation for $type {
@@ -192,4 +245,11 @@ observations! {
     Coordinator = "coordinator",
     Drain = "drain",
     PartitionRead = "partition-read",
+    Eviction = "eviction",
+    Malformed = "malformed",
+    Diverted = "diverted",
+    Outputs = "outputs",
+    Invariant = "invariant",
+    InstanceLog = "instance-log",
+    Reference = "reference",
 }

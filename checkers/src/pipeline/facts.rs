@@ -5,6 +5,7 @@ use std::ops::Deref;
 
 use serde::de::DeserializeOwned;
 
+use super::Expected;
 use crate::causes::{Permission, Timeline};
 use crate::checker::CheckError;
 use crate::facts::faults::FaultWindow;
@@ -51,6 +52,7 @@ pub struct Facts<'h> {
     /// The verified faults, in order of time.
     pub faults: Vec<FaultWindow>,
     pub(super) timeline: Timeline,
+    pub(super) expected: Expected,
     broker_loss: Option<String>,
 }
 
@@ -144,6 +146,7 @@ impl<'h> Facts<'h> {
         let consuming = Observed::<Consuming>::all(history)?;
         let mut facts = Self {
             timeline: Timeline::new(history),
+            expected: Expected::read(history, &output_log.ids().collect())?,
             broker_loss: None,
             history,
             header,

@@ -16,7 +16,10 @@ mod test_run;
 mod txn;
 mod verdict;
 
-pub use app::{AppSettings, SINK};
+pub use app::{
+    AppSettings, BROKEN_INVARIANT, Expected, MALFORMED_INPUTS, SINK, describe_reference,
+    is_reproduced, learn_reference,
+};
 pub use end_to_end::{Delivery, Expectation};
 pub use facts::{Facts, FinalRead, Input, Observed, StoredRecord};
 pub use lag::lag_series;

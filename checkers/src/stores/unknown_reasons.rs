@@ -70,6 +70,7 @@ fn exercised(indexed: &HistoryIndex<'_>) -> FaultCoverage {
         faults.filter_map(|fault| fault.held_until_ns?.checked_sub(fault.window.from_ns));
     FaultCoverage {
         instance_faults: 0,
+        working_faults: 0,
         faults: indexed.faults.len() as u64,
         longest_fault_ms: durations.max().unwrap_or(0) / 1_000_000,
         leader_changes: indexed.cluster.leader_changes,

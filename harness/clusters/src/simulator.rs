@@ -89,7 +89,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
     {
         cluster.refuse_options(
             &[Key::TopicConfig],
-            "it does not recompress; use --compression instead of compression.type",
+            "it does not recompress; use `compression` instead of compression.type",
         );
     }
     cluster.refuse_faults(

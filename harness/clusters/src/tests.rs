@@ -201,9 +201,9 @@ fn a_fault_that_could_not_work_is_refused_with_the_reason() {
         "",
         &[
             ("faults=recreate", "compose:FILE"),
-            ("fault-target=rack", "--racks N"),
+            ("fault-target=rack", "--set racks=N"),
             ("racks=4", "exceeds --nodes"),
-            ("system=compose:x.yml racks=3", "--racks does not apply"),
+            ("system=compose:x.yml racks=3", "`racks` does not apply"),
             ("system=compose:x.yml faults=clock-jump", "host's clock"),
             ("scenario=replace-broker system=builtin", "--system kafka"),
             ("upgrade-to=4.1.0", "upgrade step"),
@@ -342,7 +342,7 @@ fn errors_suggest_a_fix() {
         ),
         (
             "simulate topic-config=compression.type=zstd",
-            "use --compression",
+            "use `compression`",
         ),
         ("topic-config=retension.ms=1", "did you mean retention.ms?"),
         (

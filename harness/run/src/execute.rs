@@ -29,6 +29,7 @@ use crate::follow_up::run_follow_up;
 use crate::header::{header, write_test_files};
 use crate::job::{JOB_COMMAND, Job};
 use crate::progress::Progress;
+use crate::reference::job_with_reference;
 use crate::result::RunResult;
 use crate::workloads::library;
 
@@ -38,7 +39,7 @@ use crate::workloads::library;
 /// A usage error if the cluster contradicts an option. Any other error is a harness failure or an
 /// interruption.
 pub fn run(spec: &RunSpec, components: Components) -> anyhow::Result<Exit> {
-    let job = Job::new(vec![spec.clone()]);
+    let job = job_with_reference(spec)?;
     execute(&job, components, &|| {
         let file = job.write()?;
         launch(

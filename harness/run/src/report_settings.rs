@@ -9,7 +9,7 @@ use plimsoll_workloads::WorkloadChoice;
 use crate::context::Run;
 
 /// The label of each option that a report may list, in display order.
-const ROWS: [(&str, Key); 46] = [
+const ROWS: [(&str, Key); 49] = [
     ("nodes", Key::Nodes),
     ("controllers", Key::Controllers),
     ("mode", Key::Mode),
@@ -49,6 +49,9 @@ const ROWS: [(&str, Key); 46] = [
     ("record template", Key::RecordTemplate),
     ("output id", Key::OutputId),
     ("output command", Key::OutputCommand),
+    ("input file", Key::InputFile),
+    ("setup command", Key::SetupCommand),
+    ("check command", Key::CheckCommand),
     ("output", Key::Output),
     ("commit", Key::Commit),
     ("rebalance", Key::Rebalance),

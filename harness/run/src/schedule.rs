@@ -104,7 +104,10 @@ pub fn fault_goal(run: Run<'_>) -> Option<FaultGoal> {
             && !kind.affects_requests()
     };
     let requires = match partitions {
-        _ if !at_leaders && !instance_fault_kinds(run).is_empty() => Requirement::InstanceFault,
+        _ if !at_leaders && !instance_fault_kinds(run).is_empty() => match options.is_app() {
+            true => Requirement::WorkingInstance,
+            false => Requirement::InstanceFault,
+        },
         _ if !at_leaders || !options.has_leaders(&run.cluster.system.description) => {
             Requirement::Fault
         }
@@ -132,7 +135,7 @@ fn instance_fault_kinds(run: Run<'_>) -> Vec<FaultKind> {
     let mut kinds = options.faults.kinds.clone();
     kinds.retain(|kind| match options.fault_target {
         _ if !options.workload.is_pipeline() => false,
-        _ if *kind == FaultKind::RESCALE => true,
+        _ if *kind == FaultKind::RESCALE || kind.affects_dependency() => true,
         _ if kind.affects_links() && !run.cluster.capabilities.isolates_instances => false,
         TargetRole::App => true,
         TargetRole::Random => !kind.is_custom() && !kind.needs_node(),
@@ -149,9 +152,9 @@ fn divide_faults(run: Run<'_>, seed: u64, mut nodes: ScheduleSettings) -> Schedu
         plane: Plane::All,
         ..nodes.clone()
     };
-    nodes
-        .kinds
-        .retain(|kind| *kind != FaultKind::RESCALE && nodes.target != TargetRole::App);
+    nodes.kinds.retain(|kind| {
+        *kind != FaultKind::RESCALE && !kind.affects_dependency() && nodes.target != TargetRole::App
+    });
     // A request fault already involves both an instance and a broker.
     nodes
         .kinds

@@ -280,9 +280,9 @@ pub(super) mod tests {
             command().render_long_help().to_string(),
         );
         assert!(
-            short.contains("per second [default: 7]") && !short.contains("--racks"),
+            short.contains("per second [default: 7]") && !short.contains("--fault-interval"),
             "{short}"
         );
-        assert!(long.contains("--racks") && long.contains("settle-limit"));
+        assert!(long.contains("--fault-interval") && long.contains("settle-limit"));
     }
 }

@@ -4,7 +4,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use plimsoll_campaign::audit::{self, AuditOptions, Thresholds, incident_names};
+use plimsoll_campaign::audit::{
+    self, AuditOptions, Thresholds, all_incident_names, incident_names,
+};
 use plimsoll_clusters::mirror;
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::exit::Exit;
@@ -19,10 +21,10 @@ use plimsoll_spec::options::{Key, Overrides};
 
 pub struct AuditArgs {
     /// Run only these incidents
-    #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = incident_parser())]
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = PossibleValuesParser::new(all_incident_names()))]
     incident: Vec<String>,
     /// Leave out these incidents
-    #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = incident_parser(), hide_possible_values = true)]
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = PossibleValuesParser::new(all_incident_names()), hide_possible_values = true)]
     skip: Vec<String>,
     /// Audit a local copy of the cluster at --bootstrap-server, with a topic like this one. The
     /// live cluster is only read

@@ -54,7 +54,7 @@ fn nightly_finds_a_coordinator_that_does_not_load_offsets() {
 fn conflicting_options_are_usage_errors() {
     for (options, advice) in [
         (
-            "--workload group --rebalance consumer",
+            "--workload group --set rebalance=consumer",
             "use --system kafka",
         ),
         ("--workload group --client raw", "requires a client library"),

@@ -151,7 +151,7 @@ fn a_wipe_of_one_rack_loses_nothing_and_a_wipe_of_all_nodes_does() {
         let steps = format!(
             "{{wait='acknowledged', count=50}}, {{wait='isr-full'}}, {{inject='wipe', target='{target}'}}, {{heal='all'}}"
         );
-        let (code, verdict) = run_steps(&Sandbox::new(), &steps, "--racks 3 --strict");
+        let (code, verdict) = run_steps(&Sandbox::new(), &steps, "--set racks=3 --strict");
         assert_eq!(code, expected, "{verdict:#}");
     }
 }

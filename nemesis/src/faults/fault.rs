@@ -123,7 +123,11 @@ impl Fault {
 
     /// Returns whether the fault takes effect some time after it is started.
     pub fn is_deferred(&self) -> bool {
-        self.is_shutdown() || self.kind().affects_requests() || self.kind().is_operation()
+        let kind = self.kind();
+        self.is_shutdown()
+            || kind.affects_requests()
+            || kind.affects_dependency()
+            || kind.is_operation()
     }
 
     /// Returns the affected traffic of a partition or impairment.

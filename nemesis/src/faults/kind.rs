@@ -62,6 +62,28 @@ impl FaultKind {
     pub const RESCALE: Self =
         Self::Custom(&FaultSpec::new("rescale", Effect::Other).with_past_tense("was added"));
 
+    /// Resets every connection from the instances to a dependency when it is used.
+    pub const DEPENDENCY_REFUSES: Self = Self::Custom(
+        &FaultSpec::new("dependency-refuses", Effect::Other)
+            .with_past_tense("was refused by a dependency"),
+    );
+    /// Withholds the instances' requests to a dependency, and discards them when it is healed.
+    pub const DEPENDENCY_HANGS: Self = Self::Custom(
+        &FaultSpec::new("dependency-hangs", Effect::Other)
+            .with_past_tense("got no response from a dependency"),
+    );
+    /// Resets some connections after the dependency has responded, and before the response arrives.
+    pub const DEPENDENCY_DROPS: Self = Self::Custom(
+        &FaultSpec::new("dependency-drops", Effect::Other)
+            .with_past_tense("lost a response from a dependency"),
+    );
+    /// The kinds that act between the client instances and a service that they use.
+    pub const DEPENDENCY: [Self; 3] = [
+        Self::DEPENDENCY_REFUSES,
+        Self::DEPENDENCY_HANGS,
+        Self::DEPENDENCY_DROPS,
+    ];
+
     /// An unclean election that an operator requests.
     pub const FORCE_ELECTION: Self = Self::Operation(OperationKind::ForceElection);
 
@@ -151,6 +173,11 @@ impl FaultKind {
     /// Returns whether the fault acts on single requests, which requires a proxy.
     pub fn affects_requests(self) -> bool {
         matches!(self, Self::Request(_))
+    }
+
+    /// Returns whether this is one of [`Self::DEPENDENCY`].
+    pub fn affects_dependency(self) -> bool {
+        Self::DEPENDENCY.contains(&self)
     }
 
     /// Returns whether this is a built-in [`Impairment`](crate::faults::Impairment).

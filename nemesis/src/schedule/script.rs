@@ -29,6 +29,16 @@ impl NodeGroup {
     }
 }
 
+/// Extra input for an application.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Feed {
+    /// About a second of work, all at once.
+    Backlog,
+    /// A backlog with one unreadable record in the middle.
+    Malformed,
+}
+
 /// Steps, with the cluster settings that their durations depend on.
 #[derive(Clone, Debug)]
 pub struct Script {
@@ -40,6 +50,8 @@ pub struct Script {
     pub client_delay_ms: u64,
     /// How long a node may take to start, in milliseconds.
     pub start_limit_ms: u64,
+    /// The number of services that the client instances use.
+    pub dependencies: usize,
 }
 
 /// One step of a script.
@@ -64,6 +76,9 @@ pub enum Action {
         name: Option<String>,
         /// The time after which it is healed automatically.
         lasts: Option<Span>,
+        /// Whether the scenario continues if the fault does not apply, as to an instance that is down.
+        #[serde(default)]
+        is_optional: bool,
     },
     /// Heals the faults with this name, or all faults.
     Heal(Option<String>),
@@ -80,6 +95,10 @@ pub enum Action {
     },
     /// Runs the steps once per node, with [`NodeGroup::variable`] assigned to it.
     ForEach(NodeGroup, Vec<Step>),
+    /// Runs the steps once per dependency. Faults of one kind hit the dependencies in turn.
+    ForEachDependency(Vec<Step>),
+    /// Sends extra input to an application.
+    Feed(Feed),
 }
 
 /// A precondition of the steps that follow.
@@ -123,6 +142,26 @@ pub enum Condition {
     Consumed,
     /// No maintenance operation is in progress.
     OperationsDone,
+    /// The application is in this state.
+    Application(ApplicationState),
+}
+
+/// A state of an application and its consumer group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ApplicationState {
+    /// Every running instance that owns a partition is processing records.
+    Processing,
+    /// Every partition with a backlog has had a commit since the step began.
+    Progress,
+    /// The group's members have begun to change since the last fault.
+    Rebalancing,
+    /// The group is stable, and its members are the instances that are running and reachable.
+    Rebalanced,
+    /// A periodic commit is about to happen.
+    BeforeCommit,
+    /// More than one commit interval has passed since the step began.
+    CommitInterval,
 }
 
 impl Condition {
@@ -140,7 +179,8 @@ impl Condition {
             | Self::Acknowledged(_)
             | Self::Writes
             | Self::Consumed
-            | Self::OperationsDone => None,
+            | Self::OperationsDone
+            | Self::Application(_) => None,
         }
     }
 }
@@ -159,6 +199,14 @@ impl fmt::Display for Condition {
             Self::Leader(role) => write!(f, "{role} to lead"),
             Self::NotLeader(role) => write!(f, "{role} to lose leadership"),
             Self::OperationsDone => write!(f, "the operations to finish"),
+            Self::Application(state) => f.write_str(match state {
+                ApplicationState::Processing => "the instances to process records",
+                ApplicationState::Progress => "a commit on every partition with a backlog",
+                ApplicationState::Rebalancing => "a rebalance to begin",
+                ApplicationState::Rebalanced => "the group to rebalance",
+                ApplicationState::BeforeCommit => "the next commit to be due",
+                ApplicationState::CommitInterval => "a commit interval to pass",
+            }),
             Self::Writes => write!(f, "writes on every partition"),
             Self::Consumed => write!(f, "consumers to advance on every partition"),
             Self::Acknowledged(1) => write!(f, "an acknowledged write"),
@@ -198,7 +246,7 @@ pub fn flatten(steps: &[Step]) -> Vec<&Step> {
     let mut all = Vec::new();
     for step in steps {
         all.push(step);
-        if let Action::ForEach(_, body) = &step.action {
+        if let Action::ForEach(_, body) | Action::ForEachDependency(body) = &step.action {
             all.extend(flatten(body));
         }
     }

@@ -5,7 +5,7 @@ use super::timeline::{Commit, Disruption, Timeline};
 use super::{DUPLICATE, Expectation, LOST};
 use crate::attribution::Component;
 use crate::models::Anomaly;
-use crate::pipeline::{Facts, input, offsets_were, seconds};
+use crate::pipeline::{AppSettings, Facts, input, offsets_were, seconds};
 
 /// How long after a commit a disruption is still mentioned in the explanation of a loss.
 const AFTER_COMMIT_NS: u64 = 10_000_000_000;
@@ -17,6 +17,7 @@ pub(super) struct Explainer<'f> {
     timeline: Timeline<'f>,
     /// Whether the broker may have lost outputs and commits.
     is_broker_suspect: bool,
+    has_http_input: bool,
 }
 
 impl<'f> Explainer<'f> {
@@ -29,6 +30,9 @@ impl<'f> Explainer<'f> {
         Self {
             facts,
             expectation,
+            has_http_input: facts
+                .settings()
+                .is_ok_and(|it: AppSettings| it.has_http_input),
             // Inputs that were lost because of acks=1 were never visible to the subject.
             is_broker_suspect: (tally.lost_by_broker > 0 && !input::settings_permit_loss(facts))
                 || (may_truncate && timeline.has_broker_fault()),
@@ -57,6 +61,7 @@ impl<'f> Explainer<'f> {
             .disruptions(range, time_ns.saturating_add(AFTER_COMMIT_NS));
         let cause = nearby.min_by_key(|it| (!it.ends_instance, it.from_ns.abs_diff(time_ns)));
         let event = match commit {
+            None if self.has_http_input => format!("accepted by {}", seconds(time_ns)),
             None => format!("written by {}", seconds(time_ns)),
             // Commits are polled, so one can be observed after the crash that followed it.
             Some(commit) if cause.is_some_and(|cause| cause.from_ns < time_ns) => {
@@ -73,11 +78,17 @@ impl<'f> Explainer<'f> {
         let label = if range.count == 1 { "id" } else { "first id" };
         let (them, id) = (pronoun(range), range.first.id);
         let result = format!("no output exists for {them} ({label} {id})");
-        let finding = finding(LOST, range, [event, result], commit, cause);
+        let finding = self.finding(LOST, range, [event, result], commit, cause);
         let may_be_lost_output =
             self.facts.info.output.is_some() && cause.is_some_and(|cause| !cause.is_instance);
         let finding = if may_be_lost_output {
             finding.attributed_to(Component::Unknown, "A broker fault was near, so the output may have been written and then lost. Check the producer's acks and error handling.")
+        } else if self.has_http_input {
+            self.attribute(
+                finding,
+                range,
+                "The application responded to these requests with 2xx.",
+            )
         } else if !self.is_last_of_application(range) {
             self.attribute(
                 finding,
@@ -107,13 +118,52 @@ impl<'f> Explainer<'f> {
             ),
             None => "no commit was observed".to_owned(),
         };
-        let finding = finding(DUPLICATE, range, [event, result], commit, cause);
+        let finding = self.finding(DUPLICATE, range, [event, result], commit, cause);
         self.attribute(
             finding,
             range,
             "The output has more copies than the input topic.",
         )
         .permitted_if(self.expectation.delivery.permits_duplicates())
+    }
+
+    fn finding(
+        &self,
+        kind: &'static str,
+        range: &InputRange<'_>,
+        [event, result]: [String; 2],
+        commit: Option<&Commit<'_>>,
+        cause: Option<&Disruption<'_>>,
+    ) -> Anomaly {
+        let partition = range.first.partition;
+        let subject = match range.first_offset {
+            _ if self.has_http_input && range.count == 1 => {
+                format!("Request {} was", range.first.id)
+            }
+            _ if self.has_http_input => format!(
+                "{} requests with ids from {} to {} were",
+                range.count, range.first.id, range.last.id
+            ),
+            ..0 => format!("Input {} of {partition} was", range.first.id),
+            first if range.count <= range.last_offset.abs_diff(first) => format!(
+                "{} records at offsets {first} to {} of {partition} were",
+                range.count, range.last_offset
+            ),
+            first => offsets_were(partition, first, range.last_offset),
+        };
+        let cause = cause.map(|cause| format!("{} at {}; ", cause.text, seconds(cause.from_ns)));
+        let message = format!("{subject} {event}; {}{result}.", cause.unwrap_or_default());
+        let sends = [range.first.op, range.last.op].into_iter();
+        let events = sends.chain(commit.map(|commit| commit.op));
+        let mut finding = Anomaly::from_events(kind, message, events).with_key(partition);
+        finding.details.extend([
+            ("count", range.count.into()),
+            ("first_offset", range.first_offset.into()),
+            ("last_offset", range.last_offset.into()),
+            ("first_id", range.first.id.into()),
+            ("last_id", range.last.id.into()),
+        ]);
+        finding
     }
 
     /// The drain shuts down an application whose last inputs have no output.
@@ -160,35 +210,4 @@ fn pronoun(range: &InputRange<'_>) -> &'static str {
     } else {
         "them"
     }
-}
-
-fn finding(
-    kind: &'static str,
-    range: &InputRange<'_>,
-    [event, result]: [String; 2],
-    commit: Option<&Commit<'_>>,
-    cause: Option<&Disruption<'_>>,
-) -> Anomaly {
-    let partition = range.first.partition;
-    let subject = match range.first_offset {
-        ..0 => format!("Input {} of {partition} was", range.first.id),
-        first if range.count <= range.last_offset.abs_diff(first) => format!(
-            "{} records at offsets {first} to {} of {partition} were",
-            range.count, range.last_offset
-        ),
-        first => offsets_were(partition, first, range.last_offset),
-    };
-    let cause = cause.map(|cause| format!("{} at {}; ", cause.text, seconds(cause.from_ns)));
-    let message = format!("{subject} {event}; {}{result}.", cause.unwrap_or_default());
-    let sends = [range.first.op, range.last.op].into_iter();
-    let events = sends.chain(commit.map(|commit| commit.op));
-    let mut finding = Anomaly::from_events(kind, message, events).with_key(partition);
-    finding.details.extend([
-        ("count", range.count.into()),
-        ("first_offset", range.first_offset.into()),
-        ("last_offset", range.last_offset.into()),
-        ("first_id", range.first.id.into()),
-        ("last_id", range.last.id.into()),
-    ]);
-    finding
 }

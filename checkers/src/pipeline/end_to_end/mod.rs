@@ -17,14 +17,15 @@ pub use delivery::Delivery;
 use super::{Facts, FinalRead, Unit, VerdictBuilder, input};
 use crate::attribution::Component;
 use crate::history::Outcome;
+use crate::history::pipeline::Shape;
 use crate::models::Anomaly;
 use crate::statistics::with_separators;
 use crate::totals::measured;
 use explain::Explainer;
 use tally::Tally;
 
-const LOST: &str = "lost-input";
-const DUPLICATE: &str = "duplicate-output";
+pub(super) const LOST: &str = "lost-input";
+pub(super) const DUPLICATE: &str = "duplicate-output";
 const UNEXPECTED: &str = "unexpected-output";
 
 /// The guarantees that the subject claims.
@@ -57,7 +58,7 @@ pub fn check_output(
         "an output has an id that was never in the input",
     );
     let tally = Tally::new(facts, output);
-    if let Some(reason) = misread_ids(facts, output, &tally) {
+    if let Some(reason) = misread_ids(facts, output, &tally).filter(|_| !facts.expected.has_ids()) {
         return verdict.unknown(reason);
     }
     let explainer = Explainer::new(facts, expectation, &tally);
@@ -111,6 +112,11 @@ fn unproved_loss(facts: &Facts<'_>, output: &FinalRead<'_>, tally: &Tally<'_>) -
     let missing = tally.missing_count();
     if missing == 0 {
         return None;
+    }
+    if let Some(Shape::Unreliable(_)) = facts.expected.shape() {
+        return Some(format!(
+            "{missing} inputs have no output, but it is not known whether they need one"
+        ));
     }
     let mut results = output.results.values();
     if let Some(read) = results.find(|it| it.log_start > 0 || input::is_compacted(facts, &it.key)) {

@@ -78,7 +78,7 @@ impl<'f> Tally<'f> {
                 last: input,
                 first_offset: offset,
                 last_offset: offset,
-                outputs: outputs[index],
+                outputs: facts.expected.deliveries(input.id, outputs[index]),
                 count: 1,
             };
             tally.add(facts, record, stored[index]);
@@ -107,6 +107,7 @@ impl<'f> Tally<'f> {
         let has_started = self.last_delivered.contains_key(input.partition);
         match record.outputs {
             0 if is_lost_by_broker => self.undelivered_by_broker += 1,
+            0 if facts.expected.count(input.id) == 0 => {}
             0 if is_probe && !has_started => self.skipped_probes += acked,
             0 if stored > 0 && was_awaited(facts, &record) => {
                 self.missing_acked += acked;

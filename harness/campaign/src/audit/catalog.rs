@@ -3,7 +3,10 @@
 use std::path::Path;
 
 use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_spec::options::Options;
 use plimsoll_spec::scenario::{self, INCIDENT_PREFIX};
+
+use super::application::{self, MALFORMED_INPUT};
 
 /// The incident whose latency and downtime show what a change costs. It does not use FUSE, where
 /// syncing is free, and it always runs on a new cluster.
@@ -39,15 +42,42 @@ const CATALOG: [(&str, u32); 13] = [
     (POWER_OUTAGE, 3),
 ];
 
-/// Returns the names of all incidents, in execution order.
+/// Returns the names of the incidents for clusters, in execution order.
 pub fn incident_names() -> impl Iterator<Item = &'static str> {
     CATALOG.into_iter().map(|(name, _)| name)
 }
 
-/// Returns the incidents in `only`, or else all, without those in `skip`.
-pub fn select(only: &[String], skip: &[String]) -> Result<Vec<String>, UsageError> {
-    let mut names = Vec::from_iter(incident_names().map(str::to_owned));
-    names.retain(|name| (only.is_empty() || only.contains(name)) && !skip.contains(name));
+/// Returns the names of all incidents, in execution order.
+pub fn all_incident_names() -> impl Iterator<Item = &'static str> {
+    incident_names().chain(application::CATALOG.iter().map(|it| it.name))
+}
+
+/// Returns the incidents that run unless others are named: those of an application, if there is one.
+pub fn defaults(options: &Options) -> Vec<&'static str> {
+    let relevant = application::CATALOG
+        .iter()
+        .filter(|it| it.is_relevant(options));
+    match application::is_subject(options) {
+        true => relevant
+            .map(|it| it.name)
+            .filter(|it| *it != MALFORMED_INPUT)
+            .collect(),
+        false => incident_names().collect(),
+    }
+}
+
+/// Returns the incidents in `only`, or else the defaults, without those in `skip`.
+pub fn select(
+    only: &[String],
+    skip: &[String],
+    options: &Options,
+) -> Result<Vec<String>, UsageError> {
+    let defaults = defaults(options);
+    let mut names = Vec::from_iter(all_incident_names().map(str::to_owned));
+    names.retain(|name| {
+        (only.contains(name) || only.is_empty() && defaults.contains(&name.as_str()))
+            && !skip.contains(name)
+    });
     match names.is_empty() {
         true => Err(usage_error("--skip leaves no incident to run")),
         false => Ok(names),

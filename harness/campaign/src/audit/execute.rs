@@ -6,7 +6,7 @@ use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Overrides, Setting};
 
 use super::change::{self, Scope};
-use super::executor::Plan;
+use super::executor::Strategy;
 use super::manifest::{AuditDir, AuditManifest};
 use super::trial::{Measurements, Outcome, Trial, TrialRecord};
 use super::{progress, result, subject};
@@ -15,9 +15,11 @@ use crate::engine::child_spec;
 /// An audit in progress.
 pub struct AuditPlan<'a> {
     pub dir: &'a AuditDir,
+    /// The manifest's options, and an application's reference.
+    pub setup: Overrides,
 }
 
-impl Plan for AuditPlan<'_> {
+impl Strategy for AuditPlan<'_> {
     type Trial = Trial;
     type Manifest = AuditManifest;
 
@@ -43,7 +45,7 @@ impl Plan for AuditPlan<'_> {
         let known = unchanged().find_map(TrialRecord::measurements);
         let setup = match known.filter(|_| !trial.changes.is_empty()) {
             Some(known) => self.changed_setup(trial, known)?,
-            None => manifest.overrides.clone(),
+            None => self.setup.clone(),
         };
         let facts = known
             .filter(|_| trial.changes.is_empty())
@@ -57,7 +59,7 @@ impl Plan for AuditPlan<'_> {
 impl AuditPlan<'_> {
     /// Applies the trial's changes. Those of a compose cluster go into a file in the audit's directory.
     fn changed_setup(&self, trial: &Trial, known: &Measurements) -> anyhow::Result<Overrides> {
-        let (setup, changes) = (&self.dir.manifest.overrides, &trial.changes);
+        let (setup, changes) = (&self.setup, &trial.changes);
         let options = setup.options();
         let changed = change::apply(changes, setup, &known.facts);
         let needs_file = capabilities(&options).is_discovered

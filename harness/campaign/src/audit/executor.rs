@@ -17,7 +17,7 @@ use crate::engine::{CampaignDir, Manifest, Pool, Resumable, millis, run_tests};
 const FAILED_STARTS_MAX: usize = 2;
 
 /// Chooses the trials of a campaign from the records of those that have ended.
-pub trait Plan: Sync {
+pub trait Strategy: Sync {
     /// The identity of a trial.
     type Trial: Clone + PartialEq + Send;
     type Manifest: Resumable<Record = TrialRecord<Self::Trial>> + Sync;
@@ -45,7 +45,7 @@ pub trait Plan: Sync {
 
 /// Runs trials on up to `jobs` clusters until none is missing. Returns all records, including those
 /// that `dir` already had.
-pub fn execute<P: Plan>(
+pub fn execute<P: Strategy>(
     plan: &P,
     dir: &CampaignDir<P::Manifest>,
     jobs: usize,
@@ -70,7 +70,7 @@ pub fn execute<P: Plan>(
     Ok(std::mem::take(&mut executor.lock().records))
 }
 
-struct Executor<'a, P: Plan> {
+struct Executor<'a, P: Strategy> {
     plan: &'a P,
     dir: &'a CampaignDir<P::Manifest>,
     jobs: usize,
@@ -85,7 +85,7 @@ struct State<T> {
     failed_starts: usize,
 }
 
-impl<P: Plan> Executor<'_, P> {
+impl<P: Strategy> Executor<'_, P> {
     fn lock(&self) -> MutexGuard<'_, State<P::Trial>> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }

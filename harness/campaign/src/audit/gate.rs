@@ -215,8 +215,11 @@ impl Thresholds {
             .zip(self.max_downtime_ms)
             .filter(|(ms, limit)| ms > limit && writes.is_none() && consumers.is_none())
             .map(|(ms, limit)| format!("{} of downtime exceeds {}", time(ms), time(limit)));
-        let violation = (run.valid == Validity::Invalid)
-            .then(|| format!("a guarantee was violated ({})", run.violations.join(", ")));
+        let violation = (run.valid == Validity::Invalid).then(|| {
+            run.finding.clone().unwrap_or_else(|| {
+                format!("a guarantee was violated ({})", run.violations.join(", "))
+            })
+        });
         let found = [
             (FailureKind::Loss, lost),
             (FailureKind::Duplicates, duplicates),
@@ -244,7 +247,7 @@ impl Thresholds {
         let totals = &run.totals;
         let reason = if run.valid == Validity::Unknown {
             run.reason.as_deref().unwrap_or("the verdict is unknown")
-        } else if totals.faults.unwrap_or(0) == 0 {
+        } else if totals.faults.unwrap_or(0) == 0 && !run.detail.has_malformed_input() {
             "no fault was injected"
         } else if self.max_downtime_ms.is_some() && totals.unavailable_ms.is_none() {
             "--max-downtime is set, but producer downtime was not measured"

@@ -4,6 +4,7 @@
 //! `result::evaluate` derives the result, and the trials that it still lacks, from the
 //! run log alone. An audit runs those trials until none is missing, so resuming needs no other state.
 
+mod application;
 mod baseline;
 pub(crate) mod catalog;
 mod change;
@@ -30,12 +31,14 @@ pub(crate) mod trial;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
+use plimsoll_checkers::pipeline::{Delivery, describe_reference};
 use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
-use plimsoll_engine::usage::UsageError;
+use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_run::{read_reference, record_reference};
 use plimsoll_spec::options::{Format, Overrides, shell_quote};
 
-pub use self::catalog::incident_names;
+pub use self::catalog::{all_incident_names, incident_names};
 use self::execute::AuditPlan;
 pub use self::gate::Thresholds;
 pub(crate) use self::index::index_entry;
@@ -87,15 +90,25 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
             ))
         );
     }
+    anyhow::ensure!(
+        given.output_command.is_none() || given.setup_command.is_some(),
+        usage_error(
+            "an audit runs the application many times; add a --setup-command that empties the sink"
+        )
+    );
     let overrides = subject::with_audit_defaults(&options.overrides)?;
+    let mut thresholds = options.thresholds;
+    if given.expect == Delivery::AtMostOnce {
+        thresholds.max_lost = u64::MAX;
+    }
     let manifest = AuditManifest {
         header: Header::new(Shard::default()),
-        incidents: catalog::select(&options.incidents, &options.skip)?,
+        incidents: catalog::select(&options.incidents, &options.skip, &given)?,
         are_required: !options.incidents.is_empty(),
         seed: given.seed.unwrap_or_else(random_seed),
         overrides,
         trials: options.trials,
-        thresholds: options.thresholds,
+        thresholds,
         baseline: options
             .baseline
             .as_deref()
@@ -122,8 +135,17 @@ pub fn resume(path: &Path, format: Format) -> anyhow::Result<Exit> {
 fn complete(mut dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
     say!("audit: {}", dir.path().display());
     let interrupted = interrupt_flag("audit")?;
-    let records = executor::execute(&AuditPlan { dir: &dir }, &dir, 1, &interrupted)?;
+    let (mut setup, options) = (
+        dir.manifest.overrides.clone(),
+        dir.manifest.overrides.options(),
+    );
+    if application::is_subject(&options) && options.reference.is_none() {
+        setup = record_reference(&setup, &dir.path().join("reference"), &interrupted)?;
+    }
+    let reference = read_reference(&setup.options())?;
+    let records = executor::execute(&AuditPlan { dir: &dir, setup }, &dir, 1, &interrupted)?;
     let (mut result, _) = result::evaluate(&dir.manifest, &records);
+    result.reference = reference.as_ref().map(describe_reference);
     if let Some(recipe) = Recipe::of(&result, &dir.manifest.overrides)
         && let Some(script) = recipe.script().filter(|_| result.is_complete)
     {

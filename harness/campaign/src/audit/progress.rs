@@ -5,6 +5,7 @@ use std::path::Path;
 use plimsoll_report::numbers::{counted, duration_ms};
 use plimsoll_report::text::text_if;
 
+use super::application;
 use super::catalog::weight;
 use super::change::describe;
 use super::gate::Summary;
@@ -28,7 +29,10 @@ pub fn line(manifest: &AuditManifest, records: &[TrialRecord], planned: &[Trial]
     let total = manifest.incidents.len() * manifest.trials;
     let mut line = format!("[{}/{total}] {outcome}", total.saturating_sub(left.len()));
     if let Some(ms) = estimate_ms(records, &left) {
-        let qualifier = text_if(manifest.reruns, " before reruns");
+        let qualifier = text_if(
+            manifest.reruns && application::find(&last.trial.incident).is_none(),
+            " before reruns",
+        );
         line += &match ms.div_ceil(1000) {
             seconds @ ..90 => format!("; about {seconds} s left{qualifier}"),
             seconds => format!("; about {} min left{qualifier}", seconds.div_ceil(60)),

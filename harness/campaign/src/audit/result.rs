@@ -6,7 +6,6 @@ use plimsoll_report::text::and_list;
 use plimsoll_spec::options::Options;
 use serde::Serialize;
 
-use super::baseline;
 use super::catalog::{self, REFERENCE};
 use super::change::{self, Change, Scope};
 use super::cost::{self, Cost};
@@ -14,6 +13,7 @@ use super::gate::{Status, Summary, Thresholds};
 use super::manifest::AuditManifest;
 use super::remedy::{Problem, weak_settings};
 use super::trial::{Measurements, Trial, TrialRecord};
+use super::{application, baseline};
 
 /// The contents of `audit.json`.
 #[derive(Debug, Serialize)]
@@ -42,6 +42,8 @@ pub struct AuditResult {
     pub incident_ms: u64,
     /// The non-default timers of those trials.
     pub changed_timers: ChangedTimers,
+    /// What an application does without faults.
+    pub reference: Option<String>,
     /// The first trial that has a verdict, which describes the setup.
     #[serde(skip)]
     pub setup: Option<Measurements>,
@@ -151,6 +153,7 @@ pub fn evaluate(manifest: &AuditManifest, records: &[TrialRecord]) -> (AuditResu
     };
     let weak = setup
         .iter()
+        .filter(|_| !application::is_subject(&options))
         .flat_map(|it| weak_settings(&it.facts, &options));
     let weak = Vec::from_iter(weak.filter(|it| match it {
         Change::DefaultReplicationFactor(_) => !fixes.iter().any(sets_default),
@@ -173,6 +176,7 @@ pub fn evaluate(manifest: &AuditManifest, records: &[TrialRecord]) -> (AuditResu
         costly_changes: change::combine(&costly),
         new_cluster,
         existing_cluster: None,
+        reference: None,
         wall_ms: planned().map(|it| it.wall_ms).sum(),
         incident_ms: planned()
             .filter_map(|it| Some(it.measurements()?.incident_ms))
@@ -295,6 +299,13 @@ impl<'a> Trials<'a> {
             options,
             thresholds: &self.manifest.thresholds,
         };
+        // No setting of the cluster fixes an application.
+        if let Some(incident) = application::find(incident) {
+            return Some(Recommendation {
+                advice: Some(incident.advice),
+                ..Recommendation::default()
+            });
+        }
         let candidates = problem.changes();
         let mut recommendation = self.try_in_order(incident, &candidates);
         if recommendation.verified

@@ -16,6 +16,7 @@ use plimsoll_spec::scenario;
 use plimsoll_systems::{BrokerConfig, Description, Protocol, SystemChoice};
 use plimsoll_workloads::{PipelineKind, WorkloadChoice};
 
+use super::application;
 use super::catalog::{
     self, CONTROLLER_LOSS, COORDINATOR_LOSS, FORCED_ELECTION, LAGGING_FOLLOWERS, REFERENCE,
 };
@@ -118,6 +119,9 @@ pub fn for_incident(
     let mut test = setup.clone().with(Setting::Scenario(name.into()));
     if !faults.contains(&FaultKind::Power) {
         test = test.without(&[Key::WritebackAge, Key::TornWrites]);
+    }
+    if let Some(incident) = application::find(incident) {
+        return incident.adapt(test);
     }
     let reason = match incident {
         COORDINATOR_LOSS if !has_groups => "it requires Kafka's consumer groups",

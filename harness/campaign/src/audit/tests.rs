@@ -40,6 +40,7 @@ fn manifest(incidents: &[&str]) -> AuditManifest {
 /// Returns a valid run on three brokers with Kafka's default `min.insync.replicas`.
 pub fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
     let mut run = Measurements {
+        finding: None,
         valid: Validity::Valid,
         reason: None,
         violations: Vec::new(),
@@ -109,12 +110,12 @@ fn recommendation(result: &AuditResult, index: usize) -> &Recommendation {
 
 #[test]
 fn the_catalog_lists_every_incident_scenario() {
-    let mut names = Vec::from_iter(catalog::incident_names().map(catalog::scenario_name));
+    let mut names = Vec::from_iter(catalog::all_incident_names().map(catalog::scenario_name));
     let mut scenarios = Vec::from_iter(INCIDENTS.iter().map(|(name, _)| *name));
     names.sort();
     scenarios.sort_unstable();
     assert_eq!(names, scenarios);
-    assert!(catalog::incident_names().all(|name| !catalog::title(name).is_empty()));
+    assert!(catalog::all_incident_names().all(|name| !catalog::title(name).is_empty()));
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::models::Unit;
+use plimsoll_checkers::pipeline::MALFORMED_INPUTS;
 use plimsoll_checkers::{Latency, StoredVerdict, Totals, Validity};
 use plimsoll_report::ORDER_ANOMALIES;
 use plimsoll_run::{ClusterFacts, Finished, Situation};
@@ -51,6 +52,9 @@ pub struct Measurements {
     pub reason: Option<String>,
     /// The anomalies that the configuration does not permit.
     pub violations: Vec<String>,
+    /// The first violation of an application, as a sentence.
+    #[serde(default)]
+    pub finding: Option<String>,
     /// If a scenario has steps, the latency is that before the first fault.
     pub totals: Totals,
     pub reordered: Option<u64>,
@@ -84,6 +88,13 @@ pub struct WorkloadFigures {
     pub metrics: Vec<Metric>,
 }
 
+impl WorkloadFigures {
+    /// Returns whether an unreadable input took the place of a fault.
+    pub fn has_malformed_input(&self) -> bool {
+        self.metrics.iter().any(|it| it.label == MALFORMED_INPUTS)
+    }
+}
+
 /// A measurement of the `app`, `group` and `txn` workloads, such as consumer lag.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Metric {
@@ -97,6 +108,12 @@ impl Measurements {
     pub fn new(run: Finished) -> Result<Self, String> {
         let verdict: StoredVerdict<WorkloadFigures> = run.verdict()?;
         let (reordered, steps) = (reordered(&verdict), run.scenario.as_ref());
+        let finding = verdict
+            .anomalies
+            .iter()
+            .find(|it| !it.permitted && run.settings.contains_key("expect"));
+        let finding =
+            finding.map(|it| format!("{}: {}", it.kind, it.message.trim_end_matches('.')));
         let (mut totals, mut detail) = (verdict.totals, verdict.detail.0);
         if let Some(steps) = steps {
             totals.reads_unavailable_ms = steps.consumer_downtime_ms;
@@ -114,6 +131,7 @@ impl Measurements {
             valid: verdict.valid,
             reason: verdict.reason,
             violations: verdict.violations,
+            finding,
             totals,
             reordered,
             detail,

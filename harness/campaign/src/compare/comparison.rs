@@ -131,7 +131,10 @@ impl Comparison {
                 true => &comparison.relevant_incidents(),
                 false => &manifest.incidents,
             };
-            comparison.incidents = catalog::select(names, &[])?.into_iter().map(Some).collect();
+            comparison.incidents = catalog::select(names, &[], &Options::default())?
+                .into_iter()
+                .map(Some)
+                .collect();
         }
         Ok(comparison)
     }

@@ -154,7 +154,7 @@ fn during(row: &[Cell], matches: fn(&Cell) -> bool) -> Option<String> {
     let names = Vec::from_iter(cells.iter().filter_map(|it| it.incident.as_ref()));
     (!cells.is_empty()).then(|| match names.len() {
         0 => String::new(),
-        count @ 2.. if count == row.len() => " in every incident".to_owned(),
+        count @ 2.. if count == row.len() => format!(" in all {count} incidents"),
         _ => format!(" in {}", and_list(&names)),
     })
 }

@@ -12,7 +12,7 @@ use plimsoll_spec::options::Setting;
 use super::comparison::Comparison;
 use super::manifest::{CompareManifest, RunRecord, Trial};
 use super::result::Cell;
-use crate::audit::executor::Plan;
+use crate::audit::executor::Strategy;
 use crate::audit::subject::for_incident;
 use crate::engine::{Manifest, Progress, child_spec, read_log};
 
@@ -24,7 +24,7 @@ pub struct ComparePlan<'a> {
     pub deadline: Option<Instant>,
 }
 
-impl Plan for ComparePlan<'_> {
+impl Strategy for ComparePlan<'_> {
     type Trial = Trial;
     type Manifest = CompareManifest;
 

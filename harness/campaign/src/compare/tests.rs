@@ -9,7 +9,7 @@ use super::comparison::Comparison;
 use super::manifest::{CompareManifest, RunRecord, Trial};
 use super::plan::ComparePlan;
 use super::result::{Cell, ComparisonResult};
-use crate::audit::executor::Plan;
+use crate::audit::executor::Strategy;
 use crate::audit::report::Medium;
 use crate::audit::tests::run;
 use crate::audit::trial::Outcome;

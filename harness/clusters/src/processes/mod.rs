@@ -3,12 +3,12 @@
 mod lab;
 mod machines;
 
-use std::any::Any;
 use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::Context;
+use plimsoll_engine::forward::Forwarding;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::system::{Instances, MachineSetup, NodeSet, System};
@@ -31,7 +31,7 @@ const LAB_OPTIONS: [Key; 3] = [Key::Fabric, Key::Firewall, Key::AppForward];
 /// Fields are dropped in this order, so the lab outlives everything inside it.
 struct Processes {
     live: LiveNodes,
-    forwarding: Option<Box<dyn Any>>,
+    forwarding: Option<Forwarding>,
     system: Option<Arc<dyn System>>,
     is_reused: bool,
     /// The nodes' files, if they outlive the first test, whose directory is sealed when it ends.
@@ -133,7 +133,7 @@ impl Processes {
             info.instances = Instances::new(count, lab, &dir.path().join(INSTANCE_LOG_DIR))?;
         }
         let namespaces = Vec::from_iter(info.instances.iter().filter_map(|it| it.netns()));
-        self.forwarding = Some(Box::new(options.app_forward.listen_in(&namespaces)?));
+        self.forwarding = options.app_forward.listen_in(&namespaces)?;
         self.shared_dir = self.is_reused.then(|| dir.path().with_extension("cluster"));
         let nodes_dir = self.shared_dir.clone().unwrap_or_else(|| dir.nodes());
         let absolute = std::path::absolute(&nodes_dir)?;
@@ -178,6 +178,9 @@ impl Cluster for Processes {
             let nodes = self.create_nodes(effective, dir)?;
             self.live.start(&nodes)?;
         }
+        self.live
+            .nemeses
+            .extend(self.forwarding.as_ref().map(Forwarding::nemesis));
         self.live
             .prepare(&mut self.info, effective, self.lab.as_ref())
     }
@@ -228,7 +231,18 @@ fn cluster_settings(effective: &Effective<'_>, version: &str) -> ClusterSettings
     let defaults = KAFKA_OTHER_TIMERS
         .iter()
         .filter(|_| options.keeps_kafka_timers());
-    let defaults = String::from_iter(defaults.map(|(name, ms)| format!("{name}={ms}\n")));
+    let mut defaults = String::from_iter(defaults.map(|(name, ms)| format!("{name}={ms}\n")));
+    if options.is_app()
+        && matches!(
+            options.system,
+            SystemChoice::Kafka(_) | SystemChoice::KafkaZookeeper(_)
+        )
+    {
+        // Applications rely on Kafka's default for topics such as those of dead letters.
+        let replicas = options.replication_factor;
+        defaults +=
+            &format!("auto.create.topics.enable=true\ndefault.replication.factor={replicas}\n");
+    }
     ClusterSettings {
         replica_lag_time_max_ms: options.replica_lag_time_max.ms,
         replica_lag_max_messages: options.replica_lag_max_messages,

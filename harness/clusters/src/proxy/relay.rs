@@ -50,7 +50,8 @@ pub async fn relay(
 struct Connection<'a> {
     endpoints: &'a Endpoints,
     tap: Option<&'a Tap>,
-    pending: Mutex<VecDeque<Request>>,
+    /// Each request, with its response if a fault has rejected it.
+    pending: Mutex<VecDeque<(Request, Option<Bytes>)>>,
 }
 
 impl Connection<'_> {
@@ -67,7 +68,11 @@ impl Connection<'_> {
             {
                 return Ok(interruption);
             }
-            self.remember(request);
+            let rejection = self
+                .active_tap()
+                .and_then(|tap| tap.reject(&request, &frame));
+            let frame = rejection.as_ref().map_or(frame, |_| placeholder(&request));
+            self.remember(request, rejection);
             write_frame(&mut to, &frame).await?;
         }
     }
@@ -87,9 +92,12 @@ impl Connection<'_> {
     async fn transform(&self, frame: Bytes) -> Option<Bytes> {
         let mut requests = std::iter::from_fn(|| lock(&self.pending).pop_front());
         // A malformed response is passed on, so that the client reports what the broker sent.
-        let Some(request) = requests.find(|request| request.has_response(&frame)) else {
+        let Some((request, rejection)) = requests.find(|(it, _)| it.has_response(&frame)) else {
             return Some(frame);
         };
+        if rejection.is_some() {
+            return rejection;
+        }
         let frame = self.endpoints.rewrite(&request, &frame).unwrap_or(frame);
         match self.active_tap() {
             Some(tap) => tap.on_response(&request, frame).await,
@@ -101,11 +109,24 @@ impl Connection<'_> {
         self.tap.filter(|tap| !tap.rules.lock().is_empty())
     }
 
-    fn remember(&self, request: Request) {
+    fn remember(&self, request: Request, rejection: Option<Bytes>) {
         let mut pending = lock(&self.pending);
         if pending.len() == PENDING_MAX {
             pending.pop_front();
         }
-        pending.push_back(request);
+        pending.push_back((request, rejection));
     }
+}
+
+/// Returns an ApiVersions v0 request. Its response takes the place of `request`'s, so that the
+/// client receives its responses in order.
+fn placeholder(request: &Request) -> Bytes {
+    let (key_and_version, empty_client_id) = ([0, 18, 0, 0], [0, 0]);
+    [
+        &key_and_version[..],
+        &request.correlation.to_be_bytes(),
+        &empty_client_id,
+    ]
+    .concat()
+    .into()
 }

@@ -53,7 +53,7 @@ impl Request {
         frame.starts_with(&self.correlation.to_be_bytes())
     }
 
-    fn body<R: Decodable + HeaderVersion>(&self, frame: &Bytes) -> Option<R> {
+    pub fn body<R: Decodable + HeaderVersion>(&self, frame: &Bytes) -> Option<R> {
         let mut rest = frame.clone();
         RequestHeader::decode(&mut rest, R::header_version(self.version)).ok()?;
         R::decode(&mut rest, self.version).ok()

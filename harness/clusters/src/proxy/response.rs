@@ -2,13 +2,16 @@
 
 use std::fmt;
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::fetch_response::PartitionData;
+use kafka_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use kafka_protocol::messages::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, ApiKey, EndTxnResponse, FetchResponse,
-    HeartbeatResponse, OffsetCommitResponse, ProduceResponse, TxnOffsetCommitResponse,
+    HeartbeatResponse, OffsetCommitResponse, ProduceRequest, ProduceResponse, ResponseHeader,
+    TxnOffsetCommitResponse,
 };
+use kafka_protocol::protocol::{Encodable, HeaderVersion};
 use plimsoll_nemesis::faults::RetriableError;
 
 use super::frame::edit;
@@ -110,6 +113,36 @@ impl Outcome {
 /// Returns `response` with every result replaced by `error`, or `None` if it has no known results.
 pub fn with_error(request: &Request, response: &Bytes, error: RetriableError) -> Option<Bytes> {
     Outcome::default().visit(request, response, Some(error))
+}
+
+/// Returns the response of a broker whose ACLs deny the Produce request in `frame`.
+pub fn rejection(request: &Request, frame: &Bytes) -> Option<Bytes> {
+    let topics = request
+        .body::<ProduceRequest>(frame)?
+        .topic_data
+        .into_iter()
+        .map(|topic| {
+            let partitions = topic.partition_data.iter().map(|partition| {
+                PartitionProduceResponse::default()
+                    .with_index(partition.index)
+                    .with_error_code(ResponseError::TopicAuthorizationFailed.code())
+                    .with_base_offset(-1)
+            });
+            TopicProduceResponse::default()
+                .with_partition_responses(partitions.collect())
+                .with_name(topic.name)
+                .with_topic_id(topic.topic_id)
+        });
+    let (mut out, version) = (BytesMut::new(), request.version);
+    let header = ResponseHeader::default().with_correlation_id(request.correlation);
+    header
+        .encode(&mut out, ProduceResponse::header_version(version))
+        .ok()?;
+    ProduceResponse::default()
+        .with_responses(topics.collect())
+        .encode(&mut out, version)
+        .ok()?;
+    Some(out.freeze())
 }
 
 impl fmt::Display for Outcome {

@@ -89,7 +89,9 @@ impl Rule {
             // With acks=1, these errors would mean that nothing was appended.
             (Api::Produce, RequestAction::ErrorResponse) => request.acks == Some(-1),
             // With acks=0, there is neither a retry nor a response to wait for.
-            (Api::Produce, RequestAction::HoldRequest) => request.acks != Some(0),
+            (Api::Produce, RequestAction::HoldRequest | RequestAction::RejectRequest) => {
+                request.acks != Some(0)
+            }
             _ => true,
         };
         let is_exhausted = fault

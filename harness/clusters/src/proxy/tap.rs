@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 
 use super::frame::{FrameReader, write_frame};
 use super::request::Request;
-use super::response::{Outcome, with_error};
+use super::response::{Outcome, rejection, with_error};
 use super::rules::{Delay, Release, Route, Rules};
 
 /// How long to wait for the response to a released request. The broker may be unreachable.
@@ -41,6 +41,27 @@ impl Tap {
         }
         request.inspect_body(frame);
         self.intercept_request(request, frame)
+    }
+
+    /// Returns the response to give instead of forwarding the request, if a fault rejects it.
+    pub fn reject(&self, request: &Request, frame: &Bytes) -> Option<Bytes> {
+        let mut rules = self.rules.lock();
+        let mut rejections = rules
+            .values_mut()
+            .filter(|it| it.fault.action == RequestAction::RejectRequest);
+        rejections.find_map(|rule| {
+            let (api, response) = (
+                rule.select(&self.route, request)?,
+                rejection(request, frame)?,
+            );
+            rule.hit(
+                &self.route,
+                request,
+                api,
+                "rejected with TOPIC_AUTHORIZATION_FAILED",
+            );
+            Some(response)
+        })
     }
 
     /// Returns the response for the client, or `None` to reset the connection instead.
@@ -126,7 +147,9 @@ impl Tap {
             let action = rule.fault.action;
             if matches!(
                 action,
-                RequestAction::HoldRequest | RequestAction::ResetConnection
+                RequestAction::HoldRequest
+                    | RequestAction::ResetConnection
+                    | RequestAction::RejectRequest
             ) {
                 return None;
             }

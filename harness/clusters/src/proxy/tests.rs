@@ -4,6 +4,7 @@ use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 
 use bytes::{Bytes, BytesMut};
+use kafka_protocol::messages::produce_request::TopicProduceData;
 use kafka_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use kafka_protocol::messages::{
     EndTxnRequest, EndTxnResponse, ProduceRequest, ProduceResponse, RequestHeader, ResponseHeader,
@@ -237,6 +238,41 @@ fn no_response_overtakes_a_dropped_one() {
     link.forward(&produce(2, 1));
     link.broker.send(&[&produced(1, 0), &produced(2, 0)]);
     assert_eq!(link.client.receive(), None);
+}
+
+#[test]
+fn a_rejected_write_never_reaches_the_broker_and_its_response_keeps_its_place() {
+    let fixture = Fixture::new(RequestAction::RejectRequest, |_| {});
+    let link = fixture.connect();
+    let topic = TopicProduceData::default().with_partition_data(vec![Default::default()]);
+    link.forward(&end_txn(1, true));
+    link.client.send(&[&request(
+        2,
+        &ProduceRequest::default()
+            .with_acks(-1)
+            .with_topic_data(vec![topic]),
+    )]);
+    assert_eq!(
+        link.broker.receive().unwrap(),
+        &b"\0\x12\0\0\0\0\0\x02\0\0"[..]
+    );
+    link.broker
+        .send(&[&ended(1, 0), &Bytes::from_static(b"\0\0\0\x02versions")]);
+    let denied = PartitionProduceResponse::default()
+        .with_base_offset(-1)
+        .with_error_code(29);
+    let denied = TopicProduceResponse::default().with_partition_responses(vec![denied]);
+    let denied = response(
+        2,
+        VERSION,
+        &ProduceResponse::default().with_responses(vec![denied]),
+    );
+    assert_eq!(
+        [link.client.receive(), link.client.receive()],
+        [Some(ended(1, 0)), Some(denied)]
+    );
+    link.assert_unaffected(&produce(3, -1), &produced(3, 0));
+    assert!(fixture.is_installed());
 }
 
 #[test]

@@ -37,6 +37,8 @@ pub(super) struct ActiveFault {
     pub targets: Vec<String>,
     /// When it took full effect, if that was before it was verified.
     pub effective_ns: Option<u64>,
+    /// The instances that were processing records when it was requested.
+    pub working: Vec<String>,
 }
 
 impl ActiveFault {
@@ -99,6 +101,7 @@ impl ActiveFaults {
             state: FaultState::Injecting,
             targets: Vec::new(),
             effective_ns: None,
+            working: context.cluster.group.working(),
         };
         self.by_id.insert(planned.id, active);
         out.push(Command::Inject {

@@ -7,6 +7,7 @@ use plimsoll_checkers::history::Op;
 use plimsoll_nemesis::faults::{ClusterView, PartitionView};
 use serde_json::json;
 
+use super::application::{ApplicationOrders, ApplicationReport};
 use super::config::{NodeIndex, NodeInfo, key};
 use super::group::{GroupReport, GroupTracker};
 use super::membership::MemberEvent;
@@ -343,6 +344,11 @@ impl Cluster {
     /// Returns the result of the node's last [role query](crate::Client::role), if there was one.
     pub fn last_role(&self, index: NodeIndex) -> Option<&Result<NodeRole, ClientError>> {
         self.nodes.get(index)?.last_role.as_ref()
+    }
+
+    /// Stores the progress of the application under test, and returns what its workload must do.
+    pub fn observe_application(&mut self, report: ApplicationReport) -> ApplicationOrders {
+        self.group.observe_application(report)
     }
 
     /// Stores the state of the consumer group under test, by which faults are aimed and timed.

@@ -16,6 +16,8 @@ pub(super) struct Observation<'a> {
     pub before_fault: &'a ClusterView,
     /// The time at which the step began.
     pub since_ns: u64,
+    /// The time at which the last fault was injected.
+    pub fault_ns: u64,
     /// Writes acknowledged since the step began.
     pub acked: u64,
     /// The name of an operation that has not finished.
@@ -61,6 +63,11 @@ impl Observation<'_> {
             Condition::OperationsDone => self
                 .operation
                 .map(|name| format!("{name} is still running")),
+            Condition::Application(state) => {
+                self.cluster
+                    .group
+                    .unmet(*state, self.since_ns, self.fault_ns)
+            }
             Condition::IsrFull => every(&|state| state.is_settled),
             Condition::IsrShrinks(size) => first(&|state| {
                 state.isr.len() < state.replicas && size.is_none_or(|size| state.isr.len() <= size)

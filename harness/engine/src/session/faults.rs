@@ -143,7 +143,8 @@ impl Faults {
         let mut active = self.active.by_id.values();
         let has_active = active
             .any(|fault| !fault.planned.is_forever() && self.lane_of(fault.planned.id).is_none());
-        let is_recovering = has_active || context.cluster.is_any_restarting();
+        let is_recovering =
+            has_active || context.cluster.is_any_restarting() || context.cluster.group.is_frozen();
         if self.schedule.is_sequential() && self.would_destroy_a_needed_copy(context) {
             return true;
         }
@@ -218,6 +219,13 @@ impl Faults {
                     "description": fault.spec(),
                     "impaired": verified.impaired, "proof": verified.proof,
                     "lasts_ms": lasts_ms });
+                if context.cluster.group.application.is_some() {
+                    // An added instance takes partitions from those that are working.
+                    let is_hit = |name| {
+                        fault.kind() == FaultKind::RESCALE || verified.targets.contains(name)
+                    };
+                    value["was_working"] = active.working.iter().any(is_hit).into();
+                }
                 if !verified.bytes_lost.is_empty() {
                     value["bytes_lost"] = json!(verified.bytes_lost);
                 }
@@ -237,6 +245,12 @@ impl Faults {
                     value["requests"] = requests.into();
                 }
                 self.acked_at_last_heal = context.stats.acked;
+                if let Some(application) = &mut context.cluster.group.application {
+                    application
+                        .orders
+                        .silenced
+                        .retain(|name| !active.targets.contains(name));
+                }
                 let mut nodes = Vec::new();
                 for (node, incarnation) in started {
                     note_start(&node, incarnation, context.cluster, out);
@@ -290,6 +304,14 @@ impl Faults {
             lane.installed(&active.targets, &context.cluster.group, context.now_ns);
         }
         let kind = active.planned.fault.kind();
+        let is_long = lasts_ms >= UNTIL_HEALED_MS
+            || self.lane_of(id).is_some_and(InstanceLane::awaits_rebalance);
+        if let Some(application) = &mut context.cluster.group.application
+            && is_long
+            && matches!(kind, FaultKind::Pause | FaultKind::Partition)
+        {
+            application.orders.silenced.extend(active.targets.clone());
+        }
         if kind.disables_node() {
             context.cluster.invalidate(&active.targets, context.now_ns);
         }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::history::Op;
 use serde_json::json;
 
+use super::application::Application;
 use super::record;
 
 /// A partition counts as being processed for at least this long after a commit.
@@ -92,6 +93,12 @@ pub(super) struct GroupTracker {
     pub report: GroupReport,
     /// The time of the last start, exit, healed fault or rebalance.
     pub disturbed_ns: u64,
+    /// When the group was last seen to rebalance or to have other members.
+    pub changed_ns: u64,
+    /// Present if the instances are an unmodified application.
+    pub application: Option<Application>,
+    /// The spare instance, while it is running.
+    spare: Option<String>,
     /// Whether each regular instance is running.
     instances: BTreeMap<String, bool>,
     commits: BTreeMap<String, Commits>,
@@ -102,8 +109,9 @@ pub(super) struct GroupTracker {
 impl GroupTracker {
     pub fn observe_instance(&mut self, event: InstanceEvent, now_ns: u64) {
         self.disturbed_ns = now_ns;
-        if !event.is_spare {
-            self.instances.insert(event.instance, event.exit.is_none());
+        match event.is_spare {
+            true => self.spare = event.exit.is_none().then_some(event.instance),
+            false => _ = self.instances.insert(event.instance, event.exit.is_none()),
         }
     }
 
@@ -117,6 +125,9 @@ impl GroupTracker {
         }
         if report.is_rebalancing || self.report.is_rebalancing {
             self.disturbed_ns = now_ns;
+        }
+        if report.is_rebalancing || report.members != self.report.members {
+            self.changed_ns = now_ns;
         }
         (self.report, self.now_ns) = (report, now_ns);
     }
@@ -133,6 +144,15 @@ impl GroupTracker {
 
     pub fn instances(&self) -> Vec<String> {
         self.instances.keys().cloned().collect()
+    }
+
+    /// Iterates over the running instances, including the spare.
+    pub fn running(&self) -> impl Iterator<Item = &str> {
+        let regular = self.instances.iter().filter(|(_, is_running)| **is_running);
+        regular
+            .map(|(name, _)| name)
+            .chain(&self.spare)
+            .map(String::as_str)
     }
 
     /// Returns the members that may belong to `instance`.
@@ -156,7 +176,8 @@ impl GroupTracker {
         instance.filter(|name| self.instances.get(*name) == Some(&true))
     }
 
-    /// Returns the running instances that have committed recently, and since the last disturbance.
+    /// Returns the running instances that have processed records recently, and since the last
+    /// disturbance.
     pub fn working(&self) -> Vec<String> {
         let is_recent = |commits: &Commits| commits.is_recent(self.disturbed_ns, self.now_ns);
         let knows_owners = self.report.members.iter().any(|it| it.instance.is_some());
@@ -173,10 +194,13 @@ impl GroupTracker {
                 .peekable();
             used.peek().is_some() && used.all(is_recent)
         };
+        // An output does not show which instance wrote it.
+        let is_author = self.has_new_output()
+            && (self.running().count() == 1 || self.committed_since(0).is_none());
         let working = self
             .instances
             .iter()
-            .filter(|(name, is_running)| **is_running && has_committed(name));
+            .filter(|(name, is_running)| **is_running && (is_author || has_committed(name)));
         working.map(|(name, _)| name.clone()).collect()
     }
 }

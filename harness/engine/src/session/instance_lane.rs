@@ -54,13 +54,23 @@ impl InstanceLane {
         self.fault.planned.id
     }
 
+    pub fn awaits_rebalance(&self) -> bool {
+        self.fault.awaits_rebalance
+    }
+
     /// Returns the fault, once, when it is time to inject it.
     pub fn poll(&mut self, group: &GroupTracker, now_ns: u64) -> Option<PlannedFault> {
         let LaneState::Waiting { working_since_ns } = &mut self.state else {
             return None;
         };
-        let is_stable = !group.report.is_rebalancing && now_ns >= group.disturbed_ns + STABLE_NS;
-        if group.working().is_empty() && !is_stable && now_ns < self.since_ns + REBALANCE_NS_MAX {
+        // An application shows its work even if it does not commit.
+        let is_stable = group.application.is_none()
+            && !group.report.is_rebalancing
+            && now_ns >= group.disturbed_ns + STABLE_NS;
+        let is_idle = group.working().is_empty() && !is_stable;
+        if (is_idle || group.lagging(group.disturbed_ns).is_some())
+            && now_ns < self.since_ns + REBALANCE_NS_MAX
+        {
             *working_since_ns = None;
             return None;
         }
@@ -103,7 +113,8 @@ impl InstanceLane {
         };
         let has_rebalanced = member_ids(group, instance) != *members
             && !group.report.is_rebalancing
-            && now_ns >= group.disturbed_ns + TAKEOVER_NS;
+            && now_ns >= group.disturbed_ns + TAKEOVER_NS
+            && group.lagging(group.disturbed_ns).is_none();
         !has_rebalanced && now_ns < self.since_ns + REBALANCE_NS_MAX
     }
 }

@@ -4,6 +4,7 @@
 //! Everything specific to a data model belongs to its [`Workload`].
 
 mod active_faults;
+mod application;
 mod cluster;
 mod condition;
 mod config;
@@ -23,6 +24,7 @@ mod stats;
 mod timers;
 mod workload;
 
+pub use application::{ApplicationOrders, ApplicationReport};
 pub use cluster::{AgreedState, Agreement, Cluster, PartitionState};
 pub use config::{NodeIndex, NodeInfo, SessionSettings, UNTIL_STOPPED_MS, key};
 pub use context::Context;

@@ -4,12 +4,14 @@
 //! begins after they are verified. If a step cannot complete, no later step runs and the history
 //! records the reason, so that the run cannot be VALID.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use plimsoll_checkers::SCENARIO_INCOMPLETE;
 use plimsoll_nemesis::faults::{ClusterView, Fault, Operation, TargetRole, TargetSelector};
 use plimsoll_nemesis::faults::{FaultKind, OperationKind};
-use plimsoll_nemesis::schedule::script::{Action, Condition, NodeGroup, Script, Span, Step, Wait};
+use plimsoll_nemesis::schedule::script::{
+    Action, ApplicationState, Condition, NodeGroup, Script, Span, Step, Wait,
+};
 use plimsoll_nemesis::schedule::{PlannedFault, Timers, UNTIL_HEALED_MS};
 use serde_json::{Value, json};
 
@@ -49,11 +51,16 @@ pub(super) struct ScriptRunner {
     timers: Timers,
     client_delay_ms: u64,
     start_limit_ms: u64,
+    dependencies: usize,
     /// Node names by assigned name.
     roles: BTreeMap<String, String>,
     /// The name and step number of every injected fault, by fault id.
     injected: BTreeMap<u64, (Option<String>, String)>,
+    /// The ids of the faults that may be skipped.
+    optional: BTreeSet<u64>,
     before_fault: Option<ClusterView>,
+    /// When the last fault was injected.
+    fault_ns: u64,
     /// The id of the operation that the current step is waiting for.
     operation: Option<u64>,
     /// Whether the last wait for writes timed out, so that there is nothing to consume.
@@ -68,6 +75,7 @@ impl ScriptRunner {
             timers: script.timers,
             client_delay_ms: script.client_delay_ms,
             start_limit_ms: script.start_limit_ms,
+            dependencies: script.dependencies,
             ..Self::default()
         }
     }
@@ -99,6 +107,11 @@ impl ScriptRunner {
             }
             match self.run(&step, faults, context, out) {
                 Ok(Progress::Done(mut line)) => {
+                    if let (Action::Feed(feed), Some(application)) =
+                        (&step.action, &mut context.cluster.group.application)
+                    {
+                        application.orders.feeds.push(*feed);
+                    }
                     line["step"] = step.number.into();
                     out.push(record::command("step", line));
                     self.running = None;
@@ -115,7 +128,11 @@ impl ScriptRunner {
 
     /// Ends the scenario because one of its faults could not be injected.
     pub fn fault_skipped(&mut self, id: u64, is_operation: bool, reason: &str, out: Out<'_>) {
-        if let Some((_, step)) = self.injected.get(&id) {
+        if let Some((_, step)) = self
+            .injected
+            .get(&id)
+            .filter(|_| !self.optional.contains(&id))
+        {
             let failure = match is_operation {
                 true => "could not complete its operation",
                 false => "could not inject its fault",
@@ -163,6 +180,12 @@ impl ScriptRunner {
             Action::Sleep(span) => return Ok(self.sleep(*span, context)),
             Action::Assign(roles) => self.assign(roles, context)?,
             Action::ForEach(group, body) => self.unroll(&step.number, *group, body, context),
+            Action::ForEachDependency(body) => {
+                let steps = std::iter::repeat_n(body, self.dependencies).flatten();
+                self.steps = steps.cloned().chain(self.steps.drain(..)).collect();
+                json!({ "for_each_dependency": self.dependencies })
+            }
+            Action::Feed(feed) => json!({ "feed": feed }),
             // Recording an election that did not happen could excuse a loss.
             Action::Operate { operation, .. }
                 if operation.kind == OperationKind::ForceElection
@@ -185,9 +208,15 @@ impl ScriptRunner {
                 }
                 json!({ "operation": operation.kind, "fault": id })
             }
-            Action::Inject { fault, name, lasts } => {
+            Action::Inject {
+                fault,
+                name,
+                lasts,
+                is_optional,
+            } => {
                 let origin = (name.clone(), step.number.clone());
                 let planned = self.plan(fault.clone(), *lasts, origin, faults, context);
+                self.optional.extend(is_optional.then_some(planned.id));
                 let line = json!({ "inject": planned });
                 faults.inject(planned, context, out);
                 line
@@ -254,7 +283,7 @@ impl ScriptRunner {
     ) -> PlannedFault {
         let id = self.injected.len() as u64 + 1;
         self.injected.insert(id, origin);
-        self.before_fault = Some(context.cluster.view());
+        (self.before_fault, self.fault_ns) = (Some(context.cluster.view()), context.now_ns);
         fault.selector_mut().role = self.substitute(&fault.selector().role);
         PlannedFault {
             id,
@@ -365,6 +394,7 @@ impl ScriptRunner {
             nodes: &running.nodes,
             before_fault: self.before_fault.get_or_insert_default(),
             since_ns: running.since_ns,
+            fault_ns: self.fault_ns,
             acked: context.stats.acked - running.acked_before,
             operation: faults.running_operation(),
         };
@@ -379,7 +409,7 @@ impl ScriptRunner {
         let mut line = json!({ "waited_for": awaited, "waited_ms": waited_ms });
         match unmet {
             None if !is_stale => {}
-            Some(state) if waited_ms >= self.timeout_ms(wait) => {
+            Some(state) if waited_ms >= self.timeout_ms(wait, context) => {
                 if !wait.is_optional {
                     let seconds = std::time::Duration::from_millis(waited_ms).as_secs_f64();
                     return Err(format!(
@@ -411,7 +441,7 @@ impl ScriptRunner {
 
     /// Kafka shrinks an ISR within 1.5 times the lag limit, and a new controller restarts all
     /// sessions.
-    fn timeout_ms(&self, wait: &Wait) -> u64 {
+    fn timeout_ms(&self, wait: &Wait, context: &FaultContext<'_>) -> u64 {
         let timers = &self.timers;
         let both_ms = timers
             .session_timeout_ms
@@ -425,6 +455,18 @@ impl ScriptRunner {
         };
         match (wait.timeout, &wait.condition) {
             (Some(span), _) => span.ms(timers),
+            (None, Condition::Application(ApplicationState::Progress)) => {
+                context.cluster.group.progress_timeout_ms()
+            }
+            (None, Condition::Application(_)) if wait.is_optional => {
+                context.cluster.group.start_timeout_ms()
+            }
+            // These can include the start of an instance.
+            (None, Condition::Application(_)) => context
+                .cluster
+                .group
+                .progress_timeout_ms()
+                .saturating_add(TIMEOUT_MARGIN_MS),
             (None, Condition::Consumed) if wait.is_optional && self.lacks_writes => 0,
             // A cluster that cannot recover costs the whole timeout, so it is shorter.
             (None, _) if wait.is_optional => {

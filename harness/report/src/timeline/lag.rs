@@ -1,17 +1,82 @@
-//! Draws the consumer lag, summed over the input partitions.
+//! Draws a pipeline's consumer lag, outputs and lost inputs.
+
+use std::collections::BTreeMap;
 
 use maud::html;
+use plimsoll_checkers::AnyVerdict;
+use plimsoll_checkers::history::History;
+use plimsoll_checkers::history::pipeline::{EndOffsets, Observation, PipelineInfo};
+use plimsoll_checkers::pipeline::lag_series;
 
 use super::lane::{Lane, TimeAxis, millis};
 use crate::numbers::{count, counted, round_step};
 
 const HEIGHT: f64 = 100.0;
 const MAX_POINTS: u64 = 1_000;
+/// Bounds the work for a history with an implausible time.
+const MAX_SECONDS: usize = 1 << 20;
 /// Offsets are recorded every second, so a longer silence means that the lag is unknown.
 const GAP_NS: u64 = 2_500_000_000;
 
-/// `series` holds times in nanoseconds with the lag in records.
-pub(super) fn lane(series: &[(u64, u64)], axis: TimeAxis) -> Option<Lane> {
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// Returns the lanes for which the run has data.
+pub(super) fn lanes(
+    history: &History,
+    info: &PipelineInfo,
+    verdict: &AnyVerdict,
+    axis: TimeAxis,
+) -> Vec<Lane> {
+    let (mut ends, mut outputs) = (BTreeMap::new(), Vec::new());
+    for op in history.ops() {
+        let observed = EndOffsets::from_op(op).into_iter().flat_map(|it| it.hw);
+        for (key, end) in observed.filter(|(key, _)| !info.is_input(key)) {
+            let known = ends.entry(key).or_insert(0);
+            outputs.push((op.time, end.saturating_sub(*known).max(0).unsigned_abs()));
+            *known = end.max(*known);
+        }
+    }
+    let findings = match verdict {
+        AnyVerdict::Model(verdict) => &verdict.anomalies[..],
+        _ => &[],
+    };
+    let losses = findings.iter().filter(|it| it.kind == "lost-input");
+    let losses = losses.filter_map(|it| Some((it.time_ns, it.details.get("count")?.as_u64()?)));
+    let all = [
+        (
+            "Consumer lag",
+            "uncommitted inputs; gaps were not observed",
+            lag_series(history),
+        ),
+        (
+            "Outputs/s",
+            "growth of the output topic",
+            per_second(outputs, axis),
+        ),
+        (
+            "Lost inputs",
+            "by the second of their commit",
+            per_second(losses.collect(), axis),
+        ),
+    ];
+    all.iter()
+        .filter_map(|(title, subtitle, series)| lane(title, subtitle, series, axis))
+        .collect()
+}
+
+/// Sums `counts` for every second of the run, unless there are none.
+fn per_second(counts: Vec<(u64, u64)>, axis: TimeAxis) -> Vec<(u64, u64)> {
+    let seconds = (0..=axis.0 / SECOND_NS).take(if counts.is_empty() { 0 } else { MAX_SECONDS });
+    let mut sums = BTreeMap::from_iter(seconds.map(|second| (second * SECOND_NS, 0_u64)));
+    for (time_ns, count) in counts {
+        sums.entry(time_ns - time_ns % SECOND_NS)
+            .and_modify(|sum| *sum = sum.saturating_add(count));
+    }
+    sums.into_iter().collect()
+}
+
+/// `series` holds times in nanoseconds with a number of records.
+fn lane(title: &str, subtitle: &str, series: &[(u64, u64)], axis: TimeAxis) -> Option<Lane> {
     let peak = series.iter().map(|(_, lag)| *lag).max()?;
     let top = round_step(peak.max(1) as f64);
     let (mut area, mut line, mut readout) = (String::new(), String::new(), Vec::new());
@@ -31,10 +96,10 @@ pub(super) fn lane(series: &[(u64, u64)], axis: TimeAxis) -> Option<Lane> {
     }
     let ticks = [(0.0, count(top as u64)), (HEIGHT, "0".to_owned())];
     let paths = html! { path.lag d=(area) {} path.median d=(line) {} };
-    let label = format!("Consumer lag: at most {}", counted(peak, "record"));
+    let label = format!("{title}: at most {}", counted(peak, "record"));
     Some(Lane {
-        title: "Consumer lag".to_owned(),
-        subtitle: "uncommitted inputs; gaps were not observed".to_owned(),
+        title: title.to_owned(),
+        subtitle: subtitle.to_owned(),
         readout,
         plot: html! { div.plot style="--h:92px" { (axis.chart(&label, HEIGHT, &ticks, &paths)) } },
         ..Lane::default()

@@ -26,7 +26,6 @@ use maud::{Markup, PreEscaped, html};
 use plimsoll_checkers::AnyVerdict;
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::pipeline::PipelineInfo;
-use plimsoll_checkers::pipeline::lag_series;
 
 use crate::events::RunEvents;
 use crate::losses::LostRange;
@@ -49,7 +48,7 @@ pub(crate) fn figure(
     lanes.extend(nodes::lanes(events, has_topic));
     if let Some((header, info)) = history.header().zip(pipeline.as_ref()) {
         lanes.extend(ownership::lanes(header, info, events));
-        lanes.extend(lag::lane(&lag_series(history), axis));
+        lanes.extend(lag::lanes(history, info, verdict, axis));
     }
     let mut loss_view = None;
     let activity = Activity::new(history, verdict, axis);

@@ -14,6 +14,7 @@ use plimsoll_workloads::txn::{TxnConfig, TxnSubject};
 use super::binding::{bind_async, session_settings};
 use super::library::{group_config, library_plan};
 use crate::context::Run;
+use crate::reference::read_reference;
 
 /// Setup has its own limits with specific errors, so the session's limit is only a backstop.
 const SETUP_MARGIN_MS: u64 = 600_000;
@@ -27,10 +28,13 @@ pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkloa
         bootstrap: run.cluster.bootstrap_servers(),
         format: run.effective.record_format(),
         start_limit_ms: settings.setup_limit_ms,
+        endpoint: run.options.endpoint(),
+        reference: read_reference(run.options)?,
+        warms_up: run.options.warm_up,
     };
     settings.setup_limit_ms += settings.settle_limit_ms + SETUP_MARGIN_MS;
     let subject: Rc<dyn Subject> = match kind {
-        PipelineKind::App => Rc::new(App::new(run.options.app_config())),
+        PipelineKind::App => Rc::new(App::new(run.options.app_config()?)),
         PipelineKind::Group => Rc::new(GroupSubject {
             config: group_config(run.options),
             supervisor: members(run)?,

@@ -46,7 +46,7 @@ declare_options! {
         /// Number of dedicated controllers. With 0, the brokers are also controllers
         Controllers controllers: u16 = "0" => "controllers", number::<u16>(0..=9), value("N");
         /// Spread the nodes over this many racks, named r1, r2 and so on. Sets broker.rack
-        Racks racks: u16 => "racks", number::<u16>(1..=50), value("N").generic();
+        Racks racks: u16 => "racks", number::<u16>(1..=50), value("N").generic().tuning();
         /// Run nodes in rootless namespaces (the lab), or as plain processes, which support no
         /// network faults
         Isolation isolation: Isolation = "namespaces"
@@ -132,8 +132,9 @@ declare_options! {
         /// It defaults to app with --app, and to register on a key-value store
         Workload workload: WorkloadChoice = "log"
             => "workload", WorkloadChoice::parse, value("NAME").common();
-        /// Topic that the app, group and txn workloads feed. Defaults to `input`
-        Input input: String => "input", parse::topic, value("TOPIC");
+        /// Topic that the app, group and txn workloads feed. Defaults to `input`. For an application
+        /// it can be a URL that takes POST requests, such as `http://localhost:8080/orders`
+        Input input: String => "input", parse::input, value("TOPIC|URL");
         /// Topic that the application or the transactions write. Defaults to `output`
         Output output: String => "output", parse::topic, value("TOPIC");
         /// Consistency of key-value reads. Local reads may be stale
@@ -165,7 +166,7 @@ declare_options! {
         Keys keys: u32 => "keys", number(0..=u32::MAX), value("N").tuning();
         /// The producer's compression.type
         Compression compression: Compression = "none"
-            => "compression", Compression::from_str, value("CODEC").one_of(Compression::NAMES);
+            => "compression", Compression::from_str, value("CODEC").one_of(Compression::NAMES).tuning();
     }
     "Application" {
         /// Shell command that starts the application. The brokers' addresses are in
@@ -179,10 +180,21 @@ declare_options! {
         /// Value of each input record. A unique number replaces {id}, as in {"order":{id}}
         RecordTemplate record_template: RecordTemplate = "{id}"
             => "record-template", RecordTemplate::from_str, value("TEXT");
+        /// Replay these records instead: a file with one per line, or a directory with one per file
+        InputFile input_file: PathBuf => "input-file", parse::path, value("PATH");
         /// Where an output has its id: value, key, header:NAME, json:POINTER or regex:PATTERN
         OutputId output_id: OutputId = "value" => "output-id", OutputId::from_str, value("SOURCE");
         /// Shell command that prints one line per output, for a sink other than a topic
         OutputCommand output_command: String => "output-command", parse::command, value("COMMAND");
+        /// Shell command that empties the application's sink and state before each run
+        SetupCommand setup_command: String => "setup-command", parse::command, value("COMMAND");
+        /// Shell command that checks an invariant once all input is processed, and exits with 0 if it holds
+        CheckCommand check_command: String => "check-command", parse::command, value("COMMAND");
+        /// The `reference.json` of an earlier run, or none to assume one output per input. By default,
+        /// two runs without faults come first
+        Reference reference: PathBuf => "reference", parse::path, value("FILE").tuning();
+        /// Wait for the application's first output before the faults start, instead of only for its group
+        WarmUp warm_up: bool = "true" => "warm-up", boolean, switch().tuning();
     }
     "Instances" {
         /// Number of application instances or group members
@@ -200,7 +212,7 @@ declare_options! {
             => "commit", variant::<CommitMode>(COMMIT_MODES), value("WHEN").one_of(COMMIT_MODES);
         /// Rebalance protocol: eager, cooperative (KIP-429) or consumer (KIP-848, requires Kafka 4)
         Rebalance rebalance: RebalanceProtocol = "eager" => "rebalance", variant::<RebalanceProtocol>(REBALANCE_PROTOCOLS),
-            value("PROTOCOL").one_of(REBALANCE_PROTOCOLS);
+            value("PROTOCOL").one_of(REBALANCE_PROTOCOLS).tuning();
         /// Give each member a group.instance.id (KIP-345)
         StaticMembership static_membership: bool = "false" => "static-membership", boolean, switch().tuning();
         /// Whether members also leave, rejoin and stall, about once per fault interval. In a
@@ -222,9 +234,11 @@ declare_options! {
         /// and the `packet` group: delay, packet-loss, reorder, duplicate, corrupt, bandwidth and flapping. Packet faults
         /// accept a strength, as in delay=100ms/20ms,packet-loss=5%. The `storage` group has power, wipe,
         /// io-error, disk-full, slow-disk and bit-flip, `clock` has clock-drift and clock-jump, and
-        /// `machine` has both. Compose clusters add recreate. The app, group and txn workloads add rescale.
+        /// `machine` has both. Compose clusters add recreate. The app, group and txn workloads add rescale,
+        /// and with --app-forward the `dependency` group: dependency-refuses, dependency-hangs and dependency-drops.
         /// The `request` group has drop-response, error-response, hold-request and
-        /// reset-connection. These and kill-client accept APIs, as in hold-request=Produce/EndTxn
+        /// reset-connection. These and kill-client accept APIs, as in hold-request=Produce/EndTxn.
+        /// reject-request fails a Produce request with an error that is not retriable
         Faults faults: FaultSet = "kill,pause,partition"
             => "faults", parse_faults, value("KIND,...").common().generic();
         /// Mean time between faults. The default is raised to the failover time if that is longer

@@ -90,9 +90,12 @@ pub fn parse_faults(text: &str) -> Result<FaultSet, String> {
             "request" => set.add(
                 RequestAction::ALL
                     .into_iter()
-                    .filter(|it| *it != RequestAction::KillClient)
+                    .filter(|it| {
+                        !matches!(it, RequestAction::KillClient | RequestAction::RejectRequest)
+                    })
                     .map(FaultKind::Request),
             ),
+            "dependency" => set.add(FaultKind::DEPENDENCY),
             "machine" => set.add(FaultKind::MACHINE),
             "storage" => set.add(
                 FaultKind::MACHINE

@@ -9,6 +9,7 @@ use plimsoll_broker::core::bugs::Bug;
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::forward::Forwards;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
+use plimsoll_workloads::pipeline::Endpoint;
 
 /// The smallest record value, in bytes, that can hold the record's number.
 const SIZE_MIN: u32 = 10;
@@ -72,6 +73,14 @@ pub(super) fn topic(text: &str) -> Result<String, String> {
     match is_valid && text != "." && text != ".." {
         true => Ok(text.to_owned()),
         false => Err("expected 1 to 200 letters, digits, '.', '_' or '-'".to_owned()),
+    }
+}
+
+/// Parses a topic name or an HTTP endpoint.
+pub(super) fn input(text: &str) -> Result<String, String> {
+    match text.contains("://") {
+        true => text.parse::<Endpoint>().map(|_| text.to_owned()),
+        false => topic(text),
     }
 }
 

@@ -9,7 +9,13 @@ use super::declarations::{Key, Options, Setting};
 use crate::run_spec::RunSpec;
 
 /// Kafka settings are not among these, because they are refused if they contain a secret.
-const COMMANDS: [Key; 3] = [Key::App, Key::OutputCommand, Key::Client];
+const COMMANDS: [Key; 5] = [
+    Key::App,
+    Key::OutputCommand,
+    Key::SetupCommand,
+    Key::CheckCommand,
+    Key::Client,
+];
 
 impl Setting {
     /// Returns the value in the syntax that [`Key::parse`] accepts, with any secrets redacted.

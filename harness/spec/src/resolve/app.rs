@@ -1,23 +1,45 @@
 //! The options of the `app` workload.
 
 use plimsoll_checkers::pipeline::{AppSettings, Delivery};
-use plimsoll_workloads::app::{AppConfig, OutputId};
+use plimsoll_engine::usage::UsageError;
+use plimsoll_workloads::PipelineKind;
+use plimsoll_workloads::app::{AppConfig, OutputId, read_samples};
+use plimsoll_workloads::pipeline::Endpoint;
 
 use crate::options::Options;
 
 impl Options {
+    /// Returns whether the subject is an application.
+    pub fn is_app(&self) -> bool {
+        self.workload.pipeline() == Some(PipelineKind::App)
+    }
+
+    /// Returns the URL that takes the input, if the input is not a topic.
+    pub fn endpoint(&self) -> Option<Endpoint> {
+        self.input.as_ref()?.parse().ok()
+    }
+
     /// Returns the configuration of the application under test.
-    pub fn app_config(&self) -> AppConfig {
-        AppConfig {
+    ///
+    /// # Errors
+    /// If `--input-file` cannot be read or has no records.
+    pub fn app_config(&self) -> Result<AppConfig, UsageError> {
+        let samples = self.input_file.as_deref().map(read_samples).transpose();
+        Ok(AppConfig {
             command: self.app.clone().unwrap_or_default(),
             settings: AppSettings {
                 expect: self.expect,
                 ordered: self.ordered,
+                has_http_input: self.endpoint().is_some(),
+                dependencies: self.app_forward.destinations().cloned().collect(),
             },
             template: self.record_template.clone(),
+            samples: samples.map_err(UsageError)?.unwrap_or_default(),
             output_id: self.output_id.clone(),
             output_command: self.output_command.clone(),
-        }
+            setup_command: self.setup_command.clone(),
+            check_command: self.check_command.clone(),
+        })
     }
 
     /// Returns the rest of a sentence that starts with `--workload app`.
@@ -31,6 +53,12 @@ impl Options {
             "reads one output; remove --output or --output-command"
         } else if has_sink && matches!(self.output_id, OutputId::Key | OutputId::Header(_)) {
             "reads lines from --output-command, which have no key or header; use --output-id json:POINTER or regex:PATTERN"
+        } else if self.input_file.is_some()
+            && self.record_template != Options::default().record_template
+        {
+            "has one source of records; remove --input-file or --record-template"
+        } else if self.endpoint().is_some() && (self.ordered || self.app_service.is_some()) {
+            "posts requests to the processes of --app, in no particular order; remove --ordered and --app-service"
         } else if self.ordered && self.keys == Some(0) {
             "checks order per key; remove --set keys=0 or --ordered"
         } else if self.strict && self.expect == Delivery::AtMostOnce {

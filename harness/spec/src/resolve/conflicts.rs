@@ -76,7 +76,7 @@ impl Options {
             || self.keys.is_some()
             || self.compression != Compression::None
         {
-            return Some("--client-config, `record-size`, `keys` and --compression apply only to --workload log".to_owned());
+            return Some("--client-config, `record-size`, `keys` and `compression` apply only to --workload log".to_owned());
         }
         let removes_records =
             |name: &str| name.starts_with("retention.") || name == "cleanup.policy";
@@ -223,7 +223,7 @@ impl Options {
         }
         if let Some(racks) = self.racks.filter(|racks| *racks > self.nodes) {
             return Some(format!(
-                "--racks {racks} exceeds --nodes {}; raise --nodes or lower --racks",
+                "racks={racks} exceeds --nodes {}; raise --nodes or lower `racks`",
                 self.nodes
             ));
         }

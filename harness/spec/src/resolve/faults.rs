@@ -20,6 +20,16 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
     {
         return Some(format!("{what} requires --workload app, group or txn"));
     }
+    if spec.scenario().is_some_and(Scenario::needs_application) && !options.is_app() {
+        return Some("the scenario's steps require an application; add --app COMMAND".to_owned());
+    }
+    if let Some(name) = faults.find(FaultKind::affects_dependency)
+        && options.app_forward.destinations().next().is_none()
+    {
+        return Some(format!(
+            "{name} requires a dependency; add --app-forward PORT"
+        ));
+    }
     let is_instance = |role: &TargetRole| match role {
         TargetRole::Node(name) => name.starts_with("app-"),
         role => *role == TargetRole::App,
@@ -99,7 +109,7 @@ fn missing_rack(faults: &PlannedFaults, layout: &Layout) -> Option<String> {
     racks.dedup();
     faults.0.iter().find_map(|(_, role)| match role {
         _ if role.is_rack() && racks.is_empty() => Some(
-            "faults target a rack, but no node has one; add --racks N, or set broker.rack in the compose file".to_owned(),
+            "faults target a rack, but no node has one; add --set racks=N, or set broker.rack in the compose file".to_owned(),
         ),
         TargetRole::NamedRack(name) if name != TargetRole::LEADER_RACK && !racks.contains(&name.as_str()) => {
             Some(format!("unknown rack {name}; use one of {}", racks.join(", ")))

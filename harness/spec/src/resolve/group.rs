@@ -47,7 +47,7 @@ impl Options {
         );
         if self.rebalance == RebalanceProtocol::Consumer && is_classic_only {
             return Some(
-                "--rebalance consumer (KIP-848) requires Kafka 4.0 or later; use --system kafka"
+                "rebalance=consumer (KIP-848) requires Kafka 4.0 or later; use --system kafka"
                     .to_owned(),
             );
         }
@@ -67,7 +67,7 @@ impl Options {
         let is_cooperative = self.rebalance == RebalanceProtocol::Cooperative;
         Some(match name {
             "enable.auto.commit" => "use --commit",
-            "group.protocol" => "use --rebalance",
+            "group.protocol" => "use `rebalance`",
             "auto.offset.reset" if value != "earliest" => "members must read every record",
             "session.timeout.ms" | "heartbeat.interval.ms" | "partition.assignment.strategy"
                 if self.rebalance == RebalanceProtocol::Consumer =>
@@ -77,7 +77,7 @@ impl Options {
             "partition.assignment.strategy"
                 if value.to_lowercase().contains("cooperative") != is_cooperative =>
             {
-                "it must match --rebalance"
+                "it must match `rebalance`"
             }
             // One file often configures both kinds of client.
             _ if is_producer_only(name) && !self.client_config.is_from_file => {

@@ -28,6 +28,11 @@ const APPLIES_TO: [(&[Key], &[PipelineKind]); 5] = [
             Key::RecordTemplate,
             Key::OutputId,
             Key::OutputCommand,
+            Key::InputFile,
+            Key::SetupCommand,
+            Key::CheckCommand,
+            Key::Reference,
+            Key::WarmUp,
         ],
         &[App],
     ),
@@ -72,13 +77,17 @@ impl Options {
         Some(self.output.clone().unwrap_or(default))
     }
 
+    fn input_topic(&self) -> Option<&str> {
+        self.input.as_deref().filter(|_| self.endpoint().is_none())
+    }
+
     /// Applies the defaults of a pipeline workload, and makes its input the run's topic.
     pub(super) fn apply_pipeline_defaults(&mut self, explicit: &Overrides) {
         let Some(kind) = self.workload.pipeline() else {
             return;
         };
         if !explicit.contains(Key::Topic) {
-            self.topic = self.input.as_deref().unwrap_or(DEFAULT_INPUT).to_owned();
+            self.topic = self.input_topic().unwrap_or(DEFAULT_INPUT).to_owned();
         }
         if !explicit.contains(Key::Rate) {
             self.rate = DEFAULT_RATE;
@@ -97,6 +106,9 @@ impl Options {
         let hits_instances = matches!(self.fault_target, TargetRole::App | TargetRole::Random);
         if hits_instances && !explicit.contains(Key::Faults) {
             self.faults.kinds.push(FaultKind::RESCALE);
+            if self.app_forward.destinations().next().is_some() {
+                self.faults.kinds.extend(FaultKind::DEPENDENCY);
+            }
         }
         if !explicit.contains(Key::TimeLimit) {
             self.time_limit.ms = TIME_LIMIT_MS;
@@ -147,11 +159,9 @@ impl Options {
             "requires a log; remove --mode quorum"
         } else if kind == Txn && self.system == SystemChoice::Builtin {
             "requires transactions, which the built-in broker does not support; add --system kafka"
-        } else if self
-            .input
-            .as_ref()
-            .is_some_and(|input| *input != self.topic)
-        {
+        } else if kind != App && self.endpoint().is_some() {
+            "requires a topic for --input"
+        } else if self.input_topic().is_some_and(|input| input != self.topic) {
             "has one input topic; remove `topic`"
         } else if self.output_topic().as_ref() == Some(&self.topic) {
             "requires different topics for --input and --output"

@@ -94,7 +94,11 @@ fn selectors(action: &Action) -> Vec<TargetSelector> {
             partition: wait.partition.clone(),
             ..TargetSelector::default()
         }],
-        Action::Heal(_) | Action::Sleep(_) | Action::ForEach(..) => Vec::new(),
+        Action::Heal(_)
+        | Action::Sleep(_)
+        | Action::Feed(_)
+        | Action::ForEach(..)
+        | Action::ForEachDependency(_) => Vec::new(),
     }
 }
 
@@ -111,8 +115,10 @@ fn name_partitions(steps: &mut [Step], topic: &str) {
             Action::Operate { operation, .. } => {
                 name_partition(&mut operation.selector.partition, topic)
             }
-            Action::ForEach(_, body) => name_partitions(body, topic),
-            Action::Heal(_) | Action::Sleep(_) => {}
+            Action::ForEach(_, body) | Action::ForEachDependency(body) => {
+                name_partitions(body, topic)
+            }
+            Action::Heal(_) | Action::Sleep(_) | Action::Feed(_) => {}
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_nemesis::faults::{FaultKind, TargetRole};
-use plimsoll_nemesis::schedule::script::{Action, Script, Step, flatten};
+use plimsoll_nemesis::schedule::script::{Action, Condition, Script, Step, flatten};
 use plimsoll_nemesis::schedule::{PlannedFault, Schedule};
 use plimsoll_report::ExpectedLoss;
 use serde::{Deserialize, Serialize};
@@ -122,6 +122,7 @@ impl Scenario {
             // A step's duration refers to the configured timers, without an allowance for controller failover.
             timers: options.timers(0),
             client_delay_ms: options.client_delay_ms(),
+            dependencies: options.app_forward.destinations().count(),
             start_limit_ms,
         })
     }
@@ -146,6 +147,14 @@ impl Scenario {
             .chain(scripted)
             .map(|(kind, role)| (kind, role.clone()))
             .collect()
+    }
+
+    /// Returns whether a step feeds an application or waits for one.
+    pub(crate) fn needs_application(&self) -> bool {
+        flatten(&self.steps).iter().any(|step| match &step.action {
+            Action::Wait(wait) => matches!(wait.condition, Condition::Application(_)),
+            action => matches!(action, Action::Feed(_)),
+        })
     }
 
     /// Returns the kind of every fault and operation, in file order.

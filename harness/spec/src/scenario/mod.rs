@@ -95,6 +95,20 @@ pub const INCIDENTS: &[(&str, &str)] = &[
     incident!("full-disk"),
     incident!("power-loss"),
     incident!("power-outage"),
+    incident!("post-commit-crash"),
+    incident!("stalled-output"),
+    incident!("pre-commit-crash"),
+    incident!("rejected-output"),
+    incident!("rebalance"),
+    incident!("zombie"),
+    incident!("shutdown"),
+    incident!("first-commit"),
+    incident!("dependency-down"),
+    incident!("dependency-hangs"),
+    incident!("dependency-drops"),
+    incident!("failover"),
+    incident!("coordinator-crash"),
+    incident!("malformed-input"),
 ];
 
 /// Loads the scenario file at `name`, or else the bundled scenario with the same file stem.

@@ -9,7 +9,7 @@ use toml::{Table, Value};
 
 use super::fault::{fault, partition, target, time};
 
-const ACTIONS: [&str; 8] = [
+const ACTIONS: [&str; 10] = [
     "inject",
     "heal",
     "wait",
@@ -18,9 +18,12 @@ const ACTIONS: [&str; 8] = [
     "operation",
     "for-each-broker",
     "for-each-node",
+    "for-each-dependency",
+    "feed",
 ];
 const CONDITIONS: &str = "serving, isr-full, isr-shrinks, in-isr, out-of-isr, leader-changes, leader, \
-                          not-leader, acknowledged, writes, consumed, operations";
+                          not-leader, acknowledged, writes, consumed, operations, processing, progress, \
+                          rebalancing, rebalanced, before-commit, commit-interval";
 /// The value of `heal` that means every active fault.
 const ALL_FAULTS: &str = "all";
 
@@ -71,9 +74,13 @@ impl Parser {
                 in_background: fields.take("background")?.unwrap_or(false),
             }
         } else if let Some(body) = fields.take("for-each-broker")? {
-            self.for_each(NodeGroup::Brokers, body, number)?
+            Action::ForEach(NodeGroup::Brokers, self.body(body, number)?)
         } else if let Some(body) = fields.take("for-each-node")? {
-            self.for_each(NodeGroup::All, body, number)?
+            Action::ForEach(NodeGroup::All, self.body(body, number)?)
+        } else if let Some(body) = fields.take("for-each-dependency")? {
+            Action::ForEachDependency(self.body(body, number)?)
+        } else if let Some(feed) = fields.take("feed")? {
+            Action::Feed(feed)
         } else {
             return Err(format!("expected one of {}", ACTIONS.join(", ")));
         };
@@ -83,19 +90,11 @@ impl Parser {
         }
     }
 
-    fn for_each(
-        &mut self,
-        group: NodeGroup,
-        body: Vec<Table>,
-        number: &str,
-    ) -> Result<Action, String> {
-        if number.contains('.') {
-            return Err("loops cannot be nested".to_owned());
+    fn body(&mut self, steps: Vec<Table>, number: &str) -> Result<Vec<Step>, String> {
+        match number.contains('.') {
+            true => Err("loops cannot be nested".to_owned()),
+            false => self.steps(steps, &format!("{number}.")),
         }
-        Ok(Action::ForEach(
-            group,
-            self.steps(body, &format!("{number}."))?,
-        ))
     }
 
     fn inject(&mut self, kind: Value, mut fields: Fields) -> Result<Action, String> {
@@ -104,7 +103,10 @@ impl Parser {
             return Err(format!("the name \"{ALL_FAULTS}\" is reserved"));
         }
         self.fault_names.extend(name.clone());
-        let lasts = fields.span("lasts")?;
+        let (lasts, is_optional) = (
+            fields.span("lasts")?,
+            fields.take("optional")?.unwrap_or(false),
+        );
         if fields.0.contains_key("at") || fields.0.insert("kind".to_owned(), kind).is_some() {
             return Err(
                 "`at` and `kind` belong to [[fault]]; steps use `sleep` and `inject`".to_owned(),
@@ -112,7 +114,12 @@ impl Parser {
         }
         let raw = fields.0.try_into();
         let fault = fault(raw.map_err(|e: toml::de::Error| e.message().to_owned())?)?;
-        Ok(Action::Inject { fault, name, lasts })
+        Ok(Action::Inject {
+            fault,
+            name,
+            lasts,
+            is_optional,
+        })
     }
 
     fn heal(&self, name: String) -> Result<Action, String> {
@@ -186,11 +193,11 @@ fn condition(name: &str, fields: &mut Fields) -> Result<Condition, String> {
         "consumed" => Condition::Consumed,
         "operations" => Condition::OperationsDone,
         "acknowledged" => Condition::Acknowledged(fields.take("count")?.unwrap_or(1)),
-        _ => {
-            return Err(format!(
-                "unknown condition \"{name}\"; use one of {CONDITIONS}"
-            ));
-        }
+        _ => Condition::Application(
+            Value::from(name)
+                .try_into()
+                .map_err(|_| format!("unknown condition \"{name}\"; use one of {CONDITIONS}"))?,
+        ),
     })
 }
 

@@ -67,6 +67,8 @@ fn conflicting_options_are_refused() {
             "--workload app --app x --output-id key --output-command x",
             "no key",
         ),
+        ("--app x --input http://example.com/", "http://localhost"),
+        ("--app x --faults dependency", "--app-forward"),
         ("--workload app --app x --ordered --set keys=0", "per key"),
     ] {
         let output = sandbox.run(&format!("test {line}"));
@@ -95,8 +97,9 @@ fn nightly_a_slow_application_is_unknown() {
     let sandbox = Sandbox::new();
     let seconds = "600 if int(records[-1].value()) > 200 else 0";
     let app = example(&sandbox, "consumer-app.py", "commit-first", seconds);
-    let options =
-        format!("{SMALL} --partitions 1 --faults none --time-limit 15 --set settle-limit=20");
+    let options = format!(
+        "{SMALL} --partitions 1 --faults none --time-limit 15 --set settle-limit=20 --set reference=none"
+    );
     let found = verdict(&mut test_app(&sandbox, &app, &options), 2);
     assert!(found["lost_acked"].is_null());
     assert!(found["reason"].as_str().unwrap().contains("lag"), "{found}");

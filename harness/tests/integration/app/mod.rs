@@ -1,5 +1,6 @@
 //! `--workload app`, with the applications in `examples/`.
 
+mod audit;
 mod errors;
 mod postgresql;
 
@@ -43,8 +44,7 @@ fn explains_the_loss_of_records_that_were_committed_before_a_crash() {
     // Crashing at a fixed record makes the loss independent of timing.
     let crash = "os._exit(9) if any(r.value() == b'300' for r in records) else 0";
     let app = example(&sandbox, "consumer-app.py", "commit-first", crash);
-    let options =
-        "--nodes 1 --replication-factor 1 --partitions 1 --rate 400 --faults none --time-limit 5";
+    let options = "--nodes 1 --replication-factor 1 --partitions 1 --rate 400 --faults none --time-limit 5 --set reference=none";
     let found = verdict(&mut test_app(&sandbox, &app, options), 1);
     let loss = &found["anomalies"][0];
     assert_eq!(loss["attribution"], "application");
@@ -73,7 +73,11 @@ fn nightly_commit_order_decides_between_loss_and_duplicates() {
         ("commit-last", "exactly-once", &["duplicate-output"]),
     ] {
         let app = example(&sandbox, "consumer-app.py", mode, "0.2");
-        let mut command = test_app(&sandbox, &app, &format!("--expect {expect}"));
+        let mut command = test_app(
+            &sandbox,
+            &app,
+            &format!("--expect {expect} --set reference=none"),
+        );
         let found = verdict(&mut command, i32::from(!violations.is_empty()));
         assert_eq!(found["violations"], Value::from(violations));
     }

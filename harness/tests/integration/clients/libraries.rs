@@ -54,7 +54,12 @@ fn settings_that_do_not_apply_are_refused() {
 #[ignore = "requires npm"]
 fn what_a_library_lacks_is_refused_before_the_cluster_starts() {
     assert_refused("kafkajs:2.2.99", "", 3, "check that the version exists");
-    assert_refused("kafkajs", "--compression zstd", 64, "compression.type=zstd");
+    assert_refused(
+        "kafkajs",
+        "--set compression=zstd",
+        64,
+        "compression.type=zstd",
+    );
     assert_refused(
         "kafkajs",
         "--workload group --commit async",

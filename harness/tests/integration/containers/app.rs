@@ -41,7 +41,8 @@ fn nightly_service_is_scaled_and_supports_every_fault() {
     );
     fixture.write("faults.toml", EVERY_FAULT);
     let before = fixture.inventory();
-    let mut run = fixture.test("--workload app --app-service copier --scenario faults.toml");
+    let mut run = fixture
+        .test("--workload app --app-service copier --scenario faults.toml --set reference=none");
     assert_every_fault(&fixture.path(""), &run.output().unwrap());
     assert_eq!(fixture.inventory(), before);
 }

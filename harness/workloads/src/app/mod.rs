@@ -1,16 +1,19 @@
 //! The `app` workload: an unmodified application as the subject of a [pipeline](crate::pipeline).
 
 mod output_id;
+mod samples;
+mod shell;
 mod sink;
 mod template;
 
 use std::cell::Cell;
-use std::process::Command;
+
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use plimsoll_checkers::history::Header;
+use plimsoll_checkers::history::pipeline::{Invariant, Observation, Output};
 use plimsoll_checkers::pipeline::AppSettings;
 use plimsoll_engine::session::Phase;
 use plimsoll_engine::system::Launch;
@@ -19,6 +22,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 pub use self::output_id::OutputId;
+pub use self::samples::read_samples;
 use self::sink::SinkContents;
 pub use self::template::RecordTemplate;
 use crate::pipeline::{PipelineContext, Record, Subject};
@@ -38,10 +42,16 @@ pub struct AppConfig {
     pub settings: AppSettings,
     /// The value of each input record.
     pub template: RecordTemplate,
+    /// The user's own records, which replace the template unless there are none.
+    pub samples: Vec<Vec<u8>>,
     /// Where an output has its id.
     pub output_id: OutputId,
     /// A shell command that prints one line per output, if the output is not a topic.
     pub output_command: Option<String>,
+    /// A shell command that empties the sink before the run.
+    pub setup_command: Option<String>,
+    /// A shell command that checks an invariant after the drain.
+    pub check_command: Option<String>,
 }
 
 /// An application under test.
@@ -83,7 +93,9 @@ impl App {
     }
 
     async fn try_read_sink(&self, cx: &PipelineContext, command: &str) -> Result<SinkContents> {
-        let text = sink::run(shell(command, &cx.config.bootstrap)).await?;
+        let text = run(cx, "--output-command", command)
+            .await?
+            .output("--output-command")?;
         Ok(SinkContents::parse(&text, &|line| self.line_ids(line)))
     }
 
@@ -110,7 +122,7 @@ impl App {
         };
         match (contents.lines.len(), &contents.result.sample) {
             (count @ 1.., _) if earlier.is_none() => bail!(
-                "--output-command printed ids before any input was sent (lines: {count}); empty the sink, because old ids would hide losses"
+                "--output-command printed ids before any input was sent (lines: {count}); empty the sink with --setup-command, because old ids would hide losses"
             ),
             // The first read proves nothing if it failed.
             _ if contents.has_id_above(self.highest_id.get()) => bail!(
@@ -128,7 +140,18 @@ impl App {
 impl Subject for App {
     fn start(self: Rc<Self>, cx: &PipelineContext) -> Result<Launch> {
         let (command, bootstrap) = (self.config.command.clone(), cx.config.bootstrap.clone());
-        Ok(Launch::new(move |_| shell(&command, &bootstrap)))
+        Ok(Launch::new(move |_| shell::command(&command, &bootstrap)))
+    }
+
+    fn prepare<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<()>> {
+        Box::pin(async move {
+            if let Some(command) = &self.config.setup_command {
+                run(cx, "--setup-command", command)
+                    .await?
+                    .output("--setup-command")?;
+            }
+            Ok(())
+        })
     }
 
     fn describe(&self, header: &mut Header) {
@@ -141,13 +164,38 @@ impl Subject for App {
         self.highest_id.set(id.max(self.highest_id.get()));
         Record {
             key: default.key,
-            value: Some(self.config.template.render(id).into()),
+            value: samples::render(&self.config.samples, id)
+                .or_else(|| Some(self.config.template.render(id).into())),
             headers: vec![(ID_HEADER.to_owned(), id.to_string().into())],
         }
     }
 
     fn output_ids(&self, record: &Record) -> Vec<i64> {
-        self.config.output_id.extract(record, &self.config.template)
+        match self.config.output_id {
+            // A number in one of the user's records is not the id of an input.
+            OutputId::Value if !samples::have_ids(&self.config.samples) => Vec::new(),
+            _ => self.config.output_id.extract(record, &self.config.template),
+        }
+    }
+
+    /// Frameworks copy the value or the headers of an input to its dead letter.
+    fn diverted_ids(&self, record: &Record) -> Vec<i64> {
+        let template = &self.config.template;
+        let value = String::from_utf8_lossy(record.value.as_deref().unwrap_or_default());
+        let by_header = OutputId::Header(ID_HEADER.to_owned()).extract(record, template);
+        let sources = [
+            by_header,
+            Vec::from_iter(template.id_in(&value)),
+            self.output_ids(record),
+        ];
+        sources
+            .into_iter()
+            .find(|ids| !ids.is_empty())
+            .unwrap_or_default()
+    }
+
+    fn requires_ids(&self) -> bool {
+        !matches!(self.config.output_id, OutputId::Value)
     }
 
     fn progress<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<Option<u64>>> {
@@ -161,13 +209,12 @@ impl Subject for App {
         })
     }
 
-    fn sink_ids<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<Vec<i64>>> {
+    fn sink_outputs<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<Vec<Output>>> {
         Box::pin(async move {
             let Some(command) = &self.config.output_command else {
                 return Ok(Vec::new());
             };
-            let lines = self.read_sink(cx, command).await?.lines;
-            Ok(lines.into_iter().flatten().map(|(_, id)| id).collect())
+            Ok(self.read_sink(cx, command).await?.outputs)
         })
     }
 
@@ -176,20 +223,32 @@ impl Subject for App {
             if let Some(command) = &self.config.output_command {
                 self.read_sink(cx, command).await?.record(&cx.tasks);
             }
+            if let Some(command) = &self.config.check_command {
+                let exited = run(cx, "--check-command", command).await?;
+                // These are the shell's codes for a command that it could not run.
+                ensure!(
+                    !matches!(exited.status.code(), Some(126 | 127)),
+                    "--check-command {}",
+                    exited.describe()
+                );
+                let holds = exited.status.success();
+                let output = if holds {
+                    String::new()
+                } else {
+                    exited.describe()
+                };
+                cx.tasks.record(Invariant { holds, output }.to_op());
+            }
             Ok(())
         })
     }
 }
 
+async fn run(cx: &PipelineContext, option: &str, script: &str) -> Result<shell::Exited> {
+    shell::run(option, shell::command(script, &cx.config.bootstrap)).await
+}
+
 /// Retries end before the pipeline's own limit, whose error would not mention the command.
 fn may_retry(cx: &PipelineContext, start: Instant) -> bool {
     start.elapsed() < cx.settle_limit() / 2
-}
-
-fn shell(script: &str, bootstrap: &str) -> Command {
-    let mut command = Command::new("/bin/sh");
-    command
-        .args(["-c", &script.replace("{bootstrap}", bootstrap)])
-        .env("KAFKA_BOOTSTRAP_SERVERS", bootstrap);
-    command
 }

@@ -1,4 +1,4 @@
-//! Read-only requests about consumer groups and coordinators.
+//! Requests about consumer groups and coordinators.
 
 use super::BrokerMetadata;
 
@@ -11,7 +11,7 @@ pub enum CoordinatorKey {
     Transaction(String),
 }
 
-/// A request that observes a group without joining it.
+/// A request about a group from a client that does not join it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GroupRequest {
     /// Lists the groups that the node coordinates.
@@ -32,6 +32,13 @@ pub enum GroupRequest {
     DescribeClassic(String),
     /// Describes a group that uses the consumer protocol (KIP-848).
     DescribeConsumer(String),
+    /// Removes a member, in either protocol.
+    Evict {
+        /// The group id.
+        group: String,
+        /// The member id.
+        member: String,
+    },
 }
 
 /// The response to a [`GroupRequest`].
@@ -47,6 +54,8 @@ pub enum GroupResponse {
     Offsets(Vec<(i32, i64)>),
     /// The group's state and members.
     Described(GroupDescription),
+    /// The member has been removed.
+    Evicted,
 }
 
 /// A group according to its coordinator.

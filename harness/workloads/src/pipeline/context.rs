@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-use plimsoll_checkers::history::pipeline::{EndOffsets, GroupState, Offsets};
+use plimsoll_checkers::history::pipeline::{EndOffsets, GroupState, Offsets, Shape};
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::system::Instances;
 use plimsoll_engine::tasks::TaskContext;
+use plimsoll_nemesis::schedule::script::Feed;
 
 use super::topic::Topic;
 use super::{PipelineConfig, PipelineWorkload, Subject};
@@ -25,6 +26,12 @@ pub(super) struct Observed {
     pub committed: Offsets,
     pub ends: EndOffsets,
     pub coordinators: BTreeMap<CoordinatorKey, NodeIndex>,
+    /// The instances that a long pause or partition keeps from the brokers.
+    pub silenced: BTreeSet<String>,
+    /// The extra input that the scenario has asked for.
+    pub feeds: Vec<Feed>,
+    /// The topics that the application has not written.
+    pub foreign_topics: BTreeSet<String>,
 }
 
 /// A [`Subject`]'s view of the run. Clones are cheap.
@@ -87,6 +94,23 @@ impl PipelineContext {
         let logs = super::final_read::read_output(self).await.into_iter();
         logs.filter_map(|log| Some((log.summary.key, log.visible.last()?.0)))
             .collect()
+    }
+
+    /// Returns whether this is one of the runs without faults that make up a reference.
+    pub(crate) fn is_recording(&self) -> bool {
+        self.config
+            .reference
+            .as_ref()
+            .is_some_and(|it| it.shape == Shape::Unknown)
+    }
+
+    /// Returns the last observed size of the output topic.
+    pub(super) fn output_count(&self) -> u64 {
+        let ends = self
+            .output
+            .iter()
+            .flat_map(|topic| self.high_watermarks(topic).into_values());
+        ends.map(i64::unsigned_abs).sum()
     }
 
     pub(super) fn topics(&self) -> impl Iterator<Item = &Rc<Topic>> {

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::feeder::{Feeder, Missing};
 use super::group_observer::{is_rebalancing, owned};
-use super::{PipelineContext, final_read};
+use super::{PipelineContext, reference, supervision};
 use crate::PipelineKind;
 
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -23,6 +23,8 @@ const QUIET: Duration = Duration::from_secs(2);
 const QUIET_IF_MISSING: Duration = Duration::from_secs(12);
 /// A subject that keeps making progress gets this many settle limits.
 const LIMITS_MAX: u32 = 4;
+/// An application that exits this often without a commit is not going to drain.
+const CRASHES_MAX: u64 = 5;
 
 /// Waits for the cluster and then for the subject, and records both results.
 pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
@@ -34,6 +36,9 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()>
         true => await_subject(cx, feeder).await?.err(),
         false => Some("the cluster did not recover".to_owned()),
     };
+    if reason.is_some() && cx.config.kind == PipelineKind::App {
+        supervision::record_logs(cx);
+    }
     let drain = Drain {
         drained: reason.is_none(),
         reason,
@@ -53,6 +58,7 @@ async fn settle(cx: &PipelineContext, feeder: &mut Feeder) {
             break;
         }
     }
+    feeder.feed_rest().await;
     // Many consumers repeat a failed commit only when they receive another record.
     feeder.feed_each_partition().await;
 }
@@ -70,6 +76,13 @@ async fn await_subject(cx: &PipelineContext, feeder: &Feeder) -> Result<Result<(
     let start = Instant::now();
     let (mut position, mut moved, mut rebalanced) = (Position::default(), start, start);
     let mut missing = None;
+    let crashes = || {
+        cx.instances
+            .iter()
+            .map(|it| it.status().unexpected_exits)
+            .sum::<u64>()
+    };
+    let mut crashes_at_commit = crashes();
     loop {
         sleep(INTERVAL).await;
         let current = Position {
@@ -77,6 +90,15 @@ async fn await_subject(cx: &PipelineContext, feeder: &Feeder) -> Result<Result<(
             committed: cx.committed(),
             ends: cx.end_offsets(),
         };
+        if current.committed != position.committed {
+            crashes_at_commit = crashes();
+        } else if cx.config.kind == PipelineKind::App
+            && crashes() >= crashes_at_commit + CRASHES_MAX
+        {
+            return Ok(Err(format!(
+                "the application exited {CRASHES_MAX} times without a commit"
+            )));
+        }
         if current != position {
             (position, moved, missing) = (current, Instant::now(), None);
         }
@@ -88,20 +110,26 @@ async fn await_subject(cx: &PipelineContext, feeder: &Feeder) -> Result<Result<(
             waited: start.elapsed(),
             quiet: moved.elapsed(),
             stable: rebalanced.elapsed(),
-            lag: lag(&position.committed, &feeder.end_offsets()),
+            lag: lag(&position.committed, &feeder.end_offsets())
+                * i64::from(cx.config.endpoint.is_none()),
             has_open_transactions: cx.has_open_transactions(),
             has_later_stages: state
                 .iter()
                 .flat_map(owned)
                 .any(|key| !cx.input.contains(key)),
-            may_be_buffering: missing == Some(Missing::Newest),
+            // Without faults there is no backoff to wait for, and the shutdown flushes any buffer.
+            may_be_buffering: missing == Some(Missing::Newest) && !cx.is_recording(),
             is_complete: missing == Some(Missing::Nothing),
             must_commit: cx.config.kind != PipelineKind::App,
         };
         if missing.is_none() && status.quiet >= QUIET {
-            missing = Some(missing_output(cx, feeder).await?);
+            missing = Some(match cx.config.kind {
+                PipelineKind::App => reference::missing_output(cx, feeder).await?,
+                // The harness drives these subjects, and they hold no output after a commit.
+                PipelineKind::Group | PipelineKind::Txn => Missing::Nothing,
+            });
         } else if let Some(result) = status.decide(cx.settle_limit()) {
-            if result.is_ok() && status.may_be_buffering {
+            if result.is_ok() && missing == Some(Missing::Newest) {
                 return Ok(shut_down(cx).await);
             }
             return Ok(result);
@@ -131,17 +159,6 @@ fn lag(committed: &Offsets, ends: &Offsets) -> i64 {
     ends.iter()
         .map(|(key, end)| (end - position(key)).max(0))
         .sum()
-}
-
-async fn missing_output(cx: &PipelineContext, feeder: &Feeder) -> Result<Missing> {
-    if cx.config.kind != PipelineKind::App {
-        // The harness drives these subjects, and they hold no output after a commit.
-        return Ok(Missing::Nothing);
-    }
-    let logs = final_read::read_output(cx).await;
-    let records = logs.iter().flat_map(|log| &log.visible);
-    let in_sink = cx.subject.sink_ids(cx).await?;
-    Ok(feeder.missing_from(&records.map(|(_, id)| *id).chain(in_sink).collect()))
 }
 
 #[derive(Clone, Copy, Default)]

@@ -11,7 +11,8 @@ use tokio::time::{Instant, sleep};
 use super::feeder::Feeder;
 use super::topic::Topic;
 use super::visibility::{Classifier, IdExtractor, PartitionLog};
-use super::{PipelineContext, Record};
+use super::{PipelineContext, Record, other_topics, reference};
+
 use crate::clients::records::{Isolation, LogSlice};
 use crate::clients::{Fetch, Request, Response, outcome};
 
@@ -22,17 +23,32 @@ const RECORDS_PER_POLL: usize = 1000;
 /// Reads and records the input and the output.
 pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     let ids = |record: &Record| Vec::from_iter(feeder.id_of(record));
-    let input = read_topic(cx, &cx.input, &ids).await;
+    let input = match cx.config.endpoint {
+        Some(_) => feeder.accepted_requests(),
+        None => read_topic(cx, &cx.input, &ids).await,
+    };
     let output = read_output(cx).await;
     input.iter().chain(&output).for_each(|log| record(cx, log));
-    require_ids(cx, &output)
+    require_ids(cx, &output)?;
+    let mut outputs = Vec::from_iter(output.into_iter().flat_map(|log| log.contents));
+    if cx.config.reference.is_some() {
+        outputs.extend(cx.subject.sink_outputs(cx).await?);
+    }
+    reference::record_outputs(cx, outputs);
+    other_topics::read(cx)
+        .await
+        .iter()
+        .for_each(|it| cx.tasks.record(it.to_op()));
+    Ok(())
 }
 
-/// Fails if the output has committed records but none of them has an id.
+/// Fails if the output has committed records but none of them has an id, unless a reference replaces
+/// the ids.
 pub(super) fn require_ids(cx: &PipelineContext, output: &[PartitionLog]) -> Result<()> {
     let sample = output.iter().find_map(|log| log.summary.sample.as_ref());
     let has_ids = |log: &PartitionLog| !log.visible.is_empty() || !log.summary.blocked.is_empty();
-    match sample.filter(|_| !output.iter().any(has_ids)) {
+    let is_required = cx.config.reference.is_none() || cx.subject.requires_ids();
+    match sample.filter(|_| is_required && !output.iter().any(has_ids)) {
         Some(sample) => bail!(
             "the output has no recognizable ids; one record's value is {sample:?}; --output-id does not select an id in it; {}",
             cx.log_tail()
@@ -49,7 +65,7 @@ pub(super) async fn read_output(cx: &PipelineContext) -> Vec<PartitionLog> {
     }
 }
 
-async fn read_topic(
+pub(super) async fn read_topic(
     cx: &PipelineContext,
     topic: &Topic,
     ids: IdExtractor<'_>,
@@ -150,7 +166,12 @@ async fn fetch(topic: &Topic, node: NodeIndex, partition: i32, offset: i64) -> R
     Ok(slice)
 }
 
-fn record(cx: &PipelineContext, PartitionLog { visible, summary }: &PartitionLog) {
+fn record(
+    cx: &PipelineContext,
+    PartitionLog {
+        visible, summary, ..
+    }: &PartitionLog,
+) {
     let mut process = cx.tasks.process(FINAL_READER);
     let mut info = ReadInfo {
         from: summary.log_start,

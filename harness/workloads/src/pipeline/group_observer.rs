@@ -43,7 +43,7 @@ pub(super) fn owned(state: &GroupState) -> impl Iterator<Item = &String> {
     state.members.iter().flat_map(|member| &member.partitions)
 }
 
-fn coordinator(cx: &PipelineContext) -> Option<(String, NodeIndex)> {
+pub(super) fn coordinator(cx: &PipelineContext) -> Option<(String, NodeIndex)> {
     let observed = cx.observed.borrow();
     let group = observed.group.clone()?;
     let key = CoordinatorKey::Group(group.clone());

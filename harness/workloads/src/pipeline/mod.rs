@@ -6,12 +6,16 @@
 
 mod context;
 mod drain;
+mod endpoint;
 mod feeder;
 mod final_read;
 mod group_observer;
+mod other_topics;
+mod reference;
 mod routing;
 mod startup;
 mod subject;
+mod supervision;
 mod topic;
 mod visibility;
 
@@ -19,7 +23,7 @@ use std::rc::Rc;
 
 use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::Header;
-use plimsoll_checkers::history::pipeline::{Consuming, Observation, PipelineInfo};
+use plimsoll_checkers::history::pipeline::{Consuming, Observation, PipelineInfo, Reference};
 use plimsoll_checkers::pipeline::PipelineChecker;
 use plimsoll_engine::session::{Phase, key};
 use plimsoll_engine::system::Instances;
@@ -27,9 +31,11 @@ use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
 use serde_json::json;
 
 pub use self::context::PipelineContext;
+pub use self::endpoint::Endpoint;
 use self::feeder::Feeder;
 pub use self::feeder::REQUEST_TIMEOUT;
 pub use self::subject::Subject;
+pub(crate) use self::visibility::outputs;
 pub use crate::clients::records::Record;
 use crate::clients::{NewTopic, RecordFormat};
 use crate::transport::KafkaClient;
@@ -50,6 +56,12 @@ pub struct PipelineConfig {
     pub format: RecordFormat,
     /// How long the topics may take to get their leaders and replicas, in milliseconds.
     pub start_limit_ms: u64,
+    /// The URL that takes the inputs instead of the topic, if any.
+    pub endpoint: Option<Endpoint>,
+    /// What an application does without faults, if that is known or being recorded.
+    pub reference: Option<Reference>,
+    /// Whether the faults wait for the subject's first output, and not only for its group.
+    pub warms_up: bool,
 }
 
 /// Runs a [`Subject`] between an input and an output.
@@ -70,15 +82,30 @@ impl PipelineWorkload {
         routing::spawn(cx);
         startup::await_cluster(cx).await?;
         group_observer::spawn(cx);
+        if self.config.kind == PipelineKind::App {
+            supervision::spawn(cx);
+            reference::record(cx);
+            other_topics::exclude_existing(cx).await;
+        }
+        self.subject.prepare(cx).await?;
         cx.instances.start(Rc::clone(&self.subject).start(cx)?)?;
 
         let mut feeder = Feeder::spawn(cx);
         startup::await_subject(cx, &mut feeder).await?;
-        let first_id = feeder.next_id();
+        let first_id = feeder.end_probes();
         cx.tasks.record(Consuming { first_id }.to_op());
+        if cx.is_recording()
+            && self
+                .config
+                .reference
+                .as_ref()
+                .is_some_and(|it| it.inputs == 0)
+        {
+            reference::calibrate(cx, &mut feeder).await?;
+        }
         cx.tasks.ready();
         tokio::select! {
-            () = feeder.feed_forever() => {}
+            () = feeder.feed_forever(), if !cx.is_recording() => {}
             () = cx.tasks.reached(Phase::Heal) => {}
         }
 

@@ -19,6 +19,11 @@ const JOIN_GRACE: Duration = Duration::from_secs(20);
 const DISCOVERY_GRACE: Duration = Duration::from_secs(3);
 /// An instance that exits this often during setup does not start.
 const EXITS_MAX: u64 = 3;
+/// An application may be idle for this share of `settle-limit`, which is 25 s by default.
+const IDLE_SHARE: f32 = 25.0 / 90.0;
+const IDLE_MIN: Duration = Duration::from_secs(25);
+/// Time for a new member to look up its first offsets. Earlier records are not owed to it.
+const POSITION_DELAY: Duration = Duration::from_secs(1);
 
 /// Waits until the topics and coordinators serve, and checks that the topics are empty.
 pub(super) async fn await_cluster(cx: &PipelineContext) -> Result<()> {
@@ -75,17 +80,21 @@ async fn cluster_obstacle(cx: &PipelineContext) -> Option<String> {
 pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
     let start = Instant::now();
     let baseline = cx.subject.progress(cx).await?;
-    let mut consuming_since = None;
+    let (mut consuming_since, mut idleness) = (None, Idleness::new());
     loop {
-        timeout(cx.settle_limit(), feeder.feed_each_partition())
-            .await
-            .map_err(|_| {
+        if cx.config.endpoint.is_some() {
+            // The server refuses requests until it has started.
+            feeder.feed_burst(1).await;
+        } else if cx.config.warms_up {
+            let fed = timeout(cx.settle_limit(), feeder.feed_each_partition()).await;
+            fed.map_err(|_| {
                 anyhow!(
                     "cannot write to topic {}: {}",
                     cx.input.name,
                     feeder.last_error()
                 )
             })?;
+        }
         sleep(PROBE_INTERVAL).await;
         require_running(cx)?;
         if consuming_since.is_none() && is_consuming(cx, baseline).await? {
@@ -93,11 +102,47 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
         }
         match consuming_since {
             Some(since) if since.elapsed() >= join_grace(cx) => break,
-            None if start.elapsed() > cx.settle_limit() => bail!(explain_silence(cx)),
+            None if start.elapsed() > cx.settle_limit() || idleness.is_hopeless(cx) => {
+                bail!(explain_silence(cx, feeder, start.elapsed()))
+            }
             _ => {}
         }
     }
+    if !cx.config.warms_up {
+        sleep(POSITION_DELAY).await;
+    }
     final_read::require_ids(cx, &final_read::read_output(cx).await)
+}
+
+/// Detects an application that has finished starting and does not consume the input.
+struct Idleness {
+    /// Its log, or else its groups: an application that has joined one has started.
+    activity: String,
+    since: Instant,
+}
+
+impl Idleness {
+    fn new() -> Self {
+        Self {
+            activity: String::new(),
+            since: Instant::now(),
+        }
+    }
+
+    fn is_hopeless(&mut self, cx: &PipelineContext) -> bool {
+        let observed = cx.observed.borrow();
+        let activity = match observed.listed_groups.len() {
+            0 => cx.log_tail(),
+            groups => groups.to_string(),
+        };
+        if activity != self.activity {
+            (self.activity, self.since) = (activity, Instant::now());
+        }
+        let limit = cx.settle_limit().mul_f32(IDLE_SHARE).max(IDLE_MIN);
+        cx.config.kind == PipelineKind::App
+            && observed.group.is_none()
+            && self.since.elapsed() > limit
+    }
 }
 
 fn require_running(cx: &PipelineContext) -> Result<()> {
@@ -123,8 +168,12 @@ fn require_running(cx: &PipelineContext) -> Result<()> {
 
 /// Commits are not enough if there is an output: the subject might write to the wrong topic.
 async fn is_consuming(cx: &PipelineContext, baseline: Option<u64>) -> Result<bool> {
-    if let Some(output) = &cx.output {
-        return Ok(cx.high_watermarks(output).values().any(|end| *end > 0));
+    if !cx.config.warms_up {
+        return Ok(cx
+            .group_state()
+            .is_some_and(|state| owned(&state).next().is_some()));
+    } else if cx.output.is_some() {
+        return Ok(cx.output_count() > 0);
     }
     Ok(match cx.subject.progress(cx).await? {
         Some(count) => count > baseline.unwrap_or(0),
@@ -149,18 +198,27 @@ fn join_grace(cx: &PipelineContext) -> Duration {
     }
 }
 
-fn explain_silence(cx: &PipelineContext) -> String {
-    let (input, seconds) = (&cx.input.name, cx.settle_limit().as_secs());
+fn explain_silence(cx: &PipelineContext, feeder: &Feeder, waited: Duration) -> String {
+    let (input, seconds) = (&cx.input.name, waited.as_secs());
     let observed = cx.observed.borrow();
     let never = format!("did not consume topic {input} within {seconds} s (`settle-limit`)");
     let problem = match (&observed.group, observed.listed_groups.first()) {
+        _ if cx.config.endpoint.is_some() => match feeder.acked_since_start() {
+            0 => format!(
+                "accepted no request within {seconds} s ({}); check --input",
+                feeder.last_error()
+            ),
+            _ => {
+                format!("accepted requests but wrote no output within {seconds} s; check --output")
+            }
+        },
         _ if has_committed(cx) => {
             let (place, option) = match &cx.output {
                 Some(topic) => (format!("topic {}", topic.name), "--output"),
                 None => ("its sink".to_owned(), "--output-command"),
             };
             format!(
-                "consumed topic {input} but wrote nothing to {place} within {seconds} s; check {option}"
+                "consumed topic {input} but wrote nothing to {place} within {seconds} s; check {option}, and clear any state from earlier runs with --setup-command"
             )
         }
         (Some(group), _) => format!("{never}: group {group} has no commit and no output"),

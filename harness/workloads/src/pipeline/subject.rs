@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use anyhow::Result;
 use plimsoll_checkers::history::Header;
+use plimsoll_checkers::history::pipeline::Output;
 use plimsoll_engine::system::Launch;
 use plimsoll_engine::tasks::LocalFuture;
 
@@ -18,6 +19,11 @@ pub trait Subject: 'static {
     /// # Errors
     /// If the subject cannot be started.
     fn start(self: Rc<Self>, cx: &PipelineContext) -> Result<Launch>;
+
+    /// Runs once the cluster is ready, before any instance starts.
+    fn prepare<'a>(&'a self, _cx: &'a PipelineContext) -> LocalFuture<'a, Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
 
     /// Adds what the checkers need to the history's header.
     fn describe(&self, _header: &mut Header) {}
@@ -42,13 +48,26 @@ pub trait Subject: 'static {
         Vec::from_iter(record.value.as_deref().and_then(parse_number))
     }
 
+    /// Returns the ids of the inputs that a record of another topic stands for.
+    fn diverted_ids(&self, record: &Record) -> Vec<i64> {
+        self.output_ids(record)
+    }
+
+    /// Returns whether outputs without an id are an error even if a reference could replace the ids.
+    fn requires_ids(&self) -> bool {
+        true
+    }
+
     /// Counts results outside the output topic. It is polled during setup and the drain.
     fn progress<'a>(&'a self, _cx: &'a PipelineContext) -> LocalFuture<'a, Result<Option<u64>>> {
         Box::pin(async { Ok(None) })
     }
 
-    /// Returns the input ids that have a result outside the output topic.
-    fn sink_ids<'a>(&'a self, _cx: &'a PipelineContext) -> LocalFuture<'a, Result<Vec<i64>>> {
+    /// Returns the results outside the output topic.
+    fn sink_outputs<'a>(
+        &'a self,
+        _cx: &'a PipelineContext,
+    ) -> LocalFuture<'a, Result<Vec<Output>>> {
         Box::pin(async { Ok(Vec::new()) })
     }
 

@@ -29,14 +29,23 @@ pub(super) struct Topic {
 
 impl Topic {
     pub fn new(topic: &NewTopic, client: &KafkaClient, tasks: TaskContext) -> Self {
+        Self::open(&topic.name, topic.partitions, client, tasks)
+    }
+
+    fn open(name: &str, partitions: i32, client: &KafkaClient, tasks: TaskContext) -> Self {
         Self {
-            name: topic.name.clone(),
-            partitions: topic.partitions,
-            client: client.with_topic(&topic.name),
+            name: name.to_owned(),
+            partitions,
+            client: client.with_topic(name),
             tasks,
             idle: RefCell::default(),
             metadata: RefCell::default(),
         }
+    }
+
+    /// Returns another topic of the same cluster.
+    pub fn sibling(&self, name: &str, partitions: i32) -> Self {
+        Self::open(name, partitions, &self.client, self.tasks.clone())
     }
 
     pub fn key(&self, partition: i32) -> String {

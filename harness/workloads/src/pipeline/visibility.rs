@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::history::pipeline::PartitionRead;
+use plimsoll_checkers::history::pipeline::{Output, PartitionRead};
 
 use super::Record;
 use crate::clients::records::LogEntry;
@@ -18,6 +18,8 @@ pub(super) struct PartitionLog {
     /// The `(offset, id)` pairs that a `read_committed` consumer receives.
     pub visible: Vec<(i64, i64)>,
     pub summary: PartitionRead,
+    /// Those records, and any without an id, in the order of their commits.
+    pub contents: Vec<Output>,
 }
 
 /// Sorts entries, given in offset order, into a [`PartitionLog`].
@@ -34,8 +36,8 @@ impl<'a> Classifier<'a> {
         Self {
             ids,
             log: PartitionLog {
-                visible: Vec::new(),
                 summary,
+                ..PartitionLog::default()
             },
             undecided: BTreeMap::new(),
         }
@@ -74,8 +76,13 @@ impl<'a> Classifier<'a> {
     }
 
     fn commit(&mut self, offset: i64, record: &Record) {
-        let PartitionLog { visible, summary } = &mut self.log;
+        let PartitionLog {
+            visible,
+            summary,
+            contents,
+        } = &mut self.log;
         let pairs = pairs(self.ids, offset, record);
+        contents.extend(outputs(&pairs, record));
         if pairs.is_empty() {
             summary.unrecognized += 1;
             let value = record.value.as_deref().unwrap_or_default();
@@ -102,7 +109,9 @@ impl<'a> Classifier<'a> {
                     .extend(pairs(self.ids, offset, &record)),
             }
         }
-        let PartitionLog { visible, summary } = &mut self.log;
+        let PartitionLog {
+            visible, summary, ..
+        } = &mut self.log;
         for records in [
             visible,
             &mut summary.aborted,
@@ -112,6 +121,25 @@ impl<'a> Classifier<'a> {
             records.sort_by_key(|(offset, _)| *offset);
         }
         self.log
+    }
+}
+
+/// Returns one output per id in `pairs`. The contents of a batch depend on timing, so they are left out.
+pub(crate) fn outputs(pairs: &[(i64, i64)], record: &Record) -> Vec<Output> {
+    let value = record.value.as_deref().unwrap_or_default();
+    match pairs {
+        [] | [_] => vec![Output::new(
+            pairs.first().map(|(_, id)| *id),
+            record.key.as_deref(),
+            value,
+        )],
+        _ => pairs
+            .iter()
+            .map(|(_, id)| Output {
+                id: Some(*id),
+                ..Output::default()
+            })
+            .collect(),
     }
 }
 
@@ -168,7 +196,9 @@ mod tests {
         for (offset, entry) in (0..).zip(entries) {
             classifier.push(offset, entry);
         }
-        let PartitionLog { visible, summary } = classifier.finish();
+        let PartitionLog {
+            visible, summary, ..
+        } = classifier.finish();
         assert_eq!(visible, [(0, 10), (2, 13), (2, 12)]);
         assert_eq!(summary.aborted, [(1, 11)]);
         assert_eq!(summary.open, [(6, 14)]);

@@ -41,16 +41,19 @@ pub enum RequestAction {
     ResetConnection,
     /// The broker applies the request, and the client is killed before the response arrives.
     KillClient,
+    /// A Produce request never reaches the broker, and the client receives TOPIC_AUTHORIZATION_FAILED.
+    RejectRequest,
 }
 
 impl RequestAction {
     /// Every action.
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 6] = [
         Self::DropResponse,
         Self::ErrorResponse,
         Self::HoldRequest,
         Self::ResetConnection,
         Self::KillClient,
+        Self::RejectRequest,
     ];
 
     pub(super) fn spec(self) -> FaultSpec {
@@ -60,6 +63,7 @@ impl RequestAction {
             Self::ErrorResponse => other("error-response", "had a response replaced with an error"),
             Self::HoldRequest => other("hold-request", "had a request delayed"),
             Self::ResetConnection => other("reset-connection", "had a connection reset"),
+            Self::RejectRequest => other("reject-request", "had a write rejected"),
             Self::KillClient => FaultSpec::new("kill-client", Effect::Crash),
         }
     }
@@ -116,7 +120,7 @@ impl RequestFault {
         let mut fault = Self::once(action, selector);
         fault.timeout_ms = RANDOM_TIMEOUT_MS;
         match action {
-            RequestAction::KillClient => return fault,
+            RequestAction::KillClient | RequestAction::RejectRequest => return fault,
             RequestAction::DropResponse if is_slow => fault.delay_ms = Some(UNTIL_HEALED_MS),
             RequestAction::HoldRequest if is_slow => fault.release_after = Some(vec![Api::Produce]),
             _ => {}
@@ -134,6 +138,7 @@ impl RequestFault {
         match self.action {
             _ if !self.apis.is_empty() => self.apis.clone(),
             RequestAction::KillClient => COMMITS.into(),
+            RequestAction::RejectRequest => vec![Api::Produce],
             RequestAction::ErrorResponse => writes
                 .filter(|api| self.error_for(*api).is_some())
                 .collect(),
@@ -172,7 +177,10 @@ impl RequestFault {
             ),
             (
                 "delay",
-                self.delay_ms.is_some() && (kills || is(RequestAction::ResetConnection)),
+                self.delay_ms.is_some()
+                    && (kills
+                        || is(RequestAction::ResetConnection)
+                        || is(RequestAction::RejectRequest)),
             ),
             ("count", kills && self.count != Some(NonZeroU32::MIN)),
         ];
@@ -189,6 +197,9 @@ impl RequestFault {
         }
         if self.committed.is_some() && self.apis != [Api::EndTxn] {
             return Err("`committed` requires api = \"EndTxn\"".to_owned());
+        }
+        if is(RequestAction::RejectRequest) && self.selected_apis() != [Api::Produce] {
+            return Err("reject-request supports only Produce".to_owned());
         }
         let lacks_error =
             |api: &&Api| is(RequestAction::ErrorResponse) && self.error_for(**api).is_none();

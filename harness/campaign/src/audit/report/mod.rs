@@ -11,10 +11,11 @@ use plimsoll_report::document::{
     self, Block, Cell, Document, Fact, Headline, Item, Section, Table,
 };
 use plimsoll_report::numbers::{count, counted, outage_ms};
+use plimsoll_report::text::capitalize;
 use plimsoll_spec::options::{Options, Setting, shell_quote};
 use plimsoll_systems::SystemChoice;
 
-use super::catalog::incident_names;
+use super::catalog;
 use super::gate::{Status, Summary};
 use super::manifest::AuditManifest;
 use super::result::{AuditResult, IncidentResult};
@@ -23,6 +24,7 @@ use super::result::{AuditResult, IncidentResult};
 pub const OVERRIDE_FILE: &str = "recommended.override.yml";
 /// The recommended changes as properties.
 pub const PROPERTIES_FILE: &str = "recommended.properties";
+const EVICTION_NOTE: &str = "The members of dead and frozen instances were removed from the group at once. Real downtime also includes session.timeout.ms, which is 45 s by default.";
 const NOT_MEASURED: &str = "-";
 const COLUMNS: [&str; 8] = [
     "result",
@@ -105,7 +107,14 @@ impl Report<'_> {
             Block::Note(self.legend(medium)),
             Block::List(self.explanations()),
         ];
-        let notes = self.manifest.notes.iter().cloned().map(Item::from);
+        let application = self
+            .result
+            .reference
+            .iter()
+            .flat_map(|it| [capitalize(it) + ".", EVICTION_NOTE.to_owned()]);
+        let notes = application
+            .chain(self.manifest.notes.iter().cloned())
+            .map(Item::from);
         document.sections = vec![
             Section::new("Recommendations", self.recommendations(medium)),
             Section::new("Changes with a price", self.costly_changes(medium)),
@@ -133,7 +142,7 @@ impl Report<'_> {
             .with(Setting::Seed(manifest.seed));
         let mut command = overrides.command_line("audit");
         let limits = &manifest.thresholds;
-        let is_subset = manifest.incidents.len() < incident_names().count();
+        let is_subset = manifest.incidents != catalog::defaults(self.options);
         for (option, value) in [
             ("incident", is_subset.then(|| manifest.incidents.join(","))),
             (
@@ -142,7 +151,9 @@ impl Report<'_> {
             ),
             (
                 "max-lost",
-                (limits.max_lost > 0).then(|| limits.max_lost.to_string()),
+                (1..u64::MAX)
+                    .contains(&limits.max_lost)
+                    .then(|| limits.max_lost.to_string()),
             ),
             (
                 "max-duplicates",

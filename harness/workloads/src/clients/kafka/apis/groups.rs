@@ -1,10 +1,10 @@
-//! ListGroups, FindCoordinator, OffsetFetch, DescribeGroups and ConsumerGroupDescribe.
+//! ListGroups, FindCoordinator, OffsetFetch, DescribeGroups, ConsumerGroupDescribe and LeaveGroup.
 
 use bytes::BytesMut;
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, DescribeGroupsRequest, FindCoordinatorRequest, GroupId,
-    ListGroupsRequest, OffsetFetchRequest,
+    LeaveGroupRequest, ListGroupsRequest, OffsetFetchRequest,
 };
 use kafka_protocol::protocol::{Encodable, StrBytes};
 use plimsoll_engine::session::key;
@@ -21,6 +21,7 @@ pub const FIND_VERSIONS: Versions = (1, 2);
 pub const OFFSETS_VERSIONS: Versions = (3, 7);
 pub const CLASSIC_VERSIONS: Versions = (1, 4);
 pub const CONSUMER_VERSIONS: Versions = (0, 0);
+pub const LEAVE_VERSIONS: Versions = (1, 2);
 
 const OFFSETS_FLEXIBLE: i16 = 6;
 const OFFSETS_WITH_REQUIRE_STABLE: i16 = 7;
@@ -34,6 +35,7 @@ pub fn api(request: &GroupRequest) -> Api {
         GroupRequest::Offsets { .. } => Api::OffsetFetch,
         GroupRequest::DescribeClassic(_) => Api::DescribeGroups,
         GroupRequest::DescribeConsumer(_) => Api::ConsumerGroupDescribe,
+        GroupRequest::Evict { .. } => Api::LeaveGroup,
     }
 }
 
@@ -67,6 +69,10 @@ pub fn encode(
                 .with_require_stable(*require_stable && version >= OFFSETS_WITH_REQUIRE_STABLE)
                 .encode(out, version)
         }
+        GroupRequest::Evict { group, member } => LeaveGroupRequest::default()
+            .with_group_id(GroupId(text(group)))
+            .with_member_id(text(member))
+            .encode(out, version),
         GroupRequest::DescribeClassic(group) => DescribeGroupsRequest::default()
             .with_groups(vec![GroupId(text(group))])
             .encode(out, version),
@@ -89,6 +95,7 @@ pub fn decode(request: &GroupRequest, reader: &mut Reader<'_>, version: i16) -> 
     let _throttle_ms = reader.i32()?;
     match request {
         GroupRequest::List => unless_error(reader, groups),
+        GroupRequest::Evict { .. } => unless_error(reader, |_| Ok(GroupResponse::Evicted)),
         GroupRequest::FindCoordinator(_) => unless_error(reader, coordinator),
         GroupRequest::Offsets { .. } if is_flexible => flexible_offsets(reader),
         GroupRequest::Offsets { .. } => offsets(reader, version),

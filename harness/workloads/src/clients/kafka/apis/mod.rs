@@ -66,6 +66,8 @@ pub enum Api {
     DeleteTopics,
     /// Elects partition leaders (KIP-460).
     ElectLeaders,
+    /// Removes a member from a group.
+    LeaveGroup,
 }
 
 /// How much a test depends on an API.
@@ -81,7 +83,7 @@ pub enum Requirement {
 
 impl Api {
     /// All supported APIs, in declaration order.
-    pub const ALL: [Api; 17] = [
+    pub const ALL: [Api; 18] = [
         Api::Metadata,
         Api::CreateTopics,
         Api::Produce,
@@ -99,6 +101,7 @@ impl Api {
         Api::ConsumerGroupDescribe,
         Api::DeleteTopics,
         Api::ElectLeaders,
+        Api::LeaveGroup,
     ];
 
     /// Returns the API that carries `request`.
@@ -146,6 +149,7 @@ impl Api {
             Api::DescribeLogDirs => (ApiKey::DescribeLogDirs, describe_log_dirs::VERSIONS),
             Api::DescribeConfigs => (ApiKey::DescribeConfigs, describe_configs::VERSIONS),
             Api::ApiVersions => (ApiKey::ApiVersions, features::VERSIONS),
+            Api::LeaveGroup => (ApiKey::LeaveGroup, groups::LEAVE_VERSIONS),
             Api::ListGroups => (ApiKey::ListGroups, groups::LIST_VERSIONS),
             Api::FindCoordinator => (ApiKey::FindCoordinator, groups::FIND_VERSIONS),
             Api::OffsetFetch => (ApiKey::OffsetFetch, groups::OFFSETS_VERSIONS),
@@ -178,7 +182,7 @@ impl Api {
             Api::ApiVersions => Requirement::ForReport("feature levels"),
             Api::DeleteTopics => Requirement::ForOption("--bootstrap-server without --keep-topic"),
             Api::ElectLeaders => Requirement::ForOption("force-election"),
-            Api::ListGroups => Requirement::ForOption("--workload app"),
+            Api::ListGroups | Api::LeaveGroup => Requirement::ForOption("--workload app"),
             Api::FindCoordinator | Api::OffsetFetch => {
                 Requirement::ForOption("--workload app, group or txn")
             }

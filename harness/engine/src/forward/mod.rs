@@ -2,22 +2,28 @@
 //!
 //! The lab has no route to the host but shares its file system. Each connection therefore passes
 //! through a Unix socket to the launcher, which is still on the host's network. Network faults do
-//! not affect it.
+//! not affect it, but dependency faults do.
+
+mod faults;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
 use nix::sys::signal::SigSet;
 use nix::unistd::mkdtemp;
+use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::lab::Netns;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 use tokio::runtime::Runtime;
+
+use self::faults::{DependencyNemesis, Gate};
 
 /// Names the directory of the Unix sockets.
 const DIR_VARIABLE: &str = "PLIMSOLL_LAB_FORWARD";
@@ -27,6 +33,19 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 /// Destinations, as `HOST:PORT`, by their port on the lab's loopback interfaces.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Forwards(BTreeMap<u16, String>);
+
+/// The lab's half of the forwarding. It ends when this is dropped.
+pub struct Forwarding {
+    _runtime: Runtime,
+    gates: Vec<Arc<Gate>>,
+}
+
+impl Forwarding {
+    /// Returns a nemesis that disturbs the connections of the instances.
+    pub fn nemesis(&self) -> Box<dyn Nemesis> {
+        Box::new(DependencyNemesis::new(self.gates.clone()))
+    }
+}
 
 /// Relays connections until it is dropped.
 pub(crate) struct HostRelay {
@@ -65,6 +84,11 @@ impl Forwards {
         Ok(Self(forwards))
     }
 
+    /// Iterates over the destinations, as `HOST:PORT`.
+    pub fn destinations(&self) -> impl Iterator<Item = &String> {
+        self.0.values()
+    }
+
     /// Starts the launcher's half, unless there is nothing to forward.
     pub(crate) fn relay_to_host(&self) -> anyhow::Result<Option<HostRelay>> {
         if self.0.is_empty() {
@@ -95,28 +119,38 @@ impl Forwards {
     ///
     /// # Errors
     /// If a port cannot be bound.
-    pub fn listen_in(&self, namespaces: &[&Netns]) -> anyhow::Result<Option<Runtime>> {
+    pub fn listen_in(&self, namespaces: &[&Netns]) -> anyhow::Result<Option<Forwarding>> {
         if self.0.is_empty() {
             return Ok(None);
         }
         let dir =
             std::env::var_os(DIR_VARIABLE).context("this lab was started without --app-forward")?;
         let runtime = runtime()?;
-        for port in self.0.keys() {
+        let mut gates = Vec::new();
+        for (port, destination) in &self.0 {
+            let gate = Arc::new(Gate::new(destination));
             let _context = runtime.enter();
             let bind = || std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, *port));
             let inner = namespaces
                 .iter()
                 .map(|netns| netns.within(bind).map_err(io::Error::other));
-            for listener in inner.chain([bind()]) {
+            // The harness's own commands run outside the instances, and are never disturbed.
+            let users = namespaces
+                .iter()
+                .map(|it| Some((it.name().to_owned(), Arc::clone(&gate))));
+            for (listener, user) in inner.zip(users).chain([(bind(), None)]) {
                 let listener =
                     listener.with_context(|| format!("--app-forward: listening on port {port}"))?;
                 listener.set_nonblocking(true)?;
                 let socket = Path::new(&dir).join(port.to_string());
-                runtime.spawn(serve_lab(TcpListener::from_std(listener)?, socket));
+                runtime.spawn(serve_lab(TcpListener::from_std(listener)?, socket, user));
             }
+            gates.push(gate);
         }
-        Ok(Some(runtime))
+        Ok(Some(Forwarding {
+            _runtime: runtime,
+            gates,
+        }))
     }
 }
 
@@ -152,14 +186,20 @@ fn reachable_addr(destination: &str) -> io::Result<SocketAddr> {
     Err(error)
 }
 
-async fn serve_lab(listener: TcpListener, socket: PathBuf) {
+async fn serve_lab(listener: TcpListener, socket: PathBuf, user: Option<(String, Arc<Gate>)>) {
     loop {
         let Ok((client, _)) = listener.accept().await else {
             tokio::time::sleep(ACCEPT_BACKOFF).await;
             continue;
         };
-        let socket = socket.clone();
-        tokio::spawn(async move { relay(client, UnixStream::connect(socket).await?).await });
+        let (socket, user) = (socket.clone(), user.clone());
+        tokio::spawn(async move {
+            let host = UnixStream::connect(socket).await?;
+            match user {
+                Some((instance, gate)) => gate.relay(&instance, client, host).await,
+                None => relay(client, host).await,
+            }
+        });
     }
 }
 

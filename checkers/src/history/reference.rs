@@ -1,0 +1,166 @@
+//! What an application does without faults, and the form in which its outputs are compared.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+const FIELDS_MAX: usize = 64;
+/// A longer value is replaced with its hash.
+const VALUE_CHARS_MAX: usize = 40;
+
+/// How an application's outputs relate to its inputs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Shape {
+    /// Not known yet, because this is one of the runs without faults.
+    #[default]
+    Unknown,
+    /// Every input has this many outputs, unless it goes to another topic.
+    Each(u32),
+    /// The number of outputs depends on the input, as in a filter.
+    Varying,
+    /// The outputs have no id, so they are compared by their contents.
+    Anonymous,
+    /// Only the last output of each key is determined, as in a cached aggregate.
+    Latest,
+    /// The runs without faults show no shape, for this reason.
+    Unreliable(String),
+}
+
+/// The behavior of an application in two runs without faults on the same inputs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Reference {
+    /// The runs had the inputs from 1 to this id. It is 0 during the first of them.
+    pub inputs: i64,
+    /// How the outputs relate to the inputs.
+    pub shape: Shape,
+    /// Whether the outputs name their inputs.
+    pub has_ids: bool,
+    /// The fields that differed between the runs.
+    pub ignored: BTreeSet<String>,
+    /// The milliseconds from an instance's start until it processed a record.
+    pub start_ms: Option<u64>,
+    /// The typical time between commits. `None` if the application did not commit all of its input.
+    pub commit_interval_ms: Option<u64>,
+    /// Whether the application joined a consumer group.
+    pub has_members: bool,
+    /// The outputs of the first run. A history has them in [`Outputs`](super::pipeline::Outputs).
+    pub outputs: Vec<Output>,
+}
+
+impl Reference {
+    /// Returns whether a run must not have more inputs, because their outputs could not be predicted.
+    pub fn limits_inputs(&self) -> bool {
+        self.shape == Shape::Varying || self.needs_all_inputs()
+    }
+
+    /// Returns whether a run must have exactly the same inputs.
+    pub fn needs_all_inputs(&self) -> bool {
+        matches!(
+            self.shape,
+            Shape::Unknown | Shape::Anonymous | Shape::Latest
+        ) && self.inputs > 0
+    }
+}
+
+/// One output record, split into fields that can be compared separately.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Output {
+    /// The id of its input, if it has one.
+    pub id: Option<i64>,
+    /// The `key`, and the value: by JSON pointer, as `word N` of a text, or as a whole.
+    pub fields: BTreeMap<String, String>,
+}
+
+impl Output {
+    /// The field that holds the record's key.
+    pub const KEY: &str = "key";
+
+    /// Splits a record. Headers are left out, because they mostly hold trace ids.
+    pub fn new(id: Option<i64>, key: Option<&[u8]>, value: &[u8]) -> Self {
+        let mut output = Self {
+            id,
+            ..Self::default()
+        };
+        if let Some(key) = key {
+            output.fields.insert(Self::KEY.to_owned(), shorten(key));
+        }
+        match (serde_json::from_slice(value), as_text(value)) {
+            (Ok(json @ (Json::Object(_) | Json::Array(_))), _) => output.add_json("", &json),
+            (_, Some(text)) if text.contains(is_separator) => {
+                let words = text.split(is_separator).filter(|word| !word.is_empty());
+                for (word, number) in words.zip(1..) {
+                    output.add(format!("word {number}"), word.as_bytes());
+                }
+            }
+            _ => output.add("value".to_owned(), value),
+        }
+        output
+    }
+
+    fn add_json(&mut self, pointer: &str, json: &Json) {
+        match json {
+            Json::Object(members) => (members.iter())
+                .for_each(|(name, member)| self.add_json(&format!("{pointer}/{name}"), member)),
+            Json::Array(items) => (items.iter().enumerate())
+                .for_each(|(index, item)| self.add_json(&format!("{pointer}/{index}"), item)),
+            Json::String(text) => self.add(pointer.to_owned(), text.as_bytes()),
+            other => self.add(pointer.to_owned(), other.to_string().as_bytes()),
+        }
+    }
+
+    fn add(&mut self, name: String, value: &[u8]) {
+        // A date, or a time in minutes, can be equal in both runs without faults and differ later.
+        if self.fields.len() < FIELDS_MAX && !as_text(value).is_some_and(is_time) {
+            self.fields.insert(name, shorten(value));
+        }
+    }
+}
+
+fn is_separator(c: char) -> bool {
+    c.is_whitespace() || matches!(c, ',' | ';' | '|')
+}
+
+fn as_text(bytes: &[u8]) -> Option<&str> {
+    let text = std::str::from_utf8(bytes).ok()?;
+    (!text.contains(|c: char| c.is_control() && !c.is_whitespace())).then_some(text)
+}
+
+fn is_time(text: &str) -> bool {
+    let pattern = text.replace(|c: char| c.is_ascii_digit(), "0");
+    ["0000-00-00", "0000/00/00", "00:00"]
+        .iter()
+        .any(|it| pattern.contains(it))
+}
+
+fn shorten(bytes: &[u8]) -> String {
+    match as_text(bytes).filter(|text| text.len() <= VALUE_CHARS_MAX) {
+        Some(text) => text.to_owned(),
+        // FNV-1a, because the standard hasher may change between releases.
+        None => {
+            let step =
+                |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3);
+            format!("#{:016x}", bytes.iter().fold(0xcbf2_9ce4_8422_2325, step))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn splits_json_and_text_and_hashes_binary_values() {
+        let fields =
+            |value: &[u8]| Vec::from_iter(Output::new(None, None, value).fields.into_keys());
+        assert_eq!(fields(br#"{"a":{"b":[1]},"day":"2026-01-31"}"#), ["/a/b/0"]);
+        assert_eq!(fields(b"7, paid"), ["word 1", "word 2"]);
+        assert_ne!(
+            Output::new(None, None, b"\0 1"),
+            Output::new(None, None, b"\0 2")
+        );
+        assert_eq!(fields(b"\0 1"), ["value"]);
+    }
+}

@@ -1,0 +1,381 @@
+//! `wrong-output`: an output differs from the one that the same inputs have without faults.
+//!
+//! An output can depend on every earlier input, so only those are compared whose earlier inputs are
+//! the same as in the reference. Redelivery can raise a total and loss can lower one, so the
+//! delivery guarantee that permits either also permits that difference.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::attribution::Component;
+use crate::checker::CheckError;
+use crate::history::pipeline::{Output, Outputs, Reference, Shape};
+use crate::history::{History, record_key};
+use crate::models::Anomaly;
+use crate::pipeline::end_to_end::{DUPLICATE, LOST};
+use crate::pipeline::{Delivery, Expectation, Facts, Observed, Unit, VerdictBuilder};
+use crate::statistics::with_separators;
+
+const NAME: &str = "wrong-output";
+const DEFINITION: &str = "an output differs from that of the same inputs without faults";
+const EVIDENCE: &str = "Two runs without faults on the same inputs agreed on these outputs.";
+
+/// The fields of an output that are equal in every run without faults.
+type Fields<'o> = BTreeMap<&'o str, &'o str>;
+
+/// An output that differs from the reference.
+struct Difference<'o> {
+    /// Such as `input 7` or `key 3`.
+    subject: String,
+    expected: Fields<'o>,
+    found: Fields<'o>,
+}
+
+pub(super) fn recorded_outputs(history: &History) -> Result<Vec<Output>, CheckError> {
+    let chunks = Observed::<Outputs>::all(history)?
+        .into_iter()
+        .filter(|it| !it.is_reference);
+    Ok(chunks.flat_map(|it| it.value.records).collect())
+}
+
+pub(super) fn last_by_key(outputs: &[Output]) -> BTreeMap<&str, &Output> {
+    let keyed = outputs
+        .iter()
+        .filter_map(|it| Some((it.fields.get(Output::KEY)?.as_str(), it)));
+    keyed.collect()
+}
+
+fn stable<'o>(reference: &Reference, output: &'o Output) -> Fields<'o> {
+    let fields = output
+        .fields
+        .iter()
+        .filter(|(name, _)| !reference.ignored.contains(*name));
+    fields
+        .map(|(name, value)| (name.as_str(), value.as_str()))
+        .collect()
+}
+
+/// Returns whether `outputs` have everything that a reference without usable ids has.
+pub fn is_reproduced(reference: &Reference, outputs: &[Output]) -> bool {
+    match reference.shape {
+        Shape::Latest => {
+            last_differences(reference, last_by_key(&reference.outputs), outputs).is_empty()
+        }
+        _ => surplus(reference, outputs)
+            .values()
+            .all(|(_, surplus)| *surplus >= 0),
+    }
+}
+
+/// Returns the ids of the reference that this run's input does not have exactly once.
+fn changed_inputs(facts: &Facts<'_>, reference: &Reference) -> Vec<i64> {
+    let stored = facts.copies_in(&facts.input_log);
+    let is_same = |id: &i64| {
+        facts
+            .input_index(*id)
+            .is_some_and(|index| stored[index] == 1)
+            && !facts.expected.malformed.contains(id)
+    };
+    // A history cannot be trusted to have a plausible count.
+    let last_id = reference.inputs.min(i64::from(i32::MAX >> 8));
+    (1..=last_id).filter(|id| !is_same(id)).collect()
+}
+
+/// Compares the outputs of each input that has any.
+pub(super) fn check_each(
+    facts: &Facts<'_>,
+    delivery: Delivery,
+    verdict: &mut VerdictBuilder,
+) -> Result<(), CheckError> {
+    let reference = facts.expected.reference.as_ref();
+    let Some(reference) =
+        reference.filter(|it| matches!(it.shape, Shape::Each(_) | Shape::Varying))
+    else {
+        return Ok(());
+    };
+    let outputs = recorded_outputs(facts.history)?;
+    let end = changed_inputs(facts, reference)
+        .first()
+        .copied()
+        .unwrap_or(i64::MAX);
+    let [expected, found] = [&reference.outputs, &outputs].map(|outputs| {
+        let mut by_id: BTreeMap<i64, BTreeSet<Fields<'_>>> = BTreeMap::new();
+        // An output of several inputs has no fields, because its contents depend on the batching.
+        for output in outputs.iter().filter(|it| !it.fields.is_empty()) {
+            if let Some(id) = output.id.filter(|id| *id < end) {
+                by_id
+                    .entry(id)
+                    .or_default()
+                    .insert(stable(reference, output));
+            }
+        }
+        by_id
+    });
+    let differences = found.iter().filter_map(|(id, found)| {
+        let expected = expected.get(id)?;
+        let (wrong, absent) = (
+            found.difference(expected).next(),
+            expected.difference(found).next(),
+        );
+        Some(Difference {
+            subject: format!("input {id}"),
+            expected: absent.or(wrong.and(expected.first()))?.clone(),
+            found: wrong.cloned().unwrap_or_default(),
+        })
+    });
+    if !found.is_empty() {
+        report(
+            facts,
+            differences.collect(),
+            "inputs have an output",
+            delivery,
+            verdict,
+        );
+    }
+    Ok(())
+}
+
+/// Compares all outputs at once, because they cannot be assigned to inputs.
+pub(super) fn check_all(
+    facts: &Facts<'_>,
+    expectation: &Expectation,
+    verdict: &mut VerdictBuilder,
+) -> Result<(), CheckError> {
+    let reference = facts.expected.reference.as_ref();
+    let Some(reference) = reference.filter(|_| facts.incomplete_reason().is_none()) else {
+        return Ok(());
+    };
+    if expectation.ordered {
+        verdict.unknown("--ordered requires an output with an id for each input");
+    }
+    let (outputs, changed) = (
+        recorded_outputs(facts.history)?,
+        changed_inputs(facts, reference),
+    );
+    verdict.metric("outputs", Some(outputs.len() as u64), Unit::Count);
+    verdict.totals().loss_permitted = Some(expectation.delivery.permits_loss().is_some());
+    match reference.shape {
+        Shape::Latest => check_last(
+            facts,
+            (reference, &outputs),
+            &changed,
+            expectation.delivery,
+            verdict,
+        ),
+        _ => check_counts(
+            facts,
+            (reference, &outputs),
+            changed.len(),
+            expectation.delivery,
+            verdict,
+        ),
+    }
+    Ok(())
+}
+
+fn last_differences<'o>(
+    reference: &Reference,
+    expected: BTreeMap<&str, &'o Output>,
+    outputs: &'o [Output],
+) -> Vec<Difference<'o>> {
+    let found = last_by_key(outputs);
+    let each = expected.into_iter().map(|(key, expected)| Difference {
+        subject: format!("key {key}"),
+        expected: stable(reference, expected),
+        found: found
+            .get(key)
+            .map(|it| stable(reference, it))
+            .unwrap_or_default(),
+    });
+    each.filter(|it| it.expected != it.found).collect()
+}
+
+fn check_last(
+    facts: &Facts<'_>,
+    (reference, outputs): (&Reference, &[Output]),
+    changed: &[i64],
+    delivery: Delivery,
+    verdict: &mut VerdictBuilder,
+) {
+    let key_of = |id: i64| facts.info.keys.map(|keys| record_key(id, keys));
+    let changed_keys = BTreeSet::from_iter(changed.iter().map(|id| key_of(*id)));
+    let mut expected = last_by_key(&reference.outputs);
+    expected.retain(|_, output| {
+        output
+            .id
+            .is_none_or(|id| !changed_keys.contains(&key_of(id)))
+    });
+    let (keys, differences) = (
+        expected.len(),
+        last_differences(reference, expected, outputs),
+    );
+    // If the application changes the keys, each input that this run lacks can still affect one.
+    if keys == 0 || (1..=changed.len()).contains(&differences.len()) {
+        return verdict.unknown(format!(
+            "{} inputs of the reference were not stored, so the last outputs cannot be compared",
+            changed.len()
+        ));
+    }
+    verdict.summary(format!(
+        "Expected {delivery}: {} of {keys} keys end with another value than without faults.",
+        differences.len()
+    ));
+    report(
+        facts,
+        differences,
+        "keys have a last output",
+        delivery,
+        verdict,
+    );
+}
+
+/// Returns each distinct output of either run, with its count in the reference and the surplus.
+fn surplus<'o>(
+    reference: &'o Reference,
+    outputs: &'o [Output],
+) -> BTreeMap<Fields<'o>, (i64, i64)> {
+    let mut counts = BTreeMap::new();
+    for (outputs, is_reference) in [(&reference.outputs[..], true), (outputs, false)] {
+        for output in outputs {
+            let (count, surplus) = counts.entry(stable(reference, output)).or_insert((0, 0));
+            *count += i64::from(is_reference);
+            *surplus += if is_reference { -1 } else { 1 };
+        }
+    }
+    counts
+}
+
+fn check_counts(
+    facts: &Facts<'_>,
+    (reference, outputs): (&Reference, &[Output]),
+    changed: usize,
+    delivery: Delivery,
+    verdict: &mut VerdictBuilder,
+) {
+    verdict.checked(LOST, "outputs of the run without faults are missing");
+    verdict.checked(DUPLICATE, "an output occurs more often than without faults");
+    let counts = surplus(reference, outputs);
+    let sum = |sign: i64| {
+        counts
+            .values()
+            .map(|(_, it)| (it * sign).max(0).unsigned_abs())
+            .sum::<u64>()
+    };
+    let per_input =
+        (reference.outputs.len() as u64).div_ceil(reference.inputs.unsigned_abs().max(1));
+    let excused = (changed as u64 + facts.expected.diverted_count()) * per_input;
+    let (lost, extra) = (sum(-1).saturating_sub(excused), sum(1));
+    let events = || facts.drain.iter().map(|it| it.op);
+    for (name, count, sign, what, permission) in [
+        (
+            LOST,
+            lost,
+            -1,
+            "outputs of the run without faults are missing",
+            delivery.permits_loss(),
+        ),
+        (
+            DUPLICATE,
+            extra,
+            1,
+            "outputs are repeated, or do not occur without faults",
+            delivery.permits_duplicates(),
+        ),
+    ] {
+        if let Some((example, _)) = counts
+            .iter()
+            .find(|(_, (_, it))| count > 0 && it * sign > 0)
+        {
+            let message = format!("{} {what}, such as {example:?}.", with_separators(count));
+            let finding = Anomaly::from_events(name, message, events());
+            verdict.add(
+                finding
+                    .attributed_to(Component::Application, EVIDENCE)
+                    .permitted_if(permission),
+            );
+        }
+    }
+    (verdict.totals().lost_acked, verdict.totals().duplicates) = (Some(lost), Some(extra));
+    let [lost, total, extra] = [lost, reference.outputs.len() as u64, extra].map(with_separators);
+    verdict.summary(format!(
+        "Expected {delivery}: {lost} of {total} outputs lost, {extra} duplicated."
+    ));
+}
+
+fn report(
+    facts: &Facts<'_>,
+    differences: Vec<Difference<'_>>,
+    what: &str,
+    delivery: Delivery,
+    verdict: &mut VerdictBuilder,
+) {
+    verdict.checked(NAME, DEFINITION);
+    let mut by_permission: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for difference in differences {
+        by_permission
+            .entry(difference.permission(delivery))
+            .or_default()
+            .push(difference);
+    }
+    for (permission, differences) in by_permission {
+        let (count, example) = (
+            with_separators(differences.len() as u64),
+            differences[0].describe(),
+        );
+        let message =
+            format!("{count} {what} that differs from the run without faults: {example}.");
+        let finding = Anomaly::from_events(NAME, message, facts.drain.iter().map(|it| it.op));
+        verdict.add(
+            finding
+                .attributed_to(Component::Application, EVIDENCE)
+                .permitted_if(permission),
+        );
+    }
+}
+
+impl Difference<'_> {
+    /// Iterates over the name, expected value and found value of each field that differs.
+    fn fields(&self) -> impl Iterator<Item = (&str, Option<&str>, Option<&str>)> {
+        let names = BTreeSet::from_iter(self.expected.keys().chain(self.found.keys()));
+        let values = names.into_iter().map(|name| {
+            (
+                *name,
+                self.expected.get(name).copied(),
+                self.found.get(name).copied(),
+            )
+        });
+        values.filter(|(_, expected, found)| expected != found)
+    }
+
+    fn permission(&self, delivery: Delivery) -> Option<&'static str> {
+        let number = |text: Option<&str>| text?.parse::<f64>().ok();
+        let all = |holds: fn(&f64, &f64) -> bool| {
+            self.fields().all(|(_, expected, found)| {
+                number(found)
+                    .zip(number(expected))
+                    .is_some_and(|(a, b)| holds(&a, &b))
+            })
+        };
+        match delivery {
+            Delivery::AtLeastOnce if all(f64::gt) => {
+                Some("at-least-once delivery can count an input twice")
+            }
+            Delivery::AtMostOnce if self.found.is_empty() || all(f64::lt) => {
+                delivery.permits_loss()
+            }
+            _ => None,
+        }
+    }
+
+    fn describe(&self) -> String {
+        match self.fields().next().filter(|_| !self.found.is_empty()) {
+            Some((name, expected, found)) => {
+                let [expected, found] = [expected, found].map(|it| it.unwrap_or("absent"));
+                format!(
+                    "for {}, {name} is {found} instead of {expected}",
+                    self.subject
+                )
+            }
+            None => format!("{} lacks the output {:?}", self.subject, self.expected),
+        }
+    }
+}

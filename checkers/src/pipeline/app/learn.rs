@@ -1,0 +1,265 @@
+//! Derives an application's [`Reference`] from runs without faults.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::contents::{last_by_key, recorded_outputs};
+use super::crashes;
+use crate::causes::and_list;
+use crate::checker::CheckError;
+use crate::history::pipeline::{Consuming, Output, Reference, Shape};
+use crate::history::{History, Outcome};
+use crate::pipeline::{Facts, Observed, seconds};
+
+const MS: u64 = 1_000_000;
+/// Stands for the id among the fields of an output.
+const ID: &str = "";
+
+/// One run without faults.
+struct Sample<'h> {
+    facts: Facts<'h>,
+    outputs: Vec<Output>,
+}
+
+/// Returns the reference that the runs show. With only the `first`, its shape is still unknown.
+///
+/// # Errors
+/// If a history is not from the `app` workload.
+pub fn learn_reference(first: &History, second: Option<&History>) -> Result<Reference, CheckError> {
+    let mut first = Sample::new(first)?;
+    let inputs = first.facts.inputs.last().map_or(0, |input| input.id);
+    let mut reference = Reference {
+        inputs,
+        has_ids: has_ids(&first.outputs, inputs),
+        start_ms: start_ms(&first.facts)?,
+        commit_interval_ms: commit_interval_ms(&first.facts),
+        has_members: (first.facts.group_states.iter()).any(|it| !it.members.is_empty()),
+        ..Reference::default()
+    };
+    let mut second = second.map(Sample::new).transpose()?;
+    for sample in std::iter::once(&mut first).chain(&mut second) {
+        for output in &mut sample.outputs {
+            output.id.take_if(|_| !reference.has_ids);
+        }
+    }
+    if let Some(problem) = first.problem() {
+        reference.shape = Shape::Unreliable(problem);
+    } else if let Some(second) = &second {
+        (reference.shape, reference.ignored) = compare(&first, second, &reference);
+    }
+    reference.outputs = first.outputs;
+    Ok(reference)
+}
+
+/// Describes `reference` in a sentence without its final period.
+pub fn describe_reference(reference: &Reference) -> String {
+    let ids = BTreeSet::from_iter(reference.outputs.iter().filter_map(|it| it.id)).len();
+    let shape = match &reference.shape {
+        Shape::Unknown => return "the runs without faults did not finish".to_owned(),
+        Shape::Unreliable(reason) => {
+            return format!(
+                "there is no reliable reference, so a missing output does not prove a loss: {reason}"
+            );
+        }
+        Shape::Each(1) => "each input has one output".to_owned(),
+        Shape::Each(count) => format!("each input has {count} outputs"),
+        Shape::Varying => format!("{ids} of {} inputs have outputs", reference.inputs),
+        Shape::Anonymous => "the outputs have no id and are compared by their contents".to_owned(),
+        Shape::Latest => "only the last output of each key is determined".to_owned(),
+    };
+    let timing = |what, ms: Option<u64>| Some(format!("it {what} {}", seconds(ms? * MS)));
+    let ignored = Vec::from_iter(&reference.ignored);
+    let parts = [
+        Some(shape),
+        timing("starts in", reference.start_ms),
+        timing("commits every", reference.commit_interval_ms),
+        (!ignored.is_empty()).then(|| format!("these fields vary: {}", and_list(&ignored))),
+    ];
+    format!(
+        "without faults, {}",
+        Vec::from_iter(parts.into_iter().flatten()).join("; ")
+    )
+}
+
+impl<'h> Sample<'h> {
+    fn new(history: &'h History) -> Result<Self, CheckError> {
+        Ok(Self {
+            facts: Facts::new(history)?,
+            outputs: recorded_outputs(history)?,
+        })
+    }
+
+    fn problem(&self) -> Option<String> {
+        let facts = &self.facts;
+        let mut fed = facts
+            .inputs
+            .iter()
+            .filter(|it| Some(it.id) >= facts.first_id);
+        let has_crashed = crashes(facts)
+            .iter()
+            .any(|(op, _)| Some(op.time) >= fed.clone().next().map(|it| it.sent_ns));
+        facts.incomplete_reason().or_else(|| {
+            let problem = match fed.any(|it| it.outcome != Outcome::Ok) {
+                true => "some inputs were not accepted without faults",
+                false if has_crashed => "the application crashed without a fault",
+                false => return None,
+            };
+            Some(problem.to_owned())
+        })
+    }
+
+    /// Returns the number of outputs of each id from `first_id` on. Diverted inputs are left out.
+    fn counts(&self, first_id: i64, other: &Self) -> BTreeMap<i64, u32> {
+        let ids = self.facts.inputs.iter().map(|it| it.id).filter(|id| {
+            *id >= first_id
+                && !self.facts.expected.is_diverted(*id)
+                && !other.facts.expected.is_diverted(*id)
+        });
+        let mut counts = BTreeMap::from_iter(ids.map(|id| (id, 0)));
+        for id in self.outputs.iter().filter_map(|it| it.id) {
+            counts.entry(id).and_modify(|count| *count += 1);
+        }
+        counts
+    }
+}
+
+/// Returns the shape, and the fields that differ between the runs.
+fn compare(
+    first: &Sample<'_>,
+    second: &Sample<'_>,
+    reference: &Reference,
+) -> (Shape, BTreeSet<String>) {
+    let unreliable = |reason: &str| (Shape::Unreliable(reason.to_owned()), BTreeSet::new());
+    if let Some(problem) = second.problem() {
+        return unreliable(&problem);
+    }
+    // A consumer with `auto.offset.reset=latest` skips some of the probes.
+    let first_id = first.facts.first_id.max(second.facts.first_id).unwrap_or(1);
+    let counts = first.counts(first_id, second);
+    let agree = match reference.has_ids {
+        true => counts == second.counts(first_id, first),
+        false => first.outputs.len() == second.outputs.len(),
+    };
+    let [all, other] = [first, second].map(|sample| {
+        let outputs = sample.outputs.iter();
+        Vec::from_iter(outputs.filter(|it| it.id.is_none_or(|id| counts.contains_key(&id))))
+    });
+    let varying = varying_fields(&all, &other, |it| it.id);
+    let is_sparse = 2 * all.len() < counts.len();
+    if !(reference.has_ids && agree && !is_sparse)
+        && let Some(ignored) = latest_value(first, second, &varying, is_sparse)
+    {
+        return (Shape::Latest, ignored);
+    }
+    let is_stable = |output: &&Output| {
+        output
+            .fields
+            .keys()
+            .any(|name| name != Output::KEY && !varying.contains(name))
+    };
+    let shape = match Vec::from_iter(BTreeSet::from_iter(counts.into_values()))[..] {
+        _ if !agree => return unreliable("two runs without faults had different outputs"),
+        _ if !reference.has_ids && !all.iter().all(is_stable) => {
+            return unreliable(
+                "the outputs have no id, and no field that is equal in two runs; use --output-id",
+            );
+        }
+        _ if !reference.has_ids => Shape::Anonymous,
+        [count] if count > 0 => Shape::Each(count),
+        _ => Shape::Varying,
+    };
+    (shape, varying)
+}
+
+/// If only the last output of each key is determined, returns the fields that vary even there.
+fn latest_value(
+    first: &Sample<'_>,
+    second: &Sample<'_>,
+    varying: &BTreeSet<String>,
+    is_sparse: bool,
+) -> Option<BTreeSet<String>> {
+    let [last, other] =
+        [first, second].map(|it| Vec::from_iter(last_by_key(&it.outputs).into_values()));
+    let mut ignored = varying_fields(&last, &other, |it| it.fields.get(Output::KEY).cloned());
+    let converges = varying.difference(&ignored).any(|name| name != Output::KEY);
+    // Both runs can flush their caches at the same inputs. The last input of each key is among them.
+    let keys = first.facts.info.keys.map_or(0, |keys| keys.get() as usize);
+    let mut newest = first.facts.inputs.iter().rev().take(keys);
+    let is_cached =
+        is_sparse && keys > 0 && newest.all(|input| last.iter().any(|it| it.id == Some(input.id)));
+    let has_same_keys = !last.is_empty() && !ignored.contains(Output::KEY);
+    ignored.remove(ID);
+    (has_same_keys && (converges || is_cached)).then_some(ignored)
+}
+
+/// Returns the fields whose values differ between outputs with the same `identity`.
+fn varying_fields<T: Ord>(
+    first: &[&Output],
+    second: &[&Output],
+    identity: impl Fn(&Output) -> T,
+) -> BTreeSet<String> {
+    let mut balance = BTreeMap::new();
+    for (outputs, sign) in [(first, 1), (second, -1)] {
+        for output in outputs {
+            let id = output.id.map(|id| (ID, id.to_string()));
+            let fields = output
+                .fields
+                .iter()
+                .map(|(name, value)| (name.as_str(), value.clone()));
+            for (name, value) in fields.chain(id) {
+                *balance.entry((name, identity(output), value)).or_insert(0) += sign;
+            }
+        }
+    }
+    let unequal = balance.into_iter().filter(|(_, balance)| *balance != 0);
+    unequal.map(|((name, ..), _)| name.to_owned()).collect()
+}
+
+/// A small number in the output, such as a count or a quantity, is not an id.
+fn has_ids(outputs: &[Output], inputs: i64) -> bool {
+    let ids = outputs
+        .iter()
+        .filter_map(|it| it.id)
+        .filter(|id| (1..=inputs).contains(id));
+    10 * ids.clone().count() >= 9 * outputs.len() && ids.max().is_some_and(|id| 2 * id >= inputs)
+}
+
+fn start_ms(facts: &Facts<'_>) -> Result<Option<u64>, CheckError> {
+    let start = facts
+        .history
+        .ops()
+        .iter()
+        .find(|op| op.f == "instance-start");
+    let consuming = Observed::<Consuming>::all(facts.history)?.pop();
+    Ok(start
+        .zip(consuming)
+        .map(|(start, end)| end.op.time.saturating_sub(start.time) / MS))
+}
+
+fn commit_interval_ms(facts: &Facts<'_>) -> Option<u64> {
+    let drain = facts.drain.as_ref()?;
+    drain
+        .end
+        .iter()
+        .all(|(key, end)| *end == 0 || drain.committed.get(key) >= Some(end))
+        .then_some(())?;
+    let (mut total, mut times_ns) = (0, Vec::new());
+    for commit in &facts.commits {
+        let sum = commit
+            .offsets
+            .values()
+            .fold(0_i64, |sum, it| sum.saturating_add(*it.max(&0)));
+        times_ns.extend((sum > total).then_some(commit.op.time));
+        total = total.max(sum);
+    }
+    if let [_] = times_ns[..] {
+        times_ns.insert(0, facts.inputs.first()?.sent_ns);
+    }
+    let mut gaps_ns = Vec::from_iter(
+        times_ns
+            .windows(2)
+            .map(|pair| pair[1].saturating_sub(pair[0])),
+    );
+    gaps_ns.sort_unstable();
+    // The longer gaps of an application that commits after each batch are pauses in its input.
+    gaps_ns.get(gaps_ns.len() / 4).map(|ns| ns / MS)
+}

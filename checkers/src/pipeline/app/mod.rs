@@ -1,0 +1,132 @@
+//! Checks an unmodified application, of which only the input, output and commits are visible.
+
+mod contents;
+mod expected;
+mod learn;
+mod stall;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+pub use self::contents::is_reproduced;
+pub use self::expected::Expected;
+pub use self::learn::{describe_reference, learn_reference};
+use super::{Delivery, Expectation, Facts, Observed, Unit, VerdictBuilder, end_to_end};
+use crate::attribution::Component;
+use crate::checker::CheckError;
+use crate::facts::faults::nemesis_value;
+use crate::history::Op;
+use crate::history::pipeline::{Eviction, Invariant, Shape};
+use crate::models::Anomaly;
+
+/// The partition name under which the lines of `--output-command` are recorded. Offsets are line
+/// numbers.
+pub const SINK: &str = "sink";
+/// The anomaly of a failed `--check-command`.
+pub const BROKEN_INVARIANT: &str = "broken-invariant";
+
+/// The label of the number of unreadable inputs that were sent.
+pub const MALFORMED_INPUTS: &str = "malformed inputs";
+
+/// The `app` field of the header.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AppSettings {
+    /// The guarantee that the application claims.
+    pub expect: Delivery,
+    /// Whether the outputs of each key must be in input order.
+    pub ordered: bool,
+    /// Whether the inputs are HTTP requests. Offsets then count the accepted ones.
+    #[serde(default)]
+    pub has_http_input: bool,
+    /// The services that the application reaches through the harness, as `HOST:PORT`.
+    #[serde(default)]
+    pub dependencies: Vec<String>,
+}
+
+pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(), CheckError> {
+    let settings: AppSettings = facts.settings()?;
+    let expectation = Expectation {
+        delivery: settings.expect,
+        ordered: settings.ordered,
+        subject: Component::Application,
+    };
+    match facts.expected.shape() {
+        Some(Shape::Unknown) => verdict.summary("This run without faults recorded a reference."),
+        Some(Shape::Anonymous | Shape::Latest) => {
+            contents::check_all(facts, &expectation, verdict)?
+        }
+        _ => {
+            end_to_end::check(facts, &expectation, verdict);
+            contents::check_each(facts, expectation.delivery, verdict)?;
+        }
+    }
+    stall::check(facts, verdict)?;
+    check_invariant(facts, verdict)?;
+    facts.expected.report(facts, verdict);
+    report_instances(facts, verdict)?;
+    report_dependencies(facts, &settings.dependencies, verdict);
+    Ok(())
+}
+
+fn check_invariant(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(), CheckError> {
+    // An invariant need not hold while records are still being processed.
+    let Some(result) = Observed::<Invariant>::all(facts.history)?
+        .pop()
+        .filter(|_| facts.drained)
+    else {
+        return Ok(());
+    };
+    verdict.checked(
+        BROKEN_INVARIANT,
+        "--check-command failed after all input was processed",
+    );
+    if !result.holds {
+        let message = format!("--check-command {}", result.output);
+        let finding = Anomaly::from_events(BROKEN_INVARIANT, message, [result.op]);
+        verdict
+            .add(finding.attributed_to(Component::Application, "The invariant is the user's own."));
+    }
+    Ok(())
+}
+
+/// Returns the exits that no fault caused, with their fields.
+fn crashes<'h>(facts: &Facts<'h>) -> Vec<(&'h Op, &'h serde_json::Map<String, Json>)> {
+    let exits = facts
+        .history
+        .ops()
+        .iter()
+        .filter(|op| op.f == "instance-exit");
+    let exits = exits.filter_map(|op| Some((op, nemesis_value(op)?)));
+    exits
+        .filter(|(_, it)| it.get("expected") == Some(&false.into()))
+        .collect()
+}
+
+/// Instances are restarted, so an application that crashes can still deliver everything.
+fn report_instances(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(), CheckError> {
+    if let count @ 1.. = crashes(facts).len() as u64 {
+        verdict.metric("unexpected exits", Some(count), Unit::Count);
+    }
+    if !Observed::<Eviction>::all(facts.history)?.is_empty() {
+        verdict.note("members were removed from the group as soon as their instance stopped; real downtime also includes session.timeout.ms");
+    }
+    Ok(())
+}
+
+fn report_dependencies(facts: &Facts<'_>, dependencies: &[String], verdict: &mut VerdictBuilder) {
+    let faults = facts.history.ops().iter().filter_map(nemesis_value);
+    let links = faults
+        .filter_map(|fault| fault.get("impaired")?.as_array())
+        .flatten();
+    let faulted = BTreeSet::from_iter(links.filter_map(|link| link[1].as_str()));
+    for name in dependencies
+        .iter()
+        .filter(|it| !faulted.contains(it.as_str()))
+    {
+        verdict.note(format!("no fault hit the dependency {name}"));
+    }
+}

@@ -1,0 +1,369 @@
+//! `stuck-partition` and `crash-loop`: a partition has a backlog, and its committed offset stands
+//! still although no fault is active.
+//!
+//! A slow application is not stuck. Some of the backlog must have got no output in that time, and
+//! none of it may have got one. Other partitions must have been drained meanwhile, unless a
+//! reference shows that the application is faster than that.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::crashes;
+use crate::attribution::Component;
+use crate::checker::CheckError;
+use crate::fault_description::FaultEffect;
+use crate::history::Op;
+use crate::history::pipeline::InstanceLog;
+use crate::models::Anomaly;
+use crate::pipeline::{Facts, Input, Observed, VerdictBuilder, seconds};
+
+const STUCK: &str = "stuck-partition";
+const CRASH_LOOP: &str = "crash-loop";
+const SECOND_NS: u64 = 1_000_000_000;
+/// Three times the longest default backoff of the client libraries.
+const STUCK_NS: u64 = 30 * SECOND_NS;
+/// A request into a broken network ends only after librdkafka's `socket.timeout.ms` of 60 s.
+const STUCK_AFTER_TIMEOUT_NS: u64 = 70 * SECOND_NS;
+/// How long the outputs of earlier work may still arrive.
+const IN_FLIGHT_NS: u64 = 5 * SECOND_NS;
+const CRASHES_MIN: usize = 3;
+const LOG_LINES: usize = 3;
+
+/// A time in which the committed offset of a partition did not change.
+struct Plateau<'h> {
+    partition: &'h str,
+    offset: i64,
+    first: &'h Op,
+    last: &'h Op,
+}
+
+/// A time after which the application may need a while to recover.
+struct Disturbance {
+    from_ns: u64,
+    to_ns: u64,
+    recovery_ns: u64,
+}
+
+struct Search<'f, 'h> {
+    facts: &'f Facts<'h>,
+    logs: Vec<Observed<'h, InstanceLog>>,
+    /// The acknowledged inputs of each partition, in offset order.
+    inputs: BTreeMap<&'h str, Vec<&'f Input<'h>>>,
+}
+
+pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(), CheckError> {
+    let plateaus = plateaus(facts);
+    if plateaus.iter().all(|it| it.offset <= 0) {
+        return Ok(());
+    }
+    verdict.checked(
+        STUCK,
+        "a partition with a backlog made no progress, with no fault active",
+    );
+    verdict.checked(
+        CRASH_LOOP,
+        "the application kept exiting at one offset, with no fault active",
+    );
+    let mut inputs: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for input in facts.inputs.iter().filter(|it| it.offset.is_some()) {
+        inputs.entry(input.partition).or_default().push(input);
+    }
+    let search = Search {
+        facts,
+        logs: Observed::all(facts.history)?,
+        inputs,
+    };
+    if let Some(finding) = search.crash_loop(&plateaus) {
+        verdict.add(finding);
+        return Ok(());
+    }
+    let disturbances = disturbances(facts);
+    for plateau in plateaus
+        .iter()
+        .filter(|it| it.last.time.saturating_sub(it.first.time) >= STUCK_NS)
+    {
+        search
+            .stuck(plateau, &disturbances)
+            .into_iter()
+            .for_each(|it| verdict.add(it));
+    }
+    Ok(())
+}
+
+fn plateaus<'f>(facts: &'f Facts<'_>) -> Vec<Plateau<'f>> {
+    let (mut all, mut current) = (Vec::<Plateau<'_>>::new(), BTreeMap::<&str, usize>::new());
+    let end = facts.drain.as_ref().map_or(u64::MAX, |it| it.op.index);
+    for commit in facts.commits.iter().filter(|it| it.op.index < end) {
+        for (partition, &offset) in &commit.value.offsets {
+            match current
+                .get(partition.as_str())
+                .filter(|at| all[**at].offset == offset)
+            {
+                Some(at) => all[*at].last = commit.op,
+                None => {
+                    current.insert(partition, all.len());
+                    all.push(Plateau {
+                        partition,
+                        offset,
+                        first: commit.op,
+                        last: commit.op,
+                    });
+                }
+            }
+        }
+    }
+    all
+}
+
+fn disturbances(facts: &Facts<'_>) -> Vec<Disturbance> {
+    let span = |from_ns, to_ns, recovery_ns| Disturbance {
+        from_ns,
+        to_ns,
+        recovery_ns,
+    };
+    // An added instance disturbs only through its rebalances.
+    let faults = facts
+        .faults
+        .iter()
+        .filter(|it| it.fault != "rescale")
+        .map(|fault| {
+            let is_silent = match fault.description.effect {
+                FaultEffect::Freeze => !fault.targets.iter().all(|it| facts.is_instance(it)),
+                FaultEffect::Partition | FaultEffect::Impair => true,
+                _ => false,
+            };
+            span(
+                fault.from_ns,
+                fault.end_ns(),
+                if is_silent {
+                    STUCK_AFTER_TIMEOUT_NS
+                } else {
+                    STUCK_NS
+                },
+            )
+        });
+    let states = &facts.group_states;
+    let ends = states.iter().skip(1).map(|it| it.op.time).chain([u64::MAX]);
+    let changes = states.iter().zip(ends).map(|(state, next_ns)| {
+        let is_settled = matches!(state.state.as_str(), "Stable" | "Empty");
+        span(
+            state.op.time,
+            if is_settled { state.op.time } else { next_ns },
+            STUCK_NS,
+        )
+    });
+    // An instance that starts may take as long as it did at first.
+    let starts = facts
+        .history
+        .ops()
+        .iter()
+        .filter(|op| op.f == "instance-start");
+    let start_ms = facts.expected.reference.as_ref().and_then(|it| it.start_ms);
+    let start_ns = start_ms.map_or(STUCK_NS, |ms| ms.saturating_mul(1_000_000));
+    let starts = starts.map(|op| span(op.time, op.time, STUCK_NS.saturating_add(start_ns)));
+    faults.chain(changes).chain(starts).collect()
+}
+
+impl<'f, 'h> Search<'f, 'h> {
+    fn backlog(&self, plateau: &Plateau<'_>) -> &[&'f Input<'h>] {
+        let inputs = self
+            .inputs
+            .get(plateau.partition)
+            .map_or(&[][..], Vec::as_slice);
+        &inputs[inputs.partition_point(|it| it.offset < Some(plateau.offset))..]
+    }
+
+    fn commit_interval_ns(&self) -> Option<u64> {
+        let interval_ms = self.facts.expected.reference.as_ref()?.commit_interval_ms?;
+        Some(interval_ms.saturating_mul(1_000_000))
+    }
+
+    /// Returns the first part of `plateau` that is undisturbed for long enough.
+    fn calm(&self, plateau: &Plateau<'_>, disturbances: &[Disturbance]) -> Option<(u64, u64)> {
+        let since_ns = plateau
+            .first
+            .time
+            .max(self.backlog(plateau).first()?.op.time);
+        let margin_ns = self.commit_interval_ns().unwrap_or(0).saturating_mul(2);
+        let starts = disturbances.iter().map(|it| it.from_ns);
+        let mut ends =
+            BTreeSet::from_iter(starts.filter(|ns| (since_ns..plateau.last.time).contains(ns)));
+        ends.insert(plateau.last.time);
+        ends.into_iter().find_map(|to_ns| {
+            let earlier = disturbances.iter().filter(|it| it.from_ns < to_ns);
+            let recovered = earlier
+                .clone()
+                .map(|it| it.to_ns.saturating_add(it.recovery_ns));
+            let due_ns = recovered.fold(since_ns.saturating_add(STUCK_NS), u64::max);
+            let from_ns = earlier.map(|it| it.to_ns).fold(since_ns, u64::max);
+            (due_ns.saturating_add(margin_ns) <= to_ns).then_some((from_ns, to_ns))
+        })
+    }
+
+    fn stuck(&self, plateau: &Plateau<'_>, disturbances: &[Disturbance]) -> Option<Anomaly> {
+        let (from_ns, to_ns) = self.calm(plateau, disturbances)?;
+        let waiting = self.first_unprocessed(plateau, from_ns, to_ns)?;
+        let evidence = match self.has_drained_another(plateau, from_ns.midpoint(to_ns), to_ns) {
+            true => "The group kept up with other partitions in that time.",
+            false
+                if self.commit_interval_ns().is_some()
+                    && to_ns - from_ns >= STUCK_AFTER_TIMEOUT_NS =>
+            {
+                "Without faults, the application commits far more often."
+            }
+            false => return None,
+        };
+        let mut states = self.facts.group_states.iter().rev();
+        let members = states
+            .find(|it| it.op.time < to_ns)
+            .into_iter()
+            .flat_map(|it| &it.members);
+        let owner = (members.into_iter())
+            .find(|it| it.partitions.iter().any(|key| key == plateau.partition));
+        let owner = owner.map(|it| it.instance.as_deref().unwrap_or(&it.id));
+        let message = format!(
+            "{} was stuck at offset {} from {} to {}, with no fault active; {}.{}",
+            plateau.partition,
+            waiting.offset?,
+            seconds(from_ns),
+            seconds(to_ns),
+            owner.map_or("it had no owner".to_owned(), |it| format!(
+                "its owner was {it}"
+            )),
+            self.log(owner, to_ns)
+        );
+        let finding =
+            Anomaly::from_events(STUCK, message, [waiting.op, plateau.first, plateau.last]);
+        Some(
+            finding
+                .with_key(plateau.partition)
+                .attributed_to(Component::Application, evidence),
+        )
+    }
+
+    /// Returns an old input of the backlog that had no output by `to_ns`, unless others got one.
+    fn first_unprocessed(
+        &self,
+        plateau: &Plateau<'_>,
+        from_ns: u64,
+        to_ns: u64,
+    ) -> Option<&'f Input<'h>> {
+        let (facts, backlog) = (self.facts, self.backlog(plateau));
+        let mut old = backlog
+            .iter()
+            .copied()
+            .take_while(|it| it.op.time <= from_ns.midpoint(to_ns));
+        let shows_times = facts.info.output.is_some()
+            && facts.output_log.complete
+            && (facts.expected.has_ids() || facts.expected.reference.is_none());
+        if !shows_times {
+            // Then only the reference shows that processing would have led to a commit.
+            return self.commit_interval_ns().and(old.next());
+        }
+        let [before, by_end] =
+            [from_ns.saturating_add(IN_FLIGHT_NS), to_ns].map(|ns| self.outputs_by(ns));
+        let is_new = |it: &&Input<'_>| by_end.contains(&it.id) && !before.contains(&it.id);
+        let waiting = old.find(|it| facts.expected.count(it.id) > 0 && !by_end.contains(&it.id));
+        waiting.filter(|_| !backlog.iter().any(is_new))
+    }
+
+    /// Returns the ids that the output topic had at `time_ns`.
+    fn outputs_by(&self, time_ns: u64) -> BTreeSet<i64> {
+        let observed = self
+            .facts
+            .end_offsets
+            .iter()
+            .take_while(|it| it.op.time <= time_ns);
+        let ends = BTreeMap::from_iter(
+            observed
+                .flat_map(|it| &it.hw)
+                .map(|(key, end)| (key.as_str(), *end)),
+        );
+        let partitions = self.facts.output_log.partitions.iter();
+        let visible = partitions.flat_map(|(key, records)| {
+            let end = ends.get(key).copied().unwrap_or(0);
+            records.iter().take_while(move |it| it.offset < end)
+        });
+        visible.map(|it| it.id).collect()
+    }
+
+    /// Returns whether, by `to_ns`, another partition had committed all its inputs from `sent_ns`.
+    fn has_drained_another(&self, plateau: &Plateau<'_>, sent_ns: u64, to_ns: u64) -> bool {
+        let commit = self.facts.commits.iter().rfind(|it| it.op.time <= to_ns);
+        let mut others = self
+            .inputs
+            .iter()
+            .filter(|(key, _)| **key != plateau.partition);
+        others.any(|(key, inputs)| {
+            let last = inputs.iter().rfind(|it| it.op.time <= sent_ns);
+            let is_recent = last
+                .is_some_and(|it| it.op.time.saturating_add(IN_FLIGHT_NS) >= plateau.first.time);
+            is_recent
+                && commit.and_then(|it| it.offsets.get(*key).copied())
+                    > last.and_then(|it| it.offset)
+        })
+    }
+
+    fn crash_loop(&self, plateaus: &[Plateau<'_>]) -> Option<Anomaly> {
+        let facts = self.facts;
+        let drain = facts.drain.as_ref().filter(|it| !it.drained)?;
+        let is_final = |it: &&Plateau<'_>| drain.committed.get(it.partition) == Some(&it.offset);
+        let stuck = plateaus
+            .iter()
+            .filter(is_final)
+            .filter(|it| !self.backlog(it).is_empty());
+        let malformed = |it: &Plateau<'_>| {
+            let mut backlog = self.backlog(it).iter();
+            backlog
+                .find(|it| facts.expected.malformed.contains(&it.id))
+                .and_then(|it| it.offset)
+        };
+        // The record that causes the crash is in the partition that stopped first.
+        let plateau = stuck.min_by_key(|it| (malformed(it).is_none(), it.first.time))?;
+        let calm_ns = facts
+            .faults
+            .iter()
+            .map(|it| it.end_ns())
+            .fold(plateau.first.time, u64::max);
+        let mut crashes = crashes(facts);
+        crashes.retain(|(op, _)| (calm_ns..drain.op.time).contains(&op.time));
+        let (last, fields) = crashes.last().filter(|_| crashes.len() >= CRASHES_MIN)?;
+        let text = |name| fields.get(name).and_then(|it| it.as_str());
+        let message = format!(
+            "The application exited {} times at offset {} of {}{}; the last exit was that of {} ({}).{}",
+            crashes.len(),
+            plateau.offset.max(0),
+            plateau.partition,
+            malformed(plateau).map_or(String::new(), |at| format!(
+                ", which has a malformed input at offset {at}"
+            )),
+            text("instance")?,
+            text("status")?,
+            self.log(text("instance"), u64::MAX)
+        );
+        let finding = Anomaly::from_events(CRASH_LOOP, message, [plateau.first, *last]);
+        let evidence =
+            "No fault was active, and the committed offset did not move between the exits.";
+        Some(
+            finding
+                .with_key(plateau.partition)
+                .attributed_to(Component::Application, evidence),
+        )
+    }
+
+    /// Quotes the last log that was recorded by `time_ns`, as a sentence that starts with a space.
+    fn log(&self, instance: Option<&str>, time_ns: u64) -> String {
+        let mut logs = self
+            .logs
+            .iter()
+            .filter(|it| it.op.time <= time_ns && !it.lines.is_empty());
+        let log = logs.rfind(|it| instance.is_none_or(|name| name == it.instance));
+        log.map_or(String::new(), |log| {
+            let lines = &log.lines[log.lines.len().saturating_sub(LOG_LINES)..];
+            format!(
+                " The log of {} ends with: {}",
+                log.instance,
+                lines.join(" | ")
+            )
+        })
+    }
+}

@@ -1,0 +1,297 @@
+use serde_json::json;
+
+use super::*;
+use crate::history::History;
+use crate::history::pipeline::{
+    CommittedOffsets, Diverted, Drain, InstanceLog, Malformed, Observation, Offsets, Output,
+    Outputs, Reference,
+};
+use crate::history::{OpType, Process, SendMop, Value};
+use crate::pipeline::test_run::TestRun;
+use crate::validity::Validity::{self, Invalid, Unknown, Valid};
+
+const INPUTS: [i64; 10] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
+
+/// The id and the value of each output. Its key is that of its input.
+type Records = Vec<(Option<i64>, String)>;
+
+fn each(output: impl Fn(i64) -> Option<String>) -> Records {
+    INPUTS
+        .iter()
+        .filter_map(|id| Some((Some(*id), output(*id)?)))
+        .collect()
+}
+
+fn copies() -> Records {
+    each(|id| Some(id.to_string()))
+}
+
+fn run(expect: &str, reference: &Reference, records: &Records) -> TestRun {
+    let mut run = TestRun::new("app", json!({"expect": expect, "ordered": false}));
+    let output = |(id, value): &(Option<i64>, String)| {
+        Output::new(
+            *id,
+            Some((id.unwrap_or(0) % 2).to_string().as_bytes()),
+            value.as_bytes(),
+        )
+    };
+    run.push(
+        Reference {
+            outputs: Vec::new(),
+            ..reference.clone()
+        }
+        .to_op(),
+    )
+    .push(
+        Outputs {
+            is_reference: true,
+            records: reference.outputs.clone(),
+        }
+        .to_op(),
+    )
+    .feed(&INPUTS)
+    .finish(
+        &INPUTS,
+        &Vec::from_iter(records.iter().filter_map(|it| it.0)),
+    )
+    .push(
+        Outputs {
+            is_reference: false,
+            records: records.iter().map(output).collect(),
+        }
+        .to_op(),
+    );
+    run
+}
+
+fn learn(first: &Records, second: &Records) -> Reference {
+    let [first, second] = [first, second].map(|records| {
+        let run = run("at-least-once", &Reference::default(), records);
+        History::new(Some(run.header), run.ops).unwrap()
+    });
+    learn_reference(&first, Some(&second)).unwrap()
+}
+
+fn without(records: &Records, index: usize) -> Records {
+    [&records[..index], &records[index + 1..]].concat()
+}
+
+#[track_caller]
+fn assert_verdict(run: &TestRun, valid: Validity, violations: &[&str]) {
+    let verdict = run.check();
+    assert_eq!(
+        (verdict.valid, &verdict.violations[..]),
+        (valid, violations),
+        "{:?}",
+        verdict.reason
+    );
+}
+
+#[test]
+fn a_loss_is_found_in_every_shape_and_the_reference_itself_passes() {
+    let filtered = each(|id| (id % 3 > 0).then(|| id.to_string()));
+    let doubled = [copies(), each(|id| Some(format!("{id} again")))].concat();
+    let anonymous = Vec::from_iter(copies().into_iter().map(|(_, value)| (None, value)));
+    for (records, shape) in [
+        (copies(), Shape::Each(1)),
+        (doubled, Shape::Each(2)),
+        (filtered, Shape::Varying),
+        (anonymous, Shape::Anonymous),
+    ] {
+        let reference = learn(&records, &records);
+        assert_eq!(reference.shape, shape);
+        assert_verdict(&run("exactly-once", &reference, &records), Valid, &[]);
+        let verdict = run("at-least-once", &reference, &without(&records, 3)).check();
+        assert_eq!(
+            (verdict.valid, verdict.totals.lost_acked),
+            (Invalid, Some(1)),
+            "{shape:?}"
+        );
+    }
+}
+
+#[test]
+fn a_payload_is_compared_without_the_fields_that_vary() {
+    let invoices = |at: u8, price: fn(i64) -> i64| {
+        each(|id| Some(json!({"at": at, "price": price(id)}).to_string()))
+    };
+    let reference = learn(&invoices(1, |_| 5), &invoices(2, |_| 5));
+    assert_eq!(Vec::from_iter(&reference.ignored), ["/at"]);
+    assert_verdict(
+        &run("at-least-once", &reference, &invoices(3, |_| 5)),
+        Valid,
+        &[],
+    );
+    let fallback = invoices(3, |id| if id == 4 { 0 } else { 5 });
+    assert_verdict(
+        &run("at-least-once", &reference, &fallback),
+        Invalid,
+        &["wrong-output"],
+    );
+}
+
+#[test]
+fn a_cached_count_is_compared_by_the_last_value_of_each_key() {
+    let counts = |flushed: i64, error: i64| {
+        each(|id| {
+            (id == flushed || id > 8).then(|| json!({"count": (id + 1) / 2 + error}).to_string())
+        })
+    };
+    let reference = learn(&counts(2, 0), &counts(5, 0));
+    assert_eq!(reference.shape, Shape::Latest);
+    assert_verdict(&run("exactly-once", &reference, &counts(7, 0)), Valid, &[]);
+    assert_verdict(
+        &run("exactly-once", &reference, &counts(7, 1)),
+        Invalid,
+        &["wrong-output"],
+    );
+    assert_verdict(&run("at-least-once", &reference, &counts(7, 1)), Valid, &[]);
+    assert_verdict(
+        &run("at-least-once", &reference, &counts(7, -1)),
+        Invalid,
+        &["wrong-output"],
+    );
+}
+
+#[test]
+fn without_a_reliable_reference_a_missing_output_is_unknown() {
+    let reference = learn(&without(&copies(), 9), &without(&copies(), 8));
+    assert!(
+        matches!(reference.shape, Shape::Unreliable(_)),
+        "{reference:?}"
+    );
+    assert_verdict(&run("at-least-once", &reference, &copies()), Valid, &[]);
+    assert_verdict(
+        &run("at-least-once", &reference, &without(&copies(), 4)),
+        Unknown,
+        &[],
+    );
+}
+
+#[test]
+fn a_dead_letter_is_not_lost_but_an_audit_log_excuses_nothing() {
+    let reference = learn(&copies(), &copies());
+    for (ids, valid, violations) in [
+        (vec![4], Valid, &[][..]),
+        (INPUTS.into(), Invalid, &["lost-input"]),
+    ] {
+        let mut run = run("at-least-once", &reference, &without(&copies(), 3));
+        run.push(
+            Diverted {
+                topic: "other".into(),
+                ids,
+            }
+            .to_op(),
+        );
+        assert_verdict(&run, valid, violations);
+    }
+}
+
+#[test]
+fn only_the_malformed_input_may_be_skipped() {
+    let reference = learn(&copies(), &copies());
+    for (id, valid, violations) in [(4, Valid, &[][..]), (3, Invalid, &["lost-input"])] {
+        let mut run = run("at-least-once", &reference, &without(&copies(), 3));
+        assert_verdict(run.push(Malformed { id }.to_op()), valid, violations);
+    }
+}
+
+#[test]
+fn a_failed_invariant_is_a_violation() {
+    for (holds, valid, violations) in [
+        (true, Valid, &[][..]),
+        (false, Invalid, &[BROKEN_INVARIANT]),
+    ] {
+        let mut run = run("at-least-once", &learn(&copies(), &copies()), &copies());
+        assert_verdict(
+            run.push(
+                Invariant {
+                    holds,
+                    output: String::new(),
+                }
+                .to_op(),
+            ),
+            valid,
+            violations,
+        );
+    }
+}
+
+/// For `seconds`, `input-0` stays at offset 1 of 3, and `input-1` at `other` of 1.
+fn standstill(seconds: usize, other: i64) -> TestRun {
+    let mut run = TestRun::new("app", json!({"expect": "at-least-once", "ordered": false}));
+    let send = |offset| {
+        Value::Send(
+            [SendMop {
+                key: "input-1".into(),
+                offset,
+                value: 4,
+            }]
+            .into_iter()
+            .collect(),
+        )
+    };
+    run.feed(&[1, 2, 3])
+        .ok("feeder", "send", send(None), send(Some(0)));
+    let offsets = Offsets::from([("input-0".into(), 1), ("input-1".into(), other)]);
+    for _ in 0..10 * seconds {
+        run.push(
+            CommittedOffsets {
+                offsets: offsets.clone(),
+                ..Default::default()
+            }
+            .to_op(),
+        );
+    }
+    run
+}
+
+#[test]
+fn a_partition_is_stuck_only_if_it_stands_still_for_long_while_another_drains() {
+    for (seconds, other, valid, violations) in [
+        (40, 1, Invalid, &["stuck-partition"][..]),
+        (20, 1, Valid, &[]),
+        (40, 0, Valid, &[]),
+    ] {
+        let mut run = standstill(seconds, other);
+        // A later crash ends the stall, and must not hide it.
+        run.fault("kill", "app-1").finish(&[1, 2, 3], &[1, 2, 3, 4]);
+        assert_verdict(run.read("input-1", &[4]), valid, violations);
+    }
+}
+
+#[test]
+fn repeated_exits_at_one_offset_are_a_crash_loop() {
+    for (exits, valid, violations) in [(3, Invalid, &["crash-loop"][..]), (1, Unknown, &[])] {
+        let mut run = standstill(1, 1);
+        let exit = json!({"instance": "app-1", "status": "exit status: 1", "expected": false});
+        for _ in 0..exits {
+            run.push(Op::new(
+                Process::Nemesis,
+                OpType::Info,
+                "instance-exit",
+                exit.clone().into(),
+            ));
+        }
+        let committed = Offsets::from([("input-0".into(), 1)]);
+        run.push(
+            InstanceLog {
+                instance: "app-1".into(),
+                lines: vec!["ValueError".into()],
+            }
+            .to_op(),
+        )
+        .push(
+            Drain {
+                committed,
+                ..Default::default()
+            }
+            .to_op(),
+        );
+        assert_verdict(&run, valid, violations);
+        let names_it = |it: &Anomaly| {
+            it.message.contains("offset 1 of input-0") && it.message.contains("ValueError")
+        };
+        assert!(run.check().anomalies.iter().all(names_it));
+    }
+}

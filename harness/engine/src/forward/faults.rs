@@ -1,0 +1,279 @@
+//! Makes a forwarded service refuse requests, hang, or lose its responses.
+//!
+//! The protocol is unknown, so each read from the instance counts as a request and each read from the
+//! service as a response. A fault is installed only once it has hit one.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use plimsoll_nemesis::faults::{ClusterView, FaultKind};
+use plimsoll_nemesis::inject::{
+    HealReport, InjectError, Injection, Nemesis, Targets, VerifiedFault,
+};
+use plimsoll_nemesis::schedule::PlannedFault;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::net::{TcpStream, UnixStream};
+use tokio::sync::watch;
+
+const FIRST_HIT_TIMEOUT: Duration = Duration::from_secs(15);
+/// The responses that pass before each dropped one. Consecutive numbers reach every step of a short
+/// transaction, and leave room to reconnect.
+const PASSED_RESPONSES: [usize; 6] = [0, 9, 10, 11, 12, 13];
+
+/// The fault on one dependency, shared by the nemesis and all connections.
+pub struct Gate {
+    destination: String,
+    fault: watch::Sender<Option<Armed>>,
+}
+
+struct Armed {
+    id: u64,
+    kind: FaultKind,
+    since: Instant,
+    /// The instance of the first hit.
+    instance: Option<String>,
+    hits: usize,
+    passed: usize,
+}
+
+impl Armed {
+    fn hit(&mut self, instance: &str, is_response: bool) -> bool {
+        let is_hit = match self.kind == FaultKind::DEPENDENCY_DROPS {
+            true if is_response => {
+                self.passed += 1;
+                PASSED_RESPONSES
+                    .get(self.hits)
+                    .is_some_and(|passed| self.passed > *passed)
+            }
+            // A request that has been applied keeps its response.
+            _ => self.kind != FaultKind::DEPENDENCY_DROPS && !is_response,
+        };
+        if is_hit {
+            (self.hits, self.passed) = (self.hits + 1, 0);
+            self.instance.get_or_insert_with(|| instance.to_owned());
+        }
+        is_hit
+    }
+}
+
+impl Gate {
+    pub fn new(destination: &str) -> Self {
+        Self {
+            destination: destination.to_owned(),
+            fault: watch::Sender::new(None),
+        }
+    }
+
+    /// Relays one connection of `instance`. An error or a fault resets it.
+    pub async fn relay(
+        &self,
+        instance: &str,
+        mut client: TcpStream,
+        mut host: UnixStream,
+    ) -> io::Result<()> {
+        client.set_nodelay(true)?;
+        let ((from_client, to_client), (from_host, to_host)) = (client.split(), host.split());
+        let relayed = tokio::try_join!(
+            self.copy(instance, false, from_client, to_host),
+            self.copy(instance, true, from_host, to_client)
+        );
+        relayed.map(drop).or_else(|_| client.set_zero_linger())
+    }
+
+    async fn copy(
+        &self,
+        instance: &str,
+        is_response: bool,
+        mut from: impl AsyncRead + Unpin,
+        mut to: impl AsyncWrite + Unpin,
+    ) -> io::Result<()> {
+        let mut buffer = vec![0; 16 << 10];
+        while let length @ 1.. = from.read(&mut buffer).await? {
+            let mut hit = None;
+            self.fault.send_if_modified(|fault| {
+                hit = fault
+                    .as_mut()
+                    .and_then(|it| it.hit(instance, is_response).then_some(it.kind));
+                false
+            });
+            if hit == Some(FaultKind::DEPENDENCY_HANGS) {
+                // This cannot fail, because `self` owns the sender.
+                let _ = self.fault.subscribe().wait_for(Option::is_none).await;
+            }
+            if hit.is_some() {
+                return Err(io::ErrorKind::ConnectionReset.into());
+            }
+            to.write_all(&buffer[..length]).await?;
+        }
+        to.shutdown().await
+    }
+}
+
+/// Injects the kinds in [`FaultKind::DEPENDENCY`]. Each kind hits the dependencies in turn.
+pub struct DependencyNemesis {
+    gates: Vec<Arc<Gate>>,
+    turns: BTreeMap<FaultKind, usize>,
+}
+
+impl DependencyNemesis {
+    pub fn new(gates: Vec<Arc<Gate>>) -> Self {
+        Self {
+            gates,
+            turns: BTreeMap::new(),
+        }
+    }
+
+    fn gate_of(&self, id: u64) -> Option<&Gate> {
+        let has_fault = |gate: &&Gate| gate.fault.borrow().as_ref().is_some_and(|it| it.id == id);
+        self.gates.iter().map(Arc::as_ref).find(has_fault)
+    }
+}
+
+impl Nemesis for DependencyNemesis {
+    fn kinds(&self) -> Vec<FaultKind> {
+        FaultKind::DEPENDENCY.into()
+    }
+
+    fn start(
+        &mut self,
+        planned: &PlannedFault,
+        _: &ClusterView,
+        _: &mut Targets,
+    ) -> Result<bool, InjectError> {
+        let (id, kind) = (planned.id, planned.fault.kind());
+        let turn = self.turns.entry(kind).or_default();
+        let gate = self.gates.iter().cycle().nth(*turn);
+        *turn += 1;
+        if let Some(gate) = gate.filter(|it| it.fault.borrow().is_none()) {
+            let armed = Armed {
+                id,
+                kind,
+                since: Instant::now(),
+                instance: None,
+                hits: 0,
+                passed: 0,
+            };
+            gate.fault.send_replace(Some(armed));
+        }
+        Ok(false)
+    }
+
+    fn is_pending(&mut self, id: u64, _: &mut Targets) -> bool {
+        let is_waiting = |it: &Armed| it.hits == 0 && it.since.elapsed() < FIRST_HIT_TIMEOUT;
+        self.gate_of(id)
+            .is_some_and(|gate| gate.fault.borrow().as_ref().is_some_and(is_waiting))
+    }
+
+    fn inject(
+        &mut self,
+        planned: &PlannedFault,
+        _: &ClusterView,
+        _: &mut Targets,
+    ) -> Result<Injection, InjectError> {
+        let Some(gate) = self.gate_of(planned.id) else {
+            return Ok(Injection::Skipped(
+                "the dependency already has a fault".to_owned(),
+            ));
+        };
+        let (destination, mut instance) = (&gate.destination, None);
+        // A fault without a hit is removed atomically, so no hit goes unrecorded.
+        gate.fault.send_modify(|fault| {
+            fault.take_if(|it| it.hits == 0);
+            instance = fault.as_ref().and_then(|it| it.instance.clone());
+        });
+        Ok(match instance {
+            Some(instance) => Injection::Installed(VerifiedFault {
+                proof: format!("it hit a connection from {instance} to {destination}"),
+                impaired: vec![(instance.clone(), destination.clone())],
+                targets: vec![instance],
+                ..VerifiedFault::default()
+            }),
+            None => Injection::Skipped(format!("no instance used {destination}")),
+        })
+    }
+
+    fn heal(&mut self, id: u64, _: &mut Targets) -> Result<HealReport, InjectError> {
+        let healed = self.gate_of(id).and_then(|gate| {
+            let fault = gate.fault.send_replace(None)?;
+            Some(format!(
+                "{} connections to {} were reset",
+                fault.hits, gate.destination
+            ))
+        });
+        Ok(HealReport {
+            requests: Vec::from_iter(healed),
+            ..HealReport::default()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_nemesis::faults::{Fault, TargetSelector};
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    /// Sends one byte under a fault. Returns whether the service got it, and whether it was answered.
+    async fn exchange(kind: Option<FaultKind>) -> (bool, bool) {
+        let gate = Arc::new(Gate::new("db:5432"));
+        let (mut nemesis, view, targets) = (
+            DependencyNemesis::new(vec![Arc::clone(&gate)]),
+            ClusterView::default(),
+            &mut Targets::default(),
+        );
+        let fault = kind.and_then(|kind| Fault::on_nodes(kind, TargetSelector::default()));
+        let planned = fault.map(|fault| PlannedFault {
+            id: 1,
+            at_ms: 0,
+            lasts_ms: 0,
+            fault,
+        });
+        planned
+            .iter()
+            .for_each(|it| _ = nemesis.start(it, &view, targets).unwrap());
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut client = TcpStream::connect(listener.local_addr().unwrap())
+            .await
+            .unwrap();
+        let ((accepted, _), (host, mut service)) = (
+            listener.accept().await.unwrap(),
+            UnixStream::pair().unwrap(),
+        );
+        tokio::spawn(async move { gate.relay("app-1", accepted, host).await });
+        let served = tokio::spawn(async move {
+            service.read_u8().await.is_ok() && service.write_u8(2).await.is_ok()
+        });
+        client.write_u8(1).await.unwrap();
+        if let Some(planned) = &planned {
+            while nemesis.is_pending(1, targets) {
+                tokio::task::yield_now().await;
+            }
+            assert!(matches!(
+                nemesis.inject(planned, &view, targets),
+                Ok(Injection::Installed(_))
+            ));
+            nemesis.heal(1, targets).unwrap();
+        }
+        (served.await.unwrap(), client.read_u8().await.is_ok())
+    }
+
+    #[tokio::test]
+    async fn only_a_dropped_response_has_been_applied() {
+        assert_eq!(exchange(None).await, (true, true));
+        assert_eq!(
+            exchange(Some(FaultKind::DEPENDENCY_DROPS)).await,
+            (true, false)
+        );
+        assert_eq!(
+            exchange(Some(FaultKind::DEPENDENCY_REFUSES)).await,
+            (false, false)
+        );
+        assert_eq!(
+            exchange(Some(FaultKind::DEPENDENCY_HANGS)).await,
+            (false, false)
+        );
+    }
+}

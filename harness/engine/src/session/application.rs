@@ -1,0 +1,245 @@
+//! Follows an unmodified application, and tells its workload what the faults need from it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_nemesis::schedule::script::{ApplicationState, Feed};
+
+use super::MS;
+use super::group::GroupTracker;
+
+/// The default `auto.commit.interval.ms`, for an application without a reference.
+const DEFAULT_COMMIT_INTERVAL_MS: u64 = 5_000;
+const DEFAULT_START_MS: u64 = 15_000;
+/// The other members learn of a rebalance at their next heartbeat, by default within 3 or 5 s.
+const JOIN_MS: u64 = 6_000;
+/// Time for a backlog to reach the application before a commit.
+const BEFORE_COMMIT_NS: u64 = 500 * MS;
+/// Covers the delay with which outputs and commits are observed.
+const OBSERVATION_NS: u64 = 1_000 * MS;
+/// A partition is frozen if its next commit is overdue by this much.
+const OVERDUE_NS: u64 = 5_000 * MS;
+
+/// What the workload sees of an application, besides its group.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ApplicationReport {
+    /// The end offsets of the input.
+    pub ends: BTreeMap<String, i64>,
+    /// A number that grows with the output.
+    pub outputs: u64,
+    /// The time between commits without faults, if it is known.
+    pub commit_interval_ms: Option<u64>,
+    /// The time that an instance took to start without faults, if it is known.
+    pub start_ms: Option<u64>,
+}
+
+/// What the workload must do next.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ApplicationOrders {
+    /// The instances to evict, because they stay silent for longer than any session timeout.
+    pub silenced: BTreeSet<String>,
+    /// The extra input that steps have asked for.
+    pub feeds: Vec<Feed>,
+    /// Whether a partition has stopped making progress, so that the logs may become evidence.
+    pub is_frozen: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Application {
+    report: ApplicationReport,
+    /// When the output was last seen to grow.
+    output_ns: u64,
+    pub orders: ApplicationOrders,
+}
+
+impl GroupTracker {
+    pub fn observe_application(&mut self, report: ApplicationReport) -> ApplicationOrders {
+        let is_frozen = self.is_frozen();
+        let application = self.application.get_or_insert_default();
+        if report.outputs > application.report.outputs {
+            application.output_ns = self.now_ns;
+        }
+        application.report = report;
+        ApplicationOrders {
+            silenced: application.orders.silenced.clone(),
+            feeds: std::mem::take(&mut application.orders.feeds),
+            is_frozen,
+        }
+    }
+
+    fn commit_interval_ns(&self) -> u64 {
+        let known = self
+            .application
+            .as_ref()
+            .and_then(|it| it.report.commit_interval_ms);
+        known
+            .unwrap_or(DEFAULT_COMMIT_INTERVAL_MS)
+            .saturating_mul(MS)
+    }
+
+    /// Returns whether the output has grown just now, and well after the last disturbance.
+    pub fn has_new_output(&self) -> bool {
+        self.application.as_ref().is_some_and(|it| {
+            it.output_ns > self.disturbed_ns + OBSERVATION_NS
+                && it.output_ns + OBSERVATION_NS >= self.now_ns
+        })
+    }
+
+    /// Returns a partition that has a backlog and no commit since `since_ns`. An application that
+    /// never commits has none.
+    pub fn lagging(&self, since_ns: u64) -> Option<&str> {
+        self.committed_since(0)?;
+        let mut ends = self.application.iter().flat_map(|it| &it.report.ends);
+        let lagging = ends.find(|(key, end)| {
+            let committed = self.report.committed.get(*key).map_or(0, |it| *it.max(&0));
+            committed < **end && self.last_commit_ns(key) <= Some(since_ns)
+        });
+        lagging.map(|(key, _)| key.as_str())
+    }
+
+    /// Returns whether a commit is long overdue. Another fault could end that stall unnoticed.
+    pub fn is_frozen(&self) -> bool {
+        let overdue_ns = self
+            .commit_interval_ns()
+            .saturating_mul(2)
+            .saturating_add(OVERDUE_NS);
+        self.lagging(self.now_ns.saturating_sub(overdue_ns))
+            .is_some()
+    }
+
+    /// Returns the default timeout of a step that waits for a commit, in milliseconds. It outlasts the
+    /// time after which the checker calls a partition stuck.
+    pub fn progress_timeout_ms(&self) -> u64 {
+        (self.commit_interval_ns() / MS)
+            .saturating_mul(2)
+            .saturating_add(45_000)
+    }
+
+    /// Returns the time in which an instance that is able to start has joined its group, in milliseconds.
+    pub fn start_timeout_ms(&self) -> u64 {
+        let start_ms = self.application.as_ref().and_then(|it| it.report.start_ms);
+        start_ms
+            .unwrap_or(DEFAULT_START_MS)
+            .saturating_mul(2)
+            .saturating_add(JOIN_MS)
+    }
+
+    /// Describes the application if it is not in `state`. The step began at `since_ns`, and the last
+    /// fault at `fault_ns`.
+    pub fn unmet(&self, state: ApplicationState, since_ns: u64, fault_ns: u64) -> Option<String> {
+        let interval_ns = self.commit_interval_ns();
+        let unless = |holds: bool, state: &str| (!holds).then(|| state.to_owned());
+        match state {
+            ApplicationState::Processing => {
+                let working = self.working();
+                // The probes of the startup are not yet a steady load.
+                let has_news = self.committed_since(since_ns).is_some()
+                    || self.application.iter().any(|it| it.output_ns > since_ns);
+                let owners = self
+                    .report
+                    .members
+                    .iter()
+                    .filter(|it| !it.partitions.is_empty());
+                let mut owners = owners.filter_map(|it| it.instance.as_ref());
+                match owners.find(|it| self.instances().contains(it) && !working.contains(it)) {
+                    Some(idle) => Some(format!("{idle} has not committed")),
+                    None => unless(
+                        !working.is_empty() && has_news,
+                        "no instance has committed or written an output",
+                    ),
+                }
+            }
+            ApplicationState::Progress => self
+                .lagging(since_ns)
+                .map(|key| format!("{key} has no new commit")),
+            ApplicationState::Rebalancing => {
+                unless(self.changed_ns > fault_ns, "the members have not changed")
+            }
+            ApplicationState::Rebalanced => self.unbalanced(),
+            ApplicationState::BeforeCommit => {
+                let last_ns = self
+                    .report
+                    .committed
+                    .keys()
+                    .filter_map(|key| self.last_commit_ns(key))
+                    .max();
+                let phase_ns = last_ns.and_then(|ns| (self.now_ns - ns).checked_rem(interval_ns));
+                let is_due = interval_ns < 2 * BEFORE_COMMIT_NS
+                    || phase_ns.is_some_and(|ns| ns + BEFORE_COMMIT_NS >= interval_ns)
+// Then the commits are not periodic.
+|| self.now_ns - since_ns > interval_ns.saturating_mul(2);
+                unless(is_due, "no commit is due")
+            }
+            ApplicationState::CommitInterval => {
+                let due_ns =
+                    since_ns.saturating_add(interval_ns + interval_ns / 5 + 2 * OBSERVATION_NS);
+                unless(self.now_ns >= due_ns, "the interval has not passed")
+            }
+        }
+    }
+
+    fn unbalanced(&self) -> Option<String> {
+        let members = &self.report.members;
+        let silenced = |name: &str| {
+            self.application
+                .iter()
+                .any(|it| it.orders.silenced.contains(name))
+        };
+        let expected = BTreeSet::from_iter(self.running().filter(|name| !silenced(name)));
+        let found: Option<BTreeSet<_>> = members.iter().map(|it| it.instance.as_deref()).collect();
+        // Without the lab, the members of different instances cannot be told apart.
+        let is_complete = found.map_or(members.len() >= expected.len(), |it| it == expected);
+        (self.report.is_rebalancing || !is_complete)
+            .then(|| format!("it has {} members", members.len()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::session::GroupReport;
+
+    const SECOND: u64 = 1_000 * MS;
+
+    #[test]
+    fn a_commit_is_due_only_an_interval_after_an_earlier_one() {
+        let mut group = GroupTracker::default();
+        for (ms, offset, is_due) in [(1_000, -1, false), (4_000, 5, false), (8_600, 5, true)] {
+            let report = GroupReport {
+                committed: [("input-0".to_owned(), offset)].into(),
+                ..GroupReport::default()
+            };
+            group.observe(report, ms * MS);
+            assert_eq!(
+                group.unmet(ApplicationState::BeforeCommit, 0, 0).is_none(),
+                is_due,
+                "at {ms} ms"
+            );
+        }
+    }
+
+    #[test]
+    fn only_a_partition_with_a_backlog_and_no_recent_commit_is_frozen() {
+        let offsets = |a, b| BTreeMap::from([("input-0".to_owned(), a), ("input-1".to_owned(), b)]);
+        for (second_end, is_frozen) in [(5, false), (9, true)] {
+            let mut group = GroupTracker::default();
+            for (second, first) in [(1, 5), (30, 9)] {
+                let report = GroupReport {
+                    committed: offsets(first, 5),
+                    ..GroupReport::default()
+                };
+                group.observe(report, second * SECOND);
+            }
+            group.observe_application(ApplicationReport {
+                ends: offsets(20, second_end),
+                ..Default::default()
+            });
+            assert_eq!(group.is_frozen(), is_frozen);
+            assert_eq!(
+                group
+                    .unmet(ApplicationState::Progress, 2 * SECOND, 0)
+                    .is_some(),
+                is_frozen
+            );
+        }
+    }
+}

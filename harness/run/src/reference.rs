@@ -1,0 +1,170 @@
+//! Runs an application twice without faults, so that runs with faults can be compared with that.
+
+use std::fs;
+use std::path::Path;
+use std::sync::atomic::AtomicBool;
+
+use anyhow::{Context, anyhow, bail};
+use plimsoll_checkers::history::History;
+use plimsoll_checkers::history::pipeline::Reference;
+use plimsoll_checkers::pipeline::{BROKEN_INVARIANT, describe_reference, learn_reference};
+use plimsoll_clusters::{capabilities, random_seed, resolve};
+use plimsoll_engine::duration::Duration;
+use plimsoll_engine::journal::read_history;
+use plimsoll_engine::run_dir::RunDir;
+use plimsoll_engine::usage::{UsageError, unsupported};
+use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::{Format, Key, Options, Overrides, Setting};
+
+use crate::child::Child;
+use crate::job::Job;
+use crate::result::RunResult;
+
+const FILE: &str = "reference.json";
+/// The value of the option that assumes one output per input.
+const NONE: &str = "none";
+/// The options that have no meaning without faults.
+#[rustfmt::skip]
+const UNUSED: [Key; 13] = [
+    Key::Scenario, Key::Faults, Key::FaultInterval, Key::FaultTarget, Key::FaultPlane, Key::LostNodes,
+    Key::WritebackAge, Key::TornWrites, Key::UpgradeTo, Key::StopOnViolation, Key::WarmUp, Key::Rate, Key::Bug,
+];
+/// The reference's inputs took the application 5 to 15 s. Spreading them over this many seconds lets
+/// it catch up after a fault.
+const SECONDS_PER_REFERENCE: f64 = 40.0;
+/// The share of a limited input that is sent at a steady rate. The rest is for probes and backlogs.
+const STEADY_SHARE: f64 = 0.55;
+
+/// Reads the reference that `options` name, if they name one.
+///
+/// # Errors
+/// A usage error if the file is unreadable or is not a reference.
+pub fn read_reference(options: &Options) -> Result<Option<Reference>, UsageError> {
+    let Some(file) = options
+        .reference
+        .as_deref()
+        .filter(|it| *it != Path::new(NONE))
+    else {
+        return Ok(None);
+    };
+    let read = || anyhow::Ok(serde_json::from_slice(&fs::read(file)?)?);
+    read().map(Some).map_err(|error| {
+        UsageError(format!(
+            "cannot read the reference {}: {error}; remove the `reference` option",
+            file.display()
+        ))
+    })
+}
+
+/// Returns the job that runs `spec`, after recording a reference if it is an application's.
+pub(crate) fn job_with_reference(spec: &RunSpec) -> anyhow::Result<Job> {
+    let options = spec.options();
+    // A shared cluster would keep the topics and offsets of the runs without faults.
+    if !options.is_app() || options.reference.is_some() || capabilities(options).is_shared {
+        return Ok(Job::new(vec![spec.clone()]));
+    }
+    if options.output_command.is_some() && options.setup_command.is_none() {
+        say!(
+            "plimsoll: assuming one output per input; a run without faults could show that if --setup-command emptied the sink"
+        );
+        return Ok(Job::new(vec![spec.clone()]));
+    }
+    let seed = options.seed.unwrap_or_else(random_seed);
+    let (dir, _) = RunDir::create_without_latest(&options.out, "reference", seed)
+        .with_context(|| format!("creating a directory in {}", options.out.display()))?;
+    let given = spec.given().clone().with(Setting::Seed(seed));
+    let mut given = record_reference(&given, dir.path(), &AtomicBool::new(false))?;
+    if let Some(reference) = read_reference(&given.options())?.filter(|_| !spec.is_set(Key::Rate)) {
+        // A scenario ends long before its time limit.
+        let seconds = spec
+            .scenario()
+            .is_none()
+            .then_some(options.time_limit.ms / 1000);
+        given.set(Setting::Rate(pace(&reference, seconds).min(options.rate)));
+    }
+    let mut job = Job::new(vec![resolve(&given)?]);
+    job.replay = Some(spec.given().replay_command(seed));
+    Ok(job)
+}
+
+/// Returns the inputs per second that the application keeps up with. If it must not get more inputs
+/// than its `reference` had, they last for `seconds`, or else for a scenario.
+pub fn pace(reference: &Reference, seconds: Option<u64>) -> f64 {
+    let scenario_seconds = 30 + 5 * reference.commit_interval_ms.unwrap_or(0) / 1000;
+    let limited_seconds = seconds.unwrap_or(scenario_seconds) as f64 / STEADY_SHARE;
+    let seconds = match reference.limits_inputs() {
+        true => limited_seconds.max(SECONDS_PER_REFERENCE),
+        false => SECONDS_PER_REFERENCE,
+    };
+    (reference.inputs as f64 / seconds).floor().max(1.0)
+}
+
+/// Records the reference of the application in `given` in `dir`, unless that has one. Returns the
+/// options that use it.
+///
+/// # Errors
+/// If the application cannot be tested, or its invariant does not hold even without faults.
+pub fn record_reference(
+    given: &Overrides,
+    dir: &Path,
+    interrupted: &AtomicBool,
+) -> anyhow::Result<Overrides> {
+    let (file, draft) = (dir.join(FILE), dir.join("draft.json"));
+    if !file.exists() {
+        say!("plimsoll: running the application twice without faults, to learn what it writes");
+        let calm = given
+            .clone()
+            .without(&UNUSED)
+            .with(Key::Faults.parse(NONE).map_err(UsageError)?)
+            .with(Setting::Workload(resolve(given)?.options().workload))
+            .with(Setting::TimeLimit(Duration { ms: 1_000 }))
+            .with(Setting::Reference(draft.clone()))
+            .with(Setting::Out(dir.to_owned()))
+            .with(Setting::Format(Format::Json));
+        fs::create_dir_all(dir)?;
+        write(&draft, &Reference::default())?;
+        // Fields that name the instance differ between one instance and several.
+        let first = run(&calm.clone().with(Setting::AppInstances(1)), interrupted)?;
+        let mut reference = learn_reference(&first, None)?;
+        if reference.needs_all_inputs() {
+            write(&draft, &reference)?;
+            reference = learn_reference(&first, Some(&run(&calm, interrupted)?))?;
+        }
+        write(&draft, &reference)?;
+        fs::rename(&draft, &file)?;
+        say!("plimsoll: {}", describe_reference(&reference));
+    }
+    Ok(given.clone().with(Setting::Reference(file)))
+}
+
+fn write(file: &Path, reference: &Reference) -> anyhow::Result<()> {
+    fs::write(file, serde_json::to_vec(reference)?)
+        .with_context(|| format!("writing {}", file.display()))
+}
+
+fn run(options: &Overrides, interrupted: &AtomicBool) -> anyhow::Result<History> {
+    let (child, mut results) = (Child::new(Job::new(vec![resolve(options)?]))?, Vec::new());
+    child.run(child.command()?, interrupted, &mut |it| results.push(it))?;
+    let finished = match results
+        .into_iter()
+        .next()
+        .context("the run has no result")?
+    {
+        RunResult::Finished(finished) => finished,
+        RunResult::Unsupported(reason) => return Err(unsupported(reason)),
+        RunResult::Usage(reason) => bail!(UsageError(reason)),
+        RunResult::Failed(reason) => bail!(reason),
+    };
+    let findings = finished
+        .verdict::<()>()
+        .map_err(|reason| anyhow!(reason))?
+        .anomalies;
+    if let Some(finding) = findings.iter().find(|it| it.kind == BROKEN_INVARIANT) {
+        bail!(UsageError(format!(
+            "even without faults, {}; correct the invariant, or see {}",
+            finding.message,
+            finished.dir.display()
+        )));
+    }
+    read_history(&finished.dir.join("history.jsonl.zst"))
+}

@@ -1,0 +1,65 @@
+//! `plimsoll audit --app`.
+
+use std::process::Command;
+
+use super::{example, verdict};
+use crate::binary::{PLIMSOLL, assert_exit_code, stderr};
+use crate::fixtures::fixture_path;
+use crate::sandbox::Sandbox;
+
+#[test]
+#[ignore = "requires confluent-kafka"]
+fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
+    let sandbox = Sandbox::new();
+    // The first audit records the reference, and the second reuses it.
+    for (mode, options, code, status) in [
+        ("commit-first", "--out first", 1, "failed"),
+        (
+            "commit-last",
+            "--set reference=first/reference/reference.json",
+            0,
+            "survived",
+        ),
+    ] {
+        let line = format!(
+            "audit --nodes 1 --replication-factor 1 --incident post-commit-crash --format json {options}"
+        );
+        let app = example(&sandbox, "consumer-app.py", mode, "0.05");
+        let audit = verdict(sandbox.command(&line).args(["--app", &app]), code);
+        assert_eq!(audit["incidents"][0]["status"], status, "{audit}");
+        assert!(
+            audit["reference"]
+                .as_str()
+                .unwrap()
+                .contains("each input has one output"),
+            "{audit}"
+        );
+    }
+}
+
+#[test]
+fn a_sink_must_be_emptied_between_the_runs() {
+    let output = Sandbox::new().run("audit --app x --output-command x");
+    assert_exit_code(&output, 64);
+    assert!(
+        stderr(&output).contains("--setup-command"),
+        "{}",
+        stderr(&output)
+    );
+}
+
+#[test]
+#[ignore = "nightly: requires Python, PostgreSQL and the package registries"]
+fn nightly_the_python_services_get_their_correct_results() {
+    let sandbox = Sandbox::new();
+    let output = Command::new(fixture_path("../../benchmarks/applications/run.py"))
+        .args([PLIMSOLL, "--seeds", "1", "--only", "^(?!spring|streams)"])
+        .current_dir(sandbox.path())
+        .output()
+        .unwrap();
+    assert!(
+        output.status.success(),
+        "{}",
+        String::from_utf8_lossy(&output.stdout)
+    );
+}

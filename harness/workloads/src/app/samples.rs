@@ -1,0 +1,72 @@
+//! Reads the user's own records for `--input-file`.
+
+use std::path::Path;
+use std::{fs, io};
+
+const ID: &[u8] = b"{id}";
+
+/// Returns the lines of a file, or the contents of the files of a directory in order of their names.
+///
+/// # Errors
+/// If `path` is unreadable or has no records.
+pub fn read_samples(path: &Path) -> Result<Vec<Vec<u8>>, String> {
+    let read = || -> io::Result<Vec<Vec<u8>>> {
+        if !path.is_dir() {
+            let text = fs::read(path)?;
+            let lines = text
+                .split(|byte| *byte == b'\n')
+                .map(|it| it.strip_suffix(b"\r").unwrap_or(it));
+            return Ok(lines
+                .filter(|line| !line.is_empty())
+                .map(Vec::from)
+                .collect());
+        }
+        let mut files: Vec<_> = path
+            .read_dir()?
+            .map(|entry| Ok(entry?.path()))
+            .collect::<io::Result<_>>()?;
+        files.sort();
+        files
+            .iter()
+            .filter(|it| it.is_file())
+            .map(fs::read)
+            .collect()
+    };
+    match read() {
+        Ok(samples) if samples.is_empty() => {
+            Err(format!("--input-file {} has no records", path.display()))
+        }
+        samples => {
+            samples.map_err(|error| format!("cannot read --input-file {}: {error}", path.display()))
+        }
+    }
+}
+
+/// Returns the value of input `id`. The samples are used in turn, with the id in place of any `{id}`.
+pub(super) fn render(samples: &[Vec<u8>], id: i64) -> Option<Vec<u8>> {
+    let sample = &samples[usize::try_from(id - 1).ok()?.checked_rem(samples.len())?];
+    Some(match std::str::from_utf8(sample) {
+        Ok(text) => text.replace("{id}", &id.to_string()).into(),
+        Err(_) => sample.clone(),
+    })
+}
+
+/// Returns whether the inputs have an id that an output could repeat.
+pub(super) fn have_ids(samples: &[Vec<u8>]) -> bool {
+    samples
+        .iter()
+        .all(|sample| sample.windows(ID.len()).any(|it| it == ID))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn repeats_text_and_binary_samples() {
+        let samples = [b"order {id}".to_vec(), b"\xff\n".to_vec()];
+        let rendered = [2, 3].map(|id| render(&samples, id).unwrap());
+        assert_eq!(rendered, [&b"\xff\n"[..], b"order 3"]);
+        assert!(have_ids(&samples[..1]) && !have_ids(&samples));
+    }
+}

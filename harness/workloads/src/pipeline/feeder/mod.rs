@@ -1,0 +1,301 @@
+//! Writes the input. Each partition has one request in flight, and no record is sent twice.
+
+mod writer;
+
+use std::cell::RefCell;
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::rc::Rc;
+use std::time::Duration;
+
+use plimsoll_checkers::history::pipeline::{Malformed, Observation, Offsets, PartitionRead};
+use plimsoll_checkers::history::record_key;
+use plimsoll_nemesis::schedule::script::Feed;
+use rand::SeedableRng;
+use rand::rngs::ChaCha8Rng;
+use tokio::sync::mpsc::{Sender, channel};
+use tokio::time::sleep;
+
+use self::writer::{PartitionWriter, fingerprint};
+use super::visibility::PartitionLog;
+use super::{PipelineContext, Record};
+use crate::pacing::next_due_ns;
+
+/// Ids that wait for one partition. Further ids are skipped, which limits the burst after an outage.
+const QUEUE_MAX: usize = 256;
+/// How far the schedule catches up after a late wakeup, so that a busy machine keeps the rate.
+const CATCH_UP_NS: u64 = 250_000_000;
+/// How long the raw producer of the input waits for a response.
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+const BACKOFF: Duration = Duration::from_millis(100);
+/// How soon the feeder notices that a scenario has asked for a backlog.
+const ORDER_INTERVAL_NS: u64 = 10_000_000;
+/// The size of a backlog without a reference.
+const DEFAULT_BACKLOG: usize = 500;
+/// A backlog is this part of the reference's inputs, which took the application 5 to 15 s. It is half
+/// of that if the inputs are limited.
+const BACKLOGS_PER_REFERENCE: i64 = 8;
+
+/// The inputs that have no output.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Missing {
+    Nothing,
+    /// Each is followed by an input that has one.
+    Older,
+    /// They include the last input of a partition, so they may be waiting in a buffer.
+    Newest,
+}
+
+#[derive(Default)]
+struct Ledger {
+    /// The id of every sent record, by the hash of its contents.
+    ids: HashMap<u64, i64>,
+    acked: HashSet<i64>,
+
+    /// The acknowledged ids of each partition in order, if the inputs are HTTP requests.
+    requests: HashMap<i32, Vec<i64>>,
+    malformed: BTreeSet<i64>,
+    /// The end offset of each partition's latest acknowledged batch.
+    ends: Offsets,
+    /// The number of ids that are queued or in flight.
+    pending: usize,
+    last_error: Option<String>,
+}
+
+pub(super) struct Feeder {
+    cx: PipelineContext,
+    queues: Vec<Sender<i64>>,
+    ledger: Rc<RefCell<Ledger>>,
+    next_id: i64,
+    /// The lowest id that is not a probe.
+    first_id: i64,
+}
+
+impl Feeder {
+    pub fn spawn(cx: &PipelineContext) -> Self {
+        let ledger = Rc::default();
+        let queues = (0..cx.input.partitions).map(|partition| {
+            let (sender, queue) = channel(QUEUE_MAX);
+            let writer = PartitionWriter {
+                cx: cx.clone(),
+
+                ledger: Rc::clone(&ledger),
+                partition,
+                queue,
+            };
+            cx.tasks.spawn(writer.run());
+            sender
+        });
+        Self {
+            cx: cx.clone(),
+            queues: queues.collect(),
+            ledger,
+            next_id: 1,
+            first_id: 1,
+        }
+    }
+
+    /// Returns the next id, which is the first that is not a probe.
+    pub fn end_probes(&mut self) -> i64 {
+        self.first_id = self.next_id;
+        self.first_id
+    }
+
+    /// Returns the number of acknowledged inputs, without any probes that have ended.
+    pub fn acked_since_start(&self) -> usize {
+        self.ledger
+            .borrow()
+            .acked
+            .iter()
+            .filter(|id| **id >= self.first_id)
+            .count()
+    }
+
+    pub fn malformed(&self) -> BTreeSet<i64> {
+        self.ledger.borrow().malformed.clone()
+    }
+
+    /// Returns the accepted HTTP requests, as if they had been stored in the input topic.
+    pub fn accepted_requests(&self) -> Vec<PartitionLog> {
+        let ledger = self.ledger.borrow();
+        let log = |partition| {
+            let ids = ledger.requests.get(&partition).into_iter().flatten();
+            let visible = Vec::from_iter((0..).zip(ids.copied()));
+            let (key, hw) = (
+                self.cx.input.key(partition),
+                visible.last().map_or(0, |(offset, _)| offset + 1),
+            );
+            let summary = PartitionRead {
+                key,
+                hw,
+                lso: hw,
+                ..PartitionRead::default()
+            };
+            PartitionLog {
+                visible,
+                summary,
+                contents: Vec::new(),
+            }
+        };
+        (0..self.cx.input.partitions).map(log).collect()
+    }
+
+    /// Returns the id of a record that was read back from the input.
+    pub fn id_of(&self, record: &Record) -> Option<i64> {
+        self.ledger.borrow().ids.get(&fingerprint(record)).copied()
+    }
+
+    /// Returns which acknowledged ids, other than the probes, need an output and are not in `outputs`.
+    pub fn missing_from(
+        &self,
+        needs_output: &dyn Fn(i64) -> bool,
+        outputs: &BTreeSet<i64>,
+    ) -> Missing {
+        let ledger = self.ledger.borrow();
+        let acked = ledger
+            .acked
+            .iter()
+            .copied()
+            .filter(|id| *id >= self.first_id && needs_output(*id));
+        let needed = BTreeSet::from_iter(acked);
+        let newest: HashMap<usize, &i64> =
+            needed.iter().map(|id| (self.queue_of(*id), id)).collect();
+        if needed.is_subset(outputs) {
+            Missing::Nothing
+        } else if newest.values().all(|id| outputs.contains(id)) {
+            Missing::Older
+        } else {
+            Missing::Newest
+        }
+    }
+
+    /// Returns the end offsets of the input. The polled ones can predate an acknowledgment.
+    pub fn end_offsets(&self) -> Offsets {
+        let acked = &self.ledger.borrow().ends;
+        let mut ends = self.cx.high_watermarks(&self.cx.input);
+        for (key, end) in &mut ends {
+            *end = acked.get(key).copied().unwrap_or(0).max(*end);
+        }
+        ends
+    }
+
+    pub fn last_error(&self) -> String {
+        let error = self.ledger.borrow().last_error.clone();
+        error.unwrap_or_else(|| "a partition has no leader".to_owned())
+    }
+
+    /// Feeds records at the run's rate.
+    pub async fn feed_forever(&mut self) {
+        let tasks = self.cx.tasks.clone();
+        let mut rng = ChaCha8Rng::seed_from_u64(tasks.settings().seed);
+        let mut due_ns = tasks.now_ns();
+        loop {
+            let now_ns = tasks.now_ns();
+            while due_ns <= now_ns {
+                self.feed_next();
+                let earliest_ns = now_ns.saturating_sub(CATCH_UP_NS);
+                due_ns = next_due_ns(due_ns, earliest_ns, tasks.settings().rate, &mut rng);
+            }
+            let feeds = std::mem::take(&mut self.cx.observed.borrow_mut().feeds);
+            for feed in feeds {
+                self.feed_backlog(feed).await;
+            }
+            sleep(Duration::from_nanos(
+                (due_ns - now_ns).min(ORDER_INTERVAL_NS),
+            ))
+            .await;
+        }
+    }
+
+    async fn feed_backlog(&mut self, feed: Feed) {
+        let inputs =
+            self.cx.config.reference.as_ref().map(|it| {
+                it.inputs / BACKLOGS_PER_REFERENCE / if it.limits_inputs() { 2 } else { 1 }
+            });
+        let size = inputs
+            .and_then(|it| usize::try_from(it).ok())
+            .unwrap_or(DEFAULT_BACKLOG);
+        // Records of the same partition must follow the malformed one.
+        let size = size.max(4 * self.queues.len());
+        if feed == Feed::Malformed {
+            let id = self.next_id + i64::from(self.cx.input.partitions);
+            self.ledger.borrow_mut().malformed.insert(id);
+            self.cx.tasks.record(Malformed { id }.to_op());
+        }
+        self.feed_burst(size).await;
+    }
+
+    /// Feeds `count` records as fast as they are accepted.
+    pub async fn feed_burst(&mut self, count: usize) {
+        for _ in 0..count {
+            if self.is_exhausted() {
+                return;
+            }
+            // Waiting for room first keeps the id unused if this future is dropped.
+            if let Ok(room) = self.queues[self.queue_of(self.next_id)].reserve().await {
+                room.send(self.next_id);
+                self.ledger.borrow_mut().pending += 1;
+            }
+            self.next_id += 1;
+        }
+    }
+
+    /// Feeds the remaining inputs of a reference that can be compared only as a whole.
+    pub async fn feed_rest(&mut self) {
+        if self
+            .cx
+            .config
+            .reference
+            .as_ref()
+            .is_some_and(|it| it.needs_all_inputs())
+        {
+            self.feed_burst(usize::MAX).await;
+        }
+        self.flush().await;
+    }
+
+    fn is_exhausted(&self) -> bool {
+        let reference = self.cx.config.reference.as_ref();
+        reference.is_some_and(|it| it.limits_inputs() && self.next_id > it.inputs)
+    }
+
+    async fn flush(&self) {
+        while self.ledger.borrow().pending > 0 {
+            sleep(BACKOFF).await;
+        }
+    }
+
+    /// Feeds records until every partition that has a key acknowledges a new one.
+    pub async fn feed_each_partition(&mut self) {
+        let indexes = (0..i64::from(self.cx.input.partitions)).map(|id| self.queue_of(id));
+        let mut missing: HashSet<usize> = indexes.collect();
+        while !missing.is_empty() && !self.is_exhausted() {
+            let first = self.next_id;
+            (0..self.queues.len()).for_each(|_| self.feed_next());
+            self.flush().await;
+            for id in (first..self.next_id).filter(|id| self.ledger.borrow().acked.contains(id)) {
+                missing.remove(&self.queue_of(id));
+            }
+        }
+    }
+
+    fn feed_next(&mut self) {
+        let id = self.next_id;
+        if self.is_exhausted() {
+            return;
+        }
+        let is_queued = self.queues[self.queue_of(id)].try_send(id).is_ok();
+        self.ledger.borrow_mut().pending += usize::from(is_queued);
+        // A gap would make the input differ from that of the reference.
+        self.next_id += i64::from(is_queued || self.cx.config.reference.is_none());
+    }
+
+    fn queue_of(&self, id: i64) -> usize {
+        let key = self
+            .cx
+            .config
+            .format
+            .keys
+            .map_or(id, |keys| record_key(id, keys));
+        usize::try_from(key).unwrap_or(0) % self.queues.len()
+    }
+}

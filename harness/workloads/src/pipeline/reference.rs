@@ -1,0 +1,129 @@
+//! The part of a pipeline that records a reference, or compares an application with one.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::Result;
+use plimsoll_checkers::history::pipeline::{
+    Diverted, Observation, Output, Outputs, Reference, Shape,
+};
+use plimsoll_checkers::pipeline::{Expected, is_reproduced};
+use tokio::time::{Instant, sleep};
+
+use super::feeder::{Feeder, Missing};
+use super::{PipelineContext, final_read, other_topics};
+
+/// The first run without faults sends bursts of these sizes, for as long as the application keeps up.
+const BURSTS: [usize; 6] = [100, 200, 400, 800, 1_600, 3_200];
+const BURSTS_TIME: Duration = Duration::from_secs(7);
+/// A burst has been processed once the output has been quiet for this long.
+const QUIET: Duration = Duration::from_millis(1_500);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Keeps each line of the history far below its size limit.
+const OUTPUTS_PER_ENTRY: usize = 100;
+
+/// Records the reference, so that the history can be checked on its own.
+pub(super) fn record(cx: &PipelineContext) {
+    if let Some(reference) = &cx.config.reference {
+        cx.tasks.record(
+            Reference {
+                outputs: Vec::new(),
+                ..reference.clone()
+            }
+            .to_op(),
+        );
+        record_chunks(cx, &reference.outputs, true);
+    }
+}
+
+/// Records the outputs of this run that can be compared with the reference.
+pub(super) fn record_outputs(cx: &PipelineContext, mut outputs: Vec<Output>) {
+    if let Some(reference) = &cx.config.reference {
+        if let Shape::Each(_) = reference.shape {
+            outputs.retain(|it| it.id <= Some(reference.inputs));
+        }
+        record_chunks(cx, &outputs, false);
+    }
+}
+
+fn record_chunks(cx: &PipelineContext, outputs: &[Output], is_reference: bool) {
+    for records in outputs.chunks(OUTPUTS_PER_ENTRY).map(Vec::from) {
+        cx.tasks.record(
+            Outputs {
+                is_reference,
+                records,
+            }
+            .to_op(),
+        );
+    }
+}
+
+/// Sends as many inputs as the application processes in a few seconds. Later runs derive their rate
+/// from that number.
+pub(super) async fn calibrate(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
+    let (start, progress) = (Instant::now(), async || {
+        anyhow::Ok(cx.subject.progress(cx).await?.unwrap_or(0) + cx.output_count())
+    });
+    for size in BURSTS
+        .into_iter()
+        .take_while(|_| start.elapsed() < BURSTS_TIME)
+    {
+        let (mut count, mut moved) = (progress().await?, Instant::now());
+        let goal = count + size as u64;
+        feeder.feed_burst(size).await;
+        // With several outputs per input, reaching the goal proves nothing, so it must be exact.
+        while (count != goal || moved.elapsed() < 3 * POLL_INTERVAL) && moved.elapsed() < QUIET {
+            sleep(POLL_INTERVAL).await;
+            let now = progress().await?;
+            if std::mem::replace(&mut count, now) != now {
+                moved = Instant::now();
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether outputs that the application must write are still missing.
+pub(super) async fn missing_output(cx: &PipelineContext, feeder: &Feeder) -> Result<Missing> {
+    let logs = final_read::read_output(cx).await;
+    let mut outputs = Vec::from_iter(logs.into_iter().flat_map(|log| log.contents));
+    outputs.extend(cx.subject.sink_outputs(cx).await?);
+    let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|it| it.id));
+    let diverted = other_topics::read(cx).await;
+    let is_complete = match &cx.config.reference {
+        Some(it) if matches!(it.shape, Shape::Anonymous | Shape::Latest) => {
+            is_reproduced(it, &outputs)
+        }
+        Some(it) if it.shape == Shape::Unknown => is_recorded(it, &outputs, &diverted, feeder),
+        reference => {
+            let expected =
+                Expected::new(reference.clone(), diverted, feeder.malformed(), &delivered);
+            return Ok(feeder.missing_from(&|id| expected.count(id) > 0, &delivered));
+        }
+    };
+    Ok(match (is_complete, cx.is_recording()) {
+        (true, _) => Missing::Nothing,
+        (false, true) => Missing::Newest,
+        (false, false) => Missing::Older,
+    })
+}
+
+/// Returns whether a run without faults has as many outputs as the first one, or else as inputs.
+fn is_recorded(
+    first: &Reference,
+    outputs: &[Output],
+    diverted: &[Diverted],
+    feeder: &Feeder,
+) -> bool {
+    match first.inputs {
+        0 => {
+            let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|it| it.id));
+            let elsewhere = diverted
+                .iter()
+                .flat_map(|it| &it.ids)
+                .filter(|id| !delivered.contains(id));
+            outputs.len() + BTreeSet::from_iter(elsewhere).len() >= feeder.acked_since_start()
+        }
+        _ => outputs.len() >= first.outputs.len(),
+    }
+}
