@@ -1,3 +1,5 @@
+//! Each check of an application, with a history that violates it and one that does not.
+
 use serde_json::json;
 
 use super::*;
