@@ -165,8 +165,8 @@ impl GroupTracker {
                 let phase_ns = last_ns.and_then(|ns| (self.now_ns - ns).checked_rem(interval_ns));
                 let is_due = interval_ns < 2 * BEFORE_COMMIT_NS
                     || phase_ns.is_some_and(|ns| ns + BEFORE_COMMIT_NS >= interval_ns)
-// Then the commits are not periodic.
-|| self.now_ns - since_ns > interval_ns.saturating_mul(2);
+                    // No commit has come on schedule, so waiting longer would not help.
+                    || self.now_ns - since_ns > interval_ns.saturating_mul(2);
                 unless(is_due, "no commit is due")
             }
             ApplicationState::CommitInterval => {
@@ -186,7 +186,7 @@ impl GroupTracker {
         };
         let expected = BTreeSet::from_iter(self.running().filter(|name| !silenced(name)));
         let found: Option<BTreeSet<_>> = members.iter().map(|it| it.instance.as_deref()).collect();
-        // Without the lab, the members of different instances cannot be told apart.
+        // If the instances share an address, only the number of members is known.
         let is_complete = found.map_or(members.len() >= expected.len(), |it| it == expected);
         (self.report.is_rebalancing || !is_complete)
             .then(|| format!("it has {} members", members.len()))
