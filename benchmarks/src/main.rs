@@ -7,7 +7,6 @@
 #[macro_use]
 extern crate plimsoll_report;
 
-mod app;
 mod args;
 mod broker;
 mod check;
@@ -36,8 +35,6 @@ const FORWARDED_COMMANDS: [&str; 3] = ["broker", "disk-server", plimsoll_run::JO
 #[derive(Debug, Parser)]
 #[command(name = "plimsoll-bench", version, max_term_width = 100)]
 enum Command {
-    /// Measure how often an application that commits too early is caught. Requires confluent-kafka
-    App(app::AppArgs),
     /// Measure the harness's throughput against a server that does no work
     Harness(harness::HarnessArgs),
     /// Compare the harness's Kafka client with the Java producer. Requires a JDK and Maven
@@ -75,7 +72,6 @@ fn run() -> anyhow::Result<Exit> {
     let dir = tempfile::TempDir::with_prefix("plimsoll-bench-")
         .context("creating a temporary directory")?;
     match command {
-        Command::App(args) => app::run(&args, dir.path()),
         Command::Harness(args) => harness::run(&args, dir.path()),
         Command::Produce(args) => produce::run(&args, dir.path()),
         Command::Brokers(args) => broker::run(&args, dir.path()),

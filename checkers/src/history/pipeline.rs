@@ -26,7 +26,7 @@ pub const FINAL_READER: &str = "final";
 pub struct PipelineInfo {
     /// `app`, `group` or `txn`.
     pub workload: String,
-    /// The input topic.
+    /// The input topics, separated by commas.
     pub input: String,
     /// The output topic, if there is one.
     pub output: Option<String>,
@@ -43,11 +43,11 @@ impl PipelineInfo {
         Self::deserialize(header.extra.get(Self::FIELD)?).ok()
     }
 
-    /// Returns whether `partition` belongs to the input topic.
+    /// Returns whether `partition` belongs to an input topic.
     pub fn is_input(&self, partition: &str) -> bool {
         partition
             .rsplit_once('-')
-            .is_some_and(|(topic, _)| topic == self.input)
+            .is_some_and(|(topic, _)| self.input.split(',').any(|it| it == topic))
     }
 }
 
@@ -200,6 +200,9 @@ pub struct Diverted {
     pub topic: String,
     /// The ids of the inputs.
     pub ids: Vec<i64>,
+    /// Whether it is a retry topic, and no group has consumed these records yet.
+    #[serde(default)]
+    pub is_waiting: bool,
 }
 
 /// The contents of some outputs, in the order of the final read.

@@ -89,6 +89,10 @@ fn discovered_capabilities(spec: &RunSpec, compose: &ComposeCluster) -> Capabili
     {
         cluster.refuse_faults(FaultKind::stops_node, advise(reason));
     }
+    if compose.dependencies.is_empty() {
+        let reason = "the application's service names no other running service; list any that it uses in depends_on";
+        cluster.refuse_faults(FaultKind::affects_dependency, reason);
+    }
     if let Some(reason) = compose.topology.network_bypass() {
         cluster.refuse_faults(FaultKind::affects_links, advise(reason));
     }
@@ -134,6 +138,7 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
         title: compose.title()?,
         is_disposable: !compose.was_running,
         services: compose.setting_prefixes(),
+        dependencies: Vec::from_iter(compose.dependencies.iter().map(|it| it.0.clone())),
         ..ClusterInfo::new(system, compose.layout(), "container network", capabilities)
     };
     Ok(Opened::Cluster(Box::new(Containers {
@@ -222,6 +227,9 @@ impl Cluster for Containers {
         self.live.nemeses = plimsoll_nemesis::registry::process_nemeses();
         if effective.faults().any(FaultKind::affects_links) {
             self.live.nemeses.push(self.compose.network_nemesis()?);
+        }
+        if effective.faults().any(FaultKind::affects_dependency) {
+            self.live.nemeses.push(self.compose.dependency_nemesis()?);
         }
         self.compose.interrupt.check()?;
         self.live.prepare(&mut self.info, effective, None)

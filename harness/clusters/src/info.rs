@@ -34,6 +34,8 @@ pub struct ClusterInfo {
     pub is_disposable: bool,
     /// The client instances, which the workload starts.
     pub instances: Instances,
+    /// The services that the instances use and that faults can disturb.
+    pub dependencies: Vec<String>,
     /// The proxy for request faults, once it has started.
     pub proxy: Option<Proxy>,
     /// The prefix of Kafka's variables in each compose service that takes its settings from them.
@@ -57,6 +59,7 @@ impl ClusterInfo {
             is_disposable: !capabilities.is_discovered && !capabilities.is_shared,
             capabilities,
             instances: Instances::default(),
+            dependencies: Vec::new(),
             proxy: None,
             services: BTreeMap::new(),
             remote: None,

@@ -12,9 +12,11 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use plimsoll_clusters::resolve;
 use plimsoll_engine::enter::own_exe;
 use plimsoll_engine::system::die_with_parent;
 use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::{Format, Overrides, Setting};
 
 use crate::job::{JOB_COMMAND, Job, TemporaryFile};
 use crate::result::RunResult;
@@ -162,4 +164,31 @@ impl Results {
         let unreadable = |error| RunResult::Failed(format!("cannot parse the result: {error}"));
         Some(serde_json::from_slice(&line).unwrap_or_else(unreadable))
     }
+}
+
+/// Resolves a test whose run directory is under `out`, and that displays no progress.
+///
+/// # Errors
+/// See [`resolve`].
+pub fn child_spec(given: &Overrides, out: &Path) -> anyhow::Result<RunSpec> {
+    resolve(
+        &given
+            .clone()
+            .with(Setting::Out(out.to_owned()))
+            .with(Setting::Format(Format::Json)),
+    )
+}
+
+/// Runs tests on one cluster, as [`Child::run`] does. A child that cannot start is a failed result.
+pub fn run_tests(
+    tests: Vec<RunSpec>,
+    interrupted: &AtomicBool,
+    on_result: &mut dyn FnMut(RunResult),
+) -> u64 {
+    let ran = Child::new(Job::new(tests))
+        .and_then(|child| child.run(child.command()?, interrupted, on_result));
+    ran.unwrap_or_else(|error| {
+        on_result(RunResult::from_error(&error));
+        0
+    })
 }

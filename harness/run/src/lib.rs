@@ -30,7 +30,7 @@ mod streamed;
 mod wait;
 mod workloads;
 
-pub use child::Child;
+pub use child::{Child, child_spec, run_tests};
 pub use components::{Components, LogTarget};
 pub use execute::{can_share_cluster, run, run_job_file};
 pub use job::{JOB_COMMAND, Job};

@@ -14,9 +14,9 @@ use plimsoll_engine::journal::read_history;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::usage::{UsageError, unsupported};
 use plimsoll_spec::RunSpec;
-use plimsoll_spec::options::{Format, Key, Options, Overrides, Setting};
+use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
-use crate::child::Child;
+use crate::child::{child_spec, run_tests};
 use crate::job::Job;
 use crate::result::RunResult;
 
@@ -118,17 +118,19 @@ pub fn record_reference(
             .with(Key::Faults.parse(NONE).map_err(UsageError)?)
             .with(Setting::Workload(resolve(given)?.options().workload))
             .with(Setting::TimeLimit(Duration { ms: 1_000 }))
-            .with(Setting::Reference(draft.clone()))
-            .with(Setting::Out(dir.to_owned()))
-            .with(Setting::Format(Format::Json));
+            .with(Setting::Reference(draft.clone()));
         fs::create_dir_all(dir)?;
         write(&draft, &Reference::default())?;
         // Fields that name the instance differ between one instance and several.
-        let first = run(&calm.clone().with(Setting::AppInstances(1)), interrupted)?;
+        let first = run(
+            &calm.clone().with(Setting::AppInstances(1)),
+            dir,
+            interrupted,
+        )?;
         let mut reference = learn_reference(&first, None)?;
         if reference.needs_all_inputs() {
             write(&draft, &reference)?;
-            reference = learn_reference(&first, Some(&run(&calm, interrupted)?))?;
+            reference = learn_reference(&first, Some(&run(&calm, dir, interrupted)?))?;
         }
         write(&draft, &reference)?;
         fs::rename(&draft, &file)?;
@@ -142,9 +144,11 @@ fn write(file: &Path, reference: &Reference) -> anyhow::Result<()> {
         .with_context(|| format!("writing {}", file.display()))
 }
 
-fn run(options: &Overrides, interrupted: &AtomicBool) -> anyhow::Result<History> {
-    let (child, mut results) = (Child::new(Job::new(vec![resolve(options)?]))?, Vec::new());
-    child.run(child.command()?, interrupted, &mut |it| results.push(it))?;
+fn run(options: &Overrides, out: &Path, interrupted: &AtomicBool) -> anyhow::Result<History> {
+    let mut results = Vec::new();
+    run_tests(vec![child_spec(options, out)?], interrupted, &mut |it| {
+        results.push(it)
+    });
     let finished = match results
         .into_iter()
         .next()

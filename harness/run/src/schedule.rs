@@ -19,9 +19,11 @@ pub fn schedule(run: Run<'_>) -> Schedule {
         return random_schedule(run);
     };
     let start_limit_ms = run.cluster.system.description.start_limit.ms;
-    scenario
-        .on_topic(&run.options.topic)
-        .schedule(run.options, start_limit_ms)
+    scenario.on_topic(&run.options.topic).schedule(
+        run.options,
+        start_limit_ms,
+        run.cluster.dependencies.len(),
+    )
 }
 
 fn random_schedule(run: Run<'_>) -> Schedule {

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::idempotency;
 use crate::attribution::Component;
 use crate::checker::CheckError;
 use crate::history::pipeline::{Output, Outputs, Reference, Shape};
@@ -15,7 +16,7 @@ use crate::pipeline::end_to_end::{DUPLICATE, LOST};
 use crate::pipeline::{Delivery, Expectation, Facts, Observed, Unit, VerdictBuilder};
 use crate::statistics::with_separators;
 
-const NAME: &str = "wrong-output";
+pub(super) const NAME: &str = "wrong-output";
 const DEFINITION: &str = "an output differs from that of the same inputs without faults";
 const EVIDENCE: &str = "Two runs without faults on the same inputs agreed on these outputs.";
 
@@ -93,6 +94,7 @@ pub(super) fn check_each(
         return Ok(());
     };
     let outputs = recorded_outputs(facts.history)?;
+    idempotency::check(facts, &outputs, verdict);
     let end = changed_inputs(facts, reference)
         .first()
         .copied()

@@ -29,11 +29,21 @@ impl Expected {
         delivered: &BTreeSet<i64>,
     ) -> Self {
         let mut diverted: BTreeMap<_, BTreeSet<i64>> = BTreeMap::new();
-        for Diverted { topic, ids } in other_topics {
+        let mut retry_topics = BTreeSet::new();
+        for Diverted {
+            topic,
+            ids,
+            is_waiting,
+        } in other_topics
+        {
+            retry_topics.extend(is_waiting.then(|| topic.clone()));
             diverted.entry(topic).or_default().extend(ids);
         }
         // A topic that gets a copy of most inputs, such as an audit log, would hide every loss.
-        diverted.retain(|_, ids| 2 * ids.intersection(delivered).count() <= delivered.len());
+        diverted.retain(|topic, ids| {
+            retry_topics.contains(topic)
+                || 2 * ids.intersection(delivered).count() <= delivered.len()
+        });
         (diverted.values_mut()).for_each(|ids| ids.retain(|id| !delivered.contains(id)));
         let mut counts = BTreeMap::new();
         for id in reference

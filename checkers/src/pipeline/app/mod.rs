@@ -2,6 +2,7 @@
 
 mod contents;
 mod expected;
+mod idempotency;
 mod learn;
 mod stall;
 #[cfg(test)]
@@ -55,7 +56,9 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
         subject: Component::Application,
     };
     match facts.expected.shape() {
-        Some(Shape::Unknown) => verdict.summary("This run without faults recorded a reference."),
+        Some(Shape::Unknown) => {
+            verdict.unknown("this run only recorded a reference, so its outputs were not checked")
+        }
         Some(Shape::Anonymous | Shape::Latest) => {
             contents::check_all(facts, &expectation, verdict)?
         }

@@ -171,21 +171,52 @@ fn without_a_reliable_reference_a_missing_output_is_unknown() {
 }
 
 #[test]
-fn a_dead_letter_is_not_lost_but_an_audit_log_excuses_nothing() {
+fn a_dead_letter_or_a_waiting_retry_is_not_lost_but_an_audit_log_excuses_nothing() {
     let reference = learn(&copies(), &copies());
-    for (ids, valid, violations) in [
-        (vec![4], Valid, &[][..]),
-        (INPUTS.into(), Invalid, &["lost-input"]),
+    for (ids, is_waiting, valid, violations) in [
+        (vec![4], false, Valid, &[][..]),
+        (INPUTS.into(), true, Valid, &[]),
+        (INPUTS.into(), false, Invalid, &["lost-input"]),
     ] {
         let mut run = run("at-least-once", &reference, &without(&copies(), 3));
         run.push(
             Diverted {
                 topic: "other".into(),
                 ids,
+                is_waiting,
             }
             .to_op(),
         );
         assert_verdict(&run, valid, violations);
+    }
+}
+
+#[test]
+fn a_reference_that_is_still_being_recorded_proves_nothing() {
+    let run = run(
+        "at-least-once",
+        &Reference::default(),
+        &without(&copies(), 3),
+    );
+    assert_verdict(&run, Unknown, &[]);
+}
+
+#[test]
+fn a_repeated_output_must_keep_its_idempotency_key() {
+    let charges =
+        |name: &str, nonce: i64| each(|id| Some(json!({"id": id, name: nonce + id}).to_string()));
+    for (name, nonce, valid, violations) in [
+        ("idempotency_key", 300, Valid, &[][..]),
+        ("idempotency_key", 400, Invalid, &["wrong-output"]),
+        ("sent_at", 400, Valid, &[]),
+    ] {
+        let reference = learn(&charges(name, 100), &charges(name, 200));
+        let repeated = [&charges(name, 300)[..], &charges(name, nonce)[..2]].concat();
+        assert_verdict(
+            &run("at-least-once", &reference, &repeated),
+            valid,
+            violations,
+        );
     }
 }
 

@@ -38,11 +38,12 @@ const fn incident(name: &'static str, needs: Needs, advice: &'static str) -> Inc
 
 /// In execution order.
 #[rustfmt::skip]
-pub const CATALOG: [Incident; 14] = [
+pub const CATALOG: [Incident; 15] = [
     incident("post-commit-crash", Needs::Commits, "Usually offsets are committed ahead of the work, as with auto-commit and a thread pool; commit only what has been delivered."),
     incident("stalled-output", Needs::OutputTopic, "Usually nothing waits for the send; wait for its acknowledgment before you commit or respond."),
     incident("pre-commit-crash", Needs::Commits, "Usually a side effect is not idempotent; record the input's id in the same transaction, and skip ids that are already there."),
     incident("rejected-output", Needs::OutputTopic, "Usually the result of a send is ignored, since flush() also returns after a failure; check it, and do not commit a failed input."),
+    incident("output-outage", Needs::OutputTopic, "Usually an input is marked as done, or given up, before its send has succeeded; change state only after the acknowledgment."),
     incident("rebalance", Needs::Members, "Usually work in flight is dropped when partitions move, or the library has a rebalance bug; finish it when they are revoked, and update the library."),
     incident("zombie", Needs::Members, "Usually the old owner of a partition still writes; make its writes idempotent, or fence it with transactions."),
     incident("shutdown", Needs::Nothing, "Usually the shutdown commits records that are still queued; finish them and flush the producer before you close the consumer."),
@@ -71,7 +72,7 @@ impl Incident {
             Needs::Nothing => true,
             Needs::Commits | Needs::Members => options.endpoint().is_none(),
             Needs::OutputTopic => options.output_command.is_none(),
-            Needs::Dependency => options.app_forward.destinations().next().is_some(),
+            Needs::Dependency => options.may_have_dependencies(),
         }
     }
 
@@ -94,7 +95,7 @@ impl Incident {
                 "the application is not in a consumer group"
             }
             Needs::OutputTopic if lacks(|_| true) => "the output is not a topic",
-            Needs::Dependency if lacks(|_| true) => "it requires --app-forward",
+            Needs::Dependency if lacks(|_| true) => "it requires --app-forward or --app-service",
             _ => {
                 if !test.contains(Key::Rate) {
                     let rate = reference.map_or(RATE_MAX, |it| pace(&it, None));

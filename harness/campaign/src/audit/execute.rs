@@ -2,6 +2,7 @@
 
 use plimsoll_clusters::capabilities;
 use plimsoll_engine::usage::unsupported;
+use plimsoll_run::child_spec;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Overrides, Setting};
 
@@ -10,7 +11,6 @@ use super::executor::Strategy;
 use super::manifest::{AuditDir, AuditManifest};
 use super::trial::{Measurements, Outcome, Trial, TrialRecord};
 use super::{progress, result, subject};
-use crate::engine::child_spec;
 
 /// An audit in progress.
 pub struct AuditPlan<'a> {

@@ -7,11 +7,11 @@ use std::time::Instant;
 
 use anyhow::bail;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_run::{RunResult, can_share_cluster};
+use plimsoll_run::{RunResult, can_share_cluster, run_tests};
 use plimsoll_spec::RunSpec;
 
 use super::trial::{Measurements, Outcome, TrialRecord};
-use crate::engine::{CampaignDir, Manifest, Pool, Resumable, millis, run_tests};
+use crate::engine::{CampaignDir, Manifest, Pool, Resumable, millis};
 
 /// If this many trials fail before any has a verdict, the cause is the setup and not the trial.
 const FAILED_STARTS_MAX: usize = 2;

@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use plimsoll_report::numbers::duration_ms;
 use plimsoll_report::text::join;
+use plimsoll_run::child_spec;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Setting;
 
@@ -14,7 +15,7 @@ use super::manifest::{CompareManifest, RunRecord, Trial};
 use super::result::Cell;
 use crate::audit::executor::Strategy;
 use crate::audit::subject::for_incident;
-use crate::engine::{Manifest, Progress, child_spec, read_log};
+use crate::engine::{Manifest, Progress, read_log};
 
 /// A comparison in progress.
 pub struct ComparePlan<'a> {

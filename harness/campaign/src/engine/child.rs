@@ -4,11 +4,11 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 use plimsoll_checkers::StoredVerdict;
-use plimsoll_clusters::resolve;
+
 use plimsoll_report::ChangedTimers;
-use plimsoll_run::{Child, Job, RunResult};
-use plimsoll_spec::RunSpec;
-use plimsoll_spec::options::{Format, Overrides, Setting};
+use plimsoll_run::{RunResult, child_spec, run_tests};
+
+use plimsoll_spec::options::Overrides;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -21,33 +21,6 @@ pub struct ChildRun<T: Serialize = ()> {
     pub changed_timers: ChangedTimers,
     /// Peak resident set size of the run's largest process, in KiB.
     pub max_rss_kib: u64,
-}
-
-/// Resolves a test whose run directory is under `out`, and that displays no progress.
-///
-/// # Errors
-/// See [`resolve`].
-pub fn child_spec(given: &Overrides, out: &Path) -> anyhow::Result<RunSpec> {
-    resolve(
-        &given
-            .clone()
-            .with(Setting::Out(out.to_owned()))
-            .with(Setting::Format(Format::Json)),
-    )
-}
-
-/// Runs tests on one cluster, as [`Child::run`] does. A child that cannot start is a failed result.
-pub fn run_tests(
-    tests: Vec<RunSpec>,
-    interrupted: &AtomicBool,
-    on_result: &mut dyn FnMut(RunResult),
-) -> u64 {
-    let ran = Child::new(Job::new(tests))
-        .and_then(|child| child.run(child.command()?, interrupted, on_result));
-    ran.unwrap_or_else(|error| {
-        on_result(RunResult::from_error(&error));
-        0
-    })
 }
 
 /// Runs one test. It is killed at its timeout, or when `interrupted` is set.

@@ -11,7 +11,7 @@ mod output;
 mod pool;
 mod shards;
 
-pub use self::child::{ChildRun, child_spec, run_child, run_tests};
+pub use self::child::{ChildRun, run_child};
 pub(crate) use self::directory::{CampaignDir, Progress, Resumable, entries, parse_log, read_log};
 pub use self::interrupt::interrupt_flag;
 pub(crate) use self::manifest::{

@@ -6,6 +6,7 @@
 //! `docker` command, so access to the Docker socket is the only privilege needed.
 
 mod container;
+mod dependencies;
 mod discovery;
 mod docker;
 mod gateway;
@@ -27,7 +28,7 @@ use anyhow::{Context, anyhow, bail, ensure};
 use plimsoll_engine::system::{AttachedNode, InstanceProcess, Layout, NodeSpec};
 use plimsoll_engine::usage::usage_error;
 use plimsoll_nemesis::disk::DiskConfig;
-use plimsoll_nemesis::faults::instance_name;
+use plimsoll_nemesis::faults::{FaultKind, instance_name};
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::lab::Attachment;
 use plimsoll_workloads::transport::Security;
@@ -36,12 +37,13 @@ use tokio::runtime::Runtime;
 
 pub use self::container::Container;
 use self::container::Supervision;
+use self::dependencies::find_dependencies;
 use self::discovery::{Member, Route, Topology};
 use self::gateway::Upstream;
 use self::guard::Guard;
 pub use self::guard::serve as serve_guard;
 pub use self::helper::serve as serve_helper;
-use self::helper::{Helper, Request};
+use self::helper::{Helper, RemoteFaults, Request};
 pub use self::inspect::parse as parse_docker_inspect;
 use self::instance::ContainerInstance;
 pub use self::interrupt::Interrupt;
@@ -98,6 +100,8 @@ pub struct ComposeCluster {
     pub containers: Vec<Container>,
     /// Detects Ctrl-C during startup.
     pub interrupt: Interrupt,
+    /// The other services that the application uses, each with the main processes of its containers.
+    pub dependencies: Vec<(String, Vec<i32>)>,
     /// The containers of the application's service.
     instances: Vec<Container>,
     helper: Helper,
@@ -171,6 +175,10 @@ impl ComposeCluster {
                 inspect::find_memory_volumes(&mut member.container)?;
             }
         }
+        let dependencies = match project.as_ref().filter(|_| options.service.is_some()) {
+            Some(project) => find_dependencies(&project.named_by_app, &names, &topology)?,
+            None => Vec::new(),
+        };
         let containers = supervise(&topology, &helper, &guard, project, dirs);
         Ok(ComposeCluster {
             run_id,
@@ -178,6 +186,7 @@ impl ComposeCluster {
             topology,
             containers,
             interrupt,
+            dependencies,
             instances,
             helper,
             guard,
@@ -319,7 +328,25 @@ impl ComposeCluster {
         self.helper
             .call::<()>(Request::BuildOverlay(nodes, ports))
             .context("preparing the containers for network faults")?;
-        Ok(Box::new(self.helper.clone()))
+        let kinds = FaultKind::PROCESS_AND_NETWORK
+            .into_iter()
+            .filter(|kind| kind.affects_links());
+        Ok(Box::new(RemoteFaults(self.helper.clone(), kinds.collect())))
+    }
+
+    /// Relays the connections to the application's dependencies through the helper, and returns the
+    /// nemesis that disturbs them.
+    ///
+    /// # Errors
+    /// If a dependency has exited, or the kernel has no NAT in nf_tables.
+    pub fn dependency_nemesis(&self) -> anyhow::Result<Box<dyn Nemesis>> {
+        let request = Request::Intercept(self.dependencies.clone());
+        (self.helper.call::<()>(request))
+            .context("preparing the application's dependencies for faults")?;
+        Ok(Box::new(RemoteFaults(
+            self.helper.clone(),
+            FaultKind::DEPENDENCY.into(),
+        )))
     }
 
     /// Writes the end of each container's output to `NODE/broker.log` in `directory`.

@@ -39,6 +39,8 @@ pub struct Effective<'a> {
     pub topic_created: bool,
     /// The output topic of a pipeline workload, with its actual size.
     pub output: Option<NewTopic>,
+    /// Its input topics besides the run's topic, with their actual sizes.
+    pub further_inputs: Vec<NewTopic>,
     /// The time spent reading the configuration.
     pub config_read: Option<Duration>,
     /// Options whose values the cluster did not confirm.
@@ -78,6 +80,7 @@ impl<'a> Effective<'a> {
             library_max_in_flight: None,
             topic_created: false,
             output: None,
+            further_inputs: Vec::new(),
             config_read: None,
             assumed: BTreeSet::new(),
             brokers: Vec::new(),

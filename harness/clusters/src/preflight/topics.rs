@@ -31,6 +31,15 @@ pub(super) fn create_all(
         };
         effective.output = Some(create_or_adopt(effective, admin, output, brokers)?);
     }
+    let further = effective.options.input_topics().into_iter().skip(1);
+    let further = further.map(|name| {
+        let topic = NewTopic {
+            name: name.to_owned(),
+            ..effective.topic()
+        };
+        create_or_adopt(effective, admin, topic, brokers)
+    });
+    effective.further_inputs = further.collect::<Result<_>>()?;
     let input = create_or_adopt(effective, admin, effective.topic(), brokers)?;
     for (option, value, actual) in [
         (

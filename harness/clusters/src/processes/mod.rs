@@ -134,6 +134,7 @@ impl Processes {
         }
         let namespaces = Vec::from_iter(info.instances.iter().filter_map(|it| it.netns()));
         self.forwarding = options.app_forward.listen_in(&namespaces)?;
+        info.dependencies = options.app_forward.destinations().cloned().collect();
         self.shared_dir = self.is_reused.then(|| dir.path().with_extension("cluster"));
         let nodes_dir = self.shared_dir.clone().unwrap_or_else(|| dir.nodes());
         let absolute = std::path::absolute(&nodes_dir)?;

@@ -14,13 +14,15 @@ use plimsoll_nemesis::inject::{
 };
 use plimsoll_nemesis::schedule::PlannedFault;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::{TcpStream, UnixStream};
+use tokio::net::TcpStream;
 use tokio::sync::watch;
 
 const FIRST_HIT_TIMEOUT: Duration = Duration::from_secs(15);
 /// The responses that pass before each dropped one. Consecutive numbers reach every step of a short
 /// transaction, and leave room to reconnect.
 const PASSED_RESPONSES: [usize; 6] = [0, 9, 10, 11, 12, 13];
+
+type InstanceName<'a> = &'a (dyn Fn() -> Option<String> + Sync);
 
 /// The fault on one dependency, shared by the nemesis and all connections.
 pub struct Gate {
@@ -59,6 +61,7 @@ impl Armed {
 }
 
 impl Gate {
+    /// Creates a gate without a fault. Reports call the dependency `destination`.
     pub fn new(destination: &str) -> Self {
         Self {
             destination: destination.to_owned(),
@@ -66,15 +69,20 @@ impl Gate {
         }
     }
 
-    /// Relays one connection of `instance`. An error or a fault resets it.
+    /// Relays one connection. An error or a fault resets it. Faults hit only while `instance` names
+    /// the client.
+    ///
+    /// # Errors
+    /// If the client's socket cannot be configured.
     pub async fn relay(
         &self,
-        instance: &str,
+        instance: InstanceName<'_>,
         mut client: TcpStream,
-        mut host: UnixStream,
+        host: impl AsyncRead + AsyncWrite,
     ) -> io::Result<()> {
         client.set_nodelay(true)?;
-        let ((from_client, to_client), (from_host, to_host)) = (client.split(), host.split());
+        let ((from_client, to_client), (from_host, to_host)) =
+            (client.split(), tokio::io::split(host));
         let relayed = tokio::try_join!(
             self.copy(instance, false, from_client, to_host),
             self.copy(instance, true, from_host, to_client)
@@ -84,7 +92,7 @@ impl Gate {
 
     async fn copy(
         &self,
-        instance: &str,
+        instance: InstanceName<'_>,
         is_response: bool,
         mut from: impl AsyncRead + Unpin,
         mut to: impl AsyncWrite + Unpin,
@@ -95,7 +103,7 @@ impl Gate {
             self.fault.send_if_modified(|fault| {
                 hit = fault
                     .as_mut()
-                    .and_then(|it| it.hit(instance, is_response).then_some(it.kind));
+                    .and_then(|it| it.hit(&instance()?, is_response).then_some(it.kind));
                 false
             });
             if hit == Some(FaultKind::DEPENDENCY_HANGS) {
@@ -112,12 +120,14 @@ impl Gate {
 }
 
 /// Injects the kinds in [`FaultKind::DEPENDENCY`]. Each kind hits the dependencies in turn.
+#[derive(Default)]
 pub struct DependencyNemesis {
     gates: Vec<Arc<Gate>>,
     turns: BTreeMap<FaultKind, usize>,
 }
 
 impl DependencyNemesis {
+    /// Creates a nemesis for the dependencies behind `gates`.
     pub fn new(gates: Vec<Arc<Gate>>) -> Self {
         Self {
             gates,
@@ -212,7 +222,7 @@ impl Nemesis for DependencyNemesis {
 #[cfg(test)]
 mod tests {
     use plimsoll_nemesis::faults::{Fault, TargetSelector};
-    use tokio::net::TcpListener;
+    use tokio::net::{TcpListener, UnixStream};
 
     use super::*;
 
@@ -242,7 +252,10 @@ mod tests {
             listener.accept().await.unwrap(),
             UnixStream::pair().unwrap(),
         );
-        tokio::spawn(async move { gate.relay("app-1", accepted, host).await });
+        tokio::spawn(async move {
+            gate.relay(&|| Some("app-1".to_owned()), accepted, host)
+                .await
+        });
         let served = tokio::spawn(async move {
             service.read_u8().await.is_ok() && service.write_u8(2).await.is_ok()
         });

@@ -23,7 +23,7 @@ use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 use tokio::runtime::Runtime;
 
-use self::faults::{DependencyNemesis, Gate};
+pub use self::faults::{DependencyNemesis, Gate};
 
 /// Names the directory of the Unix sockets.
 const DIR_VARIABLE: &str = "PLIMSOLL_LAB_FORWARD";
@@ -196,7 +196,9 @@ async fn serve_lab(listener: TcpListener, socket: PathBuf, user: Option<(String,
         tokio::spawn(async move {
             let host = UnixStream::connect(socket).await?;
             match user {
-                Some((instance, gate)) => gate.relay(&instance, client, host).await,
+                Some((instance, gate)) => {
+                    gate.relay(&|| Some(instance.clone()), client, host).await
+                }
                 None => relay(client, host).await,
             }
         });

@@ -24,6 +24,7 @@ pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkloa
     let config = PipelineConfig {
         kind,
         input: run.effective.topic(),
+        further_inputs: run.effective.further_inputs.clone(),
         output: run.effective.output.clone(),
         bootstrap: run.cluster.bootstrap_servers(),
         format: run.effective.record_format(),
@@ -34,7 +35,7 @@ pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkloa
     };
     settings.setup_limit_ms += settings.settle_limit_ms + SETUP_MARGIN_MS;
     let subject: Rc<dyn Subject> = match kind {
-        PipelineKind::App => Rc::new(App::new(run.options.app_config()?)),
+        PipelineKind::App => Rc::new(App::new(run.options.app_config(&run.cluster.dependencies)?)),
         PipelineKind::Group => Rc::new(GroupSubject {
             config: group_config(run.options),
             supervisor: members(run)?,

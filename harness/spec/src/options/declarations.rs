@@ -133,8 +133,8 @@ declare_options! {
         Workload workload: WorkloadChoice = "log"
             => "workload", WorkloadChoice::parse, value("NAME").common();
         /// Topic that the app, group and txn workloads feed. Defaults to `input`. For an application
-        /// it can be a URL that takes POST requests, such as `http://localhost:8080/orders`
-        Input input: String => "input", parse::input, value("TOPIC|URL");
+        /// it can be several topics, or a URL that takes POST requests, such as `http://localhost:8080/orders`
+        Input input: String => "input", parse::input, value("TOPIC,...|URL");
         /// Topic that the application or the transactions write. Defaults to `output`
         Output output: String => "output", parse::topic, value("TOPIC");
         /// Consistency of key-value reads. Local reads may be stale
@@ -235,7 +235,7 @@ declare_options! {
         /// accept a strength, as in delay=100ms/20ms,packet-loss=5%. The `storage` group has power, wipe,
         /// io-error, disk-full, slow-disk and bit-flip, `clock` has clock-drift and clock-jump, and
         /// `machine` has both. Compose clusters add recreate. The app, group and txn workloads add rescale,
-        /// and with --app-forward the `dependency` group: dependency-refuses, dependency-hangs and dependency-drops.
+        /// and with --app-forward or --app-service the `dependency` group: dependency-refuses, dependency-hangs and dependency-drops.
         /// The `request` group has drop-response, error-response, hold-request and
         /// reset-connection. These and kill-client accept APIs, as in hold-request=Produce/EndTxn.
         /// reject-request fails a Produce request with an error that is not retriable

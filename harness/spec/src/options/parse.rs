@@ -80,7 +80,10 @@ pub(super) fn topic(text: &str) -> Result<String, String> {
 pub(super) fn input(text: &str) -> Result<String, String> {
     match text.contains("://") {
         true => text.parse::<Endpoint>().map(|_| text.to_owned()),
-        false => topic(text),
+        false => {
+            let names = text.split(',').map(|name| topic(name.trim()));
+            Ok(names.collect::<Result<Vec<_>, _>>()?.join(","))
+        }
     }
 }
 

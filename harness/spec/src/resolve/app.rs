@@ -19,11 +19,17 @@ impl Options {
         self.input.as_ref()?.parse().ok()
     }
 
+    /// Returns whether faults on dependencies may find a target. Only the cluster knows the services
+    /// of a compose file.
+    pub fn may_have_dependencies(&self) -> bool {
+        self.app_service.is_some() || self.app_forward.destinations().next().is_some()
+    }
+
     /// Returns the configuration of the application under test.
     ///
     /// # Errors
     /// If `--input-file` cannot be read or has no records.
-    pub fn app_config(&self) -> Result<AppConfig, UsageError> {
+    pub fn app_config(&self, dependencies: &[String]) -> Result<AppConfig, UsageError> {
         let samples = self.input_file.as_deref().map(read_samples).transpose();
         Ok(AppConfig {
             command: self.app.clone().unwrap_or_default(),
@@ -31,7 +37,7 @@ impl Options {
                 expect: self.expect,
                 ordered: self.ordered,
                 has_http_input: self.endpoint().is_some(),
-                dependencies: self.app_forward.destinations().cloned().collect(),
+                dependencies: dependencies.to_vec(),
             },
             template: self.record_template.clone(),
             samples: samples.map_err(UsageError)?.unwrap_or_default(),

@@ -24,7 +24,7 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
         return Some("the scenario's steps require an application; add --app COMMAND".to_owned());
     }
     if let Some(name) = faults.find(FaultKind::affects_dependency)
-        && options.app_forward.destinations().next().is_none()
+        && !options.may_have_dependencies()
     {
         return Some(format!(
             "{name} requires a dependency; add --app-forward PORT"

@@ -1,5 +1,7 @@
 //! The defaults and conflicts of the `app`, `group` and `txn` workloads.
 
+use std::collections::BTreeSet;
+
 use plimsoll_broker::core::metadata::Mode;
 use plimsoll_nemesis::faults::{FaultKind, TargetRole};
 use plimsoll_systems::SystemChoice;
@@ -77,8 +79,10 @@ impl Options {
         Some(self.output.clone().unwrap_or(default))
     }
 
-    fn input_topic(&self) -> Option<&str> {
-        self.input.as_deref().filter(|_| self.endpoint().is_none())
+    /// Returns the topics that `--input` names. The first is the run's topic.
+    pub fn input_topics(&self) -> Vec<&str> {
+        let topics = self.input.as_deref().filter(|_| self.endpoint().is_none());
+        topics.map_or(Vec::new(), |it| it.split(',').collect())
     }
 
     /// Applies the defaults of a pipeline workload, and makes its input the run's topic.
@@ -87,7 +91,7 @@ impl Options {
             return;
         };
         if !explicit.contains(Key::Topic) {
-            self.topic = self.input_topic().unwrap_or(DEFAULT_INPUT).to_owned();
+            self.topic = (*self.input_topics().first().unwrap_or(&DEFAULT_INPUT)).to_owned();
         }
         if !explicit.contains(Key::Rate) {
             self.rate = DEFAULT_RATE;
@@ -106,7 +110,7 @@ impl Options {
         let hits_instances = matches!(self.fault_target, TargetRole::App | TargetRole::Random);
         if hits_instances && !explicit.contains(Key::Faults) {
             self.faults.kinds.push(FaultKind::RESCALE);
-            if self.app_forward.destinations().next().is_some() {
+            if self.may_have_dependencies() {
                 self.faults.kinds.extend(FaultKind::DEPENDENCY);
             }
         }
@@ -153,17 +157,20 @@ impl Options {
         let removes_records = |(name, value): (&str, &str)| {
             name.starts_with("retention.") || name == "cleanup.policy" && value != "delete"
         };
+        let (inputs, output) = (self.input_topics(), self.output_topic());
+        let others = Vec::from_iter(inputs.iter().skip(1).copied().chain(output.as_deref()));
+        let distinct = BTreeSet::from_iter(others.iter().copied().chain([self.topic.as_str()]));
         let problem = if matches!(self.system, SystemChoice::Store(..)) {
             "requires a Kafka-compatible system; use --system builtin or kafka"
         } else if self.mode.mode == Mode::Quorum {
             "requires a log; remove --mode quorum"
         } else if kind == Txn && self.system == SystemChoice::Builtin {
             "requires transactions, which the built-in broker does not support; add --system kafka"
-        } else if kind != App && self.endpoint().is_some() {
-            "requires a topic for --input"
-        } else if self.input_topic().is_some_and(|input| input != self.topic) {
-            "has one input topic; remove `topic`"
-        } else if self.output_topic().as_ref() == Some(&self.topic) {
+        } else if kind != App && (self.endpoint().is_some() || inputs.len() > 1) {
+            "requires a topic for --input, and only one"
+        } else if inputs.first().is_some_and(|input| *input != self.topic) {
+            "takes its topic from --input; remove `topic`"
+        } else if distinct.len() <= others.len() {
             "requires different topics for --input and --output"
         } else if self.topic_config.iter().any(removes_records) {
             "compares complete topics; remove retention and compaction from --topic-config"

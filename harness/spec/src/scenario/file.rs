@@ -112,8 +112,14 @@ impl Scenario {
         })
     }
 
-    /// Returns the fault schedule for a cluster whose nodes start within `start_limit_ms`.
-    pub fn schedule(&self, options: &Options, start_limit_ms: u64) -> Schedule {
+    /// Returns the fault schedule for a cluster whose nodes start within `start_limit_ms`, and an
+    /// application with this many `dependencies`.
+    pub fn schedule(
+        &self,
+        options: &Options,
+        start_limit_ms: u64,
+        dependencies: usize,
+    ) -> Schedule {
         if self.steps.is_empty() {
             return Schedule::fixed(self.faults.clone());
         }
@@ -122,7 +128,7 @@ impl Scenario {
             // A step's duration refers to the configured timers, without an allowance for controller failover.
             timers: options.timers(0),
             client_delay_ms: options.client_delay_ms(),
-            dependencies: options.app_forward.destinations().count(),
+            dependencies,
             start_limit_ms,
         })
     }

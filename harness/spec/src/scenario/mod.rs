@@ -99,6 +99,7 @@ pub const INCIDENTS: &[(&str, &str)] = &[
     incident!("stalled-output"),
     incident!("pre-commit-crash"),
     incident!("rejected-output"),
+    incident!("output-outage"),
     incident!("rebalance"),
     incident!("zombie"),
     incident!("shutdown"),

@@ -105,3 +105,26 @@ fn nightly_kafka_streams_is_exactly_once_only_with_transactions() {
         assert_eq!(found["duplicates"] == 0, code == 0);
     }
 }
+
+#[test]
+#[ignore = "requires confluent-kafka"]
+fn reads_several_topics_and_excuses_only_the_retries_that_still_wait() {
+    let (python, script) = (
+        require_python("confluent_kafka"),
+        fixture_path("apps/retrying.py"),
+    );
+    for (mode, code) in [("keep", 0), ("drop", 1)] {
+        let options = format!(
+            "{SMALL} --input orders,refunds --app-instances 1 --faults none --time-limit 3 --set reference=none"
+        );
+        let app = format!("{python:?} {script:?} {mode}");
+        let verdict = verdict(&mut test_app(&Sandbox::new(), &app, &options), code);
+        let text = verdict.to_string();
+        assert_eq!(
+            text.contains("in topic shop-retry"),
+            mode == "keep",
+            "{text}"
+        );
+        assert_eq!(text.contains("of refunds-"), mode == "drop", "{text}");
+    }
+}

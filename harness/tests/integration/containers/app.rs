@@ -1,5 +1,7 @@
 //! Applications on a compose cluster.
 
+use std::path::Path;
+
 use super::UNMODIFIED;
 use super::fixture::Fixture;
 use crate::binary::assert_exit_code;
@@ -23,22 +25,47 @@ print("PYTHON=" + os.path.realpath(sys.executable))
 print("PREFIX=" + sys.base_prefix)
 print("PACKAGES=" + os.path.dirname(confluent_kafka.__path__[0]))"#;
 
-#[test]
-#[ignore = "nightly: requires Docker and confluent-kafka"]
-fn nightly_service_is_scaled_and_supports_every_fault() {
+fn with_services(services: &str, app: &Path) -> Fixture {
     let python = require_python("confluent_kafka");
     let fixture = Fixture::built_in(UNMODIFIED);
     fixture.shell(&format!(
         "'{}' -c '{PRINT_VARIABLES}' >>.env",
         python.display()
     ));
-    std::fs::copy(fixture_path(EXAMPLE), fixture.path("app.py")).unwrap();
+    std::fs::copy(app, fixture.path("app.py")).unwrap();
     fixture.write(
         "compose.yml",
         &fixture
             .shell("cat compose.yml")
-            .replace("services:\n", SERVICE),
+            .replace("services:\n", services),
     );
+    fixture
+}
+
+#[test]
+#[ignore = "nightly: requires Docker and confluent-kafka"]
+fn nightly_a_service_that_the_application_names_is_a_dependency() {
+    let other = |name: &str| {
+        let service = SERVICE.replace("services:\n", "").replace("copier", name);
+        service.replace("commit-last", "serve")
+    };
+    for (mode, code) in [("swallow", 1), ("retry", 0)] {
+        let app = SERVICE
+            .replace("commit-last", mode)
+            .replace("[b]", "[b, prices]");
+        let services = [app, other("prices"), other("dashboard")].concat();
+        let fixture = with_services(&services, &fixture_path("apps/priced.py"));
+        let mut run = fixture
+            .test("--app-service copier --scenario audit-dependency-drops --set reference=none");
+        let output = run.output().unwrap();
+        assert_exit_code(&output, code);
+    }
+}
+
+#[test]
+#[ignore = "nightly: requires Docker and confluent-kafka"]
+fn nightly_service_is_scaled_and_supports_every_fault() {
+    let fixture = with_services(SERVICE, &fixture_path(EXAMPLE));
     fixture.write("faults.toml", EVERY_FAULT);
     let before = fixture.inventory();
     let mut run = fixture

@@ -218,11 +218,19 @@ impl Subject for App {
         })
     }
 
+    fn record_sink<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<Vec<Output>>> {
+        Box::pin(async move {
+            let Some(command) = &self.config.output_command else {
+                return Ok(Vec::new());
+            };
+            let contents = self.read_sink(cx, command).await?;
+            contents.record(&cx.tasks);
+            Ok(contents.outputs)
+        })
+    }
+
     fn final_read<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<()>> {
         Box::pin(async move {
-            if let Some(command) = &self.config.output_command {
-                self.read_sink(cx, command).await?.record(&cx.tasks);
-            }
             if let Some(command) = &self.config.check_command {
                 let exited = run(cx, "--check-command", command).await?;
                 // These are the shell's codes for a command that it could not run.

@@ -44,7 +44,10 @@ pub struct PipelineContext {
     /// The subject's processes.
     pub instances: Instances,
     pub(super) subject: Rc<dyn Subject>,
+    /// The run's topic. Its connections also carry the requests that concern no topic.
     pub(super) input: Rc<Topic>,
+    /// That topic, and then any other input.
+    pub(super) inputs: Rc<[Rc<Topic>]>,
     pub(super) output: Option<Rc<Topic>>,
     pub(super) observed: Rc<RefCell<Observed>>,
 }
@@ -56,11 +59,13 @@ impl PipelineContext {
             group: workload.subject.group(),
             ..Observed::default()
         };
+        let inputs: Rc<[_]> = workload.config.inputs().map(topic).collect();
         Self {
             config: Rc::clone(&workload.config),
             instances: workload.instances.clone(),
             subject: Rc::clone(&workload.subject),
-            input: topic(&workload.config.input),
+            input: Rc::clone(&inputs[0]),
+            inputs,
             output: workload.config.output.as_ref().map(topic),
             observed: Rc::new(RefCell::new(observed)),
             tasks,
@@ -114,11 +119,23 @@ impl PipelineContext {
     }
 
     pub(super) fn topics(&self) -> impl Iterator<Item = &Rc<Topic>> {
-        std::iter::once(&self.input).chain(&self.output)
+        self.inputs.iter().chain(&self.output)
+    }
+
+    pub(super) fn is_input(&self, key: &str) -> bool {
+        self.inputs.iter().any(|topic| topic.contains(key))
+    }
+
+    /// Returns the last observed high watermarks of the input.
+    pub(super) fn input_ends(&self) -> Offsets {
+        self.inputs
+            .iter()
+            .flat_map(|topic| self.high_watermarks(topic))
+            .collect()
     }
 
     /// Returns the last observed high watermarks of `topic`.
-    pub(super) fn high_watermarks(&self, topic: &Topic) -> Offsets {
+    fn high_watermarks(&self, topic: &Topic) -> Offsets {
         let mut offsets = self.observed.borrow().ends.hw.clone();
         offsets.retain(|key, _| topic.contains(key));
         offsets

@@ -110,13 +110,9 @@ async fn await_subject(cx: &PipelineContext, feeder: &Feeder) -> Result<Result<(
             waited: start.elapsed(),
             quiet: moved.elapsed(),
             stable: rebalanced.elapsed(),
-            lag: lag(&position.committed, &feeder.end_offsets())
-                * i64::from(cx.config.endpoint.is_none()),
+            lag: lag(&position.committed, &feeder.end_offsets()),
             has_open_transactions: cx.has_open_transactions(),
-            has_later_stages: state
-                .iter()
-                .flat_map(owned)
-                .any(|key| !cx.input.contains(key)),
+            has_later_stages: state.iter().flat_map(owned).any(|key| !cx.is_input(key)),
             // Without faults there is no backoff to wait for, and the shutdown flushes any buffer.
             may_be_buffering: missing == Some(Missing::Newest) && !cx.is_recording(),
             is_complete: missing == Some(Missing::Nothing),

@@ -23,20 +23,18 @@ const RECORDS_PER_POLL: usize = 1000;
 /// Reads and records the input and the output.
 pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     let ids = |record: &Record| Vec::from_iter(feeder.id_of(record));
-    let input = match cx.config.endpoint {
-        Some(_) => feeder.accepted_requests(),
-        None => read_topic(cx, &cx.input, &ids).await,
-    };
+    let mut input = feeder.accepted_requests();
+    for topic in cx.inputs.iter().filter(|_| cx.config.endpoint.is_none()) {
+        input.extend(read_topic(cx, topic, &ids).await);
+    }
     let output = read_output(cx).await;
     input.iter().chain(&output).for_each(|log| record(cx, log));
     require_ids(cx, &output)?;
     let mut outputs = Vec::from_iter(output.into_iter().flat_map(|log| log.contents));
-    if cx.config.reference.is_some() {
-        outputs.extend(cx.subject.sink_outputs(cx).await?);
-    }
+    outputs.extend(cx.subject.record_sink(cx).await?);
     reference::record_outputs(cx, outputs);
     other_topics::read(cx)
-        .await
+        .await?
         .iter()
         .for_each(|it| cx.tasks.record(it.to_op()));
     Ok(())

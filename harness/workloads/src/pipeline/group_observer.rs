@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use plimsoll_checkers::history::pipeline::{
-    CommittedOffsets, GroupMember, GroupState, Observation,
+    CommittedOffsets, GroupMember, GroupState, Observation, Offsets,
 };
 use plimsoll_engine::session::{self, GroupReport, NodeIndex};
 
@@ -50,18 +50,22 @@ pub(super) fn coordinator(cx: &PipelineContext) -> Option<(String, NodeIndex)> {
     Some((group, *observed.coordinators.get(&key)?))
 }
 
+/// Returns the groups that `node` coordinates.
+pub(super) async fn list_groups(cx: &PipelineContext, node: NodeIndex) -> Option<Vec<String>> {
+    match cx.input.group_call(node, GroupRequest::List).await? {
+        GroupResponse::Groups(groups) => Some(groups),
+        _ => None,
+    }
+}
+
 /// Looks for a group that owns an input partition or has committed an offset for one.
 async fn discover(cx: &PipelineContext, node: NodeIndex) {
-    let Some(GroupResponse::Groups(groups)) = cx.input.group_call(node, GroupRequest::List).await
-    else {
-        return;
-    };
-    for group in groups {
+    for group in list_groups(cx, node).await.unwrap_or_default() {
         let state = describe(cx, node, &group).await.unwrap_or_default();
         let committed = fetch_offsets(cx, node, &group).await.unwrap_or_default();
         let mut observed = cx.observed.borrow_mut();
         observed.listed_groups.insert(group.clone());
-        if owned(&state).any(|key| cx.input.contains(key))
+        if owned(&state).any(|key| cx.is_input(key))
             || committed.offsets.values().any(|offset| *offset > 0)
         {
             observed.group.get_or_insert(group);
@@ -131,21 +135,18 @@ async fn fetch_offsets(
     group: &str,
 ) -> Option<CommittedOffsets> {
     let start_ns = cx.tasks.now_ns();
-    let request = GroupRequest::Offsets {
-        group: group.to_owned(),
-        partitions: (0..cx.input.partitions).collect(),
-        // A stale offset would look like a lost commit. The other workloads do not check commits,
-        // and their open transactions would hide the offsets.
-        require_stable: cx.config.kind == PipelineKind::Group,
-    };
-    let GroupResponse::Offsets(offsets) = cx.input.group_call(node, request).await? else {
-        return None;
-    };
+    // A stale offset would look like a lost commit. The other workloads do not check commits, and
+    // their open transactions would hide the offsets.
+    let require_stable = cx.config.kind == PipelineKind::Group;
+    let mut offsets = Offsets::new();
+    for topic in cx.inputs.iter() {
+        offsets.extend(topic.committed(node, group, require_stable).await?);
+    }
     (!offsets.is_empty()).then(|| CommittedOffsets {
         group: group.to_owned(),
         node: cx.node_name(node),
         start_ns,
-        offsets: cx.input.named(offsets),
+        offsets,
     })
 }
 

@@ -48,6 +48,8 @@ pub struct PipelineConfig {
     pub kind: PipelineKind,
     /// The topic that the subject consumes.
     pub input: NewTopic,
+    /// Any other topics that it consumes. The inputs go to all topics in turn.
+    pub further_inputs: Vec<NewTopic>,
     /// The topic that the subject writes, if any.
     pub output: Option<NewTopic>,
     /// The subject's `bootstrap.servers`.
@@ -62,6 +64,17 @@ pub struct PipelineConfig {
     pub reference: Option<Reference>,
     /// Whether the faults wait for the subject's first output, and not only for its group.
     pub warms_up: bool,
+}
+
+impl PipelineConfig {
+    fn inputs(&self) -> impl Iterator<Item = &NewTopic> {
+        std::iter::once(&self.input).chain(&self.further_inputs)
+    }
+
+    /// Returns the input topics as `--input` lists them.
+    fn input_names(&self) -> String {
+        Vec::from_iter(self.inputs().map(|it| it.name.as_str())).join(",")
+    }
 }
 
 /// Runs a [`Subject`] between an input and an output.
@@ -85,7 +98,7 @@ impl PipelineWorkload {
         if self.config.kind == PipelineKind::App {
             supervision::spawn(cx);
             reference::record(cx);
-            other_topics::exclude_existing(cx).await;
+            other_topics::exclude_existing(cx).await?;
         }
         self.subject.prepare(cx).await?;
         cx.instances.start(Rc::clone(&self.subject).start(cx)?)?;
@@ -127,17 +140,17 @@ impl AsyncWorkload for PipelineWorkload {
         let config = &self.config;
         let info = PipelineInfo {
             workload: WorkloadChoice::Pipeline(config.kind).to_string(),
-            input: config.input.name.clone(),
+            input: config.input_names(),
             output: config.output.as_ref().map(|topic| topic.name.clone()),
             keys: config.format.keys,
         };
         header.extra.insert("model".into(), json!("pipeline"));
         header.extra.insert(PipelineInfo::FIELD.into(), json!(info));
         header.clients.clear();
-        if let Some(output) = &config.output {
-            for partition in 0..output.partitions {
-                let topic = header.topics.entry(key(&output.name, partition));
-                topic.or_default().replication_factor = output.replication_factor.unsigned_abs();
+        for other in config.further_inputs.iter().chain(&config.output) {
+            for partition in 0..other.partitions {
+                let topic = header.topics.entry(key(&other.name, partition));
+                topic.or_default().replication_factor = other.replication_factor.unsigned_abs();
             }
         }
         self.subject.describe(header);

@@ -2,23 +2,27 @@
 
 use std::time::Duration;
 
-use plimsoll_checkers::history::pipeline::Diverted;
+use anyhow::{Context, Result, bail};
+use plimsoll_checkers::history::pipeline::{Diverted, Offsets};
+use tokio::time::{Instant, sleep};
 
 use super::PipelineContext;
 use super::final_read::read_topic;
+use super::group_observer::list_groups;
 use super::topic::Topic;
 use crate::PipelineKind;
 use crate::clients::records::Isolation;
 use crate::clients::{Request, Response};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
+const BACKOFF: Duration = Duration::from_millis(250);
 const IDS_PER_ENTRY: usize = 1_000;
 /// A cluster with more topics has other users, so none of its topics is taken for the application's.
 const EXISTING_MAX: usize = 50;
 
 /// Excludes the topics that have records before the application starts. They belong to someone else.
-pub(super) async fn exclude_existing(cx: &PipelineContext) {
-    let existing = list(cx).await;
+pub(super) async fn exclude_existing(cx: &PipelineContext) -> Result<()> {
+    let existing = list(cx).await?;
     for topic in &existing {
         if existing.len() > EXISTING_MAX || !is_empty(cx, topic).await {
             cx.observed
@@ -27,28 +31,76 @@ pub(super) async fn exclude_existing(cx: &PipelineContext) {
                 .insert(topic.name.clone());
         }
     }
+    Ok(())
 }
 
-/// Returns the ids of the inputs in each other topic.
-pub(super) async fn read(cx: &PipelineContext) -> Vec<Diverted> {
+/// Returns the ids of the inputs in each other topic. A retry topic counts only with the records that
+/// still wait in it: one that was consumed again must have ended up elsewhere.
+pub(super) async fn read(cx: &PipelineContext) -> Result<Vec<Diverted>> {
     let mut diverted = Vec::new();
-    for topic in list(cx).await {
+    for topic in list(cx).await? {
         find_leaders(cx, &topic).await;
-        for log in read_topic(cx, &topic, &|record| cx.subject.diverted_ids(record)).await {
+        let is_waiting = is_retry_topic(&topic.name);
+        let consumed = match is_waiting {
+            true => consumed(cx, &topic).await,
+            false => Offsets::new(),
+        };
+        for mut log in read_topic(cx, &topic, &|record| cx.subject.diverted_ids(record)).await {
             if let Some(error) = log.summary.error {
-                cx.tasks
-                    .fail(format!("cannot read {}: {error}", log.summary.key));
+                bail!("cannot read {}: {error}", log.summary.key);
             }
+            let first = consumed.get(&log.summary.key).copied().unwrap_or(0);
+            log.visible.retain(|(offset, _)| *offset >= first);
             diverted.extend(log.visible.chunks(IDS_PER_ENTRY).map(|records| Diverted {
                 topic: topic.name.clone(),
                 ids: records.iter().map(|(_, id)| *id).collect(),
+                is_waiting,
             }));
         }
     }
-    diverted
+    Ok(diverted)
 }
 
-async fn list(cx: &PipelineContext) -> Vec<Topic> {
+/// Commits cannot tell the two kinds apart, because Spring also consumes its dead letters, to log them.
+fn is_retry_topic(name: &str) -> bool {
+    let name = name.to_lowercase();
+    name.contains("retry") && !["dlt", "dlq", "dead"].iter().any(|it| name.contains(it))
+}
+
+/// Returns the highest offsets that any group has committed.
+async fn consumed(cx: &PipelineContext, topic: &Topic) -> Offsets {
+    let mut highest = Offsets::new();
+    for node in cx.brokers() {
+        for group in list_groups(cx, node).await.unwrap_or_default() {
+            for (key, offset) in topic
+                .committed(node, &group, false)
+                .await
+                .unwrap_or_default()
+            {
+                let known = highest.entry(key).or_insert(offset);
+                *known = offset.max(*known);
+            }
+        }
+    }
+    highest
+}
+
+/// Fails if no broker answers, because dead letters would then count as lost.
+async fn list(cx: &PipelineContext) -> Result<Vec<Topic>> {
+    if cx.config.kind != PipelineKind::App {
+        return Ok(Vec::new());
+    }
+    let deadline = Instant::now() + cx.settle_limit();
+    loop {
+        let topics = try_list(cx).await;
+        if topics.is_some() || Instant::now() >= deadline {
+            return topics.context("no broker lists the topics, so dead letters cannot be found");
+        }
+        sleep(BACKOFF).await;
+    }
+}
+
+async fn try_list(cx: &PipelineContext) -> Option<Vec<Topic>> {
     let is_other = |name: &String| {
         // The internal topics of Kafka Streams hold state and records in transit, not results.
         let is_internal =
@@ -57,7 +109,7 @@ async fn list(cx: &PipelineContext) -> Vec<Topic> {
             && cx.topics().all(|it| it.name != *name)
             && !cx.observed.borrow().foreign_topics.contains(name)
     };
-    for node in cx.brokers().filter(|_| cx.config.kind == PipelineKind::App) {
+    for node in cx.brokers() {
         let response = cx
             .input
             .call(node, Request::Cluster { topics: true }, TIMEOUT)
@@ -67,12 +119,14 @@ async fn list(cx: &PipelineContext) -> Vec<Topic> {
             let sizes = others.filter_map(|(name, partitions)| {
                 Some((name, i32::try_from(partitions.len()).ok()?))
             });
-            return sizes
-                .map(|(name, partitions)| cx.input.sibling(name, partitions))
-                .collect();
+            return Some(
+                sizes
+                    .map(|(name, partitions)| cx.input.sibling(name, partitions))
+                    .collect(),
+            );
         }
     }
-    Vec::new()
+    None
 }
 
 async fn find_leaders(cx: &PipelineContext, topic: &Topic) {

@@ -89,7 +89,7 @@ pub(super) async fn missing_output(cx: &PipelineContext, feeder: &Feeder) -> Res
     let mut outputs = Vec::from_iter(logs.into_iter().flat_map(|log| log.contents));
     outputs.extend(cx.subject.sink_outputs(cx).await?);
     let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|it| it.id));
-    let diverted = other_topics::read(cx).await;
+    let diverted = other_topics::read(cx).await?;
     let is_complete = match &cx.config.reference {
         Some(it) if matches!(it.shape, Shape::Anonymous | Shape::Latest) => {
             is_reproduced(it, &outputs)

@@ -1,5 +1,6 @@
 //! Holds back the faults until the subject consumes, and explains why it does not.
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
@@ -7,6 +8,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::feeder::Feeder;
 use super::group_observer::{is_rebalancing, owned};
+use super::topic::Topic;
 use super::{PipelineContext, final_read, routing};
 use crate::PipelineKind;
 use crate::clients::groups::CoordinatorKey;
@@ -63,9 +65,7 @@ async fn cluster_obstacle(cx: &PipelineContext) -> Option<String> {
         }
     }
     let ends = cx.end_offsets().hw;
-    let mut keys = cx
-        .topics()
-        .flat_map(|topic| (0..topic.partitions).map(|index| topic.key(index)));
+    let mut keys = cx.topics().flat_map(|topic| topic.keys());
     match keys.find(|key| !ends.contains_key(key)) {
         Some(key) => Some(format!("no leader reports the end offset of {key}")),
         None => {
@@ -90,7 +90,7 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
             fed.map_err(|_| {
                 anyhow!(
                     "cannot write to topic {}: {}",
-                    cx.input.name,
+                    cx.config.input_names(),
                     feeder.last_error()
                 )
             })?;
@@ -108,10 +108,27 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
             _ => {}
         }
     }
+    require_one_group(cx)?;
     if !cx.config.warms_up {
         sleep(POSITION_DELAY).await;
     }
     final_read::require_ids(cx, &final_read::read_output(cx).await)
+}
+
+/// Only one group is observed and has its members evicted, so another would look stuck.
+fn require_one_group(cx: &PipelineContext) -> Result<()> {
+    let state = cx.group_state().unwrap_or_default();
+    let is_read = |topic: &&Rc<Topic>| owned(&state).any(|key| topic.contains(key));
+    let (read, unread): (Vec<_>, Vec<_>) = cx.inputs.iter().partition(is_read);
+    match read.first().zip(unread.first()) {
+        Some((read, unread)) => bail!(
+            "group {} consumes topic {} but not {}; check --input, and test the topics of each group separately",
+            state.group,
+            read.name,
+            unread.name
+        ),
+        None => Ok(()),
+    }
 }
 
 /// Detects an application that has finished starting and does not consume the input.
@@ -190,8 +207,9 @@ fn join_grace(cx: &PipelineContext) -> Duration {
         return DISCOVERY_GRACE;
     };
     let instances = cx.instances.iter().filter(|it| !it.is_spare()).count();
-    let is_owned = |index| owned(&state).any(|key| *key == cx.input.key(index));
-    let is_complete = state.members.len() >= instances && (0..cx.input.partitions).all(is_owned);
+    let mut keys = cx.inputs.iter().flat_map(|topic| topic.keys());
+    let is_complete =
+        state.members.len() >= instances && keys.all(|key| owned(&state).any(|it| *it == key));
     match is_complete && !is_rebalancing(&state) {
         true => Duration::ZERO,
         false => JOIN_GRACE,
@@ -199,7 +217,7 @@ fn join_grace(cx: &PipelineContext) -> Duration {
 }
 
 fn explain_silence(cx: &PipelineContext, feeder: &Feeder, waited: Duration) -> String {
-    let (input, seconds) = (&cx.input.name, waited.as_secs());
+    let (input, seconds) = (cx.config.input_names(), waited.as_secs());
     let observed = cx.observed.borrow();
     let never = format!("did not consume topic {input} within {seconds} s (`settle-limit`)");
     let problem = match (&observed.group, observed.listed_groups.first()) {

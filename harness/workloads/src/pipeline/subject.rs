@@ -71,6 +71,11 @@ pub trait Subject: 'static {
         Box::pin(async { Ok(Vec::new()) })
     }
 
+    /// Like [`sink_outputs`](Self::sink_outputs), and records them as part of the final read.
+    fn record_sink<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<Vec<Output>>> {
+        self.sink_outputs(cx)
+    }
+
     /// Runs before the final read, even if the drain timed out. It must limit its own duration.
     fn after_drain<'a>(&'a self, _cx: &'a PipelineContext) -> LocalFuture<'a, Result<()>> {
         Box::pin(async { Ok(()) })

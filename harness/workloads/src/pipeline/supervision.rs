@@ -23,7 +23,7 @@ pub(super) fn spawn(cx: &PipelineContext) {
     cx.repeat(INTERVAL, async move |cx| {
         let reference = cx.config.reference.as_ref();
         let report = ApplicationReport {
-            ends: cx.high_watermarks(&cx.input),
+            ends: cx.input_ends(),
             outputs: cx.output_count(),
             commit_interval_ms: reference.and_then(|it| it.commit_interval_ms),
             start_ms: reference.and_then(|it| it.start_ms),

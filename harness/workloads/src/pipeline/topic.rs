@@ -52,13 +52,17 @@ impl Topic {
         key(&self.name, partition)
     }
 
+    pub fn keys(&self) -> impl Iterator<Item = String> {
+        (0..self.partitions).map(|partition| self.key(partition))
+    }
+
     pub fn contains(&self, key: &str) -> bool {
         key.rsplit_once('-')
             .is_some_and(|(name, _)| name == self.name)
     }
 
     /// Replaces partition indexes by names.
-    pub fn named(&self, offsets: Vec<(i32, i64)>) -> Offsets {
+    fn named(&self, offsets: Vec<(i32, i64)>) -> Offsets {
         let offsets = offsets.into_iter();
         offsets
             .map(|(index, offset)| (self.key(index), offset))
@@ -94,6 +98,24 @@ impl Topic {
     ) -> Option<GroupResponse> {
         match self.call(node, Request::Group(request), POLL_TIMEOUT).await {
             Ok(Response::Group(response)) => Some(response),
+            _ => None,
+        }
+    }
+
+    /// Returns the offsets of `group`, whose coordinator is `node`.
+    pub async fn committed(
+        &self,
+        node: NodeIndex,
+        group: &str,
+        require_stable: bool,
+    ) -> Option<Offsets> {
+        let request = GroupRequest::Offsets {
+            group: group.to_owned(),
+            partitions: (0..self.partitions).collect(),
+            require_stable,
+        };
+        match self.group_call(node, request).await? {
+            GroupResponse::Offsets(offsets) => Some(self.named(offsets)),
             _ => None,
         }
     }

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 use anyhow::{Context, ensure};
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::exit::error_chain;
-use plimsoll_run::{Child, Job};
+use plimsoll_run::{Child, Job, child_spec};
 use plimsoll_spec::options::{FaultSet, Key, Overrides, Setting, shell_quote};
 use plimsoll_systems::kafka_tools;
 
@@ -15,7 +15,7 @@ use crate::audit::catalog::COORDINATOR_LOSS;
 use crate::audit::manifest::AuditDir;
 use crate::audit::result::Verification;
 use crate::audit::subject;
-use crate::engine::{child_spec, read_text};
+use crate::engine::read_text;
 
 const SCRIPT: &str = include_str!("verify.sh");
 /// The topic without overrides that [`SCRIPT`] creates.

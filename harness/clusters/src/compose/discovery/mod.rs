@@ -1,5 +1,5 @@
 //! Finds the brokers, controllers and ZooKeeper servers among a project's containers, and waits
-//! until they form a cluster. Other containers are never connected to or targeted by faults.
+//! until they form a cluster. It never connects to other containers.
 
 mod probe;
 mod server;

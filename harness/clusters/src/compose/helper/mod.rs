@@ -5,6 +5,7 @@
 //! nor a file system. The helper exits when the harness does.
 
 mod image;
+mod intercept;
 mod mux;
 mod procfs;
 mod server;
@@ -114,12 +115,17 @@ impl Helper {
     }
 }
 
-impl Nemesis for Helper {
+/// The faults of these kinds, which the helper injects.
+pub struct RemoteFaults(pub Helper, pub Vec<FaultKind>);
+
+impl Nemesis for RemoteFaults {
     fn kinds(&self) -> Vec<FaultKind> {
-        FaultKind::PROCESS_AND_NETWORK
-            .into_iter()
-            .filter(|kind| kind.affects_links())
-            .collect()
+        self.1.clone()
+    }
+
+    fn is_pending(&mut self, id: u64, _: &mut Targets) -> bool {
+        // If the helper has failed, the injection reports that.
+        self.0.call(Request::IsPending(id)).unwrap_or(false)
     }
 
     fn start(
@@ -128,8 +134,9 @@ impl Nemesis for Helper {
         view: &ClusterView,
         _: &mut Targets,
     ) -> Result<bool, InjectError> {
-        let operation = "starting a network fault".to_owned();
-        self.call(Request::Start(planned.clone(), view.clone()))
+        let operation = "starting a fault in the helper container".to_owned();
+        self.0
+            .call(Request::Start(planned.clone(), view.clone()))
             .map_err(|error| InjectError::Io { operation, error })
     }
 
@@ -139,14 +146,17 @@ impl Nemesis for Helper {
         view: &ClusterView,
         _: &mut Targets,
     ) -> Result<Injection, InjectError> {
-        let operation = "injecting a network fault".to_owned();
-        self.call(Request::Inject(planned.clone(), view.clone()))
+        let operation = "injecting a fault in the helper container".to_owned();
+        self.0
+            .call(Request::Inject(planned.clone(), view.clone()))
             .map_err(|error| InjectError::Io { operation, error })
     }
 
     fn heal(&mut self, id: u64, _: &mut Targets) -> Result<HealReport, InjectError> {
-        let operation = "healing a network fault".to_owned();
-        self.call(Request::Heal(id))
+        let operation = "healing a fault in the helper container".to_owned();
+        let is_dependency = self.1.iter().any(|kind| kind.affects_dependency());
+        self.0
+            .call(Request::Heal { id, is_dependency })
             .map_err(|error| InjectError::Io { operation, error })
     }
 }

@@ -7,8 +7,9 @@ use std::sync::{Arc, Mutex};
 use anyhow::Context;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use plimsoll_engine::forward::DependencyNemesis;
 use plimsoll_nemesis::faults::{ClusterView, PlanePorts};
-use plimsoll_nemesis::inject::OverlayFaults;
+use plimsoll_nemesis::inject::{Nemesis, OverlayFaults, Targets};
 use plimsoll_nemesis::lab::{Attachment, Netns, Overlay};
 use plimsoll_nemesis::schedule::PlannedFault;
 use serde::{Deserialize, Serialize};
@@ -16,6 +17,7 @@ use serde_json::{Value, json};
 use tokio::net::unix::pipe;
 use tokio::net::{TcpSocket, TcpStream};
 
+use super::intercept::{Addresses, intercept};
 use super::mux::{Channel, Mux};
 use super::procfs;
 use crate::mutex::lock;
@@ -46,12 +48,23 @@ pub enum Request {
     /// Reconnects a restarted node to the overlay, if there is one.
     Reattach(String, Attachment),
     RemoveOverlay,
+    /// Relays the connections to these services, given the main processes of their containers.
+    Intercept(Vec<(String, Vec<i32>)>),
     Start(PlannedFault, ClusterView),
+    IsPending(u64),
     Inject(PlannedFault, ClusterView),
-    Heal(u64),
+    Heal {
+        id: u64,
+        is_dependency: bool,
+    },
 }
 
-type Faults = Mutex<Option<OverlayFaults>>;
+#[derive(Default)]
+struct Faults {
+    network: Mutex<Option<OverlayFaults>>,
+    dependencies: Mutex<DependencyNemesis>,
+    instances: Addresses,
+}
 
 /// Runs the helper.
 ///
@@ -94,7 +107,7 @@ async fn serve_channel(mut channel: Channel, faults: Arc<Faults>) -> anyhow::Res
     Ok(())
 }
 
-async fn connect(pid: i32, addr: SocketAddrV4) -> anyhow::Result<TcpStream> {
+pub(super) async fn connect(pid: i32, addr: SocketAddrV4) -> anyhow::Result<TcpStream> {
     let socket = Netns::from_process("container", *addr.ip(), pid)?.tcp_socket()?;
     let stream = TcpSocket::from_std_stream(socket.into())
         .connect(addr.into())
@@ -105,6 +118,7 @@ async fn connect(pid: i32, addr: SocketAddrV4) -> anyhow::Result<TcpStream> {
 
 fn execute(request: Request, faults: &Faults) -> anyhow::Result<Value> {
     const NO_OVERLAY: &str = "network faults were not set up";
+    let (dependencies, targets) = (|| lock(&faults.dependencies), &mut Targets::default());
     Ok(match request {
         // Our parent is the container runtime, which runs beside the engine.
         Request::EngineNetwork => {
@@ -119,32 +133,53 @@ fn execute(request: Request, faults: &Faults) -> anyhow::Result<Value> {
             Value::Null
         }
         Request::BuildOverlay(nodes, ports) => {
-            *lock(faults) = Some(OverlayFaults::new(Overlay::build(&nodes)?, ports));
+            *lock(&faults.network) = Some(OverlayFaults::new(Overlay::build(&nodes)?, ports));
             Value::Null
         }
         Request::Reattach(name, attachment) => {
-            if let Some(faults) = lock(faults).as_mut() {
+            faults.instances.assign(&name, &attachment);
+            if let Some(faults) = lock(&faults.network).as_mut() {
                 faults.overlay().reattach(&name, &attachment)?;
             }
             Value::Null
         }
         Request::RemoveOverlay => {
-            *lock(faults) = None;
+            *lock(&faults.network) = None;
             Value::Null
         }
+        Request::Intercept(services) => {
+            *lock(&faults.dependencies) = intercept(&services, &faults.instances)?;
+            Value::Null
+        }
+        Request::Start(planned, view) if planned.fault.kind().affects_dependency() => {
+            json!(dependencies().start(&planned, &view, targets)?)
+        }
+        Request::IsPending(id) => json!(dependencies().is_pending(id, targets)),
+        Request::Inject(planned, view) if planned.fault.kind().affects_dependency() => {
+            json!(dependencies().inject(&planned, &view, targets)?)
+        }
+        Request::Heal {
+            id,
+            is_dependency: true,
+        } => json!(dependencies().heal(id, targets)?),
         Request::Start(planned, view) => json!(
-            lock(faults)
+            lock(&faults.network)
                 .as_mut()
                 .context(NO_OVERLAY)?
                 .start(&planned, &view)?
         ),
         Request::Inject(planned, view) => json!(
-            lock(faults)
+            lock(&faults.network)
                 .as_mut()
                 .context(NO_OVERLAY)?
                 .inject(&planned, &view)?
         ),
-        Request::Heal(id) => json!(lock(faults).as_mut().context(NO_OVERLAY)?.heal(id)?),
+        Request::Heal { id, .. } => json!(
+            lock(&faults.network)
+                .as_mut()
+                .context(NO_OVERLAY)?
+                .heal(id)?
+        ),
     })
 }
 

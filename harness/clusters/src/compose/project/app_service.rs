@@ -1,5 +1,7 @@
 //! Edits a compose model so that plimsoll starts and scales the application's service.
 
+use std::collections::BTreeSet;
+
 use anyhow::Context;
 use serde_json::{Value, json};
 
@@ -48,6 +50,27 @@ impl AppService<'_> {
         Ok(complete)
     }
 
+    /// Returns the words of the service's definition that may be host names.
+    pub(super) fn named_hosts(&self, model: &Value) -> BTreeSet<String> {
+        let service = &model["services"][self.name];
+        let keys = [
+            "depends_on",
+            "links",
+            "environment",
+            "command",
+            "entrypoint",
+        ];
+        let text = keys.map(|key| service[key].to_string()).join(" ");
+        let words = text.split(|c: char| !c.is_alphanumeric() && !"-_.".contains(c));
+        let is_job = |name: &str| {
+            service["depends_on"][name]["condition"] == "service_completed_successfully"
+        };
+        words
+            .filter(|it| !it.is_empty() && !is_job(it))
+            .map(str::to_owned)
+            .collect()
+    }
+
     fn remove_dependency(&self, other: &mut Value) {
         for key in ["depends_on", "links"] {
             match other.get_mut(key) {
@@ -64,6 +87,22 @@ impl AppService<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_host_is_named_by_depends_on_or_a_url_unless_it_is_a_job() {
+        let model = json!({ "services": { "app": {
+            "image": "ui",
+            "depends_on": { "db": {}, "migrate": { "condition": "service_completed_successfully" } },
+            "environment": { "CACHE": "redis://user@my-cache:6379/0" },
+        }}});
+        let named = AppService {
+            name: "app",
+            instances: 1,
+        }
+        .named_hosts(&model);
+        let found = ["db", "my-cache", "migrate", "ui"].map(|it| named.contains(it));
+        assert_eq!(found, [true, true, false, false]);
+    }
 
     #[test]
     fn the_service_starts_separately_and_can_be_scaled() {

@@ -126,6 +126,8 @@ pub fn containers(
 pub struct DisposableProject {
     pub name: String,
     file: PathBuf,
+    /// The words of the application's service that may be host names.
+    pub named_by_app: BTreeSet<String>,
     /// Extra variables for interpolation in the file.
     variables: Vec<(String, String)>,
     has_plugin: bool,
@@ -150,6 +152,7 @@ impl DisposableProject {
             file: file.to_owned(),
             variables: options.variables.to_vec(),
             has_plugin: docker(&["compose", "version"]).is_ok(),
+            named_by_app: BTreeSet::new(),
             model: Value::Null,
             guard: Arc::clone(guard),
         };
@@ -168,6 +171,7 @@ impl DisposableProject {
             .transpose()?;
         project.run_up(&project.model, &["--detach"], interrupt)?;
         if let Some((service, complete)) = options.service.zip(complete) {
+            project.named_by_app = service.named_hosts(&complete);
             let scale = format!("{}={}", service.name, service.instances + 1);
             let args = [
                 "--no-start",

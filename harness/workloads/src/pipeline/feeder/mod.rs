@@ -16,6 +16,7 @@ use tokio::sync::mpsc::{Sender, channel};
 use tokio::time::sleep;
 
 use self::writer::{PartitionWriter, fingerprint};
+use super::topic::Topic;
 use super::visibility::PartitionLog;
 use super::{PipelineContext, Record};
 use crate::pacing::next_due_ns;
@@ -50,7 +51,6 @@ struct Ledger {
     /// The id of every sent record, by the hash of its contents.
     ids: HashMap<u64, i64>,
     acked: HashSet<i64>,
-
     /// The acknowledged ids of each partition in order, if the inputs are HTTP requests.
     requests: HashMap<i32, Vec<i64>>,
     malformed: BTreeSet<i64>,
@@ -73,12 +73,16 @@ pub(super) struct Feeder {
 impl Feeder {
     pub fn spawn(cx: &PipelineContext) -> Self {
         let ledger = Rc::default();
-        let queues = (0..cx.input.partitions).map(|partition| {
+        let partitions = cx
+            .inputs
+            .iter()
+            .flat_map(|topic| (0..topic.partitions).map(move |index| (topic, index)));
+        let queues = partitions.map(|(topic, partition)| {
             let (sender, queue) = channel(QUEUE_MAX);
             let writer = PartitionWriter {
                 cx: cx.clone(),
-
                 ledger: Rc::clone(&ledger),
+                topic: Rc::clone(topic),
                 partition,
                 queue,
             };
@@ -136,7 +140,13 @@ impl Feeder {
                 contents: Vec::new(),
             }
         };
-        (0..self.cx.input.partitions).map(log).collect()
+        let partitions = self
+            .cx
+            .config
+            .endpoint
+            .iter()
+            .flat_map(|_| 0..self.cx.input.partitions);
+        partitions.map(log).collect()
     }
 
     /// Returns the id of a record that was read back from the input.
@@ -168,10 +178,10 @@ impl Feeder {
         }
     }
 
-    /// Returns the end offsets of the input. The polled ones can predate an acknowledgment.
+    /// Returns the end offsets of the input topics. The polled ones can predate an acknowledgment.
     pub fn end_offsets(&self) -> Offsets {
         let acked = &self.ledger.borrow().ends;
-        let mut ends = self.cx.high_watermarks(&self.cx.input);
+        let mut ends = self.cx.input_ends();
         for (key, end) in &mut ends {
             *end = acked.get(key).copied().unwrap_or(0).max(*end);
         }
@@ -266,7 +276,8 @@ impl Feeder {
 
     /// Feeds records until every partition that has a key acknowledges a new one.
     pub async fn feed_each_partition(&mut self) {
-        let indexes = (0..i64::from(self.cx.input.partitions)).map(|id| self.queue_of(id));
+        let ids = (1..).take(self.queues.len() * self.cx.inputs.len());
+        let indexes = ids.map(|id| self.queue_of(id));
         let mut missing: HashSet<usize> = indexes.collect();
         while !missing.is_empty() && !self.is_exhausted() {
             let first = self.next_id;
@@ -289,6 +300,7 @@ impl Feeder {
         self.next_id += i64::from(is_queued || self.cx.config.reference.is_none());
     }
 
+    /// The topics take turns, as the lines of `--input-file` do. The key selects the partition.
     fn queue_of(&self, id: i64) -> usize {
         let key = self
             .cx
@@ -296,6 +308,9 @@ impl Feeder {
             .format
             .keys
             .map_or(id, |keys| record_key(id, keys));
-        usize::try_from(key).unwrap_or(0) % self.queues.len()
+        let [turn, key] = [id - 1, key].map(|it| usize::try_from(it).unwrap_or(0));
+        let turn = turn % self.cx.inputs.len();
+        let size = |topic: &Rc<Topic>| topic.partitions.unsigned_abs() as usize;
+        self.cx.inputs[..turn].iter().map(size).sum::<usize>() + key % size(&self.cx.inputs[turn])
     }
 }

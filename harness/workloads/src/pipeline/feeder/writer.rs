@@ -14,20 +14,20 @@ use tokio::time::{sleep, timeout};
 use super::{BACKOFF, Ledger, REQUEST_TIMEOUT};
 use crate::clients::records::ProduceBatch;
 use crate::clients::{Request, outcome};
+use crate::pipeline::topic::Topic;
 use crate::pipeline::{PipelineContext, Record};
 
 /// A batch is closed at this size, well below the default `max.message.bytes`.
 const BATCH_BYTES: usize = 64 << 10;
 
 const REPLICATION_TIMEOUT_MS: i32 = 2000;
-
 /// Neither a number, JSON, UTF-8, nor a record of a schema registry.
 const MALFORMED_VALUE: &[u8] = b"\xff{\"malformed";
 
 pub(super) struct PartitionWriter {
     pub cx: PipelineContext,
-
     pub ledger: Rc<RefCell<Ledger>>,
+    pub topic: Rc<Topic>,
     pub partition: i32,
     pub queue: Receiver<i64>,
 }
@@ -37,7 +37,7 @@ impl PartitionWriter {
         let mut process = self.cx.tasks.process(FEEDER);
         while let Some(first) = self.queue.recv().await {
             let leader = loop {
-                match self.cx.input.leader(self.partition) {
+                match self.topic.leader(self.partition) {
                     _ if self.cx.config.endpoint.is_some() => break None,
                     Some(leader) => break Some(leader),
                     None => sleep(BACKOFF).await,
@@ -49,7 +49,9 @@ impl PartitionWriter {
             self.ledger.borrow_mut().pending -= ids.len();
             match outcome {
                 Outcome::Ok => {
-                    self.cx.tasks.acknowledged(self.partition);
+                    if Rc::ptr_eq(&self.topic, &self.cx.input) {
+                        self.cx.tasks.acknowledged(self.partition);
+                    }
                     self.ledger.borrow_mut().acked.extend(ids);
                 }
                 Outcome::Fail | Outcome::Info => sleep(BACKOFF).await,
@@ -97,7 +99,7 @@ impl PartitionWriter {
         let (cx, partition) = (&self.cx, self.partition);
         let value = |base: Option<i64>| {
             let mops = ids.iter().zip(0..).map(|(id, delta)| SendMop {
-                key: cx.input.key(partition),
+                key: self.topic.key(partition),
                 offset: base.map(|base| base.saturating_add(delta)),
                 value: *id,
             });
@@ -114,11 +116,10 @@ impl PartitionWriter {
         match result {
             Ok(base) => {
                 op.ok(value(Some(base)));
-                let end = base.saturating_add_unsigned(ids.len() as u64);
-                self.ledger
-                    .borrow_mut()
-                    .ends
-                    .insert(cx.input.key(partition), end);
+                // An HTTP request is not waiting in any topic.
+                let end = node.map(|_| base.saturating_add_unsigned(ids.len() as u64));
+                let end = end.map(|end| (self.topic.key(partition), end));
+                self.ledger.borrow_mut().ends.extend(end);
                 Outcome::Ok
             }
             Err((outcome, error)) => {
@@ -140,7 +141,7 @@ impl PartitionWriter {
             compression: self.cx.config.format.compression,
             timeout_ms: REPLICATION_TIMEOUT_MS,
         });
-        outcome::base_offset(self.cx.input.call(node, request, REQUEST_TIMEOUT).await)
+        outcome::base_offset(self.topic.call(node, request, REQUEST_TIMEOUT).await)
     }
 
     /// Posts one record, and returns how many requests of this partition were accepted before it.

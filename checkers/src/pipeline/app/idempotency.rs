@@ -1,0 +1,43 @@
+//! `wrong-output`: a repeated output has a new idempotency key, so its receiver applies it again.
+//!
+//! The reference cannot show this, because a random key is one of the fields that vary.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::contents::NAME;
+use crate::attribution::Component;
+use crate::history::pipeline::Output;
+use crate::models::Anomaly;
+use crate::pipeline::{Facts, VerdictBuilder};
+
+pub(super) fn check(facts: &Facts<'_>, outputs: &[Output], verdict: &mut VerdictBuilder) {
+    let mut keys: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for output in outputs {
+        for (name, value) in &output.fields {
+            if let Some(id) = output
+                .id
+                .filter(|_| name.to_lowercase().contains("idempoten"))
+            {
+                keys.entry((id, name)).or_default().insert(value);
+            }
+        }
+    }
+    let stored = facts.copies_in(&facts.input_log);
+    keys.retain(|(id, _), values| {
+        let is_stored_once = facts
+            .input_index(*id)
+            .is_some_and(|index| stored[index] == 1);
+        is_stored_once && values.len() > facts.expected.count(*id).max(1) as usize
+    });
+    if let Some(((id, name), values)) = keys.first_key_value() {
+        let message = format!(
+            "{} inputs have a repeated output with a new idempotency key: input {id} has {} values of {name}.",
+            keys.len(),
+            values.len()
+        );
+        let finding = Anomaly::from_events(NAME, message, facts.drain.iter().map(|it| it.op));
+        let evidence =
+            "Each was stored once, and a receiver recognizes a repetition only by that key.";
+        verdict.add(finding.attributed_to(Component::Application, evidence));
+    }
+}
