@@ -203,6 +203,9 @@ pub struct Diverted {
     /// Whether it is a retry topic, and no group has consumed these records yet.
     #[serde(default)]
     pub is_waiting: bool,
+    /// The number of dead letters in which no input was recognized.
+    #[serde(default)]
+    pub unrecognized: u64,
 }
 
 /// The contents of some outputs, in the order of the final read.

@@ -40,6 +40,16 @@ pub struct Reference {
     pub has_ids: bool,
     /// The fields that differed between the runs.
     pub ignored: BTreeSet<String>,
+    /// Those of them that were never null.
+    pub never_null: BTreeSet<String>,
+    /// The inputs that had no output in either run, if the shape is [`Shape::Varying`].
+    pub filtered: BTreeSet<i64>,
+    /// The input topics of which no input had an output.
+    pub silent_topics: BTreeSet<String>,
+    /// The other topics whose inputs also had an output, such as an audit log or an earlier stage.
+    pub passed_topics: BTreeSet<String>,
+    /// The number of inputs in other topics that may stand in for an output.
+    pub diverted: u64,
     /// The milliseconds from an instance's start until it processed a record.
     pub start_ms: Option<u64>,
     /// The typical time between commits. `None` if the application did not commit all of its input.
@@ -78,7 +88,7 @@ impl Output {
     /// The field that holds the record's key.
     pub const KEY: &str = "key";
 
-    /// Splits a record. Headers are left out, because they mostly hold trace ids.
+    /// Splits a record. Most headers are left out, because they hold trace ids.
     pub fn new(id: Option<i64>, key: Option<&[u8]>, value: &[u8]) -> Self {
         let mut output = Self {
             id,
@@ -98,6 +108,18 @@ impl Output {
             _ => output.add("value".to_owned(), value),
         }
         output
+    }
+
+    /// Adds a header if it holds an idempotency key.
+    pub fn add_header(&mut self, name: &str, value: &[u8]) {
+        if Self::is_idempotency_key(name) {
+            self.add(format!("header {name}"), value);
+        }
+    }
+
+    /// Returns whether a receiver recognizes a repeated output by the field `name`.
+    pub fn is_idempotency_key(name: &str) -> bool {
+        name.to_lowercase().contains("idempoten")
     }
 
     fn add_json(&mut self, pointer: &str, json: &Json) {

@@ -47,7 +47,19 @@ pub fn read_reference(options: &Options) -> Result<Option<Reference>, UsageError
     else {
         return Ok(None);
     };
-    let read = || anyhow::Ok(serde_json::from_slice(&fs::read(file)?)?);
+    let read = || {
+        let mut reference: Reference = serde_json::from_slice(&fs::read(file)?)?;
+        for name in options
+            .ignore_fields
+            .iter()
+            .flat_map(|it| it.split(','))
+            .map(str::trim)
+        {
+            reference.never_null.remove(name);
+            reference.ignored.insert(name.to_owned());
+        }
+        anyhow::Ok(reference)
+    };
     read().map(Some).map_err(|error| {
         UsageError(format!(
             "cannot read the reference {}: {error}; remove the `reference` option",

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::difference::{Difference, Fields, trends};
 use super::idempotency;
 use crate::attribution::Component;
 use crate::checker::CheckError;
@@ -18,18 +19,9 @@ use crate::statistics::with_separators;
 
 pub(super) const NAME: &str = "wrong-output";
 const DEFINITION: &str = "an output differs from that of the same inputs without faults";
-const EVIDENCE: &str = "Two runs without faults on the same inputs agreed on these outputs.";
+const EVIDENCE: &str = "Two runs without faults on the same inputs agreed on these outputs. `ignore-fields` lists fields that may differ.";
 
-/// The fields of an output that are equal in every run without faults.
-type Fields<'o> = BTreeMap<&'o str, &'o str>;
-
-/// An output that differs from the reference.
-struct Difference<'o> {
-    /// Such as `input 7` or `key 3`.
-    subject: String,
-    expected: Fields<'o>,
-    found: Fields<'o>,
-}
+pub(super) const NULL: &str = "null";
 
 pub(super) fn recorded_outputs(history: &History) -> Result<Vec<Output>, CheckError> {
     let chunks = Observed::<Outputs>::all(history)?
@@ -46,13 +38,16 @@ pub(super) fn last_by_key(outputs: &[Output]) -> BTreeMap<&str, &Output> {
 }
 
 fn stable<'o>(reference: &Reference, output: &'o Output) -> Fields<'o> {
-    let fields = output
-        .fields
-        .iter()
-        .filter(|(name, _)| !reference.ignored.contains(*name));
-    fields
-        .map(|(name, value)| (name.as_str(), value.as_str()))
-        .collect()
+    let fields = output.fields.iter().filter_map(|(name, value)| {
+        let value = match reference.never_null.contains(name) {
+            true if value == NULL => NULL,
+            true => "set",
+            false if reference.ignored.contains(name) => return None,
+            false => value,
+        };
+        Some((name.as_str(), value))
+    });
+    fields.collect()
 }
 
 /// Returns whether `outputs` have everything that a reference without usable ids has.
@@ -113,13 +108,22 @@ pub(super) fn check_each(
         by_id
     });
     let differences = found.iter().filter_map(|(id, found)| {
-        let expected = expected.get(id)?;
+        let subject = format!("input {id}");
+        if reference.filtered.contains(id) {
+            return Some(Difference {
+                subject,
+                ..Difference::between(&Fields::new(), found.first()?)
+            });
+        }
+        let expected = expected
+            .get(id)
+            .filter(|_| !facts.expected.has_reached_another_topic(*id))?;
         let (wrong, absent) = (
             found.difference(expected).next(),
             expected.difference(found).next(),
         );
         Some(Difference {
-            subject: format!("input {id}"),
+            subject,
             expected: absent.or(wrong.and(expected.first()))?.clone(),
             found: wrong.cloned().unwrap_or_default(),
         })
@@ -246,6 +250,32 @@ fn surplus<'o>(
     counts
 }
 
+/// Counts the missing outputs that a new one replaces, with a total that includes a redelivered input.
+fn shifted(
+    reference: &Reference,
+    counts: &BTreeMap<Fields<'_>, (i64, i64)>,
+    delivery: Delivery,
+) -> u64 {
+    let trends = trends(reference);
+    let mut new: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (fields, _) in counts.iter().filter(|(_, (expected, _))| *expected == 0) {
+        new.entry(fields.get(Output::KEY)).or_default().push(fields);
+    }
+    let missing = counts
+        .iter()
+        .filter(|(_, (_, surplus))| *surplus < 0 && delivery == Delivery::AtLeastOnce);
+    let replaced = missing.filter_map(|(expected, _)| {
+        let candidates = new.get_mut(&expected.get(Output::KEY))?;
+        let is_shifted = |found: &&Fields<'_>| {
+            Difference::between(expected, found)
+                .permission(delivery, &trends)
+                .is_some()
+        };
+        Some(candidates.swap_remove(candidates.iter().position(is_shifted)?))
+    });
+    replaced.count() as u64
+}
+
 fn check_counts(
     facts: &Facts<'_>,
     (reference, outputs): (&Reference, &[Output]),
@@ -256,6 +286,7 @@ fn check_counts(
     verdict.checked(LOST, "outputs of the run without faults are missing");
     verdict.checked(DUPLICATE, "an output occurs more often than without faults");
     let counts = surplus(reference, outputs);
+    let shifted = shifted(reference, &counts, delivery);
     let sum = |sign: i64| {
         counts
             .values()
@@ -264,8 +295,15 @@ fn check_counts(
     };
     let per_input =
         (reference.outputs.len() as u64).div_ceil(reference.inputs.unsigned_abs().max(1));
-    let excused = (changed as u64 + facts.expected.diverted_count()) * per_input;
+    let diverted = facts
+        .expected
+        .diverted_count()
+        .saturating_sub(reference.diverted);
+    let excused = (changed as u64 + diverted) * per_input + shifted;
     let (lost, extra) = (sum(-1).saturating_sub(excused), sum(1));
+    if let Some(doubt) = facts.expected.doubt(lost) {
+        return verdict.unknown(doubt);
+    }
     let events = || facts.drain.iter().map(|it| it.op);
     for (name, count, sign, what, permission) in [
         (
@@ -311,10 +349,16 @@ fn report(
     verdict: &mut VerdictBuilder,
 ) {
     verdict.checked(NAME, DEFINITION);
+    let trends = facts
+        .expected
+        .reference
+        .as_ref()
+        .map(trends)
+        .unwrap_or_default();
     let mut by_permission: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for difference in differences {
         by_permission
-            .entry(difference.permission(delivery))
+            .entry(difference.permission(delivery, &trends))
             .or_default()
             .push(difference);
     }
@@ -331,53 +375,5 @@ fn report(
                 .attributed_to(Component::Application, EVIDENCE)
                 .permitted_if(permission),
         );
-    }
-}
-
-impl Difference<'_> {
-    /// Iterates over the name, expected value and found value of each field that differs.
-    fn fields(&self) -> impl Iterator<Item = (&str, Option<&str>, Option<&str>)> {
-        let names = BTreeSet::from_iter(self.expected.keys().chain(self.found.keys()));
-        let values = names.into_iter().map(|name| {
-            (
-                *name,
-                self.expected.get(name).copied(),
-                self.found.get(name).copied(),
-            )
-        });
-        values.filter(|(_, expected, found)| expected != found)
-    }
-
-    fn permission(&self, delivery: Delivery) -> Option<&'static str> {
-        let number = |text: Option<&str>| text?.parse::<f64>().ok();
-        let all = |holds: fn(&f64, &f64) -> bool| {
-            self.fields().all(|(_, expected, found)| {
-                number(found)
-                    .zip(number(expected))
-                    .is_some_and(|(a, b)| holds(&a, &b))
-            })
-        };
-        match delivery {
-            Delivery::AtLeastOnce if all(f64::gt) => {
-                Some("at-least-once delivery can count an input twice")
-            }
-            Delivery::AtMostOnce if self.found.is_empty() || all(f64::lt) => {
-                delivery.permits_loss()
-            }
-            _ => None,
-        }
-    }
-
-    fn describe(&self) -> String {
-        match self.fields().next().filter(|_| !self.found.is_empty()) {
-            Some((name, expected, found)) => {
-                let [expected, found] = [expected, found].map(|it| it.unwrap_or("absent"));
-                format!(
-                    "for {}, {name} is {found} instead of {expected}",
-                    self.subject
-                )
-            }
-            None => format!("{} lacks the output {:?}", self.subject, self.expected),
-        }
     }
 }

@@ -17,6 +17,12 @@ pub struct Expected {
     counts: BTreeMap<i64, u32>,
     /// The inputs that have no output, by the other topic that has them.
     diverted: BTreeMap<String, BTreeSet<i64>>,
+    /// The inputs that are in such a topic, even if they have outputs.
+    reached: BTreeSet<i64>,
+    /// The other topics of which most inputs have an output.
+    pub(super) passed_topics: BTreeSet<String>,
+    /// The number of dead letters in which no input was recognized, by topic.
+    unrecognized: BTreeMap<String, u64>,
     pub(super) malformed: BTreeSet<i64>,
 }
 
@@ -29,21 +35,30 @@ impl Expected {
         delivered: &BTreeSet<i64>,
     ) -> Self {
         let mut diverted: BTreeMap<_, BTreeSet<i64>> = BTreeMap::new();
-        let mut retry_topics = BTreeSet::new();
+        let (mut retry_topics, mut unrecognized) = (BTreeSet::new(), BTreeMap::new());
         for Diverted {
             topic,
             ids,
             is_waiting,
+            unrecognized: count,
         } in other_topics
         {
             retry_topics.extend(is_waiting.then(|| topic.clone()));
+            let total: &mut u64 = unrecognized.entry(topic.clone()).or_default();
+            *total = total.saturating_add(count);
             diverted.entry(topic).or_default().extend(ids);
         }
-        // A topic that gets a copy of most inputs, such as an audit log, would hide every loss.
+        let shared = |ids: &BTreeSet<i64>| ids.intersection(delivered).count();
+        let passed = diverted
+            .iter()
+            .filter(|(_, ids)| 2 * shared(ids) > ids.len());
+        let passed_topics = passed.map(|(topic, _)| topic.clone()).collect();
+        // An audit log or an earlier stage would hide every loss of the inputs that pass through it.
         diverted.retain(|topic, ids| {
-            retry_topics.contains(topic)
-                || 2 * ids.intersection(delivered).count() <= delivered.len()
+            let is_passed = reference.iter().any(|it| it.passed_topics.contains(topic));
+            retry_topics.contains(topic) || !is_passed && 2 * shared(ids) <= delivered.len()
         });
+        let reached = diverted.values().flatten().copied().collect();
         (diverted.values_mut()).for_each(|ids| ids.retain(|id| !delivered.contains(id)));
         let mut counts = BTreeMap::new();
         for id in reference
@@ -57,6 +72,9 @@ impl Expected {
             reference,
             counts,
             diverted,
+            reached,
+            passed_topics,
+            unrecognized,
             malformed,
         }
     }
@@ -104,12 +122,29 @@ impl Expected {
     }
 
     /// Returns how often `id` was delivered if it has this many `outputs`. Some of its outputs are
-    /// not a delivery.
+    /// not a delivery, unless it then became a dead letter.
     pub(in crate::pipeline) fn deliveries(&self, id: i64, outputs: u32) -> u32 {
         match self.count(id).max(1) {
-            count if outputs < count => 0,
+            count if outputs < count => {
+                u32::from(outputs > 0 && self.has_reached_another_topic(id))
+            }
             count => outputs.div_ceil(count),
         }
+    }
+
+    pub(super) fn has_reached_another_topic(&self, id: i64) -> bool {
+        self.reached.contains(&id)
+    }
+
+    /// Explains why `missing` inputs may be dead letters, if enough of those were not recognized.
+    pub(in crate::pipeline) fn doubt(&self, missing: u64) -> Option<String> {
+        let (topic, count) = self
+            .unrecognized
+            .iter()
+            .find(|(_, count)| (1..=**count).contains(&missing))?;
+        Some(format!(
+            "{missing} outputs are missing, but {count} records in topic {topic} contain no recognizable input; copy the input's value or headers there"
+        ))
     }
 
     pub(super) fn is_diverted(&self, id: i64) -> bool {

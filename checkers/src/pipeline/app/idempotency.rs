@@ -14,10 +14,7 @@ pub(super) fn check(facts: &Facts<'_>, outputs: &[Output], verdict: &mut Verdict
     let mut keys: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for output in outputs {
         for (name, value) in &output.fields {
-            if let Some(id) = output
-                .id
-                .filter(|_| name.to_lowercase().contains("idempoten"))
-            {
+            if let Some(id) = output.id.filter(|_| Output::is_idempotency_key(name)) {
                 keys.entry((id, name)).or_default().insert(value);
             }
         }

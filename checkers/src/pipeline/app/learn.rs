@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::contents::{last_by_key, recorded_outputs};
+use super::contents::{NULL, last_by_key, recorded_outputs};
 use super::crashes;
 use crate::causes::and_list;
 use crate::checker::CheckError;
@@ -33,8 +33,14 @@ pub fn learn_reference(first: &History, second: Option<&History>) -> Result<Refe
         start_ms: start_ms(&first.facts)?,
         commit_interval_ms: commit_interval_ms(&first.facts),
         has_members: (first.facts.group_states.iter()).any(|it| !it.members.is_empty()),
+        diverted: first.facts.expected.diverted_count(),
         ..Reference::default()
     };
+    if reference.has_ids {
+        reference
+            .passed_topics
+            .clone_from(&first.facts.expected.passed_topics);
+    }
     let mut second = second.map(Sample::new).transpose()?;
     for sample in std::iter::once(&mut first).chain(&mut second) {
         for output in &mut sample.outputs {
@@ -45,6 +51,14 @@ pub fn learn_reference(first: &History, second: Option<&History>) -> Result<Refe
         reference.shape = Shape::Unreliable(problem);
     } else if let Some(second) = &second {
         (reference.shape, reference.ignored) = compare(&first, second, &reference);
+        let outputs = || first.outputs.iter().chain(&second.outputs);
+        reference.never_null.clone_from(&reference.ignored);
+        reference.never_null.retain(|name| {
+            outputs().all(|it| it.fields.get(name).is_some_and(|value| value != NULL))
+        });
+        if reference.shape == Shape::Varying {
+            (reference.filtered, reference.silent_topics) = first.filtered(second);
+        }
     }
     reference.outputs = first.outputs;
     Ok(reference)
@@ -67,9 +81,10 @@ pub fn describe_reference(reference: &Reference) -> String {
         Shape::Latest => "only the last output of each key is determined".to_owned(),
     };
     let timing = |what, ms: Option<u64>| Some(format!("it {what} {}", seconds(ms? * MS)));
-    let ignored = Vec::from_iter(&reference.ignored);
+    let [ignored, silent] = [&reference.ignored, &reference.silent_topics].map(Vec::from_iter);
     let parts = [
         Some(shape),
+        (!silent.is_empty()).then(|| format!("no input of {} has an output", and_list(&silent))),
         timing("starts in", reference.start_ms),
         timing("commits every", reference.commit_interval_ms),
         (!ignored.is_empty()).then(|| format!("these fields vary: {}", and_list(&ignored))),
@@ -107,8 +122,31 @@ impl<'h> Sample<'h> {
         })
     }
 
-    /// Returns the number of outputs of each id from `first_id` on. Diverted inputs are left out.
-    fn counts(&self, first_id: i64, other: &Self) -> BTreeMap<i64, u32> {
+    /// Returns the inputs without an output, and the topics that have only such inputs.
+    fn filtered(&self, other: &Self) -> (BTreeSet<i64>, BTreeSet<String>) {
+        let topic = |id: &i64| {
+            Some(
+                self.facts
+                    .input(*id)?
+                    .partition
+                    .rsplit_once('-')?
+                    .0
+                    .to_owned(),
+            )
+        };
+        let (filtered, passed): (BTreeMap<_, _>, _) = self
+            .counts(other)
+            .into_iter()
+            .partition(|(_, count)| *count == 0);
+        let topics = |ids: &BTreeMap<_, _>| BTreeSet::from_iter(ids.keys().filter_map(topic));
+        let silent = &topics(&filtered) - &topics(&passed);
+        (filtered.into_keys().collect(), silent)
+    }
+
+    /// Returns the number of outputs of each id. Probes and diverted inputs are left out.
+    fn counts(&self, other: &Self) -> BTreeMap<i64, u32> {
+        // A consumer with `auto.offset.reset=latest` skips some of the probes.
+        let first_id = self.facts.first_id.max(other.facts.first_id).unwrap_or(1);
         let ids = self.facts.inputs.iter().map(|it| it.id).filter(|id| {
             *id >= first_id
                 && !self.facts.expected.is_diverted(*id)
@@ -132,11 +170,9 @@ fn compare(
     if let Some(problem) = second.problem() {
         return unreliable(&problem);
     }
-    // A consumer with `auto.offset.reset=latest` skips some of the probes.
-    let first_id = first.facts.first_id.max(second.facts.first_id).unwrap_or(1);
-    let counts = first.counts(first_id, second);
+    let counts = first.counts(second);
     let agree = match reference.has_ids {
-        true => counts == second.counts(first_id, first),
+        true => counts == second.counts(first),
         false => first.outputs.len() == second.outputs.len(),
     };
     let [all, other] = [first, second].map(|sample| {

@@ -1,6 +1,7 @@
 //! Checks an unmodified application, of which only the input, output and commits are visible.
 
 mod contents;
+mod difference;
 mod expected;
 mod idempotency;
 mod learn;

@@ -10,9 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::crashes;
 use crate::attribution::Component;
 use crate::checker::CheckError;
+use crate::facts::faults::nemesis_value;
 use crate::fault_description::FaultEffect;
 use crate::history::Op;
-use crate::history::pipeline::InstanceLog;
+use crate::history::pipeline::{GroupMember, InstanceLog};
 use crate::models::Anomaly;
 use crate::pipeline::{Facts, Input, Observed, VerdictBuilder, seconds};
 
@@ -151,16 +152,46 @@ fn disturbances(facts: &Facts<'_>) -> Vec<Disturbance> {
             STUCK_NS,
         )
     });
-    // An instance that starts may take as long as it did at first.
-    let starts = facts
-        .history
-        .ops()
-        .iter()
-        .filter(|op| op.f == "instance-start");
+    // An instance that never joins gets as long as it took at first.
+    let starts = Vec::from_iter(
+        facts
+            .history
+            .ops()
+            .iter()
+            .filter(|op| op.f == "instance-start"),
+    );
     let start_ms = facts.expected.reference.as_ref().and_then(|it| it.start_ms);
     let start_ns = start_ms.map_or(STUCK_NS, |ms| ms.saturating_mul(1_000_000));
-    let starts = starts.map(|op| span(op.time, op.time, STUCK_NS.saturating_add(start_ns)));
+    let starts = starts.iter().map(|op| match joined_ns(facts, op, &starts) {
+        Some(joined_ns) => span(op.time, joined_ns, STUCK_NS),
+        None => span(op.time, op.time, STUCK_NS.saturating_add(start_ns)),
+    });
     faults.chain(changes).chain(starts).collect()
+}
+
+/// Returns when the process of `start` joined the group. One that was only slow to start is not stuck.
+fn joined_ns(facts: &Facts<'_>, start: &Op, starts: &[&Op]) -> Option<u64> {
+    let instance = |op| nemesis_value(op)?.get("instance")?.as_str();
+    let name = instance(start)?;
+    let next = starts
+        .iter()
+        .find(|it| it.time > start.time && instance(it) == Some(name));
+    let (before, after) = facts.group_states.split_at(
+        facts
+            .group_states
+            .partition_point(|it| it.op.time <= start.time),
+    );
+    let is_new = |member: &GroupMember| {
+        member.instance.as_deref().is_none_or(|it| it == name)
+            && before
+                .last()
+                .is_none_or(|state| state.members.iter().all(|it| it.id != member.id))
+    };
+    let joined = after
+        .iter()
+        .find(|state| state.members.iter().any(is_new))?;
+    next.is_none_or(|next| joined.op.time < next.time)
+        .then_some(joined.op.time)
 }
 
 impl<'f, 'h> Search<'f, 'h> {

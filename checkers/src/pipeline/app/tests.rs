@@ -5,8 +5,8 @@ use serde_json::json;
 use super::*;
 use crate::history::History;
 use crate::history::pipeline::{
-    CommittedOffsets, Diverted, Drain, InstanceLog, Malformed, Observation, Offsets, Output,
-    Outputs, Reference,
+    CommittedOffsets, Diverted, Drain, GroupMember, GroupState, InstanceLog, Malformed,
+    Observation, Offsets, Output, Outputs, Reference,
 };
 use crate::history::{OpType, Process, SendMop, Value};
 use crate::pipeline::test_run::TestRun;
@@ -66,9 +66,24 @@ fn run(expect: &str, reference: &Reference, records: &Records) -> TestRun {
     run
 }
 
+fn other_topic(ids: &[i64]) -> Op {
+    Diverted {
+        topic: "other".into(),
+        ids: ids.into(),
+        ..Default::default()
+    }
+    .to_op()
+}
+
 fn learn(first: &Records, second: &Records) -> Reference {
+    learn_with(first, second, &[])
+}
+
+/// In both runs, another topic has the inputs `elsewhere`.
+fn learn_with(first: &Records, second: &Records, elsewhere: &[i64]) -> Reference {
     let [first, second] = [first, second].map(|records| {
-        let run = run("at-least-once", &Reference::default(), records);
+        let mut run = run("at-least-once", &Reference::default(), records);
+        run.push(other_topic(elsewhere));
         History::new(Some(run.header), run.ops).unwrap()
     });
     learn_reference(&first, Some(&second)).unwrap()
@@ -184,6 +199,7 @@ fn a_dead_letter_or_a_waiting_retry_is_not_lost_but_an_audit_log_excuses_nothing
                 topic: "other".into(),
                 ids,
                 is_waiting,
+                unrecognized: 0,
             }
             .to_op(),
         );
@@ -218,6 +234,95 @@ fn a_repeated_output_must_keep_its_idempotency_key() {
             violations,
         );
     }
+}
+
+#[test]
+fn a_topic_that_has_an_input_without_faults_too_does_not_excuse_its_loss() {
+    let anonymous = Vec::from_iter(copies().into_iter().map(|(_, value)| (None, value)));
+    for (records, elsewhere) in [(copies(), &[4, 8][..]), (anonymous, &INPUTS)] {
+        let reference = learn_with(&records, &records, elsewhere);
+        let run = |records| {
+            let mut run = run("at-least-once", &reference, records);
+            run.push(other_topic(elsewhere));
+            run
+        };
+        assert_verdict(&run(&records), Valid, &[]);
+        assert_verdict(&run(&without(&records, 3)), Invalid, &["lost-input"]);
+    }
+}
+
+#[test]
+fn a_dead_letter_completes_a_partial_output_and_an_unreadable_one_raises_doubt() {
+    let doubled = [copies(), each(|id| Some(format!("{id} again")))].concat();
+    let partial = || {
+        run(
+            "at-least-once",
+            &learn(&doubled, &doubled),
+            &without(&doubled, 3),
+        )
+    };
+    assert_verdict(partial().push(other_topic(&[4])), Valid, &[]);
+    let mut run = run(
+        "at-least-once",
+        &learn(&copies(), &copies()),
+        &without(&copies(), 3),
+    );
+    run.push(
+        Diverted {
+            topic: "dlq".into(),
+            unrecognized: 1,
+            ..Default::default()
+        }
+        .to_op(),
+    );
+    assert_verdict(&run, Unknown, &[]);
+}
+
+#[test]
+fn a_filter_must_not_fail_open() {
+    let filtered = each(|id| (id % 3 > 0).then(|| id.to_string()));
+    let run = run("at-least-once", &learn(&filtered, &filtered), &copies());
+    assert_verdict(&run, Invalid, &["wrong-output"]);
+}
+
+#[test]
+fn redelivery_excuses_only_a_total_that_moved_on_in_its_own_direction() {
+    for (step, error, is_valid) in [(1, 1, true), (-1, -1, true), (-1, 1, false), (0, 1, false)] {
+        let levels = |error: i64| each(|id| Some(json!({"level": step * id + error}).to_string()));
+        let verdict = run(
+            "at-least-once",
+            &learn(&levels(0), &levels(0)),
+            &levels(error),
+        )
+        .check();
+        assert_eq!(verdict.valid == Valid, is_valid, "{step} {error}");
+    }
+}
+
+#[test]
+fn a_total_without_ids_may_skip_a_value_but_not_fall_short() {
+    let totals = |values: &[i64]| Vec::from_iter(values.iter().map(|it| (None, it.to_string())));
+    let reference = learn(&totals(&INPUTS), &totals(&INPUTS));
+    let run = |values| run("at-least-once", &reference, &totals(values));
+    assert_verdict(&run(&[1, 2, 4, 5, 6, 7, 8, 9, 10, 11]), Valid, &[]);
+    assert_verdict(&run(&INPUTS[..9]), Invalid, &["lost-input"]);
+}
+
+#[test]
+fn a_field_that_varies_must_not_become_null() {
+    let receipts =
+        |payment: Json| each(|id| Some(json!({"id": id, "payment": payment}).to_string()));
+    let reference = learn(&receipts(json!("a")), &receipts(json!("b")));
+    assert_verdict(
+        &run("at-least-once", &reference, &receipts(json!("c"))),
+        Valid,
+        &[],
+    );
+    assert_verdict(
+        &run("at-least-once", &reference, &receipts(Json::Null)),
+        Invalid,
+        &["wrong-output"],
+    );
 }
 
 #[test]
@@ -289,6 +394,41 @@ fn a_partition_is_stuck_only_if_it_stands_still_for_long_while_another_drains() 
         let mut run = standstill(seconds, other);
         // A later crash ends the stall, and must not hide it.
         run.fault("kill", "app-1").finish(&[1, 2, 3], &[1, 2, 3, 4]);
+        assert_verdict(run.read("input-1", &[4]), valid, violations);
+    }
+}
+
+#[test]
+fn an_instance_that_is_slow_to_start_is_stuck_only_if_it_never_joins() {
+    for (joins, valid, violations) in [
+        (true, Valid, &[][..]),
+        (false, Invalid, &["stuck-partition"]),
+    ] {
+        let mut run = standstill(1, 1);
+        let commit = run.ops.last().unwrap().clone();
+        let start = json!({"instance": "app-1", "incarnation": 2});
+        run.push(Op::new(
+            Process::Nemesis,
+            OpType::Info,
+            "instance-start",
+            start.into(),
+        ));
+        (0..800).for_each(|_| _ = run.push(commit.clone()));
+        let member = GroupMember {
+            id: "new".into(),
+            instance: Some("app-1".into()),
+            partitions: Vec::new(),
+        };
+        let members = Vec::from_iter(joins.then_some(member));
+        run.push(
+            GroupState {
+                state: "Stable".into(),
+                members,
+                ..Default::default()
+            }
+            .to_op(),
+        );
+        run.finish(&[1, 2, 3], &[1, 2, 3, 4]);
         assert_verdict(run.read("input-1", &[4]), valid, violations);
     }
 }

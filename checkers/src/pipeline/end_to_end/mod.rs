@@ -118,6 +118,9 @@ fn unproved_loss(facts: &Facts<'_>, output: &FinalRead<'_>, tally: &Tally<'_>) -
             "{missing} inputs have no output, but it is not known whether they need one"
         ));
     }
+    if let Some(doubt) = facts.expected.doubt(missing) {
+        return Some(doubt);
+    }
     let mut results = output.results.values();
     if let Some(read) = results.find(|it| it.log_start > 0 || input::is_compacted(facts, &it.key)) {
         return Some(format!(

@@ -1,6 +1,6 @@
 //! The incidents that an audit aims at an application. Each is a scenario for one class of bug.
 
-use plimsoll_checkers::history::pipeline::Reference;
+use plimsoll_checkers::history::pipeline::{Reference, Shape};
 use plimsoll_engine::usage::unsupported;
 use plimsoll_run::{pace, read_reference};
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
@@ -9,6 +9,10 @@ use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 pub const MALFORMED_INPUT: &str = "malformed-input";
 /// Inputs per second. More would only lengthen the recovery.
 const RATE_MAX: f64 = 100.0;
+
+const STUCK_ADVICE: &str = "Usually an error has ended the polling thread, or a call has no timeout; let the process exit, or resume polling.";
+const CRASH_LOOP_ADVICE: &str =
+    "Usually a repeated input fails every time, as on a duplicate key; treat that as success.";
 
 /// What an incident acts on.
 #[derive(Clone, Copy)]
@@ -25,7 +29,7 @@ pub struct Incident {
     pub name: &'static str,
     needs: Needs,
     /// The usual cause of a failure, and its fix.
-    pub advice: &'static str,
+    advice: &'static str,
 }
 
 const fn incident(name: &'static str, needs: Needs, advice: &'static str) -> Incident {
@@ -76,6 +80,17 @@ impl Incident {
         }
     }
 
+    /// Returns the usual cause and fix of failures with these messages. A stall has the same causes
+    /// after most incidents.
+    pub fn advice<'m>(&self, mut messages: impl Iterator<Item = &'m str> + Clone) -> &'static str {
+        match self.name {
+            "rebalance" | MALFORMED_INPUT => self.advice,
+            _ if messages.clone().all(|it| it.starts_with("stuck-partition")) => STUCK_ADVICE,
+            _ if messages.all(|it| it.starts_with("crash-loop")) => CRASH_LOOP_ADVICE,
+            _ => self.advice,
+        }
+    }
+
     /// Adapts the options of the incident's `test` to the application's reference.
     ///
     /// # Errors
@@ -88,7 +103,11 @@ impl Incident {
         };
         let reason = match self.needs {
             _ if !is_subject(&options) => "it requires --app",
-            Needs::Commits if lacks(|it| it.commit_interval_ms.is_some()) => {
+            Needs::Commits
+                if lacks(|it| {
+                    it.commit_interval_ms.is_some() || matches!(it.shape, Shape::Unreliable(_))
+                }) =>
+            {
                 "the application does not commit its offsets"
             }
             Needs::Members if lacks(|it| it.has_members) => {
@@ -105,5 +124,17 @@ impl Incident {
             }
         };
         Err(unsupported(reason))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stall_does_not_get_the_advice_for_a_loss() {
+        let advice = |message| find("first-commit").unwrap().advice([message].into_iter());
+        assert!(advice("lost-input: 3 inputs").contains("auto.offset.reset"));
+        assert_eq!(advice("stuck-partition: input-0"), STUCK_ADVICE);
     }
 }

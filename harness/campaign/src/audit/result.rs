@@ -302,7 +302,9 @@ impl<'a> Trials<'a> {
         // No setting of the cluster fixes an application.
         if let Some(incident) = application::find(incident) {
             return Some(Recommendation {
-                advice: Some(incident.advice),
+                advice: Some(
+                    incident.advice(summary.failures.iter().map(|it| it.message.as_str())),
+                ),
                 ..Recommendation::default()
             });
         }

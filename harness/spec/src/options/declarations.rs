@@ -193,6 +193,8 @@ declare_options! {
         /// The `reference.json` of an earlier run, or none to assume one output per input. By default,
         /// two runs without faults come first
         Reference reference: PathBuf => "reference", parse::path, value("FILE").tuning();
+        /// Fields of the output that may differ from the runs without faults, such as /cache_hit
+        IgnoreFields ignore_fields: String => "ignore-fields", parse::fields, value("FIELD,...").tuning();
         /// Wait for the application's first output before the faults start, instead of only for its group
         WarmUp warm_up: bool = "true" => "warm-up", boolean, switch().tuning();
     }

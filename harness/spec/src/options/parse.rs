@@ -66,6 +66,15 @@ pub(super) fn command(text: &str) -> Result<String, String> {
     }
 }
 
+pub(super) fn fields(text: &str) -> Result<String, String> {
+    match text.split(',').any(|it| it.trim().is_empty()) {
+        true => {
+            Err("expected fields as a finding names them, such as /cache_hit,word 2".to_owned())
+        }
+        false => Ok(text.to_owned()),
+    }
+}
+
 /// Parses a Kafka topic name that is short enough for a partition's directory name.
 pub(super) fn topic(text: &str) -> Result<String, String> {
     let is_legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');

@@ -3,7 +3,7 @@
 use plimsoll_checkers::pipeline::{AppSettings, Delivery};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_workloads::PipelineKind;
-use plimsoll_workloads::app::{AppConfig, OutputId, read_samples};
+use plimsoll_workloads::app::{AppConfig, OutputId, have_ids, read_samples};
 use plimsoll_workloads::pipeline::Endpoint;
 
 use crate::options::Options;
@@ -28,9 +28,13 @@ impl Options {
     /// Returns the configuration of the application under test.
     ///
     /// # Errors
-    /// If `--input-file` cannot be read or has no records.
+    /// If `--input-file` cannot be read, has no records, or lacks the ids that a sink needs.
     pub fn app_config(&self, dependencies: &[String]) -> Result<AppConfig, UsageError> {
         let samples = self.input_file.as_deref().map(read_samples).transpose();
+        let samples = samples.map_err(UsageError)?.unwrap_or_default();
+        if self.output_command.is_some() && !have_ids(&samples) {
+            return Err(UsageError("with --output-command, every record of --input-file needs {id}; repeated records would refill the rows that were lost".to_owned()));
+        }
         Ok(AppConfig {
             command: self.app.clone().unwrap_or_default(),
             settings: AppSettings {
@@ -40,7 +44,7 @@ impl Options {
                 dependencies: dependencies.to_vec(),
             },
             template: self.record_template.clone(),
-            samples: samples.map_err(UsageError)?.unwrap_or_default(),
+            samples,
             output_id: self.output_id.clone(),
             output_command: self.output_command.clone(),
             setup_command: self.setup_command.clone(),

@@ -34,6 +34,7 @@ const APPLIES_TO: [(&[Key], &[PipelineKind]); 5] = [
             Key::SetupCommand,
             Key::CheckCommand,
             Key::Reference,
+            Key::IgnoreFields,
             Key::WarmUp,
         ],
         &[App],

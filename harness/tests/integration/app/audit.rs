@@ -5,6 +5,7 @@ use std::process::Command;
 use super::{example, verdict};
 use crate::binary::{PLIMSOLL, assert_exit_code, stderr};
 use crate::fixtures::fixture_path;
+use crate::prerequisites::require_python;
 use crate::sandbox::Sandbox;
 
 #[test]
@@ -62,4 +63,18 @@ fn nightly_the_python_services_get_their_correct_results() {
         "{}",
         String::from_utf8_lossy(&output.stdout)
     );
+}
+
+#[test]
+#[ignore = "requires confluent-kafka"]
+fn finds_a_request_that_was_accepted_before_its_write() {
+    let script = fixture_path("../../benchmarks/applications/services/python/http_producer.py");
+    let app = format!(
+        "{:?} -B {script:?} buggy",
+        require_python("confluent_kafka")
+    );
+    let line = "audit --nodes 1 --replication-factor 1 --input http://localhost:8080/orders --incident rejected-output --set reference=none --format json";
+    let audit = verdict(Sandbox::new().command(line).args(["--app", &app]), 1);
+    let message = audit["incidents"][0]["failures"][0]["message"].as_str();
+    assert!(message.unwrap().starts_with("lost-input"), "{audit}");
 }

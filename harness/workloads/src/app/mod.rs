@@ -1,5 +1,6 @@
 //! The `app` workload: an unmodified application as the subject of a [pipeline](crate::pipeline).
 
+mod envelope;
 mod output_id;
 mod samples;
 mod shell;
@@ -22,7 +23,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 pub use self::output_id::OutputId;
-pub use self::samples::read_samples;
+pub use self::samples::{have_ids, read_samples};
 use self::sink::SinkContents;
 pub use self::template::RecordTemplate;
 use crate::pipeline::{PipelineContext, Record, Subject};
@@ -73,6 +74,11 @@ impl App {
         }
     }
 
+    fn value(&self, id: i64) -> Vec<u8> {
+        samples::render(&self.config.samples, id)
+            .unwrap_or_else(|| self.config.template.render(id).into())
+    }
+
     fn line_ids(&self, line: &str) -> Vec<i64> {
         match self.config.output_id {
             // A footer such as "(17 rows)" must not count as an output.
@@ -96,7 +102,11 @@ impl App {
         let text = run(cx, "--output-command", command)
             .await?
             .output("--output-command")?;
-        Ok(SinkContents::parse(&text, &|line| self.line_ids(line)))
+        Ok(SinkContents::parse(
+            &text,
+            &|line| self.line_ids(line),
+            &|id| cx.config.format.key(id),
+        ))
     }
 
     async fn read_sink(&self, cx: &PipelineContext, command: &str) -> Result<SinkContents> {
@@ -164,8 +174,7 @@ impl Subject for App {
         self.highest_id.set(id.max(self.highest_id.get()));
         Record {
             key: default.key,
-            value: samples::render(&self.config.samples, id)
-                .or_else(|| Some(self.config.template.render(id).into())),
+            value: Some(self.value(id)),
             headers: vec![(ID_HEADER.to_owned(), id.to_string().into())],
         }
     }
@@ -178,7 +187,7 @@ impl Subject for App {
         }
     }
 
-    /// Frameworks copy the value or the headers of an input to its dead letter.
+    /// A dead letter has the headers of its input, or its value, which may be wrapped.
     fn diverted_ids(&self, record: &Record) -> Vec<i64> {
         let template = &self.config.template;
         let value = String::from_utf8_lossy(record.value.as_deref().unwrap_or_default());
@@ -186,6 +195,7 @@ impl Subject for App {
         let sources = [
             by_header,
             Vec::from_iter(template.id_in(&value)),
+            Vec::from_iter(envelope::find_input(&value, &|id| self.value(id))),
             self.output_ids(record),
         ];
         sources

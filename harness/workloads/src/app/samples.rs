@@ -52,7 +52,7 @@ pub(super) fn render(samples: &[Vec<u8>], id: i64) -> Option<Vec<u8>> {
 }
 
 /// Returns whether the inputs have an id that an output could repeat.
-pub(super) fn have_ids(samples: &[Vec<u8>]) -> bool {
+pub fn have_ids(samples: &[Vec<u8>]) -> bool {
     samples
         .iter()
         .all(|sample| sample.windows(ID.len()).any(|it| it == ID))

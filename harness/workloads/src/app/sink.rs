@@ -22,7 +22,12 @@ pub(super) struct SinkContents {
 }
 
 impl SinkContents {
-    pub fn parse(text: &str, extract: &dyn Fn(&str) -> Vec<i64>) -> Self {
+    /// A line gets the `key` of its input, so that a table with one row per key is recognized.
+    pub fn parse(
+        text: &str,
+        extract: &dyn Fn(&str) -> Vec<i64>,
+        key: &dyn Fn(i64) -> Option<String>,
+    ) -> Self {
         let Self {
             mut lines,
             mut result,
@@ -41,6 +46,7 @@ impl SinkContents {
                 outputs.extend(pipeline::outputs(
                     &pairs,
                     &Record {
+                        key: key(pairs[0].1).map(String::into_bytes),
                         value: Some(line.into()),
                         ..Record::default()
                     },
@@ -79,7 +85,11 @@ mod tests {
 
     #[test]
     fn detects_ids_from_an_earlier_run() {
-        let contents = SinkContents::parse("id\n9\n2\n", &|line| Vec::from_iter(line.parse().ok()));
+        let contents = SinkContents::parse(
+            "id\n9\n2\n",
+            &|line| Vec::from_iter(line.parse().ok()),
+            &|_| None,
+        );
         assert!(contents.has_id_above(8));
         assert!(!contents.has_id_above(9));
     }

@@ -20,8 +20,8 @@ use crate::clients::groups::CoordinatorKey;
 pub(super) struct Observed {
     /// The subject's group, once it is known.
     pub group: Option<String>,
-    /// Every group that discovery has seen.
-    pub listed_groups: BTreeSet<String>,
+    /// Every group that discovery has seen, and whether it was rebalancing.
+    pub listed_groups: BTreeMap<String, bool>,
     pub state: Option<GroupState>,
     pub committed: Offsets,
     pub ends: EndOffsets,

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use plimsoll_checkers::history::pipeline::{Drain, EndOffsets, Observation, Offsets};
 use plimsoll_engine::session::record;
 use serde_json::json;
@@ -95,6 +95,15 @@ async fn await_subject(cx: &PipelineContext, feeder: &Feeder) -> Result<Result<(
         } else if cx.config.kind == PipelineKind::App
             && crashes() >= crashes_at_commit + CRASHES_MAX
         {
+            let crashed = cx
+                .instances
+                .iter()
+                .max_by_key(|it| it.status().unexpected_exits);
+            ensure!(
+                !cx.is_recording(),
+                "the application keeps exiting even without faults; check its input; {}",
+                crashed.map(|it| it.log_tail()).unwrap_or_default()
+            );
             return Ok(Err(format!(
                 "the application exited {CRASHES_MAX} times without a commit"
             )));
@@ -110,9 +119,17 @@ async fn await_subject(cx: &PipelineContext, feeder: &Feeder) -> Result<Result<(
             waited: start.elapsed(),
             quiet: moved.elapsed(),
             stable: rebalanced.elapsed(),
-            lag: lag(&position.committed, &feeder.end_offsets()),
+            lag: match cx.config.endpoint {
+                Some(_) => 0,
+                None => lag(&position.committed, &feeder.end_offsets()),
+            },
             has_open_transactions: cx.has_open_transactions(),
-            has_later_stages: state.iter().flat_map(owned).any(|key| !cx.is_input(key)),
+            has_later_stages: state.iter().flat_map(owned).any(|key| !cx.is_input(key))
+                || cx
+                    .config
+                    .reference
+                    .iter()
+                    .any(|it| !it.passed_topics.is_empty()),
             // Without faults there is no backoff to wait for, and the shutdown flushes any buffer.
             may_be_buffering: missing == Some(Missing::Newest) && !cx.is_recording(),
             is_complete: missing == Some(Missing::Nothing),
@@ -166,7 +183,7 @@ struct Status {
     stable: Duration,
     lag: i64,
     has_open_transactions: bool,
-    /// The group also reads other topics, such as the repartition topics of Kafka Streams.
+    /// Records pass through other topics, such as the repartition topics of Kafka Streams.
     has_later_stages: bool,
     /// The last input of a partition has no output.
     may_be_buffering: bool,

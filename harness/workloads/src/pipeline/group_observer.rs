@@ -64,7 +64,10 @@ async fn discover(cx: &PipelineContext, node: NodeIndex) {
         let state = describe(cx, node, &group).await.unwrap_or_default();
         let committed = fetch_offsets(cx, node, &group).await.unwrap_or_default();
         let mut observed = cx.observed.borrow_mut();
-        observed.listed_groups.insert(group.clone());
+        observed.listed_groups.insert(
+            group.clone(),
+            !state.members.is_empty() && is_rebalancing(&state),
+        );
         if owned(&state).any(|key| cx.is_input(key))
             || committed.offsets.values().any(|offset| *offset > 0)
         {

@@ -16,6 +16,7 @@ use crate::clients::{Request, Response};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const BACKOFF: Duration = Duration::from_millis(250);
+const DEAD_LETTER_NAMES: [&str; 5] = ["dlt", "dlq", "dead", "error", "fail"];
 const IDS_PER_ENTRY: usize = 1_000;
 /// A cluster with more topics has other users, so none of its topics is taken for the application's.
 const EXISTING_MAX: usize = 50;
@@ -40,7 +41,10 @@ pub(super) async fn read(cx: &PipelineContext) -> Result<Vec<Diverted>> {
     let mut diverted = Vec::new();
     for topic in list(cx).await? {
         find_leaders(cx, &topic).await;
-        let is_waiting = is_retry_topic(&topic.name);
+        // Commits cannot tell the two apart, because Spring also consumes its dead letters, to log them.
+        let name = topic.name.to_lowercase();
+        let has_dead_letters = DEAD_LETTER_NAMES.iter().any(|it| name.contains(it));
+        let is_waiting = name.contains("retry") && !has_dead_letters;
         let consumed = match is_waiting {
             true => consumed(cx, &topic).await,
             false => Offsets::new(),
@@ -55,16 +59,27 @@ pub(super) async fn read(cx: &PipelineContext) -> Result<Vec<Diverted>> {
                 topic: topic.name.clone(),
                 ids: records.iter().map(|(_, id)| *id).collect(),
                 is_waiting,
+                unrecognized: 0,
             }));
+            diverted.extend(
+                (has_dead_letters && log.summary.unrecognized > 0).then(|| Diverted {
+                    topic: topic.name.clone(),
+                    unrecognized: log.summary.unrecognized,
+                    ..Diverted::default()
+                }),
+            );
         }
     }
     Ok(diverted)
 }
 
-/// Commits cannot tell the two kinds apart, because Spring also consumes its dead letters, to log them.
-fn is_retry_topic(name: &str) -> bool {
-    let name = name.to_lowercase();
-    name.contains("retry") && !["dlt", "dlq", "dead"].iter().any(|it| name.contains(it))
+/// Returns the names of the other topics that have records, as far as they can be found.
+pub(super) async fn written(cx: &PipelineContext) -> Vec<String> {
+    let mut names = Vec::new();
+    for topic in try_list(cx).await.unwrap_or_default() {
+        names.extend((!is_empty(cx, &topic).await).then_some(topic.name));
+    }
+    names
 }
 
 /// Returns the highest offsets that any group has committed.

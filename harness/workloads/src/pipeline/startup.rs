@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::feeder::Feeder;
 use super::group_observer::{is_rebalancing, owned};
 use super::topic::Topic;
-use super::{PipelineContext, final_read, routing};
+use super::{PipelineContext, final_read, other_topics, routing};
 use crate::PipelineKind;
 use crate::clients::groups::CoordinatorKey;
 
@@ -78,6 +78,7 @@ async fn cluster_obstacle(cx: &PipelineContext) -> Option<String> {
 
 /// Feeds probes until the subject processes them and all its instances have joined.
 pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
+    await_members(cx).await?;
     let start = Instant::now();
     let baseline = cx.subject.progress(cx).await?;
     let (mut consuming_since, mut idleness) = (None, Idleness::new());
@@ -103,7 +104,8 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
         match consuming_since {
             Some(since) if since.elapsed() >= join_grace(cx) => break,
             None if start.elapsed() > cx.settle_limit() || idleness.is_hopeless(cx) => {
-                bail!(explain_silence(cx, feeder, start.elapsed()))
+                let written = other_topics::written(cx).await;
+                bail!(explain_silence(cx, feeder, start.elapsed(), &written))
             }
             _ => {}
         }
@@ -113,6 +115,22 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
         sleep(POSITION_DELAY).await;
     }
     final_read::require_ids(cx, &final_read::read_output(cx).await)
+}
+
+/// Holds back the input of a reference until all instances have joined. A rebalance would lose state
+/// that is kept in memory, and the wrong values would then be ignored as varying.
+async fn await_members(cx: &PipelineContext) -> Result<()> {
+    let reference = cx.config.reference.as_ref();
+    let Some(reference) = reference.filter(|it| cx.is_recording() && it.has_members) else {
+        return Ok(());
+    };
+    let deadline =
+        Instant::now() + JOIN_GRACE + 2 * Duration::from_millis(reference.start_ms.unwrap_or(0));
+    while !join_grace(cx).is_zero() && Instant::now() < deadline {
+        sleep(POLL_INTERVAL).await;
+        require_running(cx)?;
+    }
+    Ok(())
 }
 
 /// Only one group is observed and has its members evicted, so another would look stuck.
@@ -152,7 +170,8 @@ impl Idleness {
             0 => cx.log_tail(),
             groups => groups.to_string(),
         };
-        if activity != self.activity {
+        // A rebalance waits for a silent member until its session expires.
+        if activity != self.activity || observed.listed_groups.values().any(|it| *it) {
             (self.activity, self.since) = (activity, Instant::now());
         }
         let limit = cx.settle_limit().mul_f32(IDLE_SHARE).max(IDLE_MIN);
@@ -216,11 +235,18 @@ fn join_grace(cx: &PipelineContext) -> Duration {
     }
 }
 
-fn explain_silence(cx: &PipelineContext, feeder: &Feeder, waited: Duration) -> String {
+/// `written` are the topics that have records, other than the input and the output.
+fn explain_silence(
+    cx: &PipelineContext,
+    feeder: &Feeder,
+    waited: Duration,
+    written: &[String],
+) -> String {
     let (input, seconds) = (cx.config.input_names(), waited.as_secs());
     let observed = cx.observed.borrow();
-    let never = format!("did not consume topic {input} within {seconds} s (`settle-limit`)");
-    let problem = match (&observed.group, observed.listed_groups.first()) {
+    let never =
+        format!("did not consume topic {input} within {seconds} s (`settle-limit` extends that)");
+    let problem = match (&observed.group, observed.listed_groups.first_key_value()) {
         _ if cx.config.endpoint.is_some() => match feeder.acked_since_start() {
             0 => format!(
                 "accepted no request within {seconds} s ({}); check --input",
@@ -232,7 +258,10 @@ fn explain_silence(cx: &PipelineContext, feeder: &Feeder, waited: Duration) -> S
         },
         _ if has_committed(cx) => {
             let (place, option) = match &cx.output {
-                Some(topic) => (format!("topic {}", topic.name), "--output"),
+                Some(topic) => (
+                    format!("topic {}", topic.name),
+                    "--output, or use --output-command for another sink",
+                ),
                 None => ("its sink".to_owned(), "--output-command"),
             };
             format!(
@@ -240,14 +269,23 @@ fn explain_silence(cx: &PipelineContext, feeder: &Feeder, waited: Duration) -> S
             )
         }
         (Some(group), _) => format!("{never}: group {group} has no commit and no output"),
-        (None, Some(group)) => {
+        (None, Some((group, true))) => format!("{never}: group {group} is still rebalancing"),
+        (None, Some((group, false))) => {
             format!("{never}: group {group} is not assigned that topic; check --input")
         }
         (None, None) => format!(
             "{never}: no consumer group exists; check --input, and that it connects to KAFKA_BOOTSTRAP_SERVERS or {{bootstrap}}"
         ),
     };
-    format!("{} {problem}; {}", subject_name(cx), cx.log_tail())
+    let elsewhere = match written {
+        [] => String::new(),
+        _ => format!("; it wrote to {}", written.join(", ")),
+    };
+    format!(
+        "{} {problem}{elsewhere}; {}",
+        subject_name(cx),
+        cx.log_tail()
+    )
 }
 
 fn subject_name(cx: &PipelineContext) -> &'static str {

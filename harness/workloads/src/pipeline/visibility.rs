@@ -128,11 +128,15 @@ impl<'a> Classifier<'a> {
 pub(crate) fn outputs(pairs: &[(i64, i64)], record: &Record) -> Vec<Output> {
     let value = record.value.as_deref().unwrap_or_default();
     match pairs {
-        [] | [_] => vec![Output::new(
-            pairs.first().map(|(_, id)| *id),
-            record.key.as_deref(),
-            value,
-        )],
+        [] | [_] => {
+            let mut output = Output::new(
+                pairs.first().map(|(_, id)| *id),
+                record.key.as_deref(),
+                value,
+            );
+            (record.headers.iter()).for_each(|(name, value)| output.add_header(name, value));
+            vec![output]
+        }
         _ => pairs
             .iter()
             .map(|(_, id)| Output {

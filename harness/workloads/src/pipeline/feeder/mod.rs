@@ -178,7 +178,7 @@ impl Feeder {
         }
     }
 
-    /// Returns the end offsets of the input topics. The polled ones can predate an acknowledgment.
+    /// Returns the end offsets of the input. The polled ones can predate an acknowledgment.
     pub fn end_offsets(&self) -> Offsets {
         let acked = &self.ledger.borrow().ends;
         let mut ends = self.cx.input_ends();
@@ -249,14 +249,12 @@ impl Feeder {
         }
     }
 
-    /// Feeds the remaining inputs of a reference that can be compared only as a whole.
+    /// Feeds the remaining inputs of a reference that can be compared only as a whole. That includes a
+    /// sink that looks like a filter, because later inputs may overwrite its rows.
     pub async fn feed_rest(&mut self) {
-        if self
-            .cx
-            .config
-            .reference
-            .as_ref()
-            .is_some_and(|it| it.needs_all_inputs())
+        let mut reference = self.cx.config.reference.iter();
+        if reference
+            .any(|it| it.needs_all_inputs() || it.limits_inputs() && self.cx.output.is_none())
         {
             self.feed_burst(usize::MAX).await;
         }

@@ -116,10 +116,11 @@ impl PartitionWriter {
         match result {
             Ok(base) => {
                 op.ok(value(Some(base)));
-                // An HTTP request is not waiting in any topic.
-                let end = node.map(|_| base.saturating_add_unsigned(ids.len() as u64));
-                let end = end.map(|end| (self.topic.key(partition), end));
-                self.ledger.borrow_mut().ends.extend(end);
+                let end = base.saturating_add_unsigned(ids.len() as u64);
+                self.ledger
+                    .borrow_mut()
+                    .ends
+                    .insert(self.topic.key(partition), end);
                 Outcome::Ok
             }
             Err((outcome, error)) => {

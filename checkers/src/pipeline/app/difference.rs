@@ -1,0 +1,113 @@
+//! Describes how an output differs from the reference, and decides whether redelivery explains that.
+
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::history::pipeline::{Output, Reference, Shape};
+use crate::pipeline::Delivery;
+
+/// The fields of an output that are equal in every run without faults.
+pub type Fields<'o> = BTreeMap<&'o str, &'o str>;
+/// The direction in which one more input moves each field. A field that never moves is not a total.
+pub type Trends<'o> = BTreeMap<&'o str, Ordering>;
+
+pub fn trends(reference: &Reference) -> Trends<'_> {
+    let mut outputs = Vec::from_iter(&reference.outputs);
+    outputs.sort_by_key(|it| it.id);
+    let (mut last, mut steps) = (BTreeMap::new(), BTreeMap::<&str, BTreeSet<Ordering>>::new());
+    for output in outputs {
+        for (name, value) in &output.fields {
+            let previous = last.insert((output.fields.get(Output::KEY), name), value);
+            steps
+                .entry(name)
+                .or_default()
+                .extend(previous.and_then(|it| compare(value, it)));
+        }
+    }
+    let trend = |steps: &BTreeSet<Ordering>| match (steps.first(), steps.last()) {
+        (_, Some(Ordering::Greater)) => Ordering::Greater,
+        (Some(lowest), _) => *lowest,
+        // A cache can hide every step of a total.
+        _ if reference.shape == Shape::Latest => Ordering::Greater,
+        _ => Ordering::Equal,
+    };
+    steps
+        .iter()
+        .map(|(name, steps)| (*name, trend(steps)))
+        .collect()
+}
+
+fn compare(a: &str, b: &str) -> Option<Ordering> {
+    a.parse::<f64>().ok()?.partial_cmp(&b.parse().ok()?)
+}
+
+/// An output that differs from the reference.
+pub struct Difference<'o> {
+    /// Such as `input 7` or `key 3`.
+    pub subject: String,
+    pub expected: Fields<'o>,
+    pub found: Fields<'o>,
+}
+
+impl<'o> Difference<'o> {
+    /// Iterates over the name, expected value and found value of each field that differs.
+    fn fields(&self) -> impl Iterator<Item = (&str, Option<&str>, Option<&str>)> {
+        let names = BTreeSet::from_iter(self.expected.keys().chain(self.found.keys()));
+        let values = names.into_iter().map(|name| {
+            (
+                *name,
+                self.expected.get(name).copied(),
+                self.found.get(name).copied(),
+            )
+        });
+        values.filter(|(_, expected, found)| expected != found)
+    }
+
+    /// Returns the reason that `delivery` permits the difference, if it does.
+    pub fn permission(&self, delivery: Delivery, trends: &Trends<'_>) -> Option<&'static str> {
+        let moves = |is_forward: bool| {
+            self.fields().all(|(name, expected, found)| {
+                let change = found
+                    .zip(expected)
+                    .and_then(|(found, expected)| compare(found, expected));
+                let trend = trends
+                    .get(name)
+                    .map(|it| if is_forward { *it } else { it.reverse() });
+                change.is_some_and(Ordering::is_ne) && change == trend
+            })
+        };
+        match delivery {
+            Delivery::AtLeastOnce if moves(true) => {
+                Some("at-least-once delivery can count an input twice")
+            }
+            Delivery::AtMostOnce if self.found.is_empty() || moves(false) => {
+                delivery.permits_loss()
+            }
+            _ => None,
+        }
+    }
+
+    pub fn describe(&self) -> String {
+        if self.expected.is_empty() {
+            return format!("{} has no output without faults", self.subject);
+        }
+        match self.fields().next().filter(|_| !self.found.is_empty()) {
+            Some((name, expected, found)) => {
+                let [expected, found] = [expected, found].map(|it| it.unwrap_or("absent"));
+                format!(
+                    "for {}, {name} is {found} instead of {expected}",
+                    self.subject
+                )
+            }
+            None => format!("{} lacks the output {:?}", self.subject, self.expected),
+        }
+    }
+
+    pub fn between(expected: &Fields<'o>, found: &Fields<'o>) -> Self {
+        Self {
+            subject: String::new(),
+            expected: expected.clone(),
+            found: found.clone(),
+        }
+    }
+}

@@ -1,0 +1,51 @@
+//! Finds an input inside a dead letter such as `{"error":"timeout","payload":{"order":7}}`.
+
+use serde_json::Value as Json;
+
+/// Returns the id of the input that the JSON `text` contains, as a string or as an object. `value`
+/// returns the value of an input.
+pub(super) fn find_input(text: &str, value: &dyn Fn(i64) -> Vec<u8>) -> Option<i64> {
+    find_in(&serde_json::from_str(text).ok()?, value)
+}
+
+fn find_in(json: &Json, value: &dyn Fn(i64) -> Vec<u8>) -> Option<i64> {
+    let is_input = |id: &i64| {
+        let value = value(*id);
+        // A sample without an id would match any number.
+        let has_id = String::from_utf8_lossy(&value).contains(&id.to_string());
+        has_id
+            && (json.as_str().is_some_and(|it| it.as_bytes() == value)
+                || json.is_object()
+                    && serde_json::from_slice::<Json>(&value).is_ok_and(|it| it == *json))
+    };
+    let text = json.to_string();
+    let mut numbers = text
+        .split(|c: char| !c.is_ascii_digit())
+        .filter_map(|it| it.parse().ok());
+    numbers.find(is_input).or_else(|| match json {
+        Json::Object(members) => members.values().find_map(|it| find_in(it, value)),
+        Json::Array(items) => items.iter().find_map(|it| find_in(it, value)),
+        Json::String(text) if text.starts_with('{') => find_input(text, value),
+        _ => None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn finds_only_a_whole_input() {
+        let value = |id| format!(r#"{{"quantity":2,"order":{id}}}"#).into_bytes();
+        for (text, id) in [
+            (
+                r#"{"attempt":3,"payload":{"order":7,"quantity":2}}"#,
+                Some(7),
+            ),
+            (r#"{"raw":"{\"order\": 7, \"quantity\": 2}"}"#, Some(7)),
+            (r#"{"attempt":3,"order":7}"#, None),
+        ] {
+            assert_eq!(find_input(text, &value), id, "{text}");
+        }
+    }
+}
