@@ -107,13 +107,11 @@ fn open(options: &CompareOptions) -> anyhow::Result<(Comparison, CompareDir)> {
         incidents: options.incidents.clone(),
         runs: options.runs,
     };
+    let comparison = Comparison::new(&manifest)?;
     let path = options.out.clone().unwrap_or_else(|| {
         manifest
             .header
             .unused_dir(&options.matrix.last().options().out, "compare")
     });
-    Ok((
-        Comparison::new(&manifest)?,
-        CompareDir::create(&path, manifest)?,
-    ))
+    Ok((comparison, CompareDir::create(&path, manifest)?))
 }

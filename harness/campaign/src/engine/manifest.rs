@@ -1,6 +1,6 @@
 //! The manifest: a JSON file with a campaign's parameters and completion state.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
@@ -40,11 +40,14 @@ impl Header {
         }
     }
 
-    /// Returns an unused path in `parent`, named after the start time and `command`.
+    /// Claims an unused directory in `parent`, named after the start time and `command`. Creating it
+    /// keeps a campaign that starts in the same second from choosing it too.
     pub fn unused_dir(&self, parent: &Path, command: &str) -> PathBuf {
         let name = format!("{}-{command}", self.started_utc.replace(['-', ':'], ""));
         let (mut path, mut suffix) = (parent.join(&name), 1);
-        while path.exists() {
+        // Any other error occurs again when the campaign starts, and is reported then.
+        let _ = fs::create_dir_all(parent);
+        while fs::create_dir(&path).is_err() && path.exists() {
             suffix += 1;
             path = parent.join(format!("{name}-{suffix}"));
         }
@@ -110,4 +113,16 @@ pub fn read_text(file: &Path) -> anyhow::Result<String> {
 /// Converts a duration to milliseconds for storage, saturating on overflow.
 pub fn millis(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_campaigns_of_the_same_second_get_different_directories() {
+        let (parent, header) = (tempfile::tempdir().unwrap(), Header::new(None));
+        let claim = || header.unused_dir(&parent.path().join("results"), "audit");
+        assert_ne!(claim(), claim());
+    }
 }

@@ -75,6 +75,6 @@ fn finds_a_request_that_was_accepted_before_its_write() {
     );
     let line = "audit --nodes 1 --replication-factor 1 --input http://localhost:8080/orders --incident rejected-output --set reference=none --format json";
     let audit = verdict(Sandbox::new().command(line).args(["--app", &app]), 1);
-    let message = audit["incidents"][0]["failures"][0]["message"].as_str();
-    assert!(message.unwrap().starts_with("lost-input"), "{audit}");
+    let failures = audit["incidents"][0]["failures"].to_string();
+    assert!(failures.contains("lost-input: Request"), "{audit}");
 }
