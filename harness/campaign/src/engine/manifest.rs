@@ -121,7 +121,7 @@ mod tests {
 
     #[test]
     fn two_campaigns_of_the_same_second_get_different_directories() {
-        let (parent, header) = (tempfile::tempdir().unwrap(), Header::new(None));
+        let (parent, header) = (tempfile::tempdir().unwrap(), Header::new(Shard::default()));
         let claim = || header.unused_dir(&parent.path().join("results"), "audit");
         assert_ne!(claim(), claim());
     }
