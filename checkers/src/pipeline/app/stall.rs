@@ -152,46 +152,47 @@ fn disturbances(facts: &Facts<'_>) -> Vec<Disturbance> {
             STUCK_NS,
         )
     });
-    // An instance that never joins gets as long as it took at first.
-    let starts = Vec::from_iter(
-        facts
-            .history
-            .ops()
-            .iter()
-            .filter(|op| op.f == "instance-start"),
-    );
+    // Without a group to join, an instance may take as long to start as it did at first.
+    let starts = facts
+        .history
+        .ops()
+        .iter()
+        .filter(|op| op.f == "instance-start");
+    let has_members = states.iter().any(|it| !it.members.is_empty());
     let start_ms = facts.expected.reference.as_ref().and_then(|it| it.start_ms);
     let start_ns = start_ms.map_or(STUCK_NS, |ms| ms.saturating_mul(1_000_000));
-    let starts = starts.iter().map(|op| match joined_ns(facts, op, &starts) {
-        Some(joined_ns) => span(op.time, joined_ns, STUCK_NS),
-        None => span(op.time, op.time, STUCK_NS.saturating_add(start_ns)),
+    let starts = starts.map(|op| match has_members {
+        true => span(op.time, started_ns(facts, op).unwrap_or(u64::MAX), STUCK_NS),
+        false => span(op.time, op.time, STUCK_NS.saturating_add(start_ns)),
     });
     faults.chain(changes).chain(starts).collect()
 }
 
-/// Returns when the process of `start` joined the group. One that was only slow to start is not stuck.
-fn joined_ns(facts: &Facts<'_>, start: &Op, starts: &[&Op]) -> Option<u64> {
+/// Returns when the process of `start` joined the group or exited. Until then it may only be slow.
+fn started_ns(facts: &Facts<'_>, start: &Op) -> Option<u64> {
     let instance = |op| nemesis_value(op)?.get("instance")?.as_str();
     let name = instance(start)?;
-    let next = starts
+    let mut later = facts
+        .history
+        .ops()
         .iter()
-        .find(|it| it.time > start.time && instance(it) == Some(name));
-    let (before, after) = facts.group_states.split_at(
-        facts
-            .group_states
-            .partition_point(|it| it.op.time <= start.time),
-    );
+        .filter(|op| op.index > start.index);
+    let exit = later.find(|op| op.f == "instance-exit" && instance(op) == Some(name));
+    let states = &facts.group_states;
+    let (before, after) = states.split_at(states.partition_point(|it| it.op.time <= start.time));
     let is_new = |member: &GroupMember| {
         member.instance.as_deref().is_none_or(|it| it == name)
             && before
                 .last()
                 .is_none_or(|state| state.members.iter().all(|it| it.id != member.id))
     };
-    let joined = after
-        .iter()
-        .find(|state| state.members.iter().any(is_new))?;
-    next.is_none_or(|next| joined.op.time < next.time)
-        .then_some(joined.op.time)
+    let joined = after.iter().find(|state| state.members.iter().any(is_new));
+    joined
+        .map(|it| it.op)
+        .into_iter()
+        .chain(exit)
+        .map(|op| op.time)
+        .min()
 }
 
 impl<'f, 'h> Search<'f, 'h> {

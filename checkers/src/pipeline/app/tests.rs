@@ -399,35 +399,41 @@ fn a_partition_is_stuck_only_if_it_stands_still_for_long_while_another_drains() 
 }
 
 #[test]
-fn an_instance_that_is_slow_to_start_is_stuck_only_if_it_never_joins() {
-    for (joins, valid, violations) in [
-        (true, Valid, &[][..]),
-        (false, Invalid, &["stuck-partition"]),
+fn an_instance_can_be_stuck_only_once_it_has_joined() {
+    let join = |id: &str| {
+        let member = GroupMember {
+            id: id.into(),
+            instance: Some("app-1".into()),
+            partitions: Vec::new(),
+        };
+        GroupState {
+            state: "Stable".into(),
+            members: vec![member],
+            ..Default::default()
+        }
+        .to_op()
+    };
+    for (joins_at, valid, violations) in [
+        (Some(0), Invalid, &["stuck-partition"][..]),
+        (Some(790), Valid, &[]),
+        (None, Valid, &[]),
     ] {
         let mut run = standstill(1, 1);
         let commit = run.ops.last().unwrap().clone();
         let start = json!({"instance": "app-1", "incarnation": 2});
-        run.push(Op::new(
+        run.push(join("old")).push(Op::new(
             Process::Nemesis,
             OpType::Info,
             "instance-start",
             start.into(),
         ));
-        (0..800).for_each(|_| _ = run.push(commit.clone()));
-        let member = GroupMember {
-            id: "new".into(),
-            instance: Some("app-1".into()),
-            partitions: Vec::new(),
-        };
-        let members = Vec::from_iter(joins.then_some(member));
-        run.push(
-            GroupState {
-                state: "Stable".into(),
-                members,
-                ..Default::default()
-            }
-            .to_op(),
-        );
+        for step in 0..800 {
+            run.push(if joins_at == Some(step) {
+                join("new")
+            } else {
+                commit.clone()
+            });
+        }
         run.finish(&[1, 2, 3], &[1, 2, 3, 4]);
         assert_verdict(run.read("input-1", &[4]), valid, violations);
     }
