@@ -26,6 +26,8 @@ pub struct Timers {
     pub checkpoint_interval_ms: u64,
     /// `log.retention.check.interval.ms`: the interval between retention checks.
     pub retention_check_ms: u64,
+    /// `group.initial.rebalance.delay.ms`: how long an empty group waits for further members.
+    pub initial_rebalance_delay_ms: u64,
     /// The interval between ticks, which bounds how late a timer can fire.
     pub tick_ms: u64,
 }
@@ -42,6 +44,7 @@ impl Default for Timers {
             request_timeout_ms: 1_000,
             checkpoint_interval_ms: 5_000,
             retention_check_ms: 1_000,
+            initial_rebalance_delay_ms: 0,
             tick_ms: 10,
         }
     }

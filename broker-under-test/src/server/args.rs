@@ -74,6 +74,10 @@ pub struct BrokerArgs {
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     #[serde(deserialize_with = "time_from_text")]
     pub session_timeout: Option<Duration>,
+    /// Time that an empty consumer group waits for further members [default: 0s]
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    #[serde(deserialize_with = "time_from_text")]
+    pub initial_rebalance_delay: Option<Duration>,
     /// Interval between broker heartbeats [default: one fifth of the session timeout]
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     #[serde(deserialize_with = "time_from_text")]
@@ -294,6 +298,11 @@ impl BrokerArgs {
             self.session_timeout,
             &mut timers.session_timeout_ms,
         )?;
+        set(
+            "--initial-rebalance-delay",
+            self.initial_rebalance_delay.filter(|it| !it.is_zero()),
+            &mut timers.initial_rebalance_delay_ms,
+        )?;
         timers.heartbeat_interval_ms = (timers.session_timeout_ms / 5).max(1);
         set(
             "--heartbeat-interval",
@@ -379,6 +388,9 @@ impl BrokerArgs {
                 .replica_lag_max_messages
                 .or(file.replica_lag_max_messages),
             session_timeout: self.session_timeout.or(file.session_timeout),
+            initial_rebalance_delay: self
+                .initial_rebalance_delay
+                .or(file.initial_rebalance_delay),
             heartbeat_interval: self.heartbeat_interval.or(file.heartbeat_interval),
             election_timeout: self.election_timeout.or(file.election_timeout),
             request_timeout: self.request_timeout.or(file.request_timeout),

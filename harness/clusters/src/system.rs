@@ -18,6 +18,10 @@ use plimsoll_systems::{
 use plimsoll_spec::options::FlushPolicy;
 use plimsoll_spec::options::Options;
 
+/// Applications are written for Kafka's `group.initial.rebalance.delay.ms` of 3 s. Without any delay,
+/// a client can be asked to assign partitions before it has their metadata.
+const APP_REBALANCE_DELAY_MS: u64 = 500;
+
 /// A system whose dependencies have been located.
 #[derive(Clone)]
 pub struct ResolvedSystem {
@@ -88,6 +92,12 @@ impl ResolvedSystem {
         }
         let exe = own_exe()?.display().to_string();
         let mut values = BTreeMap::from([("plimsoll".to_owned(), exe)]);
+        if options.is_app() {
+            values.insert(
+                "initial_rebalance_delay_ms".to_owned(),
+                APP_REBALANCE_DELAY_MS.to_string(),
+            );
+        }
         let mut version = match options.system {
             SystemChoice::Builtin => env!("CARGO_PKG_VERSION").to_owned(),
             _ => String::new(),
@@ -102,6 +112,13 @@ impl ResolvedSystem {
             )?;
             check_metadata_mode(&options.system, &kafka)?;
             values.extend(kafka.values());
+            // The jars of the user's own build would need a new archive after each change.
+            if description.uses("class_archive")
+                && options.kafka_home.is_none()
+                && let Some(file) = kafka.class_archive()
+            {
+                values.insert("class_archive".to_owned(), file.display().to_string());
+            }
             elr = options.elr.unwrap_or(kafka.elr_by_default());
             if kafka.has_elr() {
                 values.insert("elr_version".to_owned(), u8::from(elr).to_string());

@@ -399,6 +399,8 @@ fn cluster_values(
         ("java", &""),
         ("jars", &""),
         ("kafka_libs", &""),
+        ("class_archive", &""),
+        ("initial_rebalance_delay_ms", &0),
     ];
     let entry = |&(name, value): &(&str, &dyn Display)| (name.to_owned(), value.to_string());
     pairs.iter().map(entry).collect()

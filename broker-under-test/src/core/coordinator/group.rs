@@ -26,6 +26,8 @@ pub(super) struct Group {
     pub waiting: BTreeMap<String, Token>,
     /// When the current phase of a rebalance times out.
     pub deadline_ms: u64,
+    /// When the initial rebalance delay ends.
+    pub earliest_join_ms: u64,
 }
 
 impl Group {
@@ -35,6 +37,7 @@ impl Group {
         Self {
             id: id.to_owned(),
             is_dirty: false,
+            earliest_join_ms: 0,
             sessions: sessions.collect(),
             waiting: BTreeMap::new(),
             deadline_ms: now_ms + rebalance_timeout_ms(&metadata),

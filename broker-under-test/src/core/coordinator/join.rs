@@ -155,6 +155,7 @@ impl Group {
             self.waiting.contains_key(id) || (is_late && member.instance_id.is_some())
         };
         if self.metadata.state != GroupState::PreparingRebalance
+            || now_ms < self.earliest_join_ms
             || !self.metadata.members.iter().all(is_ready)
         {
             return;

@@ -41,16 +41,19 @@ pub struct Effects {
 pub struct Coordinator {
     groups: BTreeMap<String, Group>,
     term: u64,
+    /// `group.initial.rebalance.delay.ms`.
+    initial_delay_ms: u64,
 }
 
 impl Coordinator {
     /// Loads the groups from the image of the entire log. Every member gets a fresh session.
-    pub fn new(image: &Image, term: u64, now_ms: u64) -> Self {
+    pub fn new(image: &Image, term: u64, initial_delay_ms: u64, now_ms: u64) -> Self {
         let stored = image.consumer_groups.iter();
         let groups = stored.map(|(id, group)| (id.clone(), Group::new(id, group.clone(), now_ms)));
         Self {
             groups: groups.collect(),
             term,
+            initial_delay_ms,
         }
     }
 
@@ -132,8 +135,12 @@ impl Coordinator {
         // A term has one coordinator, and its tokens are unique, so member IDs never repeat.
         let new_id = format!("{:.64}-{}-{token}", request.member.client_id, self.term);
         let free = self.free_bytes();
+        let earliest_ms = now_ms + self.initial_delay_ms;
         let group = self.group_or_new(&request.group, now_ms)?;
         group.check_join(request, free)?;
+        if group.metadata.members.is_empty() {
+            group.earliest_join_ms = earliest_ms;
+        }
         group.join(token, request, new_id, now_ms, fx)
     }
 

@@ -52,7 +52,7 @@ impl Fixture {
     fn new() -> Self {
         let image = Image::default();
         Self {
-            coordinator: Coordinator::new(&image, 1, 0),
+            coordinator: Coordinator::new(&image, 1, 0, 0),
             image,
             now_ms: 0,
             token: 0,
@@ -106,7 +106,7 @@ impl Fixture {
     }
 
     fn fail_over(&mut self) {
-        self.coordinator = Coordinator::new(&self.image, 2, self.now_ms);
+        self.coordinator = Coordinator::new(&self.image, 2, 0, self.now_ms);
     }
 
     fn join(&mut self, request: JoinRequest) -> JoinResponse {
@@ -268,4 +268,19 @@ fn rejected_join_does_not_disturb_the_group() {
         assert_eq!(test.join(join).error, error);
     }
     assert_eq!(test.heartbeat(sender(&leader)), ErrorCode::NONE);
+}
+
+#[test]
+fn members_that_join_during_the_initial_delay_share_the_first_generation() {
+    let mut test = Fixture::new();
+    test.coordinator = Coordinator::new(&test.image, 1, 500, 0);
+    let tokens = [0, 499].map(|now_ms| {
+        test.now_ms = now_ms;
+        test.send(GroupRequest::Join(request("", None)))
+    });
+    assert!(test.responses.is_empty());
+    let mut fx = Effects::default();
+    test.coordinator.tick(500, &mut fx);
+    test.apply(fx);
+    assert_eq!(tokens.map(|it| test.join_response(it).generation), [1, 1]);
 }

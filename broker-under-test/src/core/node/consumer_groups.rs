@@ -49,9 +49,9 @@ struct DelayedResponse {
 }
 
 impl ActiveCoordinator {
-    pub fn new(image: &Image, term: u64, now_ms: u64) -> Self {
+    pub fn new(image: &Image, term: u64, initial_delay_ms: u64, now_ms: u64) -> Self {
         Self {
-            state: Coordinator::new(image, term, now_ms),
+            state: Coordinator::new(image, term, initial_delay_ms, now_ms),
             requests: BTreeMap::new(),
             responses: VecDeque::new(),
             has_reported_full_log: false,

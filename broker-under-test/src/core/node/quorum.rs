@@ -174,7 +174,13 @@ impl Node {
             "controller: node {} leads the quorum in term {term}",
             self.config.node_id
         ))));
-        self.coordinator = Some(ActiveCoordinator::new(&image, term, self.now.mono_ms));
+        let delay_ms = self.config.timers.initial_rebalance_delay_ms;
+        self.coordinator = Some(ActiveCoordinator::new(
+            &image,
+            term,
+            delay_ms,
+            self.now.mono_ms,
+        ));
         let controller = Controller::new(
             image,
             self.config.timers.clone(),

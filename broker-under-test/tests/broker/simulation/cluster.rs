@@ -642,6 +642,7 @@ fn timers() -> Timers {
         request_timeout_ms: 200,
         checkpoint_interval_ms: 500,
         retention_check_ms: 150,
+        initial_rebalance_delay_ms: 0,
         tick_ms: 10,
     }
 }

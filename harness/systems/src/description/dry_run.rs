@@ -9,7 +9,7 @@ use super::template::{Template, Values};
 
 /// The built-in variables, with typical values for the first node. A variable that can be empty in
 /// a real run is empty here.
-pub(super) const BUILT_IN_VARIABLES: [(&str, &str); 43] = [
+pub(super) const BUILT_IN_VARIABLES: [(&str, &str); 45] = [
     ("id", "1"),
     ("name", "n1"),
     ("addr", "127.0.0.1"),
@@ -50,6 +50,8 @@ pub(super) const BUILT_IN_VARIABLES: [(&str, &str); 43] = [
     ("plimsoll", "/bin/plimsoll"),
     ("java", ""),
     ("kafka_libs", ""),
+    ("class_archive", ""),
+    ("initial_rebalance_delay_ms", "0"),
     ("jars", ""),
     ("version", ""),
     ("seed", "1"),

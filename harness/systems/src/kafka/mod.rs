@@ -1,5 +1,6 @@
 //! Locates Apache Kafka in `kafka-home`, or downloads it with Maven.
 
+mod class_archive;
 mod jars;
 mod maintenance;
 mod tools;
@@ -68,9 +69,10 @@ impl Kafka {
         self.minor >= ELR_DEFAULT_FROM
     }
 
-    /// Returns the template variables `java` and `kafka_libs`.
+    /// Returns the template variables `java` and `kafka_libs`, and an empty `class_archive`.
     pub fn values(&self) -> BTreeMap<String, String> {
         BTreeMap::from([
+            ("class_archive".to_owned(), String::new()),
             ("java".to_owned(), self.java.display().to_string()),
             (
                 "kafka_libs".to_owned(),
