@@ -119,7 +119,8 @@ impl Output {
 
     /// Returns whether a receiver recognizes a repeated output by the field `name`.
     pub fn is_idempotency_key(name: &str) -> bool {
-        name.to_lowercase().contains("idempoten")
+        let name = name.to_lowercase();
+        name.contains("idempoten") && ["key", "id", "token"].iter().any(|it| name.ends_with(it))
     }
 
     fn add_json(&mut self, pointer: &str, json: &Json) {
@@ -184,5 +185,17 @@ mod tests {
             Output::new(None, None, b"\0 2")
         );
         assert_eq!(fields(b"\0 1"), ["value"]);
+    }
+
+    #[test]
+    fn keeps_only_the_headers_that_hold_an_idempotency_key() {
+        let mut output = Output::default();
+        for name in ["Idempotency-Key", "Idempotent-Replayed", "traceparent"] {
+            output.add_header(name, b"a");
+        }
+        assert_eq!(
+            Vec::from_iter(output.fields.keys()),
+            ["header Idempotency-Key"]
+        );
     }
 }

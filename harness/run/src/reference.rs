@@ -184,3 +184,21 @@ fn run(options: &Overrides, out: &Path, interrupted: &AtomicBool) -> anyhow::Res
     }
     read_history(&finished.dir.join("history.jsonl.zst"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_ignored_field_may_change_or_become_null() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, r#"{"ignored":["/at"],"never_null":["/at"]}"#).unwrap();
+        let options = Overrides::from_iter([
+            Setting::Reference(file.path().into()),
+            Setting::IgnoreFields("/at, /attempt".into()),
+        ]);
+        let reference = read_reference(&options.options()).unwrap().unwrap();
+        assert_eq!(Vec::from_iter(reference.ignored), ["/at", "/attempt"]);
+        assert!(reference.never_null.is_empty());
+    }
+}

@@ -38,10 +38,12 @@ struct Plateau<'h> {
 }
 
 /// A time after which the application may need a while to recover.
-struct Disturbance {
+struct Disturbance<'h> {
     from_ns: u64,
     to_ns: u64,
     recovery_ns: u64,
+    /// The starting instance, if that is all. It does not disturb the partitions of the others.
+    instance: Option<&'h str>,
 }
 
 struct Search<'f, 'h> {
@@ -115,11 +117,12 @@ fn plateaus<'f>(facts: &'f Facts<'_>) -> Vec<Plateau<'f>> {
     all
 }
 
-fn disturbances(facts: &Facts<'_>) -> Vec<Disturbance> {
+fn disturbances<'h>(facts: &Facts<'h>) -> Vec<Disturbance<'h>> {
     let span = |from_ns, to_ns, recovery_ns| Disturbance {
         from_ns,
         to_ns,
         recovery_ns,
+        instance: None,
     };
     // An added instance disturbs only through its rebalances.
     let faults = facts
@@ -162,15 +165,21 @@ fn disturbances(facts: &Facts<'_>) -> Vec<Disturbance> {
     let start_ms = facts.expected.reference.as_ref().and_then(|it| it.start_ms);
     let start_ns = start_ms.map_or(STUCK_NS, |ms| ms.saturating_mul(1_000_000));
     let starts = starts.map(|op| match has_members {
-        true => span(op.time, started_ns(facts, op).unwrap_or(u64::MAX), STUCK_NS),
+        true => Disturbance {
+            instance: instance(op),
+            ..span(op.time, started_ns(facts, op).unwrap_or(u64::MAX), STUCK_NS)
+        },
         false => span(op.time, op.time, STUCK_NS.saturating_add(start_ns)),
     });
     faults.chain(changes).chain(starts).collect()
 }
 
+fn instance(op: &Op) -> Option<&str> {
+    nemesis_value(op)?.get("instance")?.as_str()
+}
+
 /// Returns when the process of `start` joined the group or exited. Until then it may only be slow.
 fn started_ns(facts: &Facts<'_>, start: &Op) -> Option<u64> {
-    let instance = |op| nemesis_value(op)?.get("instance")?.as_str();
     let name = instance(start)?;
     let mut later = facts
         .history
@@ -209,8 +218,21 @@ impl<'f, 'h> Search<'f, 'h> {
         Some(interval_ms.saturating_mul(1_000_000))
     }
 
+    /// Returns the member that had the partition just before `time_ns`.
+    fn owner(&self, plateau: &Plateau<'_>, time_ns: u64) -> Option<&'f GroupMember> {
+        let state = self
+            .facts
+            .group_states
+            .iter()
+            .rfind(|it| it.op.time < time_ns)?;
+        state
+            .members
+            .iter()
+            .find(|it| it.partitions.iter().any(|key| key == plateau.partition))
+    }
+
     /// Returns the first part of `plateau` that is undisturbed for long enough.
-    fn calm(&self, plateau: &Plateau<'_>, disturbances: &[Disturbance]) -> Option<(u64, u64)> {
+    fn calm(&self, plateau: &Plateau<'_>, disturbances: &[Disturbance<'_>]) -> Option<(u64, u64)> {
         let since_ns = plateau
             .first
             .time
@@ -221,7 +243,12 @@ impl<'f, 'h> Search<'f, 'h> {
             BTreeSet::from_iter(starts.filter(|ns| (since_ns..plateau.last.time).contains(ns)));
         ends.insert(plateau.last.time);
         ends.into_iter().find_map(|to_ns| {
-            let earlier = disturbances.iter().filter(|it| it.from_ns < to_ns);
+            let owner = self
+                .owner(plateau, to_ns)
+                .and_then(|it| it.instance.as_deref());
+            let earlier = disturbances.iter().filter(|it| {
+                it.from_ns < to_ns && it.instance.zip(owner).is_none_or(|(a, b)| a == b)
+            });
             let recovered = earlier
                 .clone()
                 .map(|it| it.to_ns.saturating_add(it.recovery_ns));
@@ -231,7 +258,7 @@ impl<'f, 'h> Search<'f, 'h> {
         })
     }
 
-    fn stuck(&self, plateau: &Plateau<'_>, disturbances: &[Disturbance]) -> Option<Anomaly> {
+    fn stuck(&self, plateau: &Plateau<'_>, disturbances: &[Disturbance<'_>]) -> Option<Anomaly> {
         let (from_ns, to_ns) = self.calm(plateau, disturbances)?;
         let waiting = self.first_unprocessed(plateau, from_ns, to_ns)?;
         let evidence = match self.has_drained_another(plateau, from_ns.midpoint(to_ns), to_ns) {
@@ -244,14 +271,9 @@ impl<'f, 'h> Search<'f, 'h> {
             }
             false => return None,
         };
-        let mut states = self.facts.group_states.iter().rev();
-        let members = states
-            .find(|it| it.op.time < to_ns)
-            .into_iter()
-            .flat_map(|it| &it.members);
-        let owner = (members.into_iter())
-            .find(|it| it.partitions.iter().any(|key| key == plateau.partition));
-        let owner = owner.map(|it| it.instance.as_deref().unwrap_or(&it.id));
+        let owner = self
+            .owner(plateau, to_ns)
+            .map(|it| it.instance.as_deref().unwrap_or(&it.id));
         let message = format!(
             "{} was stuck at offset {} from {} to {}, with no fault active; {}.{}",
             plateau.partition,

@@ -225,6 +225,7 @@ fn a_repeated_output_must_keep_its_idempotency_key() {
         ("idempotency_key", 300, Valid, &[][..]),
         ("idempotency_key", 400, Invalid, &["wrong-output"]),
         ("sent_at", 400, Valid, &[]),
+        ("idempotent_replays", 400, Valid, &[]),
     ] {
         let reference = learn(&charges(name, 100), &charges(name, 200));
         let repeated = [&charges(name, 300)[..], &charges(name, nonce)[..2]].concat();
@@ -404,7 +405,7 @@ fn an_instance_can_be_stuck_only_once_it_has_joined() {
         let member = GroupMember {
             id: id.into(),
             instance: Some("app-1".into()),
-            partitions: Vec::new(),
+            partitions: vec!["input-0".into()],
         };
         GroupState {
             state: "Stable".into(),
@@ -413,14 +414,15 @@ fn an_instance_can_be_stuck_only_once_it_has_joined() {
         }
         .to_op()
     };
-    for (joins_at, valid, violations) in [
-        (Some(0), Invalid, &["stuck-partition"][..]),
-        (Some(790), Valid, &[]),
-        (None, Valid, &[]),
+    for (starting, joins_at, valid, violations) in [
+        ("app-1", Some(0), Invalid, &["stuck-partition"][..]),
+        ("app-1", Some(790), Valid, &[]),
+        ("app-1", None, Valid, &[]),
+        ("app-2", None, Invalid, &["stuck-partition"]),
     ] {
         let mut run = standstill(1, 1);
         let commit = run.ops.last().unwrap().clone();
-        let start = json!({"instance": "app-1", "incarnation": 2});
+        let start = json!({"instance": starting, "incarnation": 2});
         run.push(join("old")).push(Op::new(
             Process::Nemesis,
             OpType::Info,

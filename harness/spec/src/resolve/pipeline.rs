@@ -176,7 +176,10 @@ impl Options {
         } else if self.topic_config.iter().any(removes_records) {
             "compares complete topics; remove retention and compaction from --topic-config"
         } else if kind == App {
-            self.app_conflict()?
+            match self.app_conflict() {
+                Some(conflict) => conflict,
+                None => return self.app_config(&[]).err().map(|it| it.0),
+            }
         } else {
             return None;
         };

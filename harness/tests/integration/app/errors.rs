@@ -56,6 +56,7 @@ fn an_unusable_output_command_is_reported() {
 #[test]
 fn conflicting_options_are_refused() {
     let sandbox = Sandbox::new();
+    std::fs::write(sandbox.path().join("records"), "order").unwrap();
     for (line, part) in [
         ("--workload log --app x", "requires --workload app"),
         ("--workload app", "requires the command"),
@@ -69,6 +70,8 @@ fn conflicting_options_are_refused() {
         ),
         ("--app x --input http://example.com/", "http://localhost"),
         ("--app x --faults dependency", "--app-forward"),
+        ("--app x --input-file records --output-command x", "{id}"),
+        ("--app x --input-file absent", "cannot read --input-file"),
         ("--workload app --app x --ordered --set keys=0", "per key"),
     ] {
         let output = sandbox.run(&format!("test {line}"));

@@ -1,14 +1,18 @@
 //! Finds an input inside a dead letter such as `{"error":"timeout","payload":{"order":7}}`.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value as Json;
 
-/// Returns the id of the input that the JSON `text` contains, as a string or as an object. `value`
-/// returns the value of an input.
+/// Returns the id of the only input that the JSON `text` contains, as a string or as an object.
+/// `value` returns the value of an input.
 pub(super) fn find_input(text: &str, value: &dyn Fn(i64) -> Vec<u8>) -> Option<i64> {
-    find_in(&serde_json::from_str(text).ok()?, value)
+    // If inputs are plain numbers, a status code looks like one, and neither can be trusted.
+    let mut ids = find_all(&serde_json::from_str(text).ok()?, value);
+    ids.pop_first().filter(|_| ids.is_empty())
 }
 
-fn find_in(json: &Json, value: &dyn Fn(i64) -> Vec<u8>) -> Option<i64> {
+fn find_all(json: &Json, value: &dyn Fn(i64) -> Vec<u8>) -> BTreeSet<i64> {
     let is_input = |id: &i64| {
         let value = value(*id);
         // A sample without an id would match any number.
@@ -22,12 +26,19 @@ fn find_in(json: &Json, value: &dyn Fn(i64) -> Vec<u8>) -> Option<i64> {
     let mut numbers = text
         .split(|c: char| !c.is_ascii_digit())
         .filter_map(|it| it.parse().ok());
-    numbers.find(is_input).or_else(|| match json {
-        Json::Object(members) => members.values().find_map(|it| find_in(it, value)),
-        Json::Array(items) => items.iter().find_map(|it| find_in(it, value)),
-        Json::String(text) if text.starts_with('{') => find_input(text, value),
-        _ => None,
-    })
+
+    match (numbers.find(is_input), json) {
+        (Some(id), _) => BTreeSet::from([id]),
+        (_, Json::Object(members)) => members
+            .values()
+            .flat_map(|it| find_all(it, value))
+            .collect(),
+        (_, Json::Array(items)) => items.iter().flat_map(|it| find_all(it, value)).collect(),
+        (_, Json::String(text)) if text.starts_with('{') => {
+            find_input(text, value).into_iter().collect()
+        }
+        _ => BTreeSet::new(),
+    }
 }
 
 #[cfg(test)]
@@ -47,5 +58,12 @@ mod tests {
         ] {
             assert_eq!(find_input(text, &value), id, "{text}");
         }
+    }
+
+    #[test]
+    fn does_not_guess_between_two_numbers() {
+        let value = |id: i64| id.to_string().into_bytes();
+        assert_eq!(find_input(r#"{"code":500,"raw":"7"}"#, &value), Some(7));
+        assert_eq!(find_input(r#"{"code":"500","raw":"7"}"#, &value), None);
     }
 }

@@ -8,7 +8,6 @@ mod sink;
 mod template;
 
 use std::cell::Cell;
-
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -192,16 +191,13 @@ impl Subject for App {
         let template = &self.config.template;
         let value = String::from_utf8_lossy(record.value.as_deref().unwrap_or_default());
         let by_header = OutputId::Header(ID_HEADER.to_owned()).extract(record, template);
-        let sources = [
-            by_header,
-            Vec::from_iter(template.id_in(&value)),
-            Vec::from_iter(envelope::find_input(&value, &|id| self.value(id))),
-            self.output_ids(record),
-        ];
-        sources
-            .into_iter()
-            .find(|ids| !ids.is_empty())
-            .unwrap_or_default()
+        if !by_header.is_empty() {
+            return by_header;
+        }
+        let by_value = template
+            .id_in(&value)
+            .or_else(|| envelope::find_input(&value, &|id| self.value(id)));
+        by_value.map_or_else(|| self.output_ids(record), |id| vec![id])
     }
 
     fn requires_ids(&self) -> bool {
@@ -219,22 +215,19 @@ impl Subject for App {
         })
     }
 
-    fn sink_outputs<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<Vec<Output>>> {
-        Box::pin(async move {
-            let Some(command) = &self.config.output_command else {
-                return Ok(Vec::new());
-            };
-            Ok(self.read_sink(cx, command).await?.outputs)
-        })
-    }
-
-    fn record_sink<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<Vec<Output>>> {
+    fn sink_outputs<'a>(
+        &'a self,
+        cx: &'a PipelineContext,
+        is_final: bool,
+    ) -> LocalFuture<'a, Result<Vec<Output>>> {
         Box::pin(async move {
             let Some(command) = &self.config.output_command else {
                 return Ok(Vec::new());
             };
             let contents = self.read_sink(cx, command).await?;
-            contents.record(&cx.tasks);
+            if is_final {
+                contents.record(&cx.tasks);
+            }
             Ok(contents.outputs)
         })
     }

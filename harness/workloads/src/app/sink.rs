@@ -93,4 +93,11 @@ mod tests {
         assert!(contents.has_id_above(8));
         assert!(!contents.has_id_above(9));
     }
+
+    #[test]
+    fn a_line_gets_the_key_of_its_input() {
+        let extract = |line: &str| Vec::from_iter(line.parse().ok());
+        let contents = SinkContents::parse("9\n", &extract, &|id| Some(format!("k{id}")));
+        assert_eq!(contents.outputs[0].fields[Output::KEY], "k9");
+    }
 }

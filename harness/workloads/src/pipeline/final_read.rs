@@ -31,7 +31,7 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     input.iter().chain(&output).for_each(|log| record(cx, log));
     require_ids(cx, &output)?;
     let mut outputs = Vec::from_iter(output.into_iter().flat_map(|log| log.contents));
-    outputs.extend(cx.subject.record_sink(cx).await?);
+    outputs.extend(cx.subject.sink_outputs(cx, true).await?);
     reference::record_outputs(cx, outputs);
     other_topics::read(cx)
         .await?

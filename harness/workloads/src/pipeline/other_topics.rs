@@ -25,7 +25,7 @@ const EXISTING_MAX: usize = 50;
 pub(super) async fn exclude_existing(cx: &PipelineContext) -> Result<()> {
     let existing = list(cx).await?;
     for topic in &existing {
-        if existing.len() > EXISTING_MAX || !is_empty(cx, topic).await {
+        if existing.len() > EXISTING_MAX || has_records(cx, topic).await != Some(false) {
             cx.observed
                 .borrow_mut()
                 .foreign_topics
@@ -46,7 +46,7 @@ pub(super) async fn read(cx: &PipelineContext) -> Result<Vec<Diverted>> {
         let has_dead_letters = DEAD_LETTER_NAMES.iter().any(|it| name.contains(it));
         let is_waiting = name.contains("retry") && !has_dead_letters;
         let consumed = match is_waiting {
-            true => consumed(cx, &topic).await,
+            true => retry(cx, async || consumed(cx, &topic).await).await.with_context(|| format!("a broker does not report the offsets of its groups, so it is unknown which records still wait in topic {}", topic.name))?,
             false => Offsets::new(),
         };
         for mut log in read_topic(cx, &topic, &|record| cx.subject.diverted_ids(record)).await {
@@ -77,27 +77,35 @@ pub(super) async fn read(cx: &PipelineContext) -> Result<Vec<Diverted>> {
 pub(super) async fn written(cx: &PipelineContext) -> Vec<String> {
     let mut names = Vec::new();
     for topic in try_list(cx).await.unwrap_or_default() {
-        names.extend((!is_empty(cx, &topic).await).then_some(topic.name));
+        names.extend((has_records(cx, &topic).await == Some(true)).then_some(topic.name));
     }
     names
 }
 
-/// Returns the highest offsets that any group has committed.
-async fn consumed(cx: &PipelineContext, topic: &Topic) -> Offsets {
+/// Returns the highest offsets that any group has committed, or `None` if a broker does not answer.
+async fn consumed(cx: &PipelineContext, topic: &Topic) -> Option<Offsets> {
     let mut highest = Offsets::new();
     for node in cx.brokers() {
-        for group in list_groups(cx, node).await.unwrap_or_default() {
-            for (key, offset) in topic
-                .committed(node, &group, false)
-                .await
-                .unwrap_or_default()
-            {
+        for group in list_groups(cx, node).await? {
+            for (key, offset) in topic.committed(node, &group, false).await? {
                 let known = highest.entry(key).or_insert(offset);
                 *known = offset.max(*known);
             }
         }
     }
-    highest
+    Some(highest)
+}
+
+/// Repeats `attempt` until it has a result, for up to `settle-limit`.
+async fn retry<T>(cx: &PipelineContext, attempt: impl AsyncFn() -> Option<T>) -> Option<T> {
+    let deadline = Instant::now() + cx.settle_limit();
+    loop {
+        let result = attempt().await;
+        if result.is_some() || Instant::now() >= deadline {
+            return result;
+        }
+        sleep(BACKOFF).await;
+    }
 }
 
 /// Fails if no broker answers, because dead letters would then count as lost.
@@ -105,14 +113,8 @@ async fn list(cx: &PipelineContext) -> Result<Vec<Topic>> {
     if cx.config.kind != PipelineKind::App {
         return Ok(Vec::new());
     }
-    let deadline = Instant::now() + cx.settle_limit();
-    loop {
-        let topics = try_list(cx).await;
-        if topics.is_some() || Instant::now() >= deadline {
-            return topics.context("no broker lists the topics, so dead letters cannot be found");
-        }
-        sleep(BACKOFF).await;
-    }
+    let topics = retry(cx, async || try_list(cx).await).await;
+    topics.context("no broker lists the topics, so dead letters cannot be found")
 }
 
 async fn try_list(cx: &PipelineContext) -> Option<Vec<Topic>> {
@@ -150,18 +152,17 @@ async fn find_leaders(cx: &PipelineContext, topic: &Topic) {
     }
 }
 
-async fn is_empty(cx: &PipelineContext, topic: &Topic) -> bool {
+/// Returns `None` if a leader does not answer.
+async fn has_records(cx: &PipelineContext, topic: &Topic) -> Option<bool> {
     find_leaders(cx, topic).await;
     for partition in 0..topic.partitions {
-        let Some(leader) = topic.leader(partition) else {
-            return false;
-        };
+        let (leader, partitions) = (topic.leader(partition)?, [partition]);
         let ends = topic
-            .ends(leader, &[partition], Isolation::ReadUncommitted)
+            .ends(leader, &partitions, Isolation::ReadUncommitted)
             .await;
-        if !ends.into_values().eq([0]) {
-            return false;
+        if ends.into_values().next()? > 0 {
+            return Some(true);
         }
     }
-    true
+    Some(false)
 }

@@ -87,7 +87,7 @@ pub(super) async fn calibrate(cx: &PipelineContext, feeder: &mut Feeder) -> Resu
 pub(super) async fn missing_output(cx: &PipelineContext, feeder: &Feeder) -> Result<Missing> {
     let logs = final_read::read_output(cx).await;
     let mut outputs = Vec::from_iter(logs.into_iter().flat_map(|log| log.contents));
-    outputs.extend(cx.subject.sink_outputs(cx).await?);
+    outputs.extend(cx.subject.sink_outputs(cx, false).await?);
     let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|it| it.id));
     let diverted = other_topics::read(cx).await?;
     let is_complete = match &cx.config.reference {

@@ -63,17 +63,13 @@ pub trait Subject: 'static {
         Box::pin(async { Ok(None) })
     }
 
-    /// Returns the results outside the output topic.
+    /// Returns the results outside the output topic. The final read also records them.
     fn sink_outputs<'a>(
         &'a self,
         _cx: &'a PipelineContext,
+        _is_final: bool,
     ) -> LocalFuture<'a, Result<Vec<Output>>> {
         Box::pin(async { Ok(Vec::new()) })
-    }
-
-    /// Like [`sink_outputs`](Self::sink_outputs), and records them as part of the final read.
-    fn record_sink<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<Vec<Output>>> {
-        self.sink_outputs(cx)
     }
 
     /// Runs before the final read, even if the drain timed out. It must limit its own duration.

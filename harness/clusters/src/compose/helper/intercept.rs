@@ -45,7 +45,7 @@ pub fn intercept(
         for pid in pids {
             let listener = Netns::from_process(service, Ipv4Addr::UNSPECIFIED, *pid)
                 .and_then(|netns| netns.within(redirect_incoming))
-                .with_context(|| format!("intercepting the connections to {service}"))?;
+                .with_context(|| format!("cannot intercept the connections to {service}, which needs NAT in nftables; to test without faults on that service, label it plimsoll.ignore=true"))?;
             listener.set_nonblocking(true)?;
             let listener = TcpListener::from_std(listener)?;
             tokio::spawn(serve(listener, *pid, Arc::clone(&gate), instances.clone()));
