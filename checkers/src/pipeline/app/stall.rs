@@ -147,8 +147,13 @@ fn disturbances<'h>(facts: &Facts<'h>) -> Vec<Disturbance<'h>> {
         });
     let states = &facts.group_states;
     let ends = states.iter().skip(1).map(|it| it.op.time).chain([u64::MAX]);
-    let changes = states.iter().zip(ends).map(|(state, next_ns)| {
-        let is_settled = matches!(state.state.as_str(), "Stable" | "Empty");
+    // If the last member drops out without a fault, that is the stall and not an excuse for it.
+    let changes = states
+        .iter()
+        .zip(ends)
+        .filter(|(state, _)| state.state != "Empty");
+    let changes = changes.map(|(state, next_ns)| {
+        let is_settled = state.state == "Stable";
         span(
             state.op.time,
             if is_settled { state.op.time } else { next_ns },

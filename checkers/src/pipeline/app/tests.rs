@@ -400,6 +400,29 @@ fn a_partition_is_stuck_only_if_it_stands_still_for_long_while_another_drains() 
 }
 
 #[test]
+fn a_rebalance_excuses_a_stall_but_the_expiry_of_the_last_member_does_not() {
+    for (state, valid, violations) in [
+        ("Stable", Valid, &[][..]),
+        ("Empty", Invalid, &["stuck-partition"]),
+    ] {
+        let mut run = standstill(20, 1);
+        let commit = run.ops.last().unwrap().clone();
+        run.push(
+            GroupState {
+                state: state.into(),
+                ..Default::default()
+            }
+            .to_op(),
+        );
+        for _ in 0..200 {
+            run.push(commit.clone());
+        }
+        run.finish(&[1, 2, 3], &[1, 2, 3, 4]);
+        assert_verdict(run.read("input-1", &[4]), valid, violations);
+    }
+}
+
+#[test]
 fn an_instance_can_be_stuck_only_once_it_has_joined() {
     let join = |id: &str| {
         let member = GroupMember {
