@@ -82,6 +82,7 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
     let start = Instant::now();
     let baseline = cx.subject.progress(cx).await?;
     let (mut consuming_since, mut idleness) = (None, Idleness::new());
+    let limit = cx.settle_limit() + start_allowance(cx);
     loop {
         if cx.config.endpoint.is_some() {
             // The server refuses requests until it has started.
@@ -103,7 +104,7 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
         }
         match consuming_since {
             Some(since) if since.elapsed() >= join_grace(cx) => break,
-            None if start.elapsed() > cx.settle_limit() || idleness.is_hopeless(cx) => {
+            None if start.elapsed() > limit || idleness.is_hopeless(cx) => {
                 let written = other_topics::written(cx).await;
                 bail!(explain_silence(cx, feeder, start.elapsed(), &written))
             }
@@ -121,16 +122,21 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
 /// that is kept in memory, and the wrong values would then be ignored as varying.
 async fn await_members(cx: &PipelineContext) -> Result<()> {
     let reference = cx.config.reference.as_ref();
-    let Some(reference) = reference.filter(|it| cx.is_recording() && it.has_members) else {
+    if !cx.is_recording() || !reference.is_some_and(|it| it.has_members) {
         return Ok(());
-    };
-    let deadline =
-        Instant::now() + JOIN_GRACE + 2 * Duration::from_millis(reference.start_ms.unwrap_or(0));
+    }
+    let deadline = Instant::now() + JOIN_GRACE + start_allowance(cx);
     while !join_grace(cx).is_zero() && Instant::now() < deadline {
         sleep(POLL_INTERVAL).await;
         require_running(cx)?;
     }
     Ok(())
+}
+
+/// Returns the extra time for an application that has been seen to start, however silently.
+fn start_allowance(cx: &PipelineContext) -> Duration {
+    let start_ms = cx.config.reference.as_ref().and_then(|it| it.start_ms);
+    2 * Duration::from_millis(start_ms.unwrap_or(0))
 }
 
 /// Only one group is observed and has its members evicted, so another would look stuck.
@@ -174,7 +180,7 @@ impl Idleness {
         if activity != self.activity || observed.listed_groups.values().any(|it| *it) {
             (self.activity, self.since) = (activity, Instant::now());
         }
-        let limit = cx.settle_limit().mul_f32(IDLE_SHARE).max(IDLE_MIN);
+        let limit = cx.settle_limit().mul_f32(IDLE_SHARE).max(IDLE_MIN) + start_allowance(cx);
         cx.config.kind == PipelineKind::App
             && observed.group.is_none()
             && self.since.elapsed() > limit
