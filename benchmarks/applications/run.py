@@ -61,7 +61,9 @@ def streams(topology, settings="", *options):
 
 
 def counts(topology, guarantee):
-    options = ["--system", "kafka", "--output-id", "json:/id", "--expect", "exactly-once"]
+    # The built-in broker has no transactions.
+    system = ["--system", "kafka"] if guarantee == "exactly_once_v2" else []
+    options = [*system, "--output-id", "json:/id", "--expect", "exactly-once"]
     return streams(topology, f"processing.guarantee={guarantee}", *options)
 
 
