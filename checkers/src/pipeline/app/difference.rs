@@ -37,6 +37,24 @@ pub fn trends(reference: &Reference) -> Trends<'_> {
         .collect()
 }
 
+/// Returns whether the field `name` moves one way within each key, more than `steps_min` times, but not
+/// from each input to the next as an id does.
+pub fn is_total(outputs: &[Output], name: &str, steps_min: usize) -> bool {
+    let mut outputs = Vec::from_iter(outputs);
+    outputs.sort_by_key(|it| it.id);
+    let is_monotonic = |is_per_key: bool| {
+        let mut last = BTreeMap::new();
+        let steps = Vec::from_iter(outputs.iter().filter_map(|it| {
+            let (key, value) = (it.fields.get(Output::KEY), it.fields.get(name)?);
+            let previous = last.insert(key.filter(|_| is_per_key), value)?;
+            Some(compare(value, previous))
+        }));
+        let all = |direction| steps.iter().all(|it| *it == Some(direction));
+        steps.len() > steps_min && (all(Ordering::Greater) || all(Ordering::Less))
+    };
+    is_monotonic(true) && !is_monotonic(false)
+}
+
 fn compare(a: &str, b: &str) -> Option<Ordering> {
     a.parse::<f64>().ok()?.partial_cmp(&b.parse().ok()?)
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::contents::{NULL, last_by_key, recorded_outputs};
 use super::crashes;
+use super::difference::is_total;
 use crate::causes::and_list;
 use crate::checker::CheckError;
 use crate::history::pipeline::{Consuming, Output, Reference, Shape};
@@ -13,6 +14,8 @@ use crate::pipeline::{Facts, Observed, seconds};
 const MS: u64 = 1_000_000;
 /// Stands for the id among the fields of an output.
 const ID: &str = "";
+/// An application that got this many inputs per key after its start was fast enough to show a cache.
+const CACHE_INPUTS_PER_KEY: usize = 4;
 
 /// One run without faults.
 struct Sample<'h> {
@@ -122,6 +125,18 @@ impl<'h> Sample<'h> {
         })
     }
 
+    /// Returns whether the outputs have a total, and came so slowly that a cache would not have merged
+    /// any. A faster run would then seem to lose them.
+    fn may_hide_cache(&self, varying: &BTreeSet<String>) -> bool {
+        let keys = self.facts.info.keys.map_or(0, |keys| keys.get() as usize);
+        let inputs = self.facts.inputs.iter();
+        let fed = inputs.filter(|it| Some(it.id) >= self.facts.first_id);
+        let names = self.outputs.first().map(|it| it.fields.keys());
+        let mut names = names.into_iter().flatten();
+        fed.count() < CACHE_INPUTS_PER_KEY * keys
+            && names.any(|name| !varying.contains(name) && is_total(&self.outputs, name, keys / 4))
+    }
+
     /// Returns the inputs without an output, and the topics that have only such inputs.
     fn filtered(&self, other: &Self) -> (BTreeSet<i64>, BTreeSet<String>) {
         let topic = |id: &i64| {
@@ -200,6 +215,7 @@ fn compare(
             );
         }
         _ if !reference.has_ids => Shape::Anonymous,
+        [1] if first.may_hide_cache(&varying) => Shape::Latest,
         [count] if count > 0 => Shape::Each(count),
         _ => Shape::Varying,
     };

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::*;
 use crate::history::History;
 use crate::history::pipeline::{
-    CommittedOffsets, Diverted, Drain, GroupMember, GroupState, InstanceLog, Malformed,
+    CommittedOffsets, Consuming, Diverted, Drain, GroupMember, GroupState, InstanceLog, Malformed,
     Observation, Offsets, Output, Outputs, Reference,
 };
 use crate::history::{OpType, Process, SendMop, Value};
@@ -168,6 +168,25 @@ fn a_cached_count_is_compared_by_the_last_value_of_each_key() {
         Invalid,
         &["wrong-output"],
     );
+}
+
+#[test]
+fn a_total_may_be_cached_if_the_runs_without_faults_were_too_slow_to_show_that() {
+    let counts = each(|id| Some(json!({"id": id, "count": (id + 1) / 2}).to_string()));
+    let orders = each(|id| Some(json!({"id": id, "quantity": id % 3}).to_string()));
+    for (records, first_id, valid, violations) in [
+        (&counts, 5, Valid, &[][..]),
+        (&counts, 1, Invalid, &["lost-input"]),
+        (&orders, 5, Invalid, &["lost-input"]),
+    ] {
+        let mut calm = run("exactly-once", &Reference::default(), records);
+        calm.ops[0] = Consuming { first_id }.to_op();
+        let history = History::new(Some(calm.header), calm.ops).unwrap();
+        let reference = learn_reference(&history, Some(&history)).unwrap();
+        let run = |lost| run("exactly-once", &reference, &without(records, lost));
+        assert_verdict(&run(5), valid, violations);
+        assert_eq!(run(9).check().valid, Invalid);
+    }
 }
 
 #[test]
