@@ -3,7 +3,8 @@
 //!
 //! A slow application is not stuck. Some of the backlog must have got no output in that time, and
 //! none of it may have got one. Other partitions must have been drained meanwhile, unless a
-//! reference shows that the application is faster than that.
+//! reference shows that the application is faster than that. A partition that moves on by itself was
+//! only slow, as during the restoration of a state store.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,6 +36,19 @@ struct Plateau<'h> {
     offset: i64,
     first: &'h Op,
     last: &'h Op,
+    /// When another offset was first seen.
+    moved_ns: Option<u64>,
+}
+
+impl Plateau<'_> {
+    /// Returns whether the offset moved without any disturbance after `calm_ns`.
+    fn has_ended_by_itself(&self, calm_ns: u64, disturbances: &[Disturbance<'_>]) -> bool {
+        self.moved_ns.is_some_and(|moved_ns| {
+            // A rebalance can be seen after the commit that it caused.
+            let window = calm_ns..=moved_ns.saturating_add(IN_FLIGHT_NS);
+            !disturbances.iter().any(|it| window.contains(&it.from_ns))
+        })
+    }
 }
 
 /// A time after which the application may need a while to recover.
@@ -103,12 +117,15 @@ fn plateaus<'f>(facts: &'f Facts<'_>) -> Vec<Plateau<'f>> {
             {
                 Some(at) => all[*at].last = commit.op,
                 None => {
-                    current.insert(partition, all.len());
+                    if let Some(previous) = current.insert(partition, all.len()) {
+                        all[previous].moved_ns = Some(commit.op.time);
+                    }
                     all.push(Plateau {
                         partition,
                         offset,
                         first: commit.op,
                         last: commit.op,
+                        moved_ns: None,
                     });
                 }
             }
@@ -265,6 +282,9 @@ impl<'f, 'h> Search<'f, 'h> {
 
     fn stuck(&self, plateau: &Plateau<'_>, disturbances: &[Disturbance<'_>]) -> Option<Anomaly> {
         let (from_ns, to_ns) = self.calm(plateau, disturbances)?;
+        if plateau.has_ended_by_itself(to_ns, disturbances) {
+            return None;
+        }
         let waiting = self.first_unprocessed(plateau, from_ns, to_ns)?;
         let evidence = match self.has_drained_another(plateau, from_ns.midpoint(to_ns), to_ns) {
             true => "The group kept up with other partitions in that time.",

@@ -419,6 +419,25 @@ fn a_partition_is_stuck_only_if_it_stands_still_for_long_while_another_drains() 
 }
 
 #[test]
+fn a_partition_that_moves_on_without_a_fault_was_only_slow() {
+    for (is_killed, valid, violations) in [
+        (false, Valid, &[][..]),
+        (true, Invalid, &["stuck-partition"]),
+    ] {
+        let mut run = standstill(40, 1);
+        if is_killed {
+            run.fault("kill", "app-1");
+        }
+        let commit = CommittedOffsets {
+            offsets: Offsets::from([("input-0".into(), 3), ("input-1".into(), 1)]),
+            ..Default::default()
+        };
+        run.push(commit.to_op()).finish(&[1, 2, 3], &[1, 2, 3, 4]);
+        assert_verdict(run.read("input-1", &[4]), valid, violations);
+    }
+}
+
+#[test]
 fn a_rebalance_excuses_a_stall_but_the_expiry_of_the_last_member_does_not() {
     for (state, valid, violations) in [
         ("Stable", Valid, &[][..]),
