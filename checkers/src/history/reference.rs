@@ -36,6 +36,8 @@ pub struct Reference {
     pub inputs: i64,
     /// How the outputs relate to the inputs.
     pub shape: Shape,
+    /// Whether each output has a total, and came too slowly to show whether a cache merges outputs.
+    pub may_be_cached: bool,
     /// Whether the outputs name their inputs.
     pub has_ids: bool,
     /// The fields that differed between the runs.

@@ -12,47 +12,42 @@ pub type Fields<'o> = BTreeMap<&'o str, &'o str>;
 pub type Trends<'o> = BTreeMap<&'o str, Ordering>;
 
 pub fn trends(reference: &Reference) -> Trends<'_> {
-    let mut outputs = Vec::from_iter(&reference.outputs);
-    outputs.sort_by_key(|it| it.id);
-    let (mut last, mut steps) = (BTreeMap::new(), BTreeMap::<&str, BTreeSet<Ordering>>::new());
-    for output in outputs {
-        for (name, value) in &output.fields {
-            let previous = last.insert((output.fields.get(Output::KEY), name), value);
-            steps
-                .entry(name)
-                .or_default()
-                .extend(previous.and_then(|it| compare(value, it)));
+    let names = BTreeSet::from_iter(reference.outputs.iter().flat_map(|it| it.fields.keys()));
+    let trend = |name: &str| {
+        let steps = steps(&reference.outputs, name, true).into_iter().flatten();
+        let steps = BTreeSet::from_iter(steps);
+        match (steps.first(), steps.last()) {
+            (_, Some(Ordering::Greater)) => Ordering::Greater,
+            (Some(lowest), _) => *lowest,
+            // A cache can hide every step of a total.
+            _ if reference.shape == Shape::Latest => Ordering::Greater,
+            _ => Ordering::Equal,
         }
-    }
-    let trend = |steps: &BTreeSet<Ordering>| match (steps.first(), steps.last()) {
-        (_, Some(Ordering::Greater)) => Ordering::Greater,
-        (Some(lowest), _) => *lowest,
-        // A cache can hide every step of a total.
-        _ if reference.shape == Shape::Latest => Ordering::Greater,
-        _ => Ordering::Equal,
     };
-    steps
-        .iter()
-        .map(|(name, steps)| (*name, trend(steps)))
-        .collect()
+    Trends::from_iter(names.into_iter().map(|it| (it.as_str(), trend(it))))
 }
 
 /// Returns whether the field `name` moves one way within each key, more than `steps_min` times, but not
 /// from each input to the next as an id does.
 pub fn is_total(outputs: &[Output], name: &str, steps_min: usize) -> bool {
-    let mut outputs = Vec::from_iter(outputs);
-    outputs.sort_by_key(|it| it.id);
     let is_monotonic = |is_per_key: bool| {
-        let mut last = BTreeMap::new();
-        let steps = Vec::from_iter(outputs.iter().filter_map(|it| {
-            let (key, value) = (it.fields.get(Output::KEY), it.fields.get(name)?);
-            let previous = last.insert(key.filter(|_| is_per_key), value)?;
-            Some(compare(value, previous))
-        }));
+        let steps = steps(outputs, name, is_per_key);
         let all = |direction| steps.iter().all(|it| *it == Some(direction));
         steps.len() > steps_min && (all(Ordering::Greater) || all(Ordering::Less))
     };
     is_monotonic(true) && !is_monotonic(false)
+}
+
+/// Returns how the field `name` changes from one input to the next. `None` is not a number.
+fn steps(outputs: &[Output], name: &str, is_per_key: bool) -> Vec<Option<Ordering>> {
+    let mut outputs = Vec::from_iter(outputs);
+    outputs.sort_by_key(|it| it.id);
+    let mut last = BTreeMap::new();
+    Vec::from_iter(outputs.iter().filter_map(|it| {
+        let (key, value) = (it.fields.get(Output::KEY), it.fields.get(name)?);
+        let previous = last.insert(key.filter(|_| is_per_key), value)?;
+        Some(compare(value, previous))
+    }))
 }
 
 fn compare(a: &str, b: &str) -> Option<Ordering> {

@@ -136,8 +136,13 @@ impl Expected {
         self.reached.contains(&id)
     }
 
-    /// Explains why `missing` inputs may be dead letters, if enough of those were not recognized.
+    /// Explains why `missing` outputs may not be lost: they can be merged, or unrecognized dead letters.
     pub(in crate::pipeline) fn doubt(&self, missing: u64) -> Option<String> {
+        if missing > 0 && self.reference.as_ref().is_some_and(|it| it.may_be_cached) {
+            return Some(format!(
+                "{missing} outputs are missing, but the runs without faults were too slow to show whether a cache merges totals; repeat the test on a less busy machine"
+            ));
+        }
         let (topic, count) = self
             .unrecognized
             .iter()

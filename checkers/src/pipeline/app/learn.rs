@@ -16,6 +16,8 @@ const MS: u64 = 1_000_000;
 const ID: &str = "";
 /// An application that got this many inputs per key after its start was fast enough to show a cache.
 const CACHE_INPUTS_PER_KEY: usize = 4;
+/// A field is a total only if it made a step for one in this many keys. A few steps agree by chance.
+const KEYS_PER_STEP: usize = 4;
 
 /// One run without faults.
 struct Sample<'h> {
@@ -54,6 +56,8 @@ pub fn learn_reference(first: &History, second: Option<&History>) -> Result<Refe
         reference.shape = Shape::Unreliable(problem);
     } else if let Some(second) = &second {
         (reference.shape, reference.ignored) = compare(&first, second, &reference);
+        reference.may_be_cached =
+            reference.shape == Shape::Each(1) && first.may_hide_cache(&reference.ignored);
         let outputs = || first.outputs.iter().chain(&second.outputs);
         reference.never_null.clone_from(&reference.ignored);
         reference.never_null.retain(|name| {
@@ -128,13 +132,18 @@ impl<'h> Sample<'h> {
     /// Returns whether the outputs have a total, and came so slowly that a cache would not have merged
     /// any. A faster run would then seem to lose them.
     fn may_hide_cache(&self, varying: &BTreeSet<String>) -> bool {
-        let keys = self.facts.info.keys.map_or(0, |keys| keys.get() as usize);
         let inputs = self.facts.inputs.iter();
         let fed = inputs.filter(|it| Some(it.id) >= self.facts.first_id);
         let names = self.outputs.first().map(|it| it.fields.keys());
         let mut names = names.into_iter().flatten();
-        fed.count() < CACHE_INPUTS_PER_KEY * keys
-            && names.any(|name| !varying.contains(name) && is_total(&self.outputs, name, keys / 4))
+        let steps_min = self.keys() / KEYS_PER_STEP;
+        fed.count() < CACHE_INPUTS_PER_KEY * self.keys()
+            && names.any(|name| !varying.contains(name) && is_total(&self.outputs, name, steps_min))
+    }
+
+    /// Returns the number of input keys.
+    fn keys(&self) -> usize {
+        self.facts.info.keys.map_or(0, |keys| keys.get() as usize)
     }
 
     /// Returns the inputs without an output, and the topics that have only such inputs.
@@ -215,7 +224,6 @@ fn compare(
             );
         }
         _ if !reference.has_ids => Shape::Anonymous,
-        [1] if first.may_hide_cache(&varying) => Shape::Latest,
         [count] if count > 0 => Shape::Each(count),
         _ => Shape::Varying,
     };
@@ -234,7 +242,7 @@ fn latest_value(
     let mut ignored = varying_fields(&last, &other, |it| it.fields.get(Output::KEY).cloned());
     let converges = varying.difference(&ignored).any(|name| name != Output::KEY);
     // Both runs can flush their caches at the same inputs. The last input of each key is among them.
-    let keys = first.facts.info.keys.map_or(0, |keys| keys.get() as usize);
+    let keys = first.keys();
     let mut newest = first.facts.inputs.iter().rev().take(keys);
     let is_cached =
         is_sparse && keys > 0 && newest.all(|input| last.iter().any(|it| it.id == Some(input.id)));

@@ -4,7 +4,7 @@
 //! A slow application is not stuck. Some of the backlog must have got no output in that time, and
 //! none of it may have got one. Other partitions must have been drained meanwhile, unless a
 //! reference shows that the application is faster than that. A partition that moves on by itself was
-//! only slow, as during the restoration of a state store.
+//! only slow, and gets a note.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,14 +36,14 @@ struct Plateau<'h> {
     offset: i64,
     first: &'h Op,
     last: &'h Op,
-    /// When another offset was first seen.
+    /// When the next offset was first seen, if it is higher.
     moved_ns: Option<u64>,
 }
 
 impl Plateau<'_> {
-    /// Returns whether the offset moved without any disturbance after `calm_ns`.
-    fn has_ended_by_itself(&self, calm_ns: u64, disturbances: &[Disturbance<'_>]) -> bool {
-        self.moved_ns.is_some_and(|moved_ns| {
+    /// Returns when the offset advanced, if it did without any disturbance after `calm_ns`.
+    fn resumed_ns(&self, calm_ns: u64, disturbances: &[Disturbance<'_>]) -> Option<u64> {
+        self.moved_ns.filter(|moved_ns| {
             // A rebalance can be seen after the commit that it caused.
             let window = calm_ns..=moved_ns.saturating_add(IN_FLIGHT_NS);
             !disturbances.iter().any(|it| window.contains(&it.from_ns))
@@ -98,10 +98,19 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
         .iter()
         .filter(|it| it.last.time.saturating_sub(it.first.time) >= STUCK_NS)
     {
-        search
-            .stuck(plateau, &disturbances)
-            .into_iter()
-            .for_each(|it| verdict.add(it));
+        let Some(calm) = search.calm(plateau, &disturbances) else {
+            continue;
+        };
+        match (search.stuck(plateau, calm), plateau.resumed_ns(calm.1, &disturbances)) {
+            (Some(_), Some(resumed_ns)) => verdict.note(format!(
+                "{} made no progress from {} to {} with no fault active, and then resumed by itself",
+                plateau.partition,
+                seconds(calm.0),
+                seconds(resumed_ns)
+            )),
+            (Some(finding), None) => verdict.add(finding),
+            (None, _) => {}
+        }
     }
     Ok(())
 }
@@ -117,7 +126,9 @@ fn plateaus<'f>(facts: &'f Facts<'_>) -> Vec<Plateau<'f>> {
             {
                 Some(at) => all[*at].last = commit.op,
                 None => {
-                    if let Some(previous) = current.insert(partition, all.len()) {
+                    if let Some(previous) = current.insert(partition, all.len())
+                        && all[previous].offset < offset
+                    {
                         all[previous].moved_ns = Some(commit.op.time);
                     }
                     all.push(Plateau {
@@ -280,11 +291,7 @@ impl<'f, 'h> Search<'f, 'h> {
         })
     }
 
-    fn stuck(&self, plateau: &Plateau<'_>, disturbances: &[Disturbance<'_>]) -> Option<Anomaly> {
-        let (from_ns, to_ns) = self.calm(plateau, disturbances)?;
-        if plateau.has_ended_by_itself(to_ns, disturbances) {
-            return None;
-        }
+    fn stuck(&self, plateau: &Plateau<'_>, (from_ns, to_ns): (u64, u64)) -> Option<Anomaly> {
         let waiting = self.first_unprocessed(plateau, from_ns, to_ns)?;
         let evidence = match self.has_drained_another(plateau, from_ns.midpoint(to_ns), to_ns) {
             true => "The group kept up with other partitions in that time.",

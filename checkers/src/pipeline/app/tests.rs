@@ -171,11 +171,11 @@ fn a_cached_count_is_compared_by_the_last_value_of_each_key() {
 }
 
 #[test]
-fn a_total_may_be_cached_if_the_runs_without_faults_were_too_slow_to_show_that() {
+fn a_missing_total_is_unknown_if_the_runs_without_faults_were_too_slow_to_show_a_cache() {
     let counts = each(|id| Some(json!({"id": id, "count": (id + 1) / 2}).to_string()));
     let orders = each(|id| Some(json!({"id": id, "quantity": id % 3}).to_string()));
     for (records, first_id, valid, violations) in [
-        (&counts, 5, Valid, &[][..]),
+        (&counts, 5, Unknown, &[][..]),
         (&counts, 1, Invalid, &["lost-input"]),
         (&orders, 5, Invalid, &["lost-input"]),
     ] {
@@ -183,9 +183,9 @@ fn a_total_may_be_cached_if_the_runs_without_faults_were_too_slow_to_show_that()
         calm.ops[0] = Consuming { first_id }.to_op();
         let history = History::new(Some(calm.header), calm.ops).unwrap();
         let reference = learn_reference(&history, Some(&history)).unwrap();
-        let run = |lost| run("exactly-once", &reference, &without(records, lost));
-        assert_verdict(&run(5), valid, violations);
-        assert_eq!(run(9).check().valid, Invalid);
+        let run = |records: &Records| run("exactly-once", &reference, records);
+        assert_verdict(&run(records), Valid, &[]);
+        assert_verdict(&run(&without(records, 5)), valid, violations);
     }
 }
 
@@ -420,20 +420,23 @@ fn a_partition_is_stuck_only_if_it_stands_still_for_long_while_another_drains() 
 
 #[test]
 fn a_partition_that_moves_on_without_a_fault_was_only_slow() {
-    for (is_killed, valid, violations) in [
-        (false, Valid, &[][..]),
-        (true, Invalid, &["stuck-partition"]),
+    for (is_killed, offset, valid, violations) in [
+        (false, 3, Valid, &[][..]),
+        (false, 0, Invalid, &["stuck-partition"]),
+        (true, 3, Invalid, &["stuck-partition"]),
     ] {
         let mut run = standstill(40, 1);
         if is_killed {
             run.fault("kill", "app-1");
         }
         let commit = CommittedOffsets {
-            offsets: Offsets::from([("input-0".into(), 3), ("input-1".into(), 1)]),
+            offsets: Offsets::from([("input-0".into(), offset), ("input-1".into(), 1)]),
             ..Default::default()
         };
         run.push(commit.to_op()).finish(&[1, 2, 3], &[1, 2, 3, 4]);
         assert_verdict(run.read("input-1", &[4]), valid, violations);
+        let has_note = run.check().notes.iter().any(|it| it.contains("resumed"));
+        assert_eq!(has_note, valid == Valid);
     }
 }
 

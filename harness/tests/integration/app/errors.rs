@@ -46,8 +46,9 @@ fn an_application_gets_the_time_that_it_took_to_start_without_faults() {
     let sandbox = Sandbox::new();
     let reference = r#"{"inputs":100,"shape":{"each":1},"has_ids":true,"start_ms":5000}"#;
     std::fs::write(sandbox.path().join("reference.json"), reference).unwrap();
-    let app = "sleep 6; echo started $((6 * 7)); sleep 600";
-    let args = ["--set=settle-limit=4", "--set=reference=reference.json"];
+    // It is silent for longer than the idle limit of 25 s and the settle limit.
+    let app = "sleep 27; echo started $((6 * 7)); sleep 600";
+    let args = ["--set=settle-limit=20", "--set=reference=reference.json"];
     assert_error(&sandbox, app, &args, 3, &["did not consume", "started 42"]);
 }
 
