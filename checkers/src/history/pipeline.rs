@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 pub use super::reference::{Output, Reference, Shape};
-use super::{Header, Op, OpType, Process, Value};
+use super::{Header, Op, OpType, Outcome, Process, Value};
 
 /// Offsets by partition.
 pub type Offsets = BTreeMap<String, i64>;
@@ -235,6 +235,36 @@ pub struct InstanceLog {
     pub lines: Vec<String>,
 }
 
+/// A write to the compacted topic. It is recorded as `info` first, and again with its outcome.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TableWrite {
+    /// The write's number, which starts at 1. It is also the value, unless this is a tombstone.
+    pub id: u32,
+    /// The record's key.
+    pub key: u32,
+    /// Whether the value is null, which deletes the key.
+    pub is_tombstone: bool,
+    /// `fail` if the write was rejected or its transaction was aborted.
+    pub outcome: Outcome,
+}
+
+/// What a `read_committed` consumer gets from one replica of the compacted topic, at the end.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TableRead {
+    /// The broker.
+    pub node: String,
+    /// Why the replica could not be read. If set, the other fields mean nothing.
+    pub error: Option<String>,
+    /// The high watermark.
+    pub hw: i64,
+    /// The last stable offset.
+    pub lso: i64,
+    /// The `(key, latest value)` of each key that is not deleted.
+    pub values: Vec<(u32, u32)>,
+    /// The number of acknowledged tombstones that the replica does not have.
+    pub removed_tombstones: u64,
+}
+
 macro_rules! observations {
     ($($type:ty = $name:literal,)*) => {
         $(impl Observation for $type {
@@ -258,4 +288,6 @@ observations! {
     Invariant = "invariant",
     InstanceLog = "instance-log",
     Reference = "reference",
+    TableWrite = "table-write",
+    TableRead = "table-read",
 }

@@ -18,6 +18,8 @@ use crate::history::{Header, History, HistoryError, Op, OpType, Outcome, Process
 
 /// An operation that takes this long has exceeded the timeouts that the workloads set.
 const BLOCKED_NS: u64 = 30_000_000_000;
+/// Part of the reason for an unknown verdict, if a call to a client library never returned.
+pub const BLOCKED_IN_LIBRARY: &str = "waiting for its client library";
 
 /// The reason for a permission that makes the verdict unknown.
 pub(super) const MAY_BE_BROKER_LOSS: &str = "the brokers may have lost committed records of a topic whose leaders and ISRs were not observed";
@@ -267,7 +269,7 @@ impl<'h> Facts<'h> {
                 .as_ref()
                 .filter(|name| is_blocked && self.is_instance(name))?;
             Some(format!(
-                ", and {member} had been waiting for its client library in one {f} since {}",
+                ", and {member} had been {BLOCKED_IN_LIBRARY} in one {f} since {}",
                 super::seconds(*time)
             ))
         })

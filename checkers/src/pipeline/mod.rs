@@ -21,7 +21,7 @@ pub use app::{
     is_reproduced, learn_reference,
 };
 pub use end_to_end::{Delivery, Expectation};
-pub use facts::{Facts, FinalRead, Input, Observed, StoredRecord};
+pub use facts::{BLOCKED_IN_LIBRARY, Facts, FinalRead, Input, Observed, StoredRecord};
 pub use lag::lag_series;
 pub use verdict::VerdictBuilder;
 

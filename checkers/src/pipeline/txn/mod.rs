@@ -5,6 +5,7 @@ mod hanging_transaction;
 mod isolation;
 mod lost_commit;
 mod measures;
+mod table;
 #[cfg(test)]
 mod tests;
 mod torn_transaction;
@@ -28,6 +29,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
     hanging_transaction::check(facts, &transactions, settings, verdict);
     isolation::check(facts, verdict);
     exactly_once::check(facts, verdict);
+    table::check(facts, verdict)?;
     measures::record(facts, &transactions, verdict);
     verdict.totals().loss_permitted = Some(permission.is_some());
     Ok(())

@@ -62,6 +62,7 @@ pub fn txn_config(run: Run<'_>) -> TxnConfig {
         id: format!("plimsoll-{}", options.topic),
         faults: options.txn_faults,
         after_abort: options.after_abort,
+        has_table: options.compaction,
         direct_bootstrap: run.cluster.direct_bootstrap_servers(),
         producer: options.client_config.producer_settings(),
         consumer: options.client_config.consumer_settings(),

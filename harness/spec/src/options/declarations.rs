@@ -230,6 +230,8 @@ declare_options! {
         /// transactional.id, or keeps polling (unsafe with most libraries)
         AfterAbort after_abort: AfterAbort = "rewind"
             => "after-abort", AfterAbort::from_str, value("ACTION").one_of(AfterAbort::NAMES).tuning();
+        /// Also write tombstones and transactions to a compacted topic, and compare its replicas
+        Compaction compaction: bool = "false" => "compaction", boolean, switch().tuning();
     }
     "Faults" {
         /// Faults to inject, or none. The group `process` has kill and pause, and `network` has partition

@@ -39,7 +39,7 @@ const APPLIES_TO: [(&[Key], &[PipelineKind]); 5] = [
         ],
         &[App],
     ),
-    (&[Key::TxnFaults, Key::AfterAbort], &[Txn]),
+    (&[Key::TxnFaults, Key::AfterAbort, Key::Compaction], &[Txn]),
     (
         &[Key::Input, Key::AppInstances, Key::AppForward],
         &[App, Group, Txn],

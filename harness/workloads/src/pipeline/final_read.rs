@@ -1,5 +1,6 @@
 //! Reads whole partitions from their leaders.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
@@ -105,9 +106,20 @@ async fn read_partition(
     let log_start = log_start(topic, node, partition)
         .await
         .context("its leader reported no start offset")?;
+    read_range(topic, (node, partition), log_start..end, ids).await
+}
+
+/// Reads a replica from the start of `offsets` to its high watermark, which must have reached their end.
+pub(super) async fn read_range(
+    topic: &Topic,
+    (node, partition): (NodeIndex, i32),
+    offsets: Range<i64>,
+    ids: IdExtractor<'_>,
+) -> Result<PartitionLog> {
+    let (log_start, end) = (offsets.start, offsets.end);
     let mut slice = fetch(topic, node, partition, log_start).await?;
     let hw = slice.high_watermark;
-    ensure!(hw >= end, "its high watermark fell from {end} to {hw}");
+    ensure!(hw >= end, "its high watermark is {hw}, below {end}");
     let lso = if slice.last_stable < 0 {
         hw
     } else {
@@ -151,7 +163,7 @@ async fn fetch(topic: &Topic, node: NodeIndex, partition: i32, offset: i64) -> R
         partition,
         offset,
         leader_epoch: -1,
-        any_replica: false,
+        any_replica: topic.leader(partition) != Some(node),
         exact_replica: true,
         max_wait_ms: 50,
         max_bytes: 1 << 20,

@@ -4,6 +4,7 @@
 //! A [`Subject`] supplies the processes. The workload's own connections are never partitioned, and
 //! it never joins the group.
 
+mod compacted;
 mod context;
 mod drain;
 mod endpoint;
@@ -30,6 +31,7 @@ use plimsoll_engine::system::Instances;
 use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
 use serde_json::json;
 
+pub(crate) use self::compacted::CompactedTopic;
 pub use self::context::PipelineContext;
 pub use self::endpoint::Endpoint;
 use self::feeder::Feeder;

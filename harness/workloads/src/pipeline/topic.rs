@@ -129,6 +129,14 @@ impl Topic {
         self.metadata.borrow_mut().insert(node, view.collect());
     }
 
+    /// Returns the brokers that hold `partition`.
+    pub fn replicas(&self, partition: i32) -> Vec<NodeIndex> {
+        let metadata = self.metadata.borrow();
+        let view = metadata.values().find_map(|view| view.get(&partition));
+        let ids = view.iter().flat_map(|it| &it.replicas);
+        ids.filter_map(|id| self.node_index(*id)).collect()
+    }
+
     /// Returns the leader with the newest epoch. Without epochs, the majority decides.
     pub fn leader(&self, partition: i32) -> Option<NodeIndex> {
         let metadata = self.metadata.borrow();

@@ -48,6 +48,8 @@ pub struct TxnConfig {
     pub faults: TxnFaults,
     /// What members do after an abort.
     pub after_abort: AfterAbort,
+    /// Whether a compacted topic is written and checked too.
+    pub has_table: bool,
     /// The `bootstrap.servers` of the clients that no fault targets. It bypasses the proxy.
     pub direct_bootstrap: String,
     /// The user's producer settings.

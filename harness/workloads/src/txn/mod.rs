@@ -5,9 +5,10 @@ mod config;
 mod ending;
 mod processor;
 mod reader;
+mod table;
 mod transaction;
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -23,6 +24,7 @@ use tokio::time::{Instant, sleep};
 pub use self::config::{AfterAbort, TxnConfig, TxnFaults};
 use self::ending::Endings;
 use self::reader::Reader;
+use self::table::Table;
 use crate::clients::library::{Adapter, AdapterError, ErrorKind, Feature, Hello, PROTOCOL};
 use crate::member::{Member, MemberLoop, Supervisor};
 use crate::pipeline::{PipelineContext, Subject};
@@ -39,6 +41,7 @@ pub struct TxnSubject {
     library: LibraryPlan,
     readers: [Reader; 2],
     endings: Endings,
+    table: OnceCell<Rc<Table>>,
     /// The serial number of the latest output.
     serial: Cell<u32>,
     /// How many transactional ids each instance has given up.
@@ -54,6 +57,7 @@ impl TxnSubject {
             library,
             readers: [READ_COMMITTED, READ_UNCOMMITTED].map(Reader::new),
             endings: Endings::default(),
+            table: OnceCell::new(),
             serial: Cell::new(0),
             retired_ids: RefCell::default(),
         }
@@ -82,11 +86,36 @@ impl TxnSubject {
 }
 
 impl Subject for TxnSubject {
+    fn prepare<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<()>> {
+        Box::pin(async move {
+            if self.config.has_table {
+                let table = Rc::new(Table::create(cx).await?);
+                self.table.get_or_init(|| table);
+            }
+            Ok(())
+        })
+    }
+
+    fn final_read<'a>(&'a self, _cx: &'a PipelineContext) -> LocalFuture<'a, Result<()>> {
+        Box::pin(async move {
+            if let Some(table) = self.table.get() {
+                table.read().await;
+            }
+            Ok(())
+        })
+    }
+
     fn start(self: Rc<Self>, cx: &PipelineContext) -> Result<Launch> {
         for index in 0..self.readers.len() {
             let (subject, context) = (Rc::clone(&self), cx.clone());
             cx.tasks
                 .spawn(async move { subject.readers[index].run(&subject, &context).await });
+        }
+        if let Some(table) = self.table.get() {
+            let (first, second, subject) = (Rc::clone(table), Rc::clone(table), Rc::clone(&self));
+            cx.tasks.spawn(async move { first.write_records().await });
+            cx.tasks
+                .spawn(async move { second.write_transactions(&subject).await });
         }
         Ok(self.supervisor.start(cx, Rc::clone(&self)))
     }
