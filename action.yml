@@ -15,12 +15,15 @@ inputs:
   system:
     description: "The system under test: builtin, kafka:VERSION, compose:FILE.yml, or a system description FILE.toml"
     default: builtin
-  suite:
-    description: A suite file, which replaces the system and faults inputs (docs/how-to/soak.md)
+  client:
+    description: A client library to test, such as franz-go:1.22.4 (docs/reference/clients.md)
     default: ""
-  faults:
-    description: Comma-separated fault kinds
-    default: kill,pause,partition
+  suite:
+    description: A suite file to run instead of generated scenarios (docs/how-to/soak.md)
+    default: ""
+  known:
+    description: A file with the signatures of findings that do not fail the job
+    default: ""
   time-budget:
     description: No new run starts after this duration
     default: 10m
@@ -30,7 +33,7 @@ inputs:
 
 outputs:
   directory:
-    description: The result directory, with summary.md, junit.xml and every failing run
+    description: The result directory, with summary.md, junit.xml, the findings and every failing run
     value: ${{ steps.soak.outputs.directory }}
 
 runs:
@@ -46,13 +49,25 @@ runs:
       shell: bash
       # The calling project may set CARGO_TARGET_DIR, or pin an older toolchain in its directory.
       run: cd "$GITHUB_ACTION_PATH" && cargo build --release --locked --target-dir target
+    # Each night continues from the scenarios that reached new situations.
+    - uses: actions/cache/restore@v4
+      with:
+        path: ${{ inputs.out }}/corpus.json
+        key: plimsoll-corpus-${{ inputs.system }}-${{ inputs.client }}-${{ github.run_id }}-${{ github.run_attempt }}
+        restore-keys: plimsoll-corpus-${{ inputs.system }}-${{ inputs.client }}-
     - name: Soak
       id: soak
       shell: bash
       env:
         SYSTEM: ${{ inputs.system }}
         SUITE: ${{ inputs.suite }}
-        FAULTS: ${{ inputs.faults }}
+        CLIENT: ${{ inputs.client }}
+        KNOWN: ${{ inputs.known }}
         TIME_BUDGET: ${{ inputs.time-budget }}
         OUT: ${{ inputs.out }}
       run: bash "$GITHUB_ACTION_PATH/contrib/github/soak.sh"
+    - uses: actions/cache/save@v4
+      if: always() && inputs.suite == ''
+      with:
+        path: ${{ inputs.out }}/corpus.json
+        key: plimsoll-corpus-${{ inputs.system }}-${{ inputs.client }}-${{ github.run_id }}-${{ github.run_attempt }}

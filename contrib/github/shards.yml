@@ -1,7 +1,7 @@
 # Splits a soak test across machines, with one job per shard and a final job that merges the results.
 #
 # Copy this file to .github/workflows in your fork. Every shard runs COMMAND. To search in virtual
-# time instead, use `explore --faults process,network --fault-interval 2 --time-budget 4h`.
+# time instead, use `soak --simulate --time-budget 4h`.
 name: shards
 
 on:
@@ -13,7 +13,7 @@ permissions:
   contents: read
 
 env:
-  COMMAND: soak --time-budget 4h
+  COMMAND: soak --system kafka --time-budget 4h
 
 jobs:
   build:

@@ -38,9 +38,8 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           args:
-            - explore
-            - --faults=process,network
-            - --fault-interval=2
+            - soak
+            - --simulate
             - --time-budget=8h
             - --seed=1
             # The default is every core of the node, whatever the pod requests.

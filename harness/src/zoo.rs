@@ -28,7 +28,10 @@ pub fn zoo(args: &ZooArgs) -> anyhow::Result<Exit> {
 
 fn describe(bug: &BugInfo) -> String {
     let reproduce = match (bug.search(), bug.test_options) {
-        (Some(options), _) => format!("plimsoll explore {options} --seed {}", bug.seed),
+        (Some(options), _) => format!(
+            "plimsoll soak --simulate {options} --stop-on-violation --seed {}",
+            bug.seed
+        ),
         (None, Some(options)) => format!("plimsoll test --bug {} {options}", bug.name),
         (None, None) => format!(
             "not detected: {}",

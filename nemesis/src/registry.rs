@@ -110,6 +110,19 @@ fn register_kind(kind: FaultKind) -> Result<(), FaultNameError> {
     Ok(())
 }
 
+/// Returns the kinds that the running program has added with [`register`].
+pub fn registered() -> Vec<FaultKind> {
+    let nemeses = process_nemeses();
+    let bundled = Vec::from_iter(nemeses.iter().flat_map(|nemesis| nemesis.kinds()));
+    let is_added =
+        |it: &FaultKind| it.is_custom() && !it.affects_dependency() && !bundled.contains(it);
+    kinds()
+        .iter()
+        .copied()
+        .filter(|it| is_added(it) && *it != FaultKind::RESCALE)
+        .collect()
+}
+
 fn kinds() -> MutexGuard<'static, Vec<FaultKind>> {
     KINDS.lock().unwrap_or_else(PoisonError::into_inner)
 }

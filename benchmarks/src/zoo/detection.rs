@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use nix::time::{ClockId, clock_gettime};
 use plimsoll_broker::core::bugs::BugInfo;
 use plimsoll_campaign::engine::Pool;
-use plimsoll_campaign::explore::{SearchOptions, Strategy};
+use plimsoll_campaign::soak::SimulatedTest;
 use plimsoll_checkers::quantile;
+use plimsoll_run::simulated::Outcome;
 
 use super::runner::{Runner, prepare_search};
 
@@ -74,32 +76,17 @@ pub fn simulated(
     runner: &Runner,
     bugs: &[BugInfo],
     count: u64,
-    strategy: Option<Strategy>,
     limit: Duration,
 ) -> anyhow::Result<Vec<BugResults>> {
-    let limits = SearchOptions {
-        time_budget: Some(limit),
-        ..SearchOptions::default()
-    };
     let first_seeds: Vec<u64> = (0..count).map(|index| 1 + index * SEED_STRIDE).collect();
     let mut all = Vec::new();
     for bug in bugs {
-        let Some((options, with_bug)) = bug.explore_options.zip(bug.search()) else {
+        let Some((options, with_bug)) = bug.search_options.zip(bug.search()) else {
             continue;
         };
-        let search = prepare_search(&with_bug, strategy)?;
-        let searches = runner.pool(true).map(&first_seeds, &|&seed| {
-            let result = search.run(&limits, seed, &runner.interrupted)?;
-            let anomalies = result
-                .violation
-                .iter()
-                .flat_map(|violation| &violation.anomalies);
-            Ok(SearchResult {
-                anomalies: anomalies.map(ToString::to_string).collect(),
-                runs: result.totals.runs,
-                time: result.cpu,
-            })
-        })?;
+        let test = prepare_search(&with_bug)?;
+        let search = |seed: &u64| search_simulated(runner, &test, *seed, limit);
+        let searches = runner.pool(true).map(&first_seeds, &search)?;
         let results = BugResults {
             name: bug.name,
             options,
@@ -109,6 +96,25 @@ pub fn simulated(
         all.push(results);
     }
     Ok(all)
+}
+
+fn search_simulated(
+    runner: &Runner,
+    test: &SimulatedTest,
+    first_seed: u64,
+    limit: Duration,
+) -> anyhow::Result<SearchResult> {
+    let cpu_time = || clock_gettime(ClockId::CLOCK_THREAD_CPUTIME_ID).map(Duration::from);
+    let (start, mut result) = (cpu_time()?, SearchResult::default());
+    while result.anomalies.is_empty() && result.time < limit && !runner.is_interrupted() {
+        let run = test.run(first_seed + result.runs, &runner.interrupted)?;
+        if let Outcome::Invalid(anomalies) = run.outcome {
+            result.anomalies = anomalies.iter().map(ToString::to_string).collect();
+        }
+        result.runs += 1;
+        result.time = cpu_time()? - start;
+    }
+    Ok(result)
 }
 
 /// Runs `count` searches for each bug that reproduces on real processes, one at a time.

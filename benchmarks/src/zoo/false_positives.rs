@@ -9,7 +9,7 @@ use super::runner::{Runner, prepare_search};
 
 /// Covers the default faults, network impairments, machine faults and producer retries.
 const SIMULATED_OPTIONS: [&str; 4] = [
-    "",
+    "--faults kill,pause,partition",
     "--faults process,network --fault-interval 1",
     "--faults kill,partition,machine --fault-interval 1 --flush batch",
     "--idempotent --retries 20 --fault-target leader --fault-interval 1",
@@ -36,10 +36,10 @@ pub struct VerdictCounts {
 pub fn simulated(runner: &Runner, runs: u64) -> anyhow::Result<Vec<VerdictCounts>> {
     let last_seed = runs.div_ceil(SIMULATED_OPTIONS.len() as u64);
     let measure = |options| {
-        let search = prepare_search(options, None)?;
-        let command = format!("plimsoll explore {options}");
+        let search = prepare_search(options)?;
+        let command = format!("plimsoll soak --simulate {options}");
         count(runner.pool(true), command.trim_end(), last_seed, &|&seed| {
-            Ok(match search.run_seed(seed, &runner.interrupted)? {
+            Ok(match search.run(seed, &runner.interrupted)?.outcome {
                 Outcome::Valid => Some(Validity::Valid),
                 Outcome::Invalid(_) => Some(Validity::Invalid),
                 Outcome::Unknown(_) => Some(Validity::Unknown),

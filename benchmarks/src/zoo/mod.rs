@@ -11,7 +11,6 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use plimsoll_broker::core::bugs::{Bug, BugInfo};
-use plimsoll_campaign::explore::Strategy;
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::exit::Exit;
 
@@ -26,9 +25,6 @@ pub struct ZooArgs {
     /// Number of simulated searches per bug, each with a different first seed
     #[arg(long, value_name = "N", default_value_t = 20)]
     searches: u64,
-    /// Search strategy, as in `plimsoll explore`; repeat to compare strategies
-    #[arg(long, value_name = "STRATEGY")]
-    search: Vec<Strategy>,
     /// Time limit for each simulated search
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
     search_limit: Duration,
@@ -49,13 +45,8 @@ pub struct ZooArgs {
 impl ZooArgs {
     /// Returns the marker names of the requested tables, in output order.
     fn table_names(&self) -> impl Iterator<Item = &'static str> {
-        let simulated = if self.search.len() > 1 {
-            "searches"
-        } else {
-            "zoo"
-        };
         let tables = [
-            (simulated, self.searches),
+            ("zoo", self.searches),
             ("zoo on processes", self.real),
             ("clean", self.clean),
             ("clean on processes", self.clean_real),
@@ -116,14 +107,6 @@ pub fn run(args: &ZooArgs, dir: &Path) -> anyhow::Result<Exit> {
 
 fn simulated_table(args: &ZooArgs, runner: &Runner) -> anyhow::Result<String> {
     let limit = std::time::Duration::from_millis(args.search_limit.ms);
-    let measure =
-        |strategy| detection::simulated(runner, &args.bugs(), args.searches, strategy, limit);
-    if args.search.len() <= 1 {
-        return Ok(table::detection(&measure(args.search.first().copied())?));
-    }
-    let mut by_strategy = Vec::new();
-    for &strategy in &args.search {
-        by_strategy.push((strategy, measure(Some(strategy))?));
-    }
-    Ok(table::strategies(&by_strategy))
+    let results = detection::simulated(runner, &args.bugs(), args.searches, limit)?;
+    Ok(table::detection(&results))
 }

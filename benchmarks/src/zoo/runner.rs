@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use plimsoll_campaign::engine::{Pool, default_jobs, interrupt_flag, run_child};
-use plimsoll_campaign::explore::{Search, Strategy};
+use plimsoll_campaign::soak::{SimulatedTest, with_search_defaults};
 use plimsoll_checkers::StoredVerdict;
 use plimsoll_spec::options::{Overrides, Setting};
 
@@ -41,14 +41,9 @@ impl Runner {
     }
 }
 
-/// Prepares a search from `plimsoll explore` options. `strategy` overrides their `--search`, which
-/// must be the last option if it is present.
-pub fn prepare_search(options: &str, strategy: Option<Strategy>) -> anyhow::Result<Search> {
-    let (options, default) = match options.split_once("--search ") {
-        Some((options, name)) => (options, name.parse().map_err(anyhow::Error::msg)?),
-        None => (options, Strategy::Triggered),
-    };
-    Search::new(&parse_options(options)?, strategy.unwrap_or(default))
+/// Prepares a search from the options of `plimsoll soak --simulate`.
+pub fn prepare_search(options: &str) -> anyhow::Result<SimulatedTest> {
+    SimulatedTest::new(&with_search_defaults(&parse_options(options)?))
 }
 
 /// Parses the flags of a command in the zoo's tables. No value contains a space.
@@ -72,7 +67,7 @@ mod tests {
     #[test]
     fn the_options_of_every_bug_are_valid() {
         for bug in Bug::ALL.map(Bug::info) {
-            prepare_search(&bug.search().unwrap_or_default(), None).expect(bug.name);
+            prepare_search(&bug.search().unwrap_or_default()).expect(bug.name);
             parse_options(bug.test_options.unwrap_or_default()).expect(bug.name);
         }
     }

@@ -4,7 +4,6 @@ use std::fmt::Write;
 use std::path::Path;
 
 use anyhow::{Context, bail};
-use plimsoll_campaign::explore::Strategy;
 use plimsoll_engine::run_dir::replace;
 use plimsoll_report::escape::code_span as code;
 use plimsoll_report::numbers::count;
@@ -47,33 +46,6 @@ pub fn detection(results: &[BugResults]) -> String {
             bug.anomalies().join(", "),
             code(bug.options),
         );
-    }
-    text
-}
-
-/// Renders the median CPU seconds to find each bug, with one column per search strategy.
-pub fn strategies(by_strategy: &[(Strategy, Vec<BugResults>)]) -> String {
-    let names: Vec<&str> = by_strategy
-        .iter()
-        .map(|(strategy, _)| strategy.name())
-        .collect();
-    let mut text = format!("| bug | {} |\n|---|", names.join(" | "));
-    text.push_str(&"--:|".repeat(by_strategy.len()));
-    text.push('\n');
-    let Some((_, first)) = by_strategy.first() else {
-        return text;
-    };
-    for (row, bug) in first.iter().enumerate() {
-        let cells = by_strategy.iter().map(|(_, results)| {
-            let Some(bug) = results.get(row) else {
-                return String::new();
-            };
-            let found = bug.successes().count();
-            let median = format_number(bug.quantile(MEDIAN, seconds), 1);
-            format!("{median} ({found} of {})", bug.searches.len())
-        });
-        let cells: Vec<String> = cells.collect();
-        let _ = writeln!(text, "| {} | {} |", code(bug.name), cells.join(" | "));
     }
     text
 }

@@ -102,10 +102,10 @@ pub struct BugInfo {
     /// The anomalies that the bug can cause.
     #[serde(rename = "shows")]
     pub anomalies: &'static [&'static str],
-    /// The `plimsoll explore` options that find the bug. They include `--bug` only if other bugs
+    /// The `plimsoll soak --simulate` options that find the bug. They include `--bug` only if other bugs
     /// must be enabled as well.
     #[serde(rename = "found_by")]
-    pub explore_options: Option<&'static str>,
+    pub search_options: Option<&'static str>,
     /// The lowest seed, starting from 1, at which those options find the bug.
     pub seed: u64,
     /// The `plimsoll test` options that reproduce the bug on real processes within a few runs.
@@ -117,10 +117,10 @@ pub struct BugInfo {
 }
 
 impl BugInfo {
-    /// Returns the `plimsoll explore` options that find the bug, including `--bug`.
+    /// Returns the `plimsoll soak --simulate` options that find the bug, including `--bug`.
     #[must_use]
     pub fn search(&self) -> Option<String> {
-        let options = self.explore_options?;
+        let options = self.search_options?;
         Some(match options.starts_with("--bug") {
             true => options.to_owned(),
             false => format!("--bug {} {options}", self.name),
@@ -181,7 +181,7 @@ impl Bug {
                        follower has the record",
                 source: "common replication mistake",
                 anomalies: &["lost-write"],
-                explore_options: Some("--faults kill,partition"),
+                search_options: Some("--faults kill,partition"),
                 seed: 3,
                 test_options: Some(
                     "--faults kill,pause,partition --fault-target leader --time-limit 20 --fault-interval 3",
@@ -194,7 +194,7 @@ impl Bug {
                        power failure loses them",
                 source: "nats-server #7564",
                 anomalies: &["lost-write", "vanished-read"],
-                explore_options: Some("--flush batch --faults power --fault-target all"),
+                search_options: Some("--flush batch --faults power --fault-target all"),
                 seed: 1,
                 test_options: None,
                 undetected_reason: None,
@@ -204,9 +204,7 @@ impl Bug {
                 description: "a node treats a failed disk write as successful and keeps running",
                 source: "KAFKA-10778",
                 anomalies: &["lost-write", "vanished-read", "divergent-replicas"],
-                explore_options: Some(
-                    "--min-insync 1 --faults io-error,kill --fault-target leader",
-                ),
+                search_options: Some("--min-insync 1 --faults io-error,kill --fault-target leader"),
                 seed: 16,
                 test_options: None,
                 undetected_reason: None,
@@ -217,7 +215,7 @@ impl Bug {
                        without a majority",
                 source: "KAFKA-15489",
                 anomalies: &["two-leaders", "lost-write", "divergent-replicas"],
-                explore_options: Some("--min-insync 1 --faults kill,partition --fault-interval 1"),
+                search_options: Some("--min-insync 1 --faults kill,partition --fault-interval 1"),
                 seed: 2,
                 test_options: None,
                 undetected_reason: None,
@@ -228,7 +226,7 @@ impl Bug {
                        acknowledged but not written",
                 source: "KAFKA-12153",
                 anomalies: &["lost-write", "duplicate"],
-                explore_options: Some("--idempotent --retries 20 --faults kill,partition"),
+                search_options: Some("--idempotent --retries 20 --faults kill,partition"),
                 seed: 46,
                 test_options: None,
                 undetected_reason: None,
@@ -239,7 +237,7 @@ impl Bug {
                        watermark advances too far",
                 source: "KAFKA-13141",
                 anomalies: &["lost-write", "vanished-read"],
-                explore_options: Some("--faults kill,partition"),
+                search_options: Some("--faults kill,partition"),
                 seed: 115,
                 test_options: None,
                 undetected_reason: None,
@@ -250,7 +248,7 @@ impl Bug {
                        epoch it belongs to",
                 source: "KIP-279",
                 anomalies: &["divergent-replicas", "lost-write"],
-                explore_options: Some(
+                search_options: Some(
                     "--nodes 2 --replication-factor 2 --partitions 8 --min-insync 1 --acks 1 --unclean-elections --faults kill,partition --fault-target leader --set fault-plane=replication --fault-interval 1",
                 ),
                 seed: 8,
@@ -263,7 +261,7 @@ impl Bug {
                        truncate to the wrong offset",
                 source: "KAFKA-7415",
                 anomalies: &["lost-write", "divergent-replicas"],
-                explore_options: Some("--faults kill,partition"),
+                search_options: Some("--faults kill,partition"),
                 seed: 3,
                 test_options: Some(
                     "--faults kill,partition --fault-target leader --time-limit 20 --fault-interval 3",
@@ -276,7 +274,7 @@ impl Bug {
                        prevents stale reads",
                 source: "Dynamo's sloppy quorum, mistaken for a strict one",
                 anomalies: &["stale-read"],
-                explore_options: Some(
+                search_options: Some(
                     "--workload register --mode quorum --set client-placement=pinned --faults partition",
                 ),
                 seed: 1,
@@ -291,7 +289,7 @@ impl Bug {
                        breaks ties by arrival order",
                 source: "Jepsen: Cassandra (2013)",
                 anomalies: &["diverged", "lost-write"],
-                explore_options: Some(
+                search_options: Some(
                     "--workload register --mode quorum:last-write-wins --faults clock-jump",
                 ),
                 seed: 22,
@@ -303,7 +301,7 @@ impl Bug {
                 description: "a new group coordinator does not load the committed offsets",
                 source: "apache/kafka #2436",
                 anomalies: &["lost-commit", "redelivery"],
-                explore_options: None,
+                search_options: None,
                 seed: 1,
                 test_options: Some(
                     "--workload group --faults kill --fault-target coordinator --time-limit 20",
@@ -316,7 +314,7 @@ impl Bug {
                        it may have been replaced",
                 source: "Jepsen: Redis (2013)",
                 anomalies: &["stale-read", "lost-write"],
-                explore_options: Some(
+                search_options: Some(
                     "--workload register --mode isr --set client-placement=pinned --faults partition",
                 ),
                 seed: 1,
@@ -331,7 +329,7 @@ impl Bug {
                        still the leader",
                 source: "consul #54, etcd #20418",
                 anomalies: &["stale-read"],
-                explore_options: Some(
+                search_options: Some(
                     "--workload register --mode raft --set client-placement=pinned --faults pause,partition --fault-target leader",
                 ),
                 seed: 12,
@@ -345,7 +343,7 @@ impl Bug {
                 description: "read repair writes the oldest value back as a new version",
                 source: "common read repair mistake",
                 anomalies: &["lost-write", "stale-read"],
-                explore_options: Some("--workload register --mode quorum --faults partition"),
+                search_options: Some("--workload register --mode quorum --faults partition"),
                 seed: 2,
                 test_options: Some(
                     "--workload register --mode quorum --set client-placement=pinned --faults partition --fault-target leader --time-limit 15 --fault-interval 3",
@@ -358,7 +356,7 @@ impl Bug {
                        stops responding",
                 source: "MySQL semisynchronous replication",
                 anomalies: &["lost-write", "stale-read"],
-                explore_options: Some(
+                search_options: Some(
                     "--workload register --mode primary-sync --set client-placement=pinned --faults kill,partition",
                 ),
                 seed: 1,
@@ -373,7 +371,7 @@ impl Bug {
                        the same version",
                 source: "Dynamo-like stores",
                 anomalies: &["lost-write", "diverged"],
-                explore_options: Some("--workload register --mode quorum --faults partition"),
+                search_options: Some("--workload register --mode quorum --faults partition"),
                 seed: 1,
                 test_options: Some(
                     "--workload register --mode quorum --set client-placement=pinned --faults partition --fault-target leader --time-limit 15 --fault-interval 3",
@@ -386,7 +384,7 @@ impl Bug {
                        divergent records",
                 source: "KAFKA-14704",
                 anomalies: &["vanished-read", "inconsistent-offsets"],
-                explore_options: Some("--faults kill,partition"),
+                search_options: Some("--faults kill,partition"),
                 seed: 176,
                 test_options: None,
                 undetected_reason: None,
@@ -397,7 +395,7 @@ impl Bug {
                        minimum, so eligible replicas miss committed records",
                 source: "KIP-966",
                 anomalies: &["vanished-read", "inconsistent-offsets"],
-                explore_options: Some("--elr --acks 1 --faults kill,partition"),
+                search_options: Some("--elr --acks 1 --faults kill,partition"),
                 seed: 4,
                 test_options: None,
                 undetected_reason: None,
@@ -408,7 +406,7 @@ impl Bug {
                        watermark of 0",
                 source: "KAFKA-769",
                 anomalies: &["hw-regression"],
-                explore_options: None,
+                search_options: None,
                 seed: 1,
                 test_options: None,
                 undetected_reason: Some(
@@ -423,7 +421,7 @@ impl Bug {
                        pending",
                 source: "KIP-497",
                 anomalies: &["lost-write"],
-                explore_options: Some("--min-insync 1 --faults kill,partition --fault-interval 1"),
+                search_options: Some("--min-insync 1 --faults kill,partition --fault-interval 1"),
                 seed: 5,
                 test_options: None,
                 undetected_reason: None,
@@ -434,7 +432,7 @@ impl Bug {
                        the network heals",
                 source: "common replication mistake",
                 anomalies: &["two-leaders", "lost-write", "divergent-replicas"],
-                explore_options: Some("--faults kill,partition"),
+                search_options: Some("--faults kill,partition"),
                 seed: 9,
                 test_options: Some(
                     "--faults partition --fault-target leader --time-limit 20 --fault-interval 3",
@@ -447,7 +445,7 @@ impl Bug {
                        may be below the committed offset",
                 source: "KAFKA-7128",
                 anomalies: &["lost-write"],
-                explore_options: Some("--scenario isr-expand-stale-watermark"),
+                search_options: Some("--scenario isr-expand-stale-watermark"),
                 seed: 1,
                 test_options: None,
                 undetected_reason: None,
@@ -458,7 +456,7 @@ impl Bug {
                        to the leader and acks=all degrades to acks=1",
                 source: "Kafka before 0.9, KAFKA-1546",
                 anomalies: &["lost-write"],
-                explore_options: Some(
+                search_options: Some(
                     "--min-insync 1 --unclean-elections --strict --faults kill --fault-target leader",
                 ),
                 seed: 13,
@@ -473,7 +471,7 @@ impl Bug {
                        log in a power failure",
                 source: "KIP-966",
                 anomalies: &["lost-write", "vanished-read"],
-                explore_options: Some("--scenario last-isr-loses-power"),
+                search_options: Some("--scenario last-isr-loses-power"),
                 seed: 1,
                 test_options: None,
                 undetected_reason: None,
@@ -484,7 +482,7 @@ impl Bug {
                        although its disk may have been wiped",
                 source: "KIP-903",
                 anomalies: &["lost-write"],
-                explore_options: Some("--scenario wiped-follower-returns"),
+                search_options: Some("--scenario wiped-follower-returns"),
                 seed: 1,
                 test_options: None,
                 undetected_reason: None,
@@ -495,7 +493,7 @@ impl Bug {
                        epoch of a follower's fetch",
                 source: "KIP-320",
                 anomalies: &["lost-write", "divergent-replicas"],
-                explore_options: Some("--faults kill,partition"),
+                search_options: Some("--faults kill,partition"),
                 seed: 3,
                 test_options: Some(
                     "--faults kill,partition --fault-target leader --time-limit 20 --fault-interval 3",
@@ -508,7 +506,7 @@ impl Bug {
                        append; observable only with --elr and hw-below-min-isr",
                 source: "Kafka's NOT_ENOUGH_REPLICAS_AFTER_APPEND",
                 anomalies: &["lost-write"],
-                explore_options: Some(
+                search_options: Some(
                     "--bug hw-below-min-isr,no-post-append-check --elr --faults kill,partition",
                 ),
                 seed: 4,
@@ -521,7 +519,7 @@ impl Bug {
                        batch a second time",
                 source: "AutoMQ #437",
                 anomalies: &["duplicate"],
-                explore_options: Some("--idempotent --retries 20 --faults kill,partition"),
+                search_options: Some("--idempotent --retries 20 --faults kill,partition"),
                 seed: 3,
                 test_options: None,
                 undetected_reason: None,
@@ -532,7 +530,7 @@ impl Bug {
                        entries once a majority has them",
                 source: "Raft paper, figure 8",
                 anomalies: &["two-leaders", "divergent-replicas", "lost-write"],
-                explore_options: None,
+                search_options: None,
                 seed: 1,
                 test_options: None,
                 undetected_reason: Some(
@@ -545,7 +543,7 @@ impl Bug {
                 description: "a Raft follower keeps entries that conflict with the leader's log",
                 source: "common Raft mistake",
                 anomalies: &["two-leaders", "divergent-replicas", "lost-write"],
-                explore_options: Some(
+                search_options: Some(
                     "--set broker-session-timeout=400ms --faults partition --fault-target controller",
                 ),
                 seed: 2,
@@ -558,7 +556,7 @@ impl Bug {
                        same term after a restart",
                 source: "common Raft mistake",
                 anomalies: &["two-leaders", "lost-write"],
-                explore_options: None,
+                search_options: None,
                 seed: 1,
                 test_options: None,
                 undetected_reason: Some(
@@ -571,7 +569,7 @@ impl Bug {
                 description: "consumers can read uncommitted records above the high watermark",
                 source: "KAFKA-9835",
                 anomalies: &["read-above-hw", "vanished-read"],
-                explore_options: Some("--faults kill,partition"),
+                search_options: Some("--faults kill,partition"),
                 seed: 1,
                 test_options: Some(
                     "--faults partition --fault-target leader --partitions 2 --time-limit 20 --fault-interval 3",
@@ -584,7 +582,7 @@ impl Bug {
                        controller may never confirm it",
                 source: "KIP-497",
                 anomalies: &["lost-write", "vanished-read"],
-                explore_options: Some("--faults kill,partition"),
+                search_options: Some("--faults kill,partition"),
                 seed: 10,
                 test_options: Some("--scenario leader-isolated-beyond-lag"),
                 undetected_reason: None,
@@ -594,8 +592,8 @@ impl Bug {
                 description: "a follower skips the divergence check if the same node leads the new epoch",
                 source: "KAFKA-7164",
                 anomalies: &["divergent-replicas"],
-                explore_options: Some(
-                    "--replication-factor 2 --min-insync 1 --acks 1 --unclean-elections --faults power,partition --set fault-plane=controller --fault-interval 1 --search guided",
+                search_options: Some(
+                    "--replication-factor 2 --min-insync 1 --acks 1 --unclean-elections --faults power,partition --set fault-plane=controller --fault-interval 1",
                 ),
                 seed: 109,
                 test_options: None,
@@ -607,7 +605,7 @@ impl Bug {
                        committed offset",
                 source: "KIP-101",
                 anomalies: &["lost-write", "vanished-read"],
-                explore_options: Some("--faults kill,partition"),
+                search_options: Some("--faults kill,partition"),
                 seed: 16,
                 test_options: Some("--scenario truncation-then-leader-lost"),
                 undetected_reason: None,
@@ -618,7 +616,7 @@ impl Bug {
                        rest matches the leader, which may be false after a power failure",
                 source: "KIP-101, second scenario",
                 anomalies: &["divergent-replicas", "lost-write", "vanished-read"],
-                explore_options: Some("--faults kill,partition"),
+                search_options: Some("--faults kill,partition"),
                 seed: 16,
                 test_options: None,
                 undetected_reason: None,
@@ -629,7 +627,7 @@ impl Bug {
                        unclean elections are disabled",
                 source: "KIP-106",
                 anomalies: &["lost-write"],
-                explore_options: Some("--faults kill,partition"),
+                search_options: Some("--faults kill,partition"),
                 seed: 30,
                 test_options: Some("--scenario last-isr-restarts-last"),
                 undetected_reason: None,
@@ -640,7 +638,7 @@ impl Bug {
                        earlier batch may be missing",
                 source: "confluent-kafka-go #921",
                 anomalies: &["lost-write", "duplicate"],
-                explore_options: None,
+                search_options: None,
                 seed: 1,
                 test_options: None,
                 undetected_reason: Some(
@@ -705,7 +703,7 @@ mod tests {
         }
         assert!(Bug::ALL.is_sorted_by_key(|bug| bug.name()));
         let is_documented = |info: BugInfo| {
-            info.explore_options.or(info.test_options).is_some() != info.undetected_reason.is_some()
+            info.search_options.or(info.test_options).is_some() != info.undetected_reason.is_some()
         };
         assert!(Bug::ALL.map(Bug::info).into_iter().all(is_documented));
     }

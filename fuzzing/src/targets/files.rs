@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::str::from_utf8;
 
-use plimsoll_campaign::fuzzing::{parse_search_manifest, parse_soak_log, parse_suite};
+use plimsoll_campaign::fuzzing::{parse_corpus, parse_soak_log, parse_suite};
 use plimsoll_clusters::parse_docker_inspect;
 use plimsoll_engine::run_dir::parse_manifest;
 use plimsoll_engine::session::NodeReport;
@@ -73,7 +73,7 @@ pub const RESULT_FILES: Target = Target {
     seeds: || {
         let texts = [
             r#"{"nth":1,"run":1,"cell":"a","seed":7,"status":"valid","attempted":1,"acked":1,"lost_acked":0,"faults":1,"writes_unavailable_ms":0,"wall_ms":1,"run_rss_kib":1,"soak_rss_kib":1,"disk_bytes":1,"at_ms":1,"started_utc":"","replay":""}"#,
-            r#"{"plimsoll":"0","started_utc":"","options":["nodes=3"],"shard":"1/2","first_seed":1,"runs_max":9,"finished":true,"runs":9,"acked":1,"simulated_ms":1,"took_ms":1,"cpu_ms":1,"unknown":0,"first_unknown":null,"failing":null}"#,
+            r#"{"":[{"situations":["failover"],"plan":{"theme":"power","settings":["rate=100"],"episodes":[{"label":"a","needs":[],"steps":["sleep = 1"]}]}}]}"#,
             r#"{"nodes":{"n1":{"partitions":{"log-0":[[0,17,3]]},"n2":{"unreadable":["x"]}}}}"#,
             r#"{"file":"nodes/n1/broker.log","bytes":10,"crc32c":[7]}"#,
         ];
@@ -85,7 +85,7 @@ pub const RESULT_FILES: Target = Target {
 
 const FILES: [fn(&[u8]); 4] = [
     parse_soak_log,
-    parse_search_manifest,
+    parse_corpus,
     |text| drop(serde_json::from_slice::<DiskEvidence>(text)),
     parse_sealed_manifest,
 ];

@@ -1,8 +1,7 @@
 //! Entry points for fuzzing the parsers of campaign files. Results are discarded.
 
 use crate::engine::parse_log;
-use crate::explore::SearchManifest;
-use crate::soak::{Record, Suite};
+use crate::soak::{Record, StoredCorpus, Suite};
 
 /// Parses a soak suite.
 pub fn parse_suite(bytes: &[u8]) {
@@ -18,7 +17,7 @@ pub fn parse_soak_log(bytes: &[u8]) {
     drop(parse_log::<Record>(bytes));
 }
 
-/// Parses the contents of `explore-SEED.json`.
-pub fn parse_search_manifest(bytes: &[u8]) {
-    drop(serde_json::from_slice::<SearchManifest>(bytes));
+/// Parses the contents of `corpus.json`.
+pub fn parse_corpus(bytes: &[u8]) {
+    drop(serde_json::from_slice::<StoredCorpus>(bytes));
 }

@@ -4,8 +4,7 @@
 //! |---|---|---|---|
 //! | [`audit`] | incident catalog and its results | yes | no |
 //! | [`compare`] | configuration, incident and seed | yes | yes |
-//! | [`soak`] | weighted suite | yes | yes |
-//! | [`explore`] | search strategy | no | yes |
+//! | [`soak`] | coverage, or a weighted suite | yes | yes |
 //! | [`cap`] | replication scheme | no | no |
 //! | [`shrink`] | delta debugging | no | no |
 //!
@@ -19,7 +18,6 @@ pub mod audit;
 pub mod cap;
 pub mod compare;
 pub mod engine;
-pub mod explore;
 #[doc(hidden)]
 pub mod fuzzing;
 pub mod index;

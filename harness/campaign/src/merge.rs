@@ -8,7 +8,7 @@ use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_spec::options::Format;
 
 use crate::engine::Manifest;
-use crate::{compare, explore, soak};
+use crate::{compare, soak};
 
 type MergeFn = fn(&[PathBuf], &Path, Format) -> anyhow::Result<Exit>;
 
@@ -19,7 +19,6 @@ fn detect(path: &Path) -> Option<(&'static str, MergeFn)> {
     }
     probe::<soak::SoakManifest>(path, soak::merge)
         .or_else(|| probe::<compare::CompareManifest>(path, compare::merge))
-        .or_else(|| probe::<explore::SearchManifest>(path, explore::merge))
 }
 
 /// Merges the shards at or directly inside `dirs`, and writes the result under `out`.
@@ -36,7 +35,7 @@ pub fn run(dirs: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Exit>
         .filter_map(|path| Some((path.display(), detect(path)?)));
     let Some((first, (command, merge))) = kinds.next() else {
         bail!(usage_error(
-            "no shards found; pass the --out directories of `explore`, `soak` or `compare`"
+            "no shards found; pass the --out directories of `soak` or `compare`"
         ));
     };
     if let Some((second, (other, _))) = kinds.find(|(_, (other, _))| *other != command) {

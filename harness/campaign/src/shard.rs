@@ -49,26 +49,6 @@ impl Shard {
         seed % self.count == self.number % self.count
     }
 
-    /// Returns this shard's `nth` seed (from 0) at or after `first`.
-    pub fn seed(self, first: u64, nth: u64) -> u64 {
-        let skipped = self.skipped(first);
-        first
-            .wrapping_add(skipped)
-            .wrapping_add(nth.wrapping_mul(self.count))
-    }
-
-    /// Returns how many of the `seeds` consecutive seeds from `first` belong to this shard.
-    pub fn seed_count(self, first: u64, seeds: u64) -> u64 {
-        seeds
-            .saturating_sub(self.skipped(first))
-            .div_ceil(self.count)
-    }
-
-    /// Returns the distance from `first` to this shard's next seed.
-    fn skipped(self, first: u64) -> u64 {
-        (self.number % self.count + self.count - first % self.count) % self.count
-    }
-
     /// Returns the campaign-wide index of this shard's `nth` run. Both start at 0.
     pub fn run(self, nth: u64) -> u64 {
         (self.number - 1).saturating_add(nth.saturating_mul(self.count))
@@ -139,29 +119,9 @@ mod tests {
 
     #[test]
     fn every_seed_belongs_to_exactly_one_shard() {
-        for count in 1..6 {
-            for first in 0..20 {
-                let seeds = |shard: Shard| (0..40).map(move |nth| shard.seed(first, nth));
-                let mut all: Vec<u64> = shards(count).flat_map(seeds).collect();
-                all.sort_unstable();
-                let expected: Vec<u64> = (first..first + 40 * count).collect();
-                assert_eq!(all, expected, "{count} shards from {first}");
-                assert!(shards(count).all(|shard| shard.contains_seed(shard.seed(first, 3))));
-            }
+        for (count, seed) in (1..6).flat_map(|count| (0..20).map(move |seed| (count, seed))) {
+            assert_eq!(shards(count).filter(|it| it.contains_seed(seed)).count(), 1);
         }
-    }
-
-    #[test]
-    fn seed_counts_add_up_to_the_total() {
-        for (first, seeds) in [(1, 10), (7, 3), (8, 0), (u64::MAX, 9)] {
-            let shares = shards(4).map(|shard| shard.seed_count(first, seeds));
-            assert_eq!(shares.sum::<u64>(), seeds, "{seeds} from {first}");
-        }
-        let third = Shard {
-            number: 3,
-            count: 4,
-        };
-        assert_eq!(third.seed_count(1, 10), 2, "3 and 7");
     }
 
     #[test]

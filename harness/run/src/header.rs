@@ -62,7 +62,17 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
         (client.name.clone(), fields)
     });
     let mut extra = Map::new();
-    extra.insert("nodes".to_owned(), json!(run.cluster.layout.names()));
+    // The checker of a key-value store expects a replica on each of these nodes.
+    let nodes = run
+        .cluster
+        .layout
+        .nodes
+        .iter()
+        .filter(|it| it.is_broker || options.workload.data_type().is_none());
+    extra.insert(
+        "nodes".to_owned(),
+        nodes.map(|it| it.name.as_str()).collect(),
+    );
     if options.workload.is_pipeline() {
         extra.insert(
             "instances".to_owned(),

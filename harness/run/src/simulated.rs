@@ -1,5 +1,6 @@
 //! Simulates runs in memory, for searches that would otherwise spend their time on files.
 
+use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::AtomicBool;
 
@@ -9,7 +10,6 @@ use plimsoll_checkers::stores::{StoreOptions, StoreVerdict, check_store};
 use plimsoll_checkers::stream::{Accuracy, LogStream};
 use plimsoll_checkers::{Detail, Totals, Validity, Verdict, check, evaluate};
 use plimsoll_clusters::{BoundWorkload, Cluster, Effective, Observer, ResolvedSystem, Simulator};
-use plimsoll_engine::journal::Digest;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::HarnessError;
 use plimsoll_engine::runner::simulated::Journal;
@@ -21,18 +21,17 @@ use crate::failure::panic_message;
 use crate::guarantees::guarantees;
 use crate::header::header;
 use crate::schedule::schedule;
+use crate::situation::{Situation, Tracker, reached};
 use crate::workloads;
 
 /// The result of a simulation whose history is discarded.
 pub struct RunSummary {
     /// Counts of acknowledged, lost and unverified writes.
     pub totals: Totals,
-    /// Duration in nanoseconds of virtual time.
-    pub duration_ns: u64,
     /// The verdict or harness failure.
     pub outcome: Outcome,
-    /// A hash of the history, if one was requested.
-    pub digest: Option<u64>,
+    /// The situations that the run reached.
+    pub situations: BTreeSet<Situation>,
 }
 
 /// The verdict of a simulation, or the reason that it has none.
@@ -103,7 +102,7 @@ impl<'a> Simulation<'a> {
     /// # Errors
     /// A [`HarnessError`] if the run fails. Others if it cannot be set up or its history is malformed.
     pub fn run_log(&self, observer: Observer<'_>) -> anyhow::Result<(History, Verdict)> {
-        let (history, _) = self.record_history(observer, &mut None)?;
+        let history = self.record_history(observer)?;
         let verdict = evaluate(check(&history), &guarantees(self.view()));
         Ok((history, verdict))
     }
@@ -113,7 +112,7 @@ impl<'a> Simulation<'a> {
     /// # Errors
     /// The same as [`Self::run_log`].
     pub fn run_key_value(&self, canceled: &AtomicBool) -> anyhow::Result<StoreVerdict> {
-        let (history, _) = self.record_history(Observer::until(canceled), &mut None)?;
+        let history = self.record_history(Observer::until(canceled))?;
         Ok(check_store(&history, &StoreOptions::default())?)
     }
 
@@ -121,47 +120,35 @@ impl<'a> Simulation<'a> {
     ///
     /// # Errors
     /// If the run cannot be set up or its history is malformed.
-    pub fn summarize(
-        &self,
-        observer: Observer<'_>,
-        wants_digest: bool,
-    ) -> anyhow::Result<RunSummary> {
-        let mut digest = wants_digest.then(Digest::default);
+    pub fn summarize(&self, observer: Observer<'_>) -> anyhow::Result<RunSummary> {
         let check = AssertUnwindSafe(|| match self.effective.options.workload.is_log() {
-            true => self.check_log(observer, &mut digest),
-            false => self.check_key_value(observer, &mut digest),
+            true => self.check_log(observer),
+            false => self.check_key_value(observer),
         });
-        let failed = |reason| ((Outcome::Failed(reason), Totals::default()), 0);
-        let ((outcome, totals), duration_ns) = match catch_unwind(check) {
-            Ok(Ok(checked)) => checked,
-            Ok(Err(error)) => failed(error.downcast::<HarnessError>()?.0),
-            Err(panic) => failed(format!("it panicked: {}", panic_message(&*panic))),
+        let reason = match catch_unwind(check) {
+            Ok(Ok(summary)) => return Ok(summary),
+            Ok(Err(error)) => error.downcast::<HarnessError>()?.0,
+            Err(panic) => format!("it panicked: {}", panic_message(&*panic)),
         };
         Ok(RunSummary {
-            totals,
-            duration_ns,
-            outcome,
-            digest: digest.map(|it| it.with_seed(self.effective.seed)),
+            totals: Totals::default(),
+            outcome: Outcome::Failed(reason),
+            situations: BTreeSet::new(),
         })
     }
 
-    /// Checks the operations as they occur, and returns the run's duration with the result.
-    fn check_log(
-        &self,
-        observer: Observer<'_>,
-        digest: &mut Option<Digest>,
-    ) -> anyhow::Result<((Outcome, Totals), u64)> {
+    /// Checks the operations as they occur.
+    fn check_log(&self, observer: Observer<'_>) -> anyhow::Result<RunSummary> {
         let (canceled, (workload, header)) = (observer.canceled, self.workload()?);
         let mut journal = StreamingJournal {
             stream: LogStream::new(Some(header)),
             next_index: 0,
             malformed: None,
-            digest: digest.take(),
+            tracker: Tracker::default(),
         };
         let result = self
             .simulator
             .simulate(&self.effective, workload, &mut journal, observer)?;
-        *digest = journal.digest;
         if let Some(reason) = result.failure.or(journal.malformed) {
             return Err(HarnessError(reason).into());
         }
@@ -170,20 +157,14 @@ impl<'a> Simulation<'a> {
             // The streaming checker suspects an anomaly. Repeat the run for the full checker.
             None => self.run_log(Observer::until(canceled))?.1,
         };
-        Ok((summarize_verdict(verdict), result.lasted_ns))
+        Ok(summarize_verdict(verdict, journal.tracker.reached))
     }
 
     /// Keeps the history in memory, because key-value workloads have no streaming checker.
-    fn check_key_value(
-        &self,
-        observer: Observer<'_>,
-        digest: &mut Option<Digest>,
-    ) -> anyhow::Result<((Outcome, Totals), u64)> {
-        let (history, duration_ns) = self.record_history(observer, digest)?;
-        Ok((
-            summarize_verdict(check_store(&history, &StoreOptions::default())?),
-            duration_ns,
-        ))
+    fn check_key_value(&self, observer: Observer<'_>) -> anyhow::Result<RunSummary> {
+        let history = self.record_history(observer)?;
+        let verdict = check_store(&history, &StoreOptions::default())?;
+        Ok(summarize_verdict(verdict, reached(&history)))
     }
 
     fn workload(&self) -> anyhow::Result<(BoundWorkload, Header)> {
@@ -192,25 +173,15 @@ impl<'a> Simulation<'a> {
         Ok((workload, header))
     }
 
-    /// Returns the history and the run's duration in nanoseconds.
-    fn record_history(
-        &self,
-        observer: Observer<'_>,
-        digest: &mut Option<Digest>,
-    ) -> anyhow::Result<(History, u64)> {
+    fn record_history(&self, observer: Observer<'_>) -> anyhow::Result<History> {
         let ((workload, header), mut ops) = (self.workload()?, Vec::new());
         let result = self
             .simulator
             .simulate(&self.effective, workload, &mut ops, observer)?;
-        if let Some(digest) = digest {
-            ops.iter().for_each(|op| digest.add(op));
-        }
         if let Some(reason) = result.failure {
             return Err(HarnessError(reason).into());
         }
-        let history =
-            History::new(Some(header), ops).context("validating the simulated history")?;
-        Ok((history, result.lasted_ns))
+        History::new(Some(header), ops).context("validating the simulated history")
     }
 }
 
@@ -219,27 +190,32 @@ struct StreamingJournal {
     stream: LogStream,
     next_index: u64,
     malformed: Option<String>,
-    digest: Option<Digest>,
+    tracker: Tracker,
 }
 
 impl Journal for StreamingJournal {
     fn record(&mut self, op: &mut Op, now_ns: u64) {
         (op.index, op.time) = (self.next_index, now_ns);
         self.next_index += 1;
-        if let Some(digest) = &mut self.digest {
-            digest.add(op);
-        }
+        self.tracker.push(op);
         if self.malformed.is_none() {
             self.malformed = self.stream.push(op).err().map(|error| error.to_string());
         }
     }
 }
 
-fn summarize_verdict<D: Detail<Name = &'static str>>(verdict: Verdict<D>) -> (Outcome, Totals) {
+fn summarize_verdict<D: Detail<Name = &'static str>>(
+    verdict: Verdict<D>,
+    situations: BTreeSet<Situation>,
+) -> RunSummary {
     let outcome = match verdict.valid {
         Validity::Valid => Outcome::Valid,
         Validity::Invalid => Outcome::Invalid(verdict.violations),
         Validity::Unknown => Outcome::Unknown(verdict.reason.unwrap_or_default()),
     };
-    (outcome, verdict.totals)
+    RunSummary {
+        totals: verdict.totals,
+        outcome,
+        situations,
+    }
 }

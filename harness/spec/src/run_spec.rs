@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use plimsoll_nemesis::schedule::PlannedFault;
 use serde::{Deserialize, Serialize};
 
 use crate::options::{Key, Options, Overrides};
@@ -53,18 +52,6 @@ impl RunSpec {
     /// Returns the wall-clock time after which the run counts as hung.
     pub fn timeout(&self) -> Duration {
         self.timeout
-    }
-
-    /// Returns a run with the same options, and `faults` instead of random ones.
-    #[must_use]
-    pub fn with_faults(&self, faults: Vec<PlannedFault>) -> Self {
-        Self {
-            scenario: Some(Scenario {
-                faults,
-                ..Scenario::default()
-            }),
-            ..self.clone()
-        }
     }
 }
 

@@ -37,16 +37,13 @@ pub enum Command {
     /// Compare the consistency and availability of replication modes in a network partition
     #[command(after_help = examples::CAP)]
     Cap(super::cap::CapArgs),
-    /// Search many simulated runs for a violation
-    #[command(after_help = examples::EXPLORE)]
-    Explore(super::explore::ExploreArgs),
-    /// Run a test or a suite repeatedly, with a new seed for each run
+    /// Search for bugs with generated scenarios, or repeat a test or a suite with new seeds
     #[command(after_help = examples::SOAK)]
     Soak(super::soak::SoakArgs),
     /// Reduce a run with an anomaly to a minimal scenario
     #[command(after_help = examples::SHRINK)]
     Shrink(super::shrink::ShrinkArgs),
-    /// Merge the shards of an `explore`, `soak` or `compare`
+    /// Merge the shards of a `soak` or `compare`
     #[command(after_help = examples::MERGE)]
     Merge(super::merge::MergeArgs),
     /// Rebuild the page that lists the runs and campaigns in a results directory

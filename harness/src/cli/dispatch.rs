@@ -30,7 +30,6 @@ impl Cli {
             Command::RunJob { file } => run_job(&file, components),
             Command::Compare(args) => args.run(options),
             Command::Cap(args) => args.run(options),
-            Command::Explore(args) => args.run(options),
             Command::Shrink(args) => args.run(options),
             Command::Soak(args) => args.run(options),
             Command::Merge(args) => args.run(),

@@ -50,21 +50,16 @@ Examples:
   plimsoll compare --acks 1 --acks all --faults kill,partition --runs 5
   plimsoll compare --resume results/20260101T000000Z-compare";
 
-pub const EXPLORE: &str = "\
---seed is the first seed. Runs default to a shorter and lighter workload than `plimsoll test`.
-
-Examples:
-  plimsoll explore
-  plimsoll explore --bug truncate-to-hw --fault-target leader --runs 1000
-  plimsoll explore --faults process,network --fault-interval 2 --time-budget 8h --seed 1 --shard 1/4";
-
 pub const SOAK: &str = "\
---time-limit applies to each run, and --time-budget to the soak. --seed determines the order and
-the seeds of the runs.
+Without a suite, a soak generates a scenario for each run. With --faults, --fault-target,
+--fault-interval, --time-limit or --scenario, it repeats that test instead. Without any option, it
+runs the nightly suite for the built-in broker.
 
 Examples:
-  plimsoll soak --time-budget 8h
-  plimsoll soak --system kafka --acks 1 --runs 20
+  plimsoll soak --system kafka --time-budget 8h
+  plimsoll soak --client franz-go --known known-findings.txt
+  plimsoll soak --simulate --bug truncate-to-hw --stop-on-violation
+  plimsoll soak --system kafka --fault-target leader --runs 20
   plimsoll soak my-suite.toml --jobs 2 --stop-on-violation
   plimsoll soak --time-budget 8h --seed 1 --shard 1/4
   plimsoll soak --resume results/20260101T000000Z-soak-7";
@@ -77,8 +72,8 @@ Examples:
 
 pub const MERGE: &str = "\
 Examples:
-  plimsoll explore --seed 1 --time-budget 8h --shard 1/2 --out one     on the first machine
-  plimsoll explore --seed 1 --time-budget 8h --shard 2/2 --out two     on the second
+  plimsoll soak --simulate --seed 1 --time-budget 8h --shard 1/2 --out one     on the first machine
+  plimsoll soak --simulate --seed 1 --time-budget 8h --shard 2/2 --out two     on the second
   plimsoll merge one two";
 
 pub const INDEX: &str = "\
@@ -89,7 +84,7 @@ Examples:
 pub const ZOO: &str = "\
 Examples:
   plimsoll zoo
-  plimsoll explore --bug unclean-always --fault-target leader
+  plimsoll soak --simulate --bug unclean-always --stop-on-violation
   plimsoll zoo --format json | jq -r '.[].name'";
 
 pub const SCENARIO: &str = "\

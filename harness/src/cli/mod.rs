@@ -8,7 +8,6 @@ mod compare;
 mod config_file;
 mod dispatch;
 mod examples;
-mod explore;
 pub mod index;
 mod logging;
 mod manual;

@@ -36,9 +36,6 @@ impl ShrinkArgs {
             real_runs: self.real,
             shared: options.overrides()?,
         };
-        let history = || Ok(crate::check::load(&options.run, None)?.history);
-        super::index::indexed(&options.shared.options().out, || {
-            shrink::run(&options, &history)
-        })
+        super::index::indexed(&options.shared.options().out, || shrink::run(&options))
     }
 }

@@ -22,28 +22,21 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ),
     (
         "Study replication with the built-in broker",
-        &["cap", "explore", "zoo", "broker"],
+        &["cap", "zoo", "broker"],
     ),
     ("Repair", &["doctor", "heal"]),
     ("Shell integration", &["completions", "man"]),
 ];
 /// The subcommands that would ignore a program's own system, workload, checkers or faults.
-const BUNDLED_ONLY: [&str; 6] = ["audit", "watch", "shrink", "cap", "explore", "zoo"];
+const BUNDLED_ONLY: [&str; 5] = ["audit", "watch", "shrink", "cap", "zoo"];
 const WATCH_ONLY: [Key; 4] = [
     Key::BootstrapServer,
     Key::KeepTopic,
     Key::FaultCommands,
     Key::DryRun,
 ];
-/// Options that are irrelevant if every run is simulated.
-#[rustfmt::skip]
-const REAL_ONLY: [Key; 11] = [
-    Key::System, Key::Isolation, Key::Fabric, Key::Firewall, Key::KafkaHome, Key::Client,
-    Key::CommandConfig, Key::ComposeOverride, Key::Simulate, Key::RunTimeout, Key::DefaultTimers,
-];
-
 const OWN_SUITE_HELP: &str =
-    "Suite file, whose runs the test options override [default: one run with the test options]";
+    "Suite file, whose runs the test options override [default: generated scenarios]";
 
 /// A test program: the code that it adds, and the options that it sets.
 #[derive(Default)]
@@ -68,7 +61,6 @@ impl Program {
             "test" | "compare" | "soak" => true,
             "scenario" => *key != Key::Scenario,
             "audit" => !FAULT_OPTIONS.contains(key),
-            "explore" => !REAL_ONLY.contains(key),
             "cap" if matches!(key, Key::Simulate | Key::Seed | Key::Fabric | Key::Firewall) => true,
             "cap" | "shrink" => matches!(key, Key::Out | Key::Format | Key::RunTimeout),
             _ => false,

@@ -52,7 +52,7 @@ fn log_report_with_loss_and_power_faults() {
     assert_pages_pass(&sandbox.results().join("latest"));
 }
 
-/// `soak`, `explore` and `shrink` write ordinary run reports, so one of them covers all three.
+/// `soak` and `shrink` write ordinary run reports, so one of them covers all three.
 #[test]
 #[ignore = "requires Chromium and the Python package playwright"]
 fn shrunk_violation_report() {

@@ -48,7 +48,6 @@ fn every_command_that_runs_tests_reads_the_file() {
         "audit",
         "compare",
         "soak",
-        "explore",
         "cap",
         "shrink x",
         "scenario rolling-restart",
@@ -120,7 +119,10 @@ fn a_soak_needs_no_suite() {
     assert_exit_code(&sandbox.run("soak --acks 1 --runs 2"), 0);
     assert_exit_code(&sandbox.run("soak --resume results/latest --runs 3"), 0);
     let log = fs::read_to_string(sandbox.results().join("latest/soak.jsonl")).unwrap();
-    assert_eq!(log.matches("--acks 1").count(), 3, "{log}");
+    assert!(
+        log.contains(r#""run":2"#) && log.lines().all(|it| it.contains("--acks 1")),
+        "{log}"
+    );
 }
 
 #[test]

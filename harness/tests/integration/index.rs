@@ -51,7 +51,6 @@ fn each_command_adds_one_entry_with_its_verdict() {
             0,
             Outcome::Valid,
         ),
-        (format!("explore {SHORT} --runs 2"), 0, Outcome::Valid),
         (
             format!("compare --simulate {SHORT} --acks 1 --acks all --runs 1"),
             0,

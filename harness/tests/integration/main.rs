@@ -35,6 +35,7 @@ mod maintenance;
 mod nats;
 mod programs;
 mod public_api;
+mod search;
 mod security;
 mod shards;
 mod simulation;

@@ -30,8 +30,24 @@ fn the_runs_of_a_soak_have_the_programs_own_fault() {
 }
 
 #[test]
+fn a_soak_generates_scenarios_for_a_program() {
+    let output = run_example("soak --runs 1 --rate 20 --seed 1 --format json");
+    assert!(
+        stderr(&output).contains("generating scenarios"),
+        "{}",
+        stderr(&output)
+    );
+    assert_eq!(
+        stdout_json(&output)["harness_failures"],
+        0,
+        "{}",
+        stderr(&output)
+    );
+}
+
+#[test]
 fn a_command_that_would_ignore_the_programs_parts_is_refused() {
-    assert_exit_code(&run_example("explore"), 64);
+    assert_exit_code(&run_example("zoo"), 64);
 }
 
 #[test]

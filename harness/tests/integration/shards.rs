@@ -9,7 +9,8 @@ use serde_json::Value;
 
 use crate::binary::{assert_exit_code, plimsoll, plimsoll_command, stderr, stdout_json};
 
-const SEARCH: &str = "explore --fault-target leader --time-limit 5 --fault-interval 2 --seed 7";
+const SEARCH: &str =
+    "soak --simulate --fault-target leader --time-limit 5 --fault-interval 2 --seed 7";
 
 /// Runs the shards in parallel, each with its own output directory, and returns their exit codes.
 fn run_shards(dir: &Path, line: &str, numbers: &[u32], count: u32) -> Vec<Option<i32>> {
@@ -25,7 +26,7 @@ fn run_shards(dir: &Path, line: &str, numbers: &[u32], count: u32) -> Vec<Option
 }
 
 #[test]
-fn merged_explore_shards_match_an_unsharded_search() {
+fn merged_shards_match_an_unsharded_search() {
     let dir = tempfile::tempdir().unwrap();
     let line = format!("{SEARCH} --runs 10");
     let codes = run_shards(dir.path(), &line, &[1, 2, 3, 4], 4);
@@ -36,44 +37,10 @@ fn merged_explore_shards_match_an_unsharded_search() {
     let unsharded = plimsoll(dir.path(), &format!("{line} --format json"));
     assert_exit_code(&unsharded, 0);
     let (merged, unsharded) = (stdout_json(&merged), stdout_json(&unsharded));
-    for name in ["valid", "runs", "first_seed", "acked"] {
+    for name in ["valid", "runs", "seed", "cells", "coverage"] {
         assert_eq!(merged[name], unsharded[name], "{name}: {merged:#}");
     }
     assert_eq!(merged["runs"], 10);
-    assert!(merged["cpu_ms"].as_u64() > Some(0), "{merged:#}");
-}
-
-#[test]
-#[ignore = "slow: many simulated runs"]
-fn merged_shards_report_the_same_failing_seed() {
-    let dir = tempfile::tempdir().unwrap();
-    let line = format!("{SEARCH} --bug ack-all-on-local-append --runs 80");
-    run_shards(dir.path(), &line, &[1, 2, 3, 4], 4);
-    let merge = "merge shard-1 shard-2 shard-3 shard-4 --format json";
-    let merged = plimsoll(dir.path(), merge);
-    assert_exit_code(&merged, 1);
-    let failing = stdout_json(&merged)["failing"].clone();
-    let seed = failing["seed"].as_u64().unwrap();
-    assert!(
-        stderr(&merged).contains(&format!("seed {seed} fails")),
-        "{}",
-        stderr(&merged)
-    );
-    let unsharded = plimsoll(dir.path(), &line);
-    assert_eq!(unsharded.status.code(), Some(1));
-    assert!(
-        stderr(&unsharded).contains(&format!("seed {seed} fails")),
-        "{}",
-        stderr(&unsharded)
-    );
-    let run = dir
-        .path()
-        .join("results")
-        .join(failing["run_dir"].as_str().unwrap());
-    assert!(run.join("report.html").exists(), "{}", run.display());
-    let again = failing["command"].as_str().unwrap();
-    let again = again.trim_start_matches("plimsoll ");
-    assert_eq!(plimsoll(dir.path(), again).status.code(), Some(1));
 }
 
 #[test]
@@ -92,7 +59,7 @@ fn merge_reports_missing_and_mismatched_shards() {
     run_shards(dir.path(), &other, &[2], 3);
     let mismatched = plimsoll(dir.path(), "merge shard-1 shard-2 shard-3");
     assert_eq!(mismatched.status.code(), Some(64));
-    let reason = "explore-8-2-of-3.json cannot be merged with";
+    let reason = "cannot be merged with";
     assert!(
         stderr(&mismatched).contains(reason),
         "{}",
@@ -178,7 +145,7 @@ fn merged_compare_shards_match_an_unsharded_comparison_after_resume() {
 #[test]
 fn invalid_shard_options_are_usage_errors() {
     let dir = tempfile::tempdir().unwrap();
-    for line in ["explore --shard 1/2", "soak --shard 1/2"] {
+    for line in ["soak --simulate --shard 1/2", "soak --shard 1/2"] {
         let output = plimsoll(dir.path(), line);
         assert_eq!(output.status.code(), Some(64), "{line}");
         assert!(
@@ -187,11 +154,7 @@ fn invalid_shard_options_are_usage_errors() {
             stderr(&output)
         );
     }
-    for line in [
-        "explore --shard 5/4",
-        "soak --shard 5/4",
-        "compare --shard 5/4",
-    ] {
+    for line in ["soak --shard 5/4", "compare --shard 5/4"] {
         let output = plimsoll(dir.path(), line);
         assert_eq!(output.status.code(), Some(64), "{line}");
         let hint = "expected a shard number and a shard count, such as 1/4";

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
-use crate::binary::{PLIMSOLL, assert_exit_code, plimsoll, send_signal, stderr};
+use crate::binary::{PLIMSOLL, assert_exit_code, plimsoll, send_signal, stderr, stdout_json};
 
 /// Returns the decompressed history of the latest run in `dir`.
 fn history(dir: &Path) -> Vec<u8> {
@@ -96,24 +96,22 @@ fn every_kind_of_fault_is_injected_and_healed() {
 }
 
 #[test]
-fn explore_finds_a_known_bug_and_keeps_the_first_failing_run() {
+fn a_search_with_random_faults_finds_a_known_bug_and_keeps_its_run() {
     let dir = tempfile::tempdir().unwrap();
-    let search = |jobs: u32| {
-        let line = format!(
-            "explore --bug ack-all-on-local-append --fault-target leader --time-limit 10 \
-             --fault-interval 2 --seed 1 --runs 50 --jobs {jobs}"
-        );
-        let output = plimsoll(dir.path(), &line);
-        assert_exit_code(&output, 1);
-        let message = stderr(&output);
-        assert!(message.contains("INVALID"), "{message}");
-        let repeat = message.lines().find(|line| line.starts_with("Repeat:"));
-        repeat.unwrap().to_owned()
-    };
-    let repeat = search(1);
-    assert_eq!(repeat, search(4), "the result depends on the thread count");
-    let args = repeat.trim_start_matches("Repeat:").trim();
-    let again = args.trim_start_matches("plimsoll ");
+    let line = "soak --simulate --bug ack-all-on-local-append --fault-target leader --time-limit 10 \
+                --seed 1 --runs 50 --stop-on-violation --format json";
+    let output = plimsoll(dir.path(), line);
+    assert_exit_code(&output, 1);
+    let run = &stdout_json(&output)["violations"][0];
+    let kept = dir
+        .path()
+        .join("results/latest")
+        .join(run["dir"].as_str().unwrap());
+    assert!(kept.join("report.html").exists());
+    let again = run["replay"]
+        .as_str()
+        .unwrap()
+        .trim_start_matches("plimsoll ");
     assert_eq!(plimsoll(dir.path(), again).status.code(), Some(1));
 }
 
@@ -163,6 +161,26 @@ fn rolling_restart_waits_for_each_broker_to_recover() {
             .windows(2)
             .all(|pair| ns(&pair[0]["to_ns"]) < ns(&pair[1]["from_ns"]))
     );
+}
+
+#[test]
+fn a_fault_during_a_controlled_shutdown_does_not_hang_the_scenario() {
+    let dir = tempfile::tempdir().unwrap();
+    for second in ["kill", "pause"] {
+        let steps = format!(
+            "{{wait='writes'}}, {{inject='kill', how='term', target='n1'}}, {{inject='{second}', target='n1', optional=true}}, {{heal='all'}}"
+        );
+        std::fs::write(
+            dir.path().join("s.toml"),
+            format!("title='t'\nsteps=[{steps}]"),
+        )
+        .unwrap();
+        let output = plimsoll(
+            dir.path(),
+            "scenario s.toml --simulate --seed 1 --rate 30 --time-limit 20",
+        );
+        assert_exit_code(&output, 0);
+    }
 }
 
 #[test]
@@ -223,11 +241,15 @@ fn every_zoo_bug_is_found_by_its_documented_search() {
         let line = format!("{search} --runs 4 --format json");
         let output = plimsoll(dir.path(), &line);
         assert_eq!(output.status.code(), Some(1), "{name}: {}", stderr(&output));
-        let verdict: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
-        let violations = verdict["violations"].as_array().unwrap().clone();
+        let summary = stdout_json(&output);
+        let runs = summary["violations"].as_array().unwrap().iter();
+        let violations =
+            Vec::from_iter(runs.flat_map(|it| it["violations"].as_object().unwrap().keys()));
         let expected = expected.as_array().unwrap();
         assert!(
-            violations.iter().any(|anomaly| expected.contains(anomaly)),
+            violations
+                .iter()
+                .any(|it| expected.contains(&it.as_str().into())),
             "{name}: {violations:?}"
         );
         found += 1;
@@ -236,50 +258,32 @@ fn every_zoo_bug_is_found_by_its_documented_search() {
 }
 
 #[test]
-fn histories_do_not_depend_on_the_thread_count() {
+fn results_do_not_depend_on_the_thread_count() {
     assert_deterministic(20);
 }
 
 #[test]
 #[ignore = "nightly: 3,000 simulated runs"]
-fn nightly_a_thousand_histories_do_not_depend_on_the_thread_count() {
+fn nightly_a_thousand_results_do_not_depend_on_the_thread_count() {
     assert_deterministic(1000);
 }
 
 fn assert_deterministic(runs: u32) {
     let dir = tempfile::tempdir().unwrap();
-    let digest = |jobs: u32, seed: u32| {
+    let totals = |jobs: u32, seed: u32| {
         let line = format!(
-            "explore --runs {runs} --seed {seed} --jobs {jobs} --digest --format json --time-limit 1 \
+            "soak --simulate --runs {runs} --seed {seed} --jobs {jobs} --format json --time-limit 1 \
              --partitions 1 --set concurrency=4 --rate 50 --faults kill,partition --fault-interval 500ms"
         );
         let output = plimsoll(dir.path(), &line);
         assert_exit_code(&output, 0);
-        let found: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+        let found = stdout_json(&output);
         assert_eq!(found["runs"], runs);
-        found["digest"].as_str().unwrap().to_owned()
+        [found["cells"].clone(), found["coverage"].clone()]
     };
-    let first = digest(2, 1);
-    assert_eq!(first, digest(3, 1));
-    assert_ne!(first, digest(2, 2));
-}
-
-#[test]
-#[ignore = "slow: many simulated runs"]
-fn systematic_search_exhausts_its_grid_and_finds_a_known_bug() {
-    let dir = tempfile::tempdir().unwrap();
-    // Run one shard, because the whole grid takes minutes in a debug build.
-    let line = "explore --search systematic --seed 1 --shard 3/60";
-    let output = plimsoll(dir.path(), line);
-    assert_exit_code(&output, 0);
-    assert!(
-        stderr(&output).contains("search complete"),
-        "{}",
-        stderr(&output)
-    );
-    let line = "explore --search systematic --seed 1 --bug ack-all-on-local-append --format json";
-    let output = plimsoll(dir.path(), line);
-    assert_exit_code(&output, 1);
+    let first = totals(2, 1);
+    assert_eq!(first, totals(3, 1));
+    assert_ne!(first, totals(2, 5000));
 }
 
 #[test]
@@ -335,7 +339,10 @@ fn shrink_reduces_the_faults_and_preserves_the_violation() {
             .is_some_and(|extension| extension == "toml")
     });
     let text = std::fs::read_to_string(file.unwrap()).unwrap();
-    assert!(text.matches("[[fault]]").count() <= 2, "{text}");
+    assert!(
+        (1..=2).contains(&text.matches("inject =").count()),
+        "{text}"
+    );
     let message = stderr(&output);
     assert!(
         message.contains(" led log-0") && message.contains(" was lost"),
@@ -352,25 +359,18 @@ fn shrink_reduces_the_faults_and_preserves_the_violation() {
 
 #[test]
 #[ignore = "slow: many simulated runs"]
-fn explore_reports_no_false_positives() {
+fn a_search_with_random_faults_reports_no_false_positives() {
     let dir = tempfile::tempdir().unwrap();
-    let line =
-        "explore --faults process,network --fault-interval 2 --time-limit 10 --runs 20 --seed 1000";
+    let line = "soak --simulate --faults process,network --time-limit 10 --runs 20 --seed 1000";
     let output = plimsoll(dir.path(), line);
-    let message = stderr(&output);
-    assert_eq!(output.status.code(), Some(0), "{message}");
+    assert_exit_code(&output, 0);
     assert!(
-        message.contains("20 runs") && message.contains("no violation"),
-        "{message}"
+        stderr(&output).contains("No violation in 20 runs"),
+        "{}",
+        stderr(&output)
     );
-    let kept = std::fs::read_dir(dir.path().join("results")).unwrap();
-    let mut kept: Vec<_> = kept.flatten().map(|entry| entry.file_name()).collect();
-    kept.sort();
-    assert_eq!(
-        kept,
-        [".index.lock", "explore-1000.json", "index.html"],
-        "no run is kept"
-    );
+    let kept = std::fs::read_dir(dir.path().join("results/latest/kept")).unwrap();
+    assert_eq!(kept.count(), 0);
 }
 
 /// Regression test: brokers received uncommitted metadata and missed the committed records.

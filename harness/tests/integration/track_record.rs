@@ -70,6 +70,8 @@ bugs! {
         => "torn-transaction", Some("--system kafka");
     nightly_kip_890: "scenario produce-after-abort", ""
         => "hanging-transaction", Some("--system kafka:3.6.2");
+    nightly_compaction: "scenario away-during-compaction", "--system kafka:4.4.0"
+        => "resurrected-key", None;
     nightly_kafka_17582: "scenario abort-without-seek", ""
         => "lost-input", Some("--set after-abort=rewind");
     nightly_kafka_14196:
@@ -91,4 +93,13 @@ bugs! {
         => "lost-write", Some("--flush batch");
     nightly_nats_7549: "scenario minority-corrupted", ""
         => "divergent-replicas", None;
+}
+
+#[test]
+#[ignore = "requires Java and Maven"]
+fn nightly_compaction_is_valid_if_no_replica_is_away() {
+    let verdict = run(
+        "test --system kafka --workload txn --set compaction --faults none --time-limit 15 --rate 20",
+    );
+    assert_eq!(verdict["valid"], true, "{verdict:#}");
 }

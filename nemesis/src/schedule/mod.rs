@@ -3,7 +3,6 @@
 //! Schedules perform no I/O and read no clock. The same seed always yields the same faults.
 
 mod instances;
-mod mutate;
 mod planned;
 mod random;
 pub mod script;
@@ -13,7 +12,6 @@ mod tests;
 mod timers;
 
 pub use instances::{InstanceFault, InstanceSchedule};
-pub use mutate::MutationInputs;
 pub use planned::{FOREVER_MS, PlannedFault, UNTIL_HEALED_MS};
 pub use random::ScheduleSettings;
 pub use source::Schedule;

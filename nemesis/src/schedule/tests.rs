@@ -1,6 +1,5 @@
 //! Tests of random schedules and their mutations.
 
-use super::mutate::MutationInputs;
 use super::planned::PlannedFault;
 use super::random::{MAX_CONCURRENT_FAULTS, ScheduleSettings};
 use super::source::Schedule;
@@ -166,26 +165,6 @@ fn triggered_faults_overlap_and_use_every_event() {
                 .any(|planned| uses_event(planned.fault.selector().trigger))
         );
     }
-}
-
-#[test]
-fn mutations_are_ordered_distinct_and_reproducible() {
-    let (base, other, fresh) = (all(1, settings()), all(2, settings()), all(3, settings()));
-    let inputs = MutationInputs {
-        base: &base,
-        other: &other,
-        fresh: &fresh,
-    };
-    let mut changed = 0;
-    for seed in 0..200 {
-        let child = inputs.mutate(seed, 30_000);
-        assert!(child.is_sorted_by_key(|planned| planned.at_ms));
-        assert!(child.iter().all(|planned| planned.at_ms < 30_000));
-        assert!(child.iter().zip(1..).all(|(planned, id)| planned.id == id));
-        changed += usize::from(child != base);
-    }
-    assert!(changed > 150, "{changed}");
-    assert_eq!(inputs.mutate(7, 30_000), inputs.mutate(7, 30_000));
 }
 
 #[test]

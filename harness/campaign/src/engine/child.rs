@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 use plimsoll_checkers::StoredVerdict;
 
 use plimsoll_report::ChangedTimers;
-use plimsoll_run::{RunResult, child_spec, run_tests};
+use plimsoll_run::{Finished, RunResult, child_spec, run_tests};
 
 use plimsoll_spec::options::Overrides;
 use serde::Serialize;
@@ -17,6 +17,10 @@ use serde::de::DeserializeOwned;
 pub struct ChildRun<T: Serialize = ()> {
     /// The verdict, or the reason that there is none.
     pub verdict: Result<StoredVerdict<T>, String>,
+    /// The other results, if there is a verdict.
+    pub finished: Option<Box<Finished>>,
+    /// Whether the cluster or the client does not support the test.
+    pub is_refused: bool,
     /// The timers that did not have their defaults.
     pub changed_timers: ChangedTimers,
     /// Peak resident set size of the run's largest process, in KiB.
@@ -39,10 +43,16 @@ pub fn run_child<T: Serialize + DeserializeOwned>(
         .into_iter()
         .next()
         .ok_or_else(|| "the run has no result".to_owned());
+    let is_refused = matches!(first, Ok(RunResult::Unsupported(_) | RunResult::Usage(_)));
     let finished = first.and_then(RunResult::finished);
     ChildRun {
         changed_timers: ChangedTimers::union(finished.iter().map(|it| &it.facts.changed_timers)),
-        verdict: finished.and_then(|it| it.verdict()),
+        verdict: finished
+            .as_ref()
+            .map_err(String::clone)
+            .and_then(|it| it.verdict()),
+        finished: finished.ok(),
+        is_refused,
         max_rss_kib,
     }
 }

@@ -19,4 +19,4 @@ pub(crate) use self::manifest::{
 };
 pub(crate) use self::output::{check_writable, print_json};
 pub use self::pool::{Pool, Scheduler, default_jobs};
-pub(crate) use self::shards::{Shards, relative_path};
+pub(crate) use self::shards::Shards;

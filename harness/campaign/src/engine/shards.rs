@@ -160,7 +160,7 @@ fn describe(shards: impl Iterator<Item = Shard>, state: &str) -> Option<String> 
 }
 
 /// Returns `path` relative to `base`. Both must be canonical.
-pub fn relative_path(base: &Path, path: &Path) -> PathBuf {
+fn relative_path(base: &Path, path: &Path) -> PathBuf {
     let pairs = base.components().zip(path.components());
     let shared = pairs.take_while(|(a, b)| a == b).count();
     let up = base.components().skip(shared);

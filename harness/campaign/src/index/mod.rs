@@ -24,7 +24,7 @@ use plimsoll_report::index::{self, Entry, Outcome};
 use plimsoll_report::text::join;
 
 use crate::engine::Manifest;
-use crate::{audit, cap, compare, explore, soak};
+use crate::{audit, cap, compare, soak};
 
 /// The name of the page.
 pub const FILE: &str = "index.html";
@@ -41,12 +41,11 @@ const TEXT_CHARS_MAX: usize = 300;
 /// relative to that path.
 type Reader = fn(&Path) -> anyhow::Result<Option<Entry>>;
 
-const READERS: [(&str, Reader); 6] = [
+const READERS: [(&str, Reader); 5] = [
     ("test", run::entry),
     ("audit", |path| campaign(audit::index_entry, path)),
     ("soak", |path| campaign(soak::index_entry, path)),
     ("compare", |path| campaign(compare::index_entry, path)),
-    ("explore", |path| campaign(explore::index_entry, path)),
     ("cap", cap::index_entry),
 ];
 

@@ -5,6 +5,7 @@ use plimsoll_engine::session::key;
 use plimsoll_nemesis::faults::TargetRole;
 use plimsoll_nemesis::schedule::PlannedFault;
 use plimsoll_report::numbers::counted;
+use plimsoll_report::text::{join, text_if};
 use plimsoll_run::ResolvedRun;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 use plimsoll_spec::scenario::Scenario;
@@ -14,6 +15,8 @@ use plimsoll_spec::scenario::Scenario;
 pub struct Case {
     pub options: Options,
     pub faults: Vec<PlannedFault>,
+    /// The steps, if the faults have no fixed times.
+    pub steps: Vec<toml::Table>,
     pub seed: u64,
     /// The explicit options of the original run.
     pub overrides: Overrides,
@@ -62,6 +65,7 @@ impl Case {
             minimized: true,
             options: overrides,
             faults: self.faults.clone(),
+            source: self.steps.clone(),
             ..Scenario::default()
         }
     }
@@ -69,15 +73,18 @@ impl Case {
     /// Summarizes the size of the case.
     pub fn describe(&self) -> String {
         let options = &self.options;
-        [
-            counted(self.faults.len() as u64, "fault"),
+        let parts = [
+            match self.steps.len() {
+                0 => counted(self.faults.len() as u64, "fault"),
+                steps => counted(steps as u64, "step"),
+            },
             counted(options.nodes.into(), "node"),
             counted(options.partitions.into(), "partition"),
             counted(options.concurrency.into(), "client"),
             format!("{} ops/s", options.rate),
-            options.time_limit.to_string(),
-        ]
-        .join(", ")
+            text_if(self.steps.is_empty(), options.time_limit.to_string()),
+        ];
+        join(parts, ", ")
     }
 
     /// Replaces what the options imply with what the run actually used.

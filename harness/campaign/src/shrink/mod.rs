@@ -3,6 +3,7 @@
 mod case;
 mod oracle;
 mod reduce;
+mod steps;
 mod stored_run;
 mod target;
 
@@ -27,7 +28,7 @@ use plimsoll_report::numbers::counted;
 
 use self::case::Case;
 use self::oracle::Oracle;
-pub use self::stored_run::HistoryReader;
+pub(crate) use self::steps::reduce_steps;
 use self::stored_run::StoredRun;
 use self::target::Target;
 use crate::engine::{check_writable, interrupt_flag};
@@ -54,16 +55,14 @@ pub struct ShrinkOptions {
 
 /// Shrinks a run, saves the result as a scenario, and runs that scenario with a report.
 ///
-/// `read_history` is called only for a scenario with steps, to find the times of its faults.
-///
 /// # Errors
 /// If the run cannot be read, has no reproducible anomaly, or the output cannot be written.
-pub fn run(options: &ShrinkOptions, read_history: &HistoryReader<'_>) -> anyhow::Result<Exit> {
+pub fn run(options: &ShrinkOptions) -> anyhow::Result<Exit> {
     let (stored, target) = StoredRun::read(&options.run, options.anomaly.as_deref())?;
     let out = options.shared.options().out;
     check_writable(&out)?;
     let interrupted = interrupt_flag("shrink")?;
-    let (case, system) = stored.to_case(read_history, options.real_runs.is_none())?;
+    let (case, system) = stored.to_case(options.real_runs.is_none())?;
     say!("shrink: {}, from {}", target.anomaly, case.describe());
     let (scratch, _) = RunDir::create_without_latest(&out, "shrink", case.seed)
         .with_context(|| format!("creating a directory in {}", out.display()))?;

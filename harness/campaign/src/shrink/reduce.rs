@@ -19,12 +19,14 @@ const CLIENTS: [u16; 4] = [2, 4, 8, 16];
 /// Returns the smallest case found that still reproduces the anomaly.
 pub fn reduce(oracle: &mut Oracle<'_>, case: Case) -> anyhow::Result<Case> {
     let mut reducer = Reducer { oracle, case };
+    reducer.reduce_steps()?;
     reducer.reduce_time()?;
     // Smaller clusters and fewer clients make all later candidates cheaper.
     reducer.reduce_settings()?;
     loop {
         let before = reducer.case.scenario("").to_toml();
         reducer.reduce_faults()?;
+        reducer.reduce_steps()?;
         reducer.reduce_settings()?;
         reducer.simplify_faults()?;
         reducer.reduce_gaps()?;
@@ -71,8 +73,23 @@ impl Reducer<'_, '_> {
         Ok(())
     }
 
-    /// Shortens the time limit.
+    fn reduce_steps(&mut self) -> anyhow::Result<()> {
+        let steps = self.case.steps.clone();
+        let mut try_steps = |steps: &[toml::Table]| {
+            let steps = steps.to_vec();
+            self.try_candidate(Case {
+                steps,
+                ..self.case.clone()
+            })
+        };
+        super::reduce_steps(steps, &mut try_steps).map(drop)
+    }
+
+    /// Shortens the time limit. Steps end by themselves.
     fn reduce_time(&mut self) -> anyhow::Result<()> {
+        if !self.case.steps.is_empty() {
+            return Ok(());
+        }
         let limit = self.case.options.time_limit.ms;
         let after_faults = self.case.ends_ms() + TAIL_MS;
         let shares = [limit / 8, limit / 4, limit / 2, after_faults, limit * 3 / 4];

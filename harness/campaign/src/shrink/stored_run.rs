@@ -3,10 +3,8 @@
 use std::path::Path;
 
 use anyhow::Context;
-use plimsoll_checkers::history::History;
 use plimsoll_clusters::{ResolvedSystem, resolve};
 use plimsoll_engine::usage::{UsageError, usage_error};
-use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_run::ResolvedRun;
 use plimsoll_run::simulated::Simulation;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
@@ -18,9 +16,6 @@ use super::target::Target;
 use crate::index::fields::read_json;
 
 const CANNOT_SIMULATE: &str = "only the built-in broker and client can be simulated; add --real 3";
-
-/// A function that loads the original run's history.
-pub type HistoryReader<'a> = dyn Fn() -> anyhow::Result<History> + 'a;
 
 /// The relevant fields of `test.json`.
 #[derive(Deserialize)]
@@ -39,12 +34,8 @@ impl StoredRun {
         Ok((run, target))
     }
 
-    /// Returns the run with an explicit fault schedule, and the system to run it on.
-    pub fn to_case(
-        &self,
-        read_history: &HistoryReader<'_>,
-        simulate: bool,
-    ) -> anyhow::Result<(Case, ResolvedSystem)> {
+    /// Returns the run with explicit faults or steps, and the system to run it on.
+    pub fn to_case(&self, simulate: bool) -> anyhow::Result<(Case, ResolvedSystem)> {
         let mut overrides = self.options.clone();
         if overrides.iter().any(Setting::is_custom) {
             return Err(usage_error(
@@ -61,9 +52,6 @@ impl StoredRun {
             // The original error would refer to options that `shrink` does not take.
             spec = resolve(&overrides).map_err(|_| usage_error(CANNOT_SIMULATE))?;
         }
-        if let Some(name) = spec.faults().find(FaultKind::is_operation) {
-            return Err(UsageError(format!("this run has the operation {name}, and shrink handles only faults; remove steps from the scenario instead")).into());
-        }
         let system = ResolvedSystem::find(spec.options(), None)?;
         if let Some(scenario) = spec.scenario() {
             overrides = scenario.options.clone().with_all(&overrides);
@@ -78,18 +66,14 @@ impl StoredRun {
                 ..spec.options().clone()
             },
             faults,
+            steps: spec
+                .scenario()
+                .map(|it| it.source.clone())
+                .unwrap_or_default(),
             seed: self.seed,
             overrides,
         };
         case.adopt(&self.resolved);
-        if spec
-            .scenario()
-            .is_some_and(|scenario| !scenario.steps.is_empty())
-        {
-            let history = read_history()?;
-            (case.faults, case.options.time_limit.ms) =
-                plimsoll_spec::scenario::timed_faults(&history);
-        }
         Ok((case.without_impossible_faults(), system))
     }
 }
@@ -129,7 +113,7 @@ mod tests {
     }
 
     fn simulated(run: &StoredRun) -> anyhow::Result<Case> {
-        Ok(run.to_case(&|| anyhow::bail!("no history"), true)?.0)
+        Ok(run.to_case(true)?.0)
     }
 
     #[test]

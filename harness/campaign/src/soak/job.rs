@@ -1,16 +1,18 @@
 //! Executes one run of a cell or one trial of a canary.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant, SystemTime};
 
 use plimsoll_spec::options::{Overrides, Setting};
 
-use super::manifest::SoakDir;
+use super::generate::Plan;
 use super::record::{CanaryTrial, Record, RunStatus};
-use super::retention::RUNNING;
+use super::retention::{RUNNING, SCENARIOS};
+use super::runner::Runner;
 use super::suite::{Canary, Cell};
-use crate::engine::{millis, run_child};
+use crate::engine::millis;
 
 /// A run that has been scheduled.
 pub struct Job<'a> {
@@ -24,6 +26,10 @@ pub struct Job<'a> {
 
     /// The canary and the trial number, starting at 1.
     canary: Option<(&'a Canary, u32)>,
+    /// The generated scenario.
+    plan: Option<Plan>,
+    /// The signatures that already have a run with a report.
+    pub documented: BTreeSet<String>,
 }
 
 impl<'a> Job<'a> {
@@ -36,7 +42,28 @@ impl<'a> Job<'a> {
             overrides: &cell.overrides,
 
             canary: None,
+            plan: None,
+            documented: BTreeSet::new(),
         }
+    }
+
+    pub fn for_plan(run: u64, given: &'a Overrides, plan: Plan, seed: u64) -> Self {
+        Self {
+            delay: Duration::ZERO,
+            run,
+            name: plan.theme.clone(),
+            seed,
+            overrides: given,
+            canary: None,
+            plan: Some(plan),
+            documented: BTreeSet::new(),
+        }
+    }
+
+    /// Returns the file of the generated scenario, if there is one.
+    pub fn scenario_file(&self, soak_dir: &Path) -> Option<PathBuf> {
+        let name = format!("{SCENARIOS}/{}-{}.toml", self.run, self.seed);
+        self.plan.as_ref().map(|_| soak_dir.join(name))
     }
 
     pub fn for_canary(round: u64, canary: &'a Canary, trial: u32, seed: u64) -> Self {
@@ -48,6 +75,8 @@ impl<'a> Job<'a> {
             overrides: &canary.overrides,
 
             canary: Some((canary, trial)),
+            plan: None,
+            documented: BTreeSet::new(),
         }
     }
 
@@ -71,37 +100,55 @@ impl<'a> Job<'a> {
     }
 
     /// Runs the job. The scheduler fills in the fields that describe the soak as a whole.
-    pub fn execute(&self, dir: &SoakDir, interrupted: &AtomicBool) -> Record {
+    pub fn execute(&self, runner: &Runner<'_>) -> Record {
         let not_before = Instant::now() + self.delay;
-        while Instant::now() < not_before && !interrupted.load(Ordering::Relaxed) {
+        while Instant::now() < not_before && !runner.interrupted.load(Ordering::Relaxed) {
             std::thread::sleep(Duration::from_millis(20));
         }
         let started_utc = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
         let start = Instant::now();
-        let overrides = self.overrides.clone().with(Setting::Seed(self.seed));
-        let timeout = dir
-            .manifest
-            .run_limit_ms
-            .map(|ms| Setting::RunTimeout(plimsoll_engine::duration::Duration { ms }));
-        let limited = timeout.into_iter().fold(overrides.clone(), Overrides::with);
-        let child = run_child(&limited, &self.scratch_dir(dir.path()), interrupted);
+        let file = self.scenario_file(runner.dir.path());
+        let overrides = (file.clone().map(Setting::Scenario).into_iter())
+            .fold(self.overrides.clone(), Overrides::with);
+        let written = file
+            .zip(self.plan.as_ref())
+            .map(|(file, plan)| std::fs::write(file, plan.to_toml()));
+        let result = match written {
+            Some(Err(error)) => Record {
+                finding: format!("writing the scenario: {error}"),
+                ..Record::default()
+            },
+            _ => self.run(&overrides, runner),
+        };
+        let episodes = self.plan.iter().flat_map(|it| &it.episodes);
         let mut record = Record {
             run: self.run,
             cell: self.name.clone(),
             seed: self.seed,
             wall_ms: millis(start.elapsed()),
-            run_rss_kib: child.max_rss_kib,
-            changed_timers: child.changed_timers,
             started_utc,
             replay: overrides.replay_command(self.seed),
-            ..Record::default()
+            episodes: episodes.map(|it| it.label.clone()).collect(),
+            needs: self.plan.iter().flat_map(Plan::needs).collect(),
+            plan: self.plan.clone(),
+            ..result
         };
-        match child.verdict {
-            Ok(verdict) => record.apply_verdict(&verdict),
-            Err(reason) => record.finding = reason,
-        }
         record.canary = self.canary_trial(&record);
         record
+    }
+
+    /// A simulation is deterministic, so one that found something new is repeated to write its report.
+    fn run(&self, overrides: &Overrides, runner: &Runner<'_>) -> Record {
+        let needs_no_report = |it: &Record| {
+            let is_documented = it.signatures.iter().all(|it| self.documented.contains(it));
+            is_documented && it.status.is_conclusive()
+        };
+        let simulated = runner
+            .simulate(overrides, self.seed)
+            .filter(needs_no_report);
+        simulated.unwrap_or_else(|| {
+            runner.run(overrides, self.seed, &self.scratch_dir(runner.dir.path()))
+        })
     }
 
     /// Evaluates a canary trial. Only an expected anomaly counts as catching the bug.

@@ -15,6 +15,24 @@ use super::record::{Record, RunStatus};
 pub fn render(ledger: &Ledger) -> std::io::Result<String> {
     let cells = ledger.cells.iter().filter(|cell| cell.outcomes.runs > 0);
     let mut suites = Vec::from_iter(cells.map(|cell| cell_suite(cell, ledger)));
+    let findings = ledger.findings.0.iter();
+    let accepted = findings
+        .filter(|it| it.first.status != RunStatus::Invalid)
+        .map(|finding| TestCase {
+            class: finding.kind().into(),
+            name: finding.signature.clone(),
+            result: TestResult::Skipped(finding.sentence().to_owned()),
+            ..TestCase::default()
+        });
+    let cases = Vec::from_iter(accepted);
+    if !cases.is_empty() {
+        let name = "findings that do not fail the soak".into();
+        suites.push(TestSuite {
+            name,
+            cases,
+            ..TestSuite::default()
+        });
+    }
     if !ledger.canaries.is_empty() {
         suites.push(TestSuite {
             name: "canaries".into(),

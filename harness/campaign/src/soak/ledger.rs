@@ -7,6 +7,9 @@ use plimsoll_report::ChangedTimers;
 use plimsoll_report::numbers::sum_measured;
 use serde::{Deserialize, Serialize};
 
+use super::coverage::Coverage;
+use super::findings::Findings;
+use super::generate::Experience;
 use super::record::{CanaryTrial, Record, RunStatus};
 use super::series::Series;
 use super::suite::Suite;
@@ -25,6 +28,9 @@ pub struct Outcomes {
     pub valid: u64,
     pub permitted_losses: u64,
     pub invalid: u64,
+    /// The runs whose violations are all known.
+    #[serde(default)]
+    pub known: u64,
     pub unknown: u64,
     pub harness_failures: u64,
 }
@@ -36,9 +42,16 @@ impl Outcomes {
         match status {
             RunStatus::Valid | RunStatus::PermittedLoss => self.valid += 1,
             RunStatus::Invalid => self.invalid += 1,
+            RunStatus::Known => self.known += 1,
             RunStatus::Unknown => self.unknown += 1,
-            RunStatus::HarnessFailure => self.harness_failures += 1,
+            RunStatus::HarnessFailure | RunStatus::Refused => self.harness_failures += 1,
         }
+    }
+
+    pub fn conclusive(&self) -> u64 {
+        self.valid
+            .saturating_add(self.invalid)
+            .saturating_add(self.known)
     }
 
     /// Returns whether there were runs and none produced a verdict.
@@ -48,7 +61,7 @@ impl Outcomes {
 
     /// Returns whether there were runs and none was conclusive.
     pub fn are_inconclusive(&self) -> bool {
-        self.runs > 0 && self.valid + self.invalid == 0
+        self.runs > 0 && self.conclusive() == 0
     }
 
     /// Returns whether these runs were inconclusive too often for that to be chance.
@@ -63,7 +76,7 @@ impl Outcomes {
             Exit::Violation
         } else if missed_canary {
             Exit::MissedCanary
-        } else if self.valid > 0 && !cells.any(|it| it.are_never_conclusive()) {
+        } else if self.conclusive() > 0 && !cells.any(|it| it.are_never_conclusive()) {
             Exit::Valid
         } else if self.only_failures() {
             Exit::HarnessFailure
@@ -196,6 +209,15 @@ pub struct Ledger {
     pub run_rss_kib: Series,
     pub disk_bytes: Series,
     pub at_ms: u64,
+    pub coverage: Coverage,
+    pub findings: Findings,
+    pub experience: Experience,
+    /// The generated scenarios that the system could not run.
+    pub refused: u64,
+    /// The time spent on shrinking and repeating findings.
+    pub triage_ms: u64,
+    /// The time inside scenarios, and the whole time of the runs that measured it.
+    pub scenario_ms: (u64, u64),
     /// The number of records, including canary trials.
     pub lines: u64,
     runs: CompletedSet,
@@ -228,6 +250,16 @@ impl Ledger {
     pub fn add(&mut self, record: &Record) {
         self.lines += 1;
         self.at_ms = self.at_ms.max(record.at_ms);
+        if record.triage.is_some() {
+            self.triage_ms += record.wall_ms;
+            return self.findings.add(record);
+        }
+        self.experience.learn(record);
+        if record.status == RunStatus::Refused {
+            self.refused += 1;
+            self.taken_runs.remove(&record.run);
+            return;
+        }
         self.soak_rss_kib.add(record.soak_rss_kib);
         self.run_rss_kib.add(record.run_rss_kib);
         self.disk_bytes.add(record.disk_bytes);
@@ -240,12 +272,23 @@ impl Ledger {
     fn add_run(&mut self, record: &Record) {
         self.runs.add(record.run);
         self.taken_runs.remove(&record.run);
+        self.coverage.add(record);
+        self.findings.add(record);
+        if let Some(ms) = record.scenario_ms {
+            self.scenario_ms = (self.scenario_ms.0 + ms, self.scenario_ms.1 + record.wall_ms);
+        }
+        // The cells of generated runs are their themes.
+        if !record.episodes.is_empty() && self.cells.iter().all(|cell| cell.name != record.cell) {
+            self.cells.retain(|cell| cell.outcomes.runs > 0);
+            self.cells.push(CellTally::new(&record.cell));
+        }
         if let Some(cell) = self.cells.iter_mut().find(|cell| cell.name == record.cell) {
             cell.add(record);
             self.total.add(record);
         }
         match record.status {
-            RunStatus::Valid | RunStatus::PermittedLoss => {}
+            RunStatus::Valid | RunStatus::PermittedLoss | RunStatus::Known | RunStatus::Refused => {
+            }
             RunStatus::Invalid => {
                 self.violations_count += 1;
                 push_recent(&mut self.violations, record);
@@ -322,7 +365,11 @@ fn push_recent(latest: &mut VecDeque<Record>, record: &Record) {
     if latest.len() == RECENT_MAX {
         latest.pop_front();
     }
-    latest.push_back(record.clone());
+    latest.push_back(Record {
+        plan: None,
+        evidence: None,
+        ..record.clone()
+    });
 }
 
 #[cfg(test)]

@@ -4,11 +4,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
+use plimsoll_clusters::capabilities;
 use plimsoll_engine::run_dir::{RunDir, replace};
-use plimsoll_spec::options::{Key, Overrides, PER_RUN_OPTIONS};
+use plimsoll_spec::Invocation;
+use plimsoll_spec::options::{Key, Overrides, PER_RUN_OPTIONS, Setting};
 use serde::{Deserialize, Serialize};
 
 use super::record::Record;
+use super::simulate::with_search_defaults;
 use super::suite::Suite;
 use crate::engine::{
     CampaignDir, Header, Identity, Manifest, Resumable, default_jobs, millis, read_text,
@@ -38,6 +41,9 @@ pub struct SoakOptions {
     /// The number of parallel runs.
     pub jobs: Option<usize>,
 
+    /// The file with the signatures of findings that do not fail the soak.
+    pub known: Option<PathBuf>,
+
     /// The directory size above which old runs are thinned.
     pub max_disk_bytes: Option<u64>,
 
@@ -48,16 +54,77 @@ pub struct SoakOptions {
     pub resume: Option<PathBuf>,
 }
 
+/// The options that describe faults. With any of them, a soak repeats that test.
+pub const FAULT_OPTIONS: [Key; 8] = [
+    Key::Scenario,
+    Key::Faults,
+    Key::FaultTarget,
+    Key::FaultInterval,
+    Key::FaultPlane,
+    Key::LostNodes,
+    Key::TriggeredFaults,
+    Key::TimeLimit,
+];
+/// Options that adapt a test to the machine, and so do not describe a test by themselves.
+const MACHINE_OPTIONS: [Key; 2] = [Key::Fabric, Key::Firewall];
+
+/// Where the runs of a soak come from.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Source {
+    /// A suite file, or the bundled suite.
+    #[default]
+    Suite,
+    /// The test that the options describe, with a new seed each time.
+    Test,
+    /// Generated scenarios.
+    Generated,
+}
+
 /// The test options that describe the soak itself, rather than each of its runs.
 const SOAK_OPTIONS: [Key; 2] = [Key::StopOnViolation, Key::RunTimeout];
 
 impl SoakOptions {
-    /// Returns the options that every run of the suite gets.
-    pub(super) fn run_options(&self) -> Overrides {
+    pub(super) fn source(&self) -> Source {
+        let given = self.given().without(&MACHINE_OPTIONS);
+        // A program that is built on `Test` has no nightly suite.
+        if self.suite.is_some()
+            || given.iter().next().is_none() && Invocation::current().is_plimsoll()
+        {
+            Source::Suite
+        } else if given.first_of(&FAULT_OPTIONS).is_some() {
+            Source::Test
+        } else {
+            Source::Generated
+        }
+    }
+
+    fn given(&self) -> Overrides {
         self.test
             .clone()
             .without(&PER_RUN_OPTIONS)
             .without(&SOAK_OPTIONS)
+    }
+
+    /// Returns the options that every run gets.
+    pub(super) fn run_options(&self) -> Overrides {
+        match self.source() == Source::Test && self.test.options().simulate {
+            true => with_search_defaults(&self.given()),
+            false => self.given(),
+        }
+    }
+
+    /// Generated scenarios spend much of their time waiting, so two cores carry two of them. Those of
+    /// an application or a compose file would share its sink or its ports.
+    fn default_jobs(&self) -> usize {
+        let (source, test) = (self.source(), self.test.options());
+        let is_shared = test.app.is_some() || capabilities(&test).is_discovered;
+        match source {
+            Source::Test | Source::Generated if test.simulate => default_jobs(true),
+            Source::Generated if is_shared => 1,
+            Source::Generated => default_jobs(false).max(default_jobs(true).min(2)),
+            _ => default_jobs(false),
+        }
     }
 }
 
@@ -67,6 +134,11 @@ pub struct SoakManifest {
     #[serde(flatten)]
     pub header: Header,
     pub suite: String,
+    #[serde(default)]
+    pub source: Source,
+    /// The signatures of the known findings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub known: Vec<String>,
     pub options: Overrides,
     pub seed: u64,
     pub time_limit_ms: u64,
@@ -82,17 +154,30 @@ impl SoakManifest {
         let mut manifest = Self {
             header: Header::new(options.shard),
             suite,
+            source: options.source(),
+            known: Vec::new(),
             options: options.run_options(),
             seed,
             time_limit_ms: options.runs.map_or(TIME_LIMIT_MS_DEFAULT, |_| UNLIMITED_MS),
             runs: None,
-            jobs: default_jobs(false),
+            jobs: options.default_jobs(),
             stop_on_violation: false,
             max_disk_bytes: MAX_DISK_BYTES_DEFAULT,
             run_limit_ms: None,
         };
         manifest.apply(options);
         manifest
+    }
+
+    /// Returns whether the runs are simulated in memory.
+    pub fn is_simulated_search(&self) -> bool {
+        self.source != Source::Suite
+            && self.options.get(Key::Simulate) == Some(&Setting::Simulate(true))
+    }
+
+    /// Returns the name of the system in the corpus.
+    pub fn subject(&self) -> String {
+        self.options.clone().without(&MACHINE_OPTIONS).flags()
     }
 
     /// Overrides the limits that are set in `options`.
@@ -141,6 +226,7 @@ impl Manifest for SoakManifest {
             ("suite", read_text(&path.join(SUITE_FILE))?),
             ("set of options", self.options.flags()),
             ("seed", self.seed.to_string()),
+            ("list of known findings", self.known.join("\n")),
             run_limit_identity(self.runs),
         ])
     }

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use plimsoll_engine::exit::Exit;
 use plimsoll_spec::options::Format;
 
-use super::manifest::{SUITE_FILE, SoakManifest, read_suite};
+use super::generate::CORPUS_FILE;
+use super::manifest::{SUITE_FILE, SoakManifest, Source, read_suite};
 use super::retention::kept_and_thinned;
 use super::scheduler::SoakScheduler;
 use crate::engine::{Shards, print_json, read_text};
@@ -28,7 +29,18 @@ pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Ex
     dir.append(&records)?;
 
     let suite = read_suite(dir.path())?;
-    let state = SoakScheduler::load(&suite, &dir)?;
+    let mut state = SoakScheduler::load(&suite, &dir)?;
+    for part in parts
+        .iter()
+        .filter(|it| it.manifest.source == Source::Generated)
+    {
+        let file = part.path.canonicalize()?.with_file_name(CORPUS_FILE);
+        state
+            .ledger
+            .experience
+            .load(&file, &part.manifest.subject())?;
+    }
+    state.save(false)?;
     let mut summary = state.summary();
     summary.elapsed_ms = state.ledger.at_ms;
     for (kept, thinned) in parts.iter().map(|part| kept_and_thinned(&part.path)) {

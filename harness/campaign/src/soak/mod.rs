@@ -1,9 +1,13 @@
-//! Runs a suite repeatedly for hours, with a new seed and a separate process for each run.
+//! Runs generated scenarios, one test or a suite for hours, with a new seed for each run.
 //!
 //! A passing run leaves only a line in `soak.jsonl`. Other runs keep their directories, within a
 //! disk limit. At intervals the soak runs a *canary*: a broker with a known bug. If the bug is not
 //! detected, the soak fails, because its lack of findings cannot be trusted.
 
+mod batch;
+mod coverage;
+mod findings;
+mod generate;
 mod index;
 mod job;
 mod junit;
@@ -15,8 +19,11 @@ mod progress;
 mod record;
 mod retention;
 mod run_order;
+mod runner;
 mod scheduler;
+mod search;
 mod series;
+mod simulate;
 mod suite;
 mod summary;
 
@@ -27,14 +34,18 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::text_if;
 
+pub(crate) use self::generate::StoredCorpus;
 pub(crate) use self::index::index_entry;
 pub(crate) use self::manifest::SoakManifest;
-pub use self::manifest::SoakOptions;
-use self::manifest::{SoakDir, read_suite};
+pub use self::manifest::{FAULT_OPTIONS, SoakOptions};
+use self::manifest::{SoakDir, Source, read_suite};
 pub(crate) use self::merge::merge;
 pub(crate) use self::progress::progress;
 pub(crate) use self::record::Record;
+use self::runner::Runner;
 use self::scheduler::SoakScheduler;
+use self::search::Search;
+pub use self::simulate::{SimulatedTest, with_search_defaults};
 pub(crate) use self::suite::Suite;
 use crate::engine::{Pool, interrupt_flag, print_json};
 
@@ -45,17 +56,23 @@ use crate::engine::{Pool, interrupt_flag, print_json};
 pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
     let (suite, mut dir) = open(options)?;
     retention::reset(dir.path())?;
-    let mut scheduler = SoakScheduler::load(&suite, &dir)?;
-    print_banner(&dir, &suite, scheduler.ledger.lines);
     let interrupted = interrupt_flag("soak")?;
-    scheduler.summary().write(&dir)?;
+    let is_generated = dir.manifest.source == Source::Generated;
+    let given = is_generated
+        .then(|| search::run_options(&dir, &interrupted))
+        .transpose()?;
+    let mut scheduler = SoakScheduler::load(&suite, &dir)?;
+    scheduler.search = given.as_ref().map(|it| Search::new(&dir, it)).transpose()?;
+    print_banner(&dir, &suite, &scheduler.ledger);
+    scheduler.save(false)?;
+    let runner = Runner::new(&dir, &interrupted);
     Pool::new(dir.manifest.jobs, &interrupted)
-        .run(&mut scheduler, &|job| job.execute(&dir, &interrupted))?;
+        .run(&mut scheduler, &|task| task.execute(&runner))?;
     retention::reset(dir.path())?;
     let interrupted = interrupted.load(Ordering::Relaxed);
+    scheduler.save(interrupted)?;
     let mut summary = scheduler.summary();
     summary.stopped = interrupted;
-    summary.write(&dir)?;
     say!("{}", summary.terminal().trim_end());
     let (json, exit) = (summary.json(), scheduler.ledger.exit());
     dir.finish(interrupted)?;
@@ -72,26 +89,49 @@ fn open(options: &SoakOptions) -> anyhow::Result<(Suite, SoakDir)> {
     }
     let test = options.test.options();
     options.shard.check_seed(test.seed)?;
-    let (suite, name, text) = Suite::load(options.suite.as_deref(), &options.run_options())?;
-    let manifest = SoakManifest::new(options, name, test.seed.unwrap_or_else(random_seed));
+    let (suite, name, text) = Suite::load(
+        options.suite.as_deref(),
+        options.source(),
+        &options.run_options(),
+    )?;
+    let mut manifest = SoakManifest::new(options, name, test.seed.unwrap_or_else(random_seed));
+    manifest.known = options
+        .known
+        .as_deref()
+        .map(findings::read_known)
+        .transpose()?
+        .unwrap_or_default();
     Ok((suite, manifest.create_dir(&test.out, &text)?))
 }
 
-fn print_banner(dir: &SoakDir, suite: &Suite, completed: u64) {
-    let manifest = &dir.manifest;
+fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
+    let (manifest, completed) = (&dir.manifest, ledger.lines);
     let title = text_if(!suite.title.is_empty(), format!(" ({})", suite.title));
-    say!("soak: suite {}{title}", manifest.suite);
+    match (manifest.source, manifest.options.first_of(&FAULT_OPTIONS)) {
+        (Source::Generated, _) => say!(
+            "soak: generating scenarios, with {} in the corpus",
+            ledger.experience.corpus_size()
+        ),
+        (Source::Test, Some(key)) => say!(
+            "soak: repeating one test; without {key} and other fault options, a soak generates scenarios"
+        ),
+        _ => say!("soak: suite {}{title}", manifest.suite),
+    }
     if manifest.options.iter().any(|it| !it.is_custom()) {
         let except = text_if(!suite.canaries.is_empty(), " except the canaries");
         say!("soak: every run{except} has{}", manifest.options.flags());
     }
+    let canaries = match suite.canaries.len() {
+        1 => "1 canary".to_owned(),
+        number => format!("{number} canaries"),
+    };
+    let cells = format!(
+        "{}, {canaries}, ",
+        counted(suite.cells.len() as u64, "cell")
+    );
     say!(
-        "soak: {}, {}, seed {}{}, {} at a time, in {}",
-        counted(suite.cells.len() as u64, "cell"),
-        match suite.canaries.len() {
-            1 => "1 canary".to_owned(),
-            number => format!("{number} canaries"),
-        },
+        "soak: {}seed {}{}, {} at a time, in {}",
+        text_if(manifest.source == Source::Suite, cells),
         manifest.seed,
         manifest.header.shard.label_suffix(),
         manifest.jobs,

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::batch::unbatch;
 use super::ledger::Ledger;
 use super::manifest::{SoakManifest, read_suite};
 use super::summary;
@@ -14,7 +15,7 @@ pub fn progress(dir: &Path) -> anyhow::Result<Progress> {
     let mut ledger = Ledger::new(&suite, manifest.header.shard);
     let mut runs = Vec::new();
     for record in read_log::<SoakManifest>(dir)? {
-        ledger.add(&record);
+        unbatch(record.clone()).iter().for_each(|it| ledger.add(it));
         runs.push(summary::progress(&ledger, &record));
     }
     let is_running = SoakManifest::is_running(dir);

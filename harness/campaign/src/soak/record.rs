@@ -1,10 +1,16 @@
 //! The summary of one run, stored as a line of `soak.jsonl`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::{StoredVerdict, Validity};
+use plimsoll_checkers::{StoredVerdict, Totals, Validity};
 use plimsoll_report::ChangedTimers;
+use plimsoll_run::Situation;
+use plimsoll_run::simulated::{Outcome, RunSummary};
 use serde::{Deserialize, Serialize};
+
+use super::batch::Batch;
+use super::findings::{Evidence, Triage};
+use super::generate::Plan;
 
 /// The outcome of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -14,7 +20,11 @@ pub enum RunStatus {
     /// Valid, with losses that the settings permit.
     PermittedLoss,
     Invalid,
+    /// Invalid, but each of its findings is in the file of known ones.
+    Known,
     Unknown,
+    /// The system or the client cannot run this generated scenario. Another takes its place.
+    Refused,
     /// The run has no verdict, which says nothing about the system under test.
     #[default]
     HarnessFailure,
@@ -26,7 +36,9 @@ impl RunStatus {
             RunStatus::Valid => "valid",
             RunStatus::PermittedLoss => "permitted loss",
             RunStatus::Invalid => "INVALID",
+            RunStatus::Known => "known violation",
             RunStatus::Unknown => "unknown",
+            RunStatus::Refused => "not supported",
             RunStatus::HarnessFailure => "harness failure",
         }
     }
@@ -36,7 +48,11 @@ impl RunStatus {
     }
 
     pub fn has_verdict(self) -> bool {
-        self != RunStatus::HarnessFailure
+        !matches!(self, RunStatus::HarnessFailure | RunStatus::Refused)
+    }
+
+    pub fn is_conclusive(self) -> bool {
+        self.has_verdict() && self != RunStatus::Unknown
     }
 }
 
@@ -97,19 +113,71 @@ pub struct Record {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dir: Option<String>,
     pub replay: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub workload: String,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub situations: BTreeSet<Situation>,
+    /// The names of the run's findings, the most serious first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub signatures: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub evidence: Option<Evidence>,
+    /// The time from the scenario's first fault until the cluster had recovered from its last.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scenario_ms: Option<u64>,
+    /// The labels of a generated scenario's episodes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub episodes: Vec<String>,
+    /// Its settings and kinds of fault.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub needs: Vec<String>,
+    /// The whole scenario, if it is new to the corpus or has the first run of a finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan: Option<Plan>,
+    /// Present if the line is not a run, but the result of shrinking and repeating a finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub triage: Option<Triage>,
+    /// Present if the line stands for several runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<Batch>,
 }
 
 impl Record {
-    /// Copies the status, totals and main finding from `verdict`.
-    pub fn apply_verdict(&mut self, verdict: &StoredVerdict) {
-        let totals = verdict.totals;
+    /// Summarizes a run that was simulated in memory. It counts each violated anomaly once.
+    pub fn from_simulation(run: RunSummary) -> Self {
+        let mut record = Self {
+            situations: run.situations,
+            ..Self::default()
+        };
+        record.apply_totals(run.totals);
+        (record.status, record.finding) = match run.outcome {
+            Outcome::Valid if record.lost_acked > Some(0) => {
+                (RunStatus::PermittedLoss, String::new())
+            }
+            Outcome::Valid => (RunStatus::Valid, String::new()),
+            Outcome::Invalid(names) => {
+                record.violations = names.iter().map(|it| ((*it).to_owned(), 1)).collect();
+                (RunStatus::Invalid, names.join(", "))
+            }
+            Outcome::Unknown(reason) => (RunStatus::Unknown, reason),
+            Outcome::Failed(reason) => (RunStatus::HarnessFailure, reason),
+        };
+        record
+    }
+
+    fn apply_totals(&mut self, totals: Totals) {
         self.attempted = totals.attempted;
         self.acked = totals.acked;
         self.lost_acked = totals.lost_acked;
         self.faults = totals.faults;
         self.writes_unavailable_ms = totals.unavailable_ms;
-        self.removed = verdict.counts.get("removed_count").copied();
         self.unverified = totals.unverified;
+    }
+
+    /// Copies the status, totals and main finding from `verdict`.
+    pub fn apply_verdict(&mut self, verdict: &StoredVerdict) {
+        self.apply_totals(verdict.totals);
+        self.removed = verdict.counts.get("removed_count").copied();
         self.violations = violations(verdict);
         (self.status, self.finding) = match verdict.valid {
             Validity::Valid if verdict.has_permitted_loss() => {
@@ -158,27 +226,21 @@ pub(super) mod tests {
             nth: run + 1,
             run,
             cell: cell.to_owned(),
-            canary: None,
             seed: 100 + run,
             status: RunStatus::Valid,
-            finding: String::new(),
-            violations: BTreeMap::new(),
             attempted: Some(1000),
             acked: Some(900),
             lost_acked: Some(0),
             faults: Some(2),
             writes_unavailable_ms: Some(1200),
-            changed_timers: ChangedTimers::default(),
-            removed: None,
-            unverified: None,
             wall_ms: 10_000,
             run_rss_kib: 50_000,
             soak_rss_kib: 9_000,
             disk_bytes: 4096,
             at_ms: 10_000 * (run + 1),
             started_utc: "2026-01-01T00:00:00Z".to_owned(),
-            dir: None,
             replay: format!("plimsoll test --seed {}", 100 + run),
+            ..Record::default()
         }
     }
 

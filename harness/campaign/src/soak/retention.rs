@@ -13,6 +13,8 @@ use plimsoll_spec::options::CONFIG_FILE;
 use crate::engine::entries;
 
 pub const RUNNING: &str = "running";
+/// Has the generated scenarios of the runs in progress and of those that were kept.
+pub const SCENARIOS: &str = "scenarios";
 const KEPT: &str = "kept";
 /// The unit of `st_blocks`.
 const BLOCK_BYTES: u64 = 512;

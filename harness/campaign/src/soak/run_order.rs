@@ -11,6 +11,7 @@ use rand::{Rng, SeedableRng};
 /// Tags for independent random streams.
 const STREAM_ORDER: u64 = 0x6465_616c;
 const STREAM_RUN: u64 = 0x7275_6e73;
+const STREAM_SCENARIO: u64 = 0x7363_656e;
 const STREAM_CANARY: u64 = 0x6361_6e61;
 /// 2^64 divided by the golden ratio, for multiplicative hashing.
 const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
@@ -42,6 +43,14 @@ impl RunOrder {
 
     pub fn run_seed(&self, run: u64) -> u64 {
         short_seed(&mut self.rng(STREAM_RUN, run))
+    }
+
+    /// Returns the randomness for a generated scenario. Each refusal leads to a different one.
+    pub fn scenario_rng(&self, run: u64, refusals: u64) -> ChaCha8Rng {
+        self.rng(
+            STREAM_SCENARIO,
+            run.wrapping_mul(1 << 20).wrapping_add(refusals),
+        )
     }
 
     pub fn canary_seed(&self, round: u64, trial: u64) -> u64 {

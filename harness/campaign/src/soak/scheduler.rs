@@ -1,4 +1,4 @@
-//! Interleaves a soak's runs with its canaries, and records each result.
+//! Interleaves a soak's runs with its canaries and the triage of its findings, and records each result.
 
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
@@ -7,11 +7,15 @@ use anyhow::Context;
 use plimsoll_report::document::Status;
 use plimsoll_report::render::paint;
 
+use super::batch::{Batches, unbatch};
+use super::findings::TriageJob;
 use super::job::Job;
 use super::ledger::Ledger;
-use super::manifest::SoakDir;
+use super::manifest::{SoakDir, Source};
 use super::record::{Record, RunStatus};
 use super::run_order::RunOrder;
+use super::runner::Runner;
+use super::search::{Search, corpus_file};
 use super::suite::{CanaryInterval, Suite};
 use super::summary::{self, Summary};
 use super::{memory, retention};
@@ -23,9 +27,31 @@ const INITIAL_FAILURES_MAX: u64 = 10;
 const BACKOFF: Duration = Duration::from_millis(500);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
 
+/// Simulated runs end many times a second, so their summaries and progress lines are spaced.
+const REPORT_INTERVAL: Duration = Duration::from_secs(5);
+/// The soak stops after this many refused scenarios in a row.
+const REFUSALS_MAX: u32 = 20;
+
+/// A job of any kind.
+pub enum Task<'a> {
+    Run(Job<'a>),
+    Triage(TriageJob<'a>),
+}
+
+impl Task<'_> {
+    pub fn execute(&self, runner: &Runner<'_>) -> Record {
+        match self {
+            Task::Run(job) => job.execute(runner),
+            Task::Triage(job) => job.execute(runner),
+        }
+    }
+}
+
 /// The state of a soak in progress.
 pub struct SoakScheduler<'a> {
     pub ledger: Ledger,
+    /// Present if the soak generates its scenarios.
+    pub search: Option<Search<'a>>,
     suite: &'a Suite,
     dir: &'a SoakDir,
     order: RunOrder,
@@ -33,6 +59,12 @@ pub struct SoakScheduler<'a> {
     /// The running time before the soak was resumed.
     earlier_ms: u64,
     consecutive_failures: u32,
+    consecutive_refusals: u32,
+    reported: Instant,
+    batches: Batches,
+    disk_bytes: u64,
+    /// The size of the corpus when it was last saved.
+    saved_entries: usize,
     is_stopping: bool,
 }
 
@@ -40,10 +72,20 @@ impl<'a> SoakScheduler<'a> {
     /// Rebuilds the state from the run log in `dir`.
     pub fn load(suite: &'a Suite, dir: &'a SoakDir) -> anyhow::Result<Self> {
         let mut ledger = Ledger::new(suite, dir.manifest.header.shard);
-        dir.records()?.iter().for_each(|record| ledger.add(record));
+        if dir.manifest.source == Source::Generated {
+            ledger
+                .experience
+                .load(&corpus_file(dir), &dir.manifest.subject())?;
+        }
+        for record in dir.records()?.into_iter().flat_map(unbatch) {
+            let tried = record.episodes.iter().chain(&record.needs).cloned();
+            ledger.experience.count_run(&record.cell, tried);
+            ledger.add(&record);
+        }
         Ok(Self {
             earlier_ms: ledger.at_ms,
             ledger,
+            search: None,
             suite,
             dir,
             order: RunOrder::new(
@@ -52,6 +94,11 @@ impl<'a> SoakScheduler<'a> {
             ),
             start: Instant::now(),
             consecutive_failures: 0,
+            consecutive_refusals: 0,
+            reported: Instant::now(),
+            batches: Batches::default(),
+            disk_bytes: retention::disk_usage(dir.path()),
+            saved_entries: 0,
             is_stopping: false,
         })
     }
@@ -97,24 +144,114 @@ impl<'a> SoakScheduler<'a> {
         ))
     }
 
-    /// Keeps or removes the run's directory, enforces the disk limit and logs the record.
-    fn store(&self, job: &Job<'_>, record: &mut Record) -> anyhow::Result<()> {
+    /// Writes the pending lines of the log, the summaries, the pages of the findings and the corpus.
+    pub fn save(&mut self, is_stopped: bool) -> anyhow::Result<()> {
+        self.dir.append(&self.batches.take())?;
+        let size = self.ledger.experience.corpus_size();
+        if std::mem::replace(&mut self.saved_entries, size) != size {
+            self.ledger
+                .experience
+                .save(&corpus_file(self.dir), &self.dir.manifest.subject())?;
+        }
+        self.reported = Instant::now();
+        Summary {
+            stopped: is_stopped,
+            ..self.summary()
+        }
+        .write(self.dir)
+    }
+
+    fn next_run(&mut self) -> Option<Job<'a>> {
+        let (run, manifest) = (self.ledger.take_run(), &self.dir.manifest);
+        let mut job = match &mut self.search {
+            Some(search) => search.job(run, &mut self.ledger)?,
+            // Consecutive seeds let a search start from the seed of any earlier run.
+            None if manifest.is_simulated_search() => {
+                Job::for_cell(run, &self.suite.cells[0], manifest.seed.wrapping_add(run))
+            }
+            None => Job::for_cell(
+                run,
+                &self.suite.cells[self.order.cell(run)],
+                self.order.run_seed(run),
+            ),
+        };
+        job.documented = self.ledger.findings.signatures();
+        Some(job)
+    }
+
+    /// Sets aside the known findings, and drops what the log does not need again.
+    fn classify(&self, record: &mut Record) {
+        let known = &self.dir.manifest.known;
+        record.signatures.retain(|_| record.canary.is_none());
+        record.signatures.sort_by_key(|it| known.contains(it));
+        if record.status == RunStatus::Invalid
+            && record
+                .signatures
+                .first()
+                .is_some_and(|it| known.contains(it))
+        {
+            record.status = RunStatus::Known;
+        }
+        if !self.ledger.findings.is_first(record) {
+            record.evidence = None;
+            let is_new =
+                record.status.is_conclusive() && self.ledger.experience.is_new(&record.situations);
+            record.plan.take_if(|_| !is_new);
+        }
+    }
+
+    /// Keeps or removes the run's files, and enforces the disk limit.
+    fn store(&mut self, job: &Job<'_>, record: &mut Record) -> anyhow::Result<()> {
         let path = self.dir.path();
         let scratch = job.scratch_dir(path);
-        record.nth = self.ledger.lines + 1;
         if should_keep(record) {
             record.dir = retention::keep(path, &scratch, &job.label(record.nth))
                 .context("moving a run directory")?;
+        } else if let Some(file) = job.scenario_file(path) {
+            retention::remove(&file);
+            record.replay.clear();
         }
         retention::remove(&scratch);
-        let thinned = retention::thin(path, self.dir.manifest.max_disk_bytes);
-        for message in thinned.context("enforcing --max-disk")? {
-            say!("soak: {message}");
+        if record.dir.is_some() || self.is_report_due(record) {
+            let thinned = retention::thin(path, self.dir.manifest.max_disk_bytes);
+            for message in thinned.context("enforcing --max-disk")? {
+                say!("soak: {message}");
+            }
+            self.disk_bytes = retention::disk_usage(path);
         }
         record.soak_rss_kib = memory::rss_kib();
-        record.disk_bytes = retention::disk_usage(path);
-        record.at_ms = self.elapsed_ms();
-        self.dir.append(std::slice::from_ref(record))
+        record.disk_bytes = self.disk_bytes;
+        Ok(())
+    }
+
+    fn is_report_due(&self, record: &Record) -> bool {
+        let is_news = record.evidence.is_some() || record.triage.is_some();
+        !self.dir.manifest.is_simulated_search()
+            || is_news
+            || self.reported.elapsed() >= REPORT_INTERVAL
+    }
+
+    fn check_health(&mut self, record: &Record) {
+        let count = |status, count: u32| {
+            if record.status == status {
+                count + 1
+            } else {
+                0
+            }
+        };
+        self.consecutive_failures = count(RunStatus::HarnessFailure, self.consecutive_failures);
+        self.consecutive_refusals = count(RunStatus::Refused, self.consecutive_refusals);
+        let outcomes = self.ledger.total.outcomes;
+        if outcomes.only_failures() && outcomes.runs >= INITIAL_FAILURES_MAX
+            || self.consecutive_refusals >= REFUSALS_MAX
+        {
+            say!(
+                "soak: stopping because no run produced a verdict; last error: {}",
+                record.finding
+            );
+            self.is_stopping = true;
+        }
+        self.is_stopping |= self.dir.manifest.stop_on_violation && self.ledger.violations_count > 0;
     }
 
     fn print_progress(&self, record: &Record) {
@@ -130,10 +267,10 @@ impl<'a> SoakScheduler<'a> {
 }
 
 impl<'a> Scheduler for SoakScheduler<'a> {
-    type Job = Job<'a>;
+    type Job = Task<'a>;
     type Output = Record;
 
-    fn next_job(&mut self) -> Option<Job<'a>> {
+    fn next_job(&mut self) -> Option<Task<'a>> {
         let manifest = &self.dir.manifest;
         let delay = BACKOFF
             .saturating_mul(self.consecutive_failures)
@@ -146,37 +283,41 @@ impl<'a> Scheduler for SoakScheduler<'a> {
         let runs_max = manifest.runs.unwrap_or(u64::MAX);
         // A shard's next run may be past the end of the soak.
         let runs_started = self.ledger.next_run().min(runs_max);
-        let mut job = self.next_canary(runs_started).or_else(|| {
-            let run = (runs_started < runs_max).then(|| self.ledger.take_run())?;
-            Some(Job::for_cell(
-                run,
-                &self.suite.cells[self.order.cell(run)],
-                self.order.run_seed(run),
-            ))
-        })?;
+        let (elapsed_ms, has_runs_left) = (self.elapsed_ms(), runs_started < runs_max);
+        let search = self.search.as_mut();
+        if let Some(job) = search.and_then(|it| it.triage(&self.ledger, elapsed_ms, has_runs_left))
+        {
+            return Some(Task::Triage(job));
+        }
+        let canary = self.next_canary(runs_started);
+        let mut job = canary.or_else(|| has_runs_left.then(|| self.next_run())?)?;
         job.delay = delay;
-        Some(job)
+        Some(Task::Run(job))
     }
 
-    fn record(&mut self, job: Job<'a>, mut record: Record) -> anyhow::Result<()> {
-        self.store(&job, &mut record)?;
-        self.ledger.add(&record);
-        self.print_progress(&record);
-        self.summary().write(self.dir)?;
-        self.consecutive_failures = match record.status {
-            RunStatus::HarnessFailure => self.consecutive_failures + 1,
-            _ => 0,
-        };
-        let outcomes = self.ledger.total.outcomes;
-        if outcomes.only_failures() && outcomes.runs >= INITIAL_FAILURES_MAX {
-            say!(
-                "soak: stopping because no run produced a verdict; last error: {}",
-                record.finding
-            );
-            self.is_stopping = true;
+    fn record(&mut self, task: Task<'a>, mut record: Record) -> anyhow::Result<()> {
+        record.nth = self.ledger.lines + 1;
+        match (&task, &mut self.search) {
+            (Task::Triage(_), Some(search)) => search.is_triaging = false,
+            (Task::Triage(_), None) => {}
+            (Task::Run(job), _) => {
+                self.classify(&mut record);
+                self.store(job, &mut record)?;
+            }
         }
-        self.is_stopping |= self.dir.manifest.stop_on_violation && self.ledger.violations_count > 0;
-        memory::release_unused();
+        record.at_ms = self.elapsed_ms();
+        if !(self.dir.manifest.is_simulated_search() && self.batches.add(&record)) {
+            self.dir.append(std::slice::from_ref(&record))?;
+        }
+        self.ledger.add(&record);
+        if self.is_report_due(&record) {
+            self.print_progress(&record);
+            self.save(false)?;
+            memory::release_unused();
+        }
+        if record.triage.is_none() {
+            self.check_health(&record);
+        }
         Ok(())
     }
 }
@@ -185,7 +326,11 @@ impl<'a> Scheduler for SoakScheduler<'a> {
 /// last trial missed the bug.
 fn should_keep(record: &Record) -> bool {
     match &record.canary {
-        None => !record.status.is_valid(),
+        None => match record.status {
+            RunStatus::Invalid | RunStatus::Unknown | RunStatus::HarnessFailure => true,
+            // The first run of a finding.
+            _ => record.evidence.is_some(),
+        },
         Some(trial) => {
             record.status == RunStatus::HarnessFailure
                 || (!trial.caught && trial.trial >= trial.trials_max)

@@ -3,8 +3,6 @@
 //! A single [`Recorder`] assigns each operation its index and timestamp. A background thread writes
 //! the operations every few milliseconds, so the history of a killed run can still be checked.
 
-mod digest;
-
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::Path;
@@ -14,7 +12,6 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use anyhow::Context;
-pub use digest::Digest;
 use plimsoll_checkers::formats::{Format, FormatReader};
 use plimsoll_checkers::history::{Header, History, Op};
 

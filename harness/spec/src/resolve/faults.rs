@@ -20,7 +20,8 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
     {
         return Some(format!("{what} requires --workload app, group or txn"));
     }
-    if spec.scenario().is_some_and(Scenario::needs_application) && !options.is_app() {
+    let needs_application = |it: &Scenario| it.needs_application(options.workload.is_pipeline());
+    if spec.scenario().is_some_and(needs_application) && !options.is_app() {
         return Some("the scenario's steps require an application; add --app COMMAND".to_owned());
     }
     if let Some(name) = faults.find(FaultKind::affects_dependency)

@@ -1,4 +1,4 @@
-//! The TOML form of a fault, shared by `[[fault]]` tables and `inject` steps.
+//! The TOML form of a fault in an `inject` step.
 
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_nemesis::faults::{
@@ -217,7 +217,14 @@ pub(super) fn fault(raw: RawFault) -> Result<Fault, String> {
     })
 }
 
-/// Validates a `[[fault]]` table.
+/// Reads an `inject` step that has a fixed time.
+pub(super) fn timed(mut step: toml::Table) -> Result<RawFault, String> {
+    let kind = step.remove("inject");
+    step.extend(kind.map(|it| ("kind".to_owned(), it)));
+    step.try_into().map_err(|error| error.message().to_owned())
+}
+
+/// Validates a fault that has a fixed time.
 pub(super) fn planned(mut raw: RawFault, id: u64) -> Result<PlannedFault, String> {
     let at_ms = time(&raw.at.take().ok_or("missing field `at`")?)?;
     let lasts = raw.lasts.take().ok_or("missing field `lasts`")?;

@@ -5,12 +5,14 @@ use std::collections::BTreeMap;
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_nemesis::faults::{FaultKind, TargetRole};
-use plimsoll_nemesis::schedule::script::{Action, Condition, Script, Step, flatten};
+use plimsoll_nemesis::schedule::script::{
+    Action, ApplicationState, Condition, Script, Step, flatten,
+};
 use plimsoll_nemesis::schedule::{PlannedFault, Schedule};
 use plimsoll_report::ExpectedLoss;
 use serde::{Deserialize, Serialize};
 
-use super::fault::{RawFault, planned};
+use super::fault::{RawFault, planned, timed};
 use crate::options::{Key, OptionTable, Options, Overrides, Setting};
 
 /// The default time limit of a scenario with steps, which normally ends with its last step.
@@ -33,10 +35,12 @@ pub struct Scenario {
     pub expect_loss_with: Vec<(Setting, ExpectedLoss)>,
     /// The options in the `[test]` table.
     pub options: Overrides,
-    /// Faults at fixed times. Empty if there are steps.
+    /// The faults, if every step has a fixed time. `steps` is then empty.
     pub faults: Vec<PlannedFault>,
     /// Steps that run in order and can wait for conditions.
     pub steps: Vec<Step>,
+    /// The same steps as they were written.
+    pub source: Vec<toml::Table>,
 }
 
 #[derive(Deserialize)]
@@ -53,6 +57,7 @@ struct RawScenario {
     expect_loss_with: BTreeMap<String, ExpectedLoss>,
     #[serde(default)]
     test: OptionTable,
+    /// An older form of steps with fixed times.
     #[serde(default)]
     fault: Vec<RawFault>,
     #[serde(default)]
@@ -66,11 +71,28 @@ impl Scenario {
     /// If the TOML is malformed, or a key, option, fault or step is invalid.
     pub fn parse(name: &str, text: &str) -> Result<Scenario, UsageError> {
         let invalid = |reason: String| UsageError(format!("scenario {name}: {reason}"));
-        let raw: RawScenario = toml::from_str(text).map_err(|e| invalid(e.to_string()))?;
+        let mut raw: RawScenario = toml::from_str(text).map_err(|e| invalid(e.to_string()))?;
         if !raw.steps.is_empty() && !raw.fault.is_empty() {
             return Err(invalid(
                 "use either `steps` or [[fault]], not both".to_owned(),
             ));
+        }
+        if let Some(index) = raw.steps.iter().position(|step| step.contains_key("at")) {
+            if !raw
+                .steps
+                .iter()
+                .all(|it| it.contains_key("at") && it.contains_key("inject"))
+            {
+                return Err(invalid(format!(
+                    "step {} has `at`, so every step needs `inject` and `at`; use `sleep` to mix times with waits",
+                    index + 1
+                )));
+            }
+            let steps = std::mem::take(&mut raw.steps).into_iter().zip(1..);
+            let faults = steps.map(|(step, number)| {
+                timed(step).map_err(|reason| invalid(format!("step {number}: {reason}")))
+            });
+            raw.fault = faults.collect::<Result<_, _>>()?;
         }
         if raw.test.keys().any(|name| name.get_ref() == "steps") {
             return Err(invalid(
@@ -108,7 +130,8 @@ impl Scenario {
             expect_loss_with,
             options,
             faults,
-            steps: super::steps::parse(raw.steps).map_err(invalid)?,
+            steps: super::steps::parse(raw.steps.clone()).map_err(invalid)?,
+            source: raw.steps,
         })
     }
 
@@ -155,10 +178,16 @@ impl Scenario {
             .collect()
     }
 
-    /// Returns whether a step feeds an application or waits for one.
-    pub(crate) fn needs_application(&self) -> bool {
+    /// Returns whether a step feeds an application or waits for one. Any workload that `has_group`
+    /// can wait for a rebalance.
+    pub(crate) fn needs_application(&self, has_group: bool) -> bool {
+        use ApplicationState::{Rebalanced, Rebalancing};
         flatten(&self.steps).iter().any(|step| match &step.action {
-            Action::Wait(wait) => matches!(wait.condition, Condition::Application(_)),
+            Action::Wait(wait) => match wait.condition {
+                Condition::Application(Rebalancing | Rebalanced) => !has_group,
+                Condition::Application(_) => true,
+                _ => false,
+            },
             action => matches!(action, Action::Feed(_)),
         })
     }

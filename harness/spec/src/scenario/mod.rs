@@ -1,4 +1,4 @@
-//! Scenarios: TOML files that script faults, either as steps or at fixed times.
+//! Scenarios: TOML files that script faults as steps.
 //!
 //! The `[test]` table sets options, which the user can override. The files in `harness/scenarios`
 //! are compiled into the binary.
@@ -8,14 +8,12 @@ mod expectation;
 mod fault;
 mod file;
 pub(crate) mod leaderless;
-mod replay;
 mod request;
 mod steps;
 mod write;
 
 pub(crate) use bounds::RunBounds;
 pub use file::Scenario;
-pub use replay::timed_faults;
 
 use std::path::Path;
 
@@ -61,6 +59,7 @@ pub const BUILT_IN: &[(&str, &str)] = &[
     bundled!("produce-after-abort"),
     bundled!("abort-without-seek"),
     bundled!("send-offsets-after-rebootstrap"),
+    bundled!("away-during-compaction"),
     bundled!("kill-after-commit"),
     bundled!("canceled-after-timeout"),
     bundled!("epoch-bump-after-timeout"),

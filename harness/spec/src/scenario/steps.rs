@@ -9,7 +9,7 @@ use toml::{Table, Value};
 
 use super::fault::{fault, partition, target, time};
 
-const ACTIONS: [&str; 10] = [
+pub(super) const ACTIONS: [&str; 10] = [
     "inject",
     "heal",
     "wait",
@@ -109,7 +109,7 @@ impl Parser {
         );
         if fields.0.contains_key("at") || fields.0.insert("kind".to_owned(), kind).is_some() {
             return Err(
-                "`at` and `kind` belong to [[fault]]; steps use `sleep` and `inject`".to_owned(),
+                "this step does not take `at` or `kind`; use `sleep` and `inject`".to_owned(),
             );
         }
         let raw = fields.0.try_into();
@@ -252,7 +252,7 @@ mod tests {
             ("wait='isr-full', sleep=1", "does not take `sleep`"),
             ("sleep='50% sesion'", "120% session"),
             ("heal='cut'", "no earlier step"),
-            ("inject='kill', at=3", "[[fault]]"),
+            ("sleep=1, at=3", "every step needs `inject`"),
             ("inject='kill', targe='n1'", "targe"),
             ("inject='kill', api='Produce'", "only to request faults"),
             ("inject='drop-response', api='Prodce'", "unknown API"),

@@ -1,41 +1,44 @@
 //! Serializes generated scenarios as TOML.
 
-use serde::Serialize;
+use toml::{Table, Value};
 
 use super::fault::RawFault;
 use super::file::Scenario;
-
-#[derive(Serialize)]
-struct GeneratedFile<'a> {
-    title: &'a str,
-    minimized: Option<bool>,
-    #[serde(skip_serializing_if = "str::is_empty")]
-    expect: &'a str,
-    test: toml::Table,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    fault: Vec<RawFault>,
-}
+use super::steps::ACTIONS;
 
 impl Scenario {
-    /// Returns the scenario as TOML. Steps and loss expectations are omitted, because generated
-    /// scenarios have none.
-    ///
-    /// # Panics
-    /// If a fault has a field that TOML cannot represent, which would be a bug.
+    /// Returns the scenario as TOML, with one step per line. Loss expectations are omitted, because
+    /// generated scenarios have none.
     pub fn to_toml(&self) -> String {
-        let file = GeneratedFile {
-            title: &self.title,
-            minimized: self.minimized.then_some(true),
-            expect: &self.expect,
-            test: self
-                .options
-                .to_toml()
-                .parse()
-                .expect("options are written as valid TOML"),
-            fault: self.faults.iter().map(RawFault::from).collect(),
-        };
-        toml::to_string(&file).expect("strings and booleans serialize")
+        let mut text = format!("title = {}\n", Value::from(self.title.as_str()));
+        if self.minimized {
+            text += "minimized = true\n";
+        }
+        if !self.expect.is_empty() {
+            text += &format!("expect = {}\n", Value::from(self.expect.as_str()));
+        }
+        let timed = self.faults.iter().filter_map(|planned| {
+            let mut step = Table::try_from(RawFault::from(planned)).ok()?;
+            let kind = step.remove("kind")?;
+            step.insert("inject".to_owned(), kind);
+            Some(step)
+        });
+        let steps = String::from_iter(timed.chain(self.source.clone()).map(line));
+        format!(
+            "{text}\nsteps = [\n{steps}]\n\n[test]\n{}",
+            self.options.to_toml()
+        )
     }
+}
+
+/// Formats a step with its action first.
+fn line(step: Table) -> String {
+    let mut fields = Vec::from_iter(step);
+    fields.sort_by_key(|(name, _)| (!ACTIONS.contains(&name.as_str()), name != "target"));
+    let fields = fields
+        .iter()
+        .map(|(name, value)| format!("{name} = {value}"));
+    format!("  {{ {} }},\n", Vec::from_iter(fields).join(", "))
 }
 
 #[cfg(test)]

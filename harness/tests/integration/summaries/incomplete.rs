@@ -37,16 +37,19 @@ fn runs_without_a_final_read_are_not_summarized_as_lossless() {
         std::fs::write(dir.join("suite.toml"), suite).unwrap();
         let options = format!("--scenario down.toml --workload {workload} --runs 2 --seed 1");
         let compared = merged(dir, &format!("compare {options}"), 2);
-        let explored = run(dir, &format!("explore {options}"), 2);
+        let searched = run(dir, &format!("soak --simulate {options}"), 2);
         let soaked = run(dir, "soak suite.toml --runs 2 --seed 1", 2);
-        for summary in [&compared["cells"][0], &explored, &soaked["cells"][0]] {
+        for summary in [
+            &compared["cells"][0],
+            &searched["cells"][0],
+            &soaked["cells"][0],
+        ] {
             assert_eq!(summary["unknown"], 2, "{summary:#}");
             assert!(summary["acked"].as_u64() > Some(0), "{summary:#}");
             let lost = summary.get("lost").or(summary.get("lost_acked"));
             assert!(lost.unwrap().is_null(), "{summary:#}");
         }
         assert_eq!(compared["headline"], "The comparison is inconclusive.");
-        assert_eq!(explored["valid"], "unknown");
         assert!(text(&soaked["headline"]).starts_with("Inconclusive"));
     }
 }
@@ -90,7 +93,7 @@ fn interrupted_campaign_exits_as_unknown() {
         has_a_run,
     );
     assert!(compared.contains("was interrupted"), "{compared}");
-    let explored = interrupt(dir, "explore --time-budget 5m", || true);
-    assert!(explored.contains("explore: interrupted"), "{explored}");
+    let searched = interrupt(dir, "soak --simulate --time-budget 5m", || true);
+    assert!(searched.contains("Resume:"), "{searched}");
     interrupt(dir, "cap --simulate --jobs 1", || true);
 }

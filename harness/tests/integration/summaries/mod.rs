@@ -95,7 +95,7 @@ fn merged(dir: &Path, line: &str, code: i32) -> Value {
 }
 
 #[test]
-fn compare_explore_merge_and_check_report_the_losses_of_their_runs() {
+fn compare_soak_merge_and_check_report_the_losses_of_their_runs() {
     for workload in WORKLOADS {
         let dir = directory();
         let dir = dir.path();
@@ -124,9 +124,10 @@ fn compare_explore_merge_and_check_report_the_losses_of_their_runs() {
             &verdicts,
             &names,
         );
-        let explore = format!("explore {options}");
-        assert_sums(&run(dir, &explore, 0), &verdicts, &names[..2]);
-        assert_sums(&merged(dir, &explore, 0), &verdicts, &names[..2]);
+        let search = format!("soak --simulate {options}");
+        for summary in [run(dir, &search, 0), merged(dir, &search, 0)] {
+            assert_sums(&summary["cells"][0], &verdicts, &names[..2]);
+        }
 
         let dirs = [lossy, safe]
             .into_iter()

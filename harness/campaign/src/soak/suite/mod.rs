@@ -9,19 +9,18 @@ use std::time::Duration;
 use plimsoll_broker::small_file;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::secret::redact;
-use plimsoll_spec::Invocation;
-use plimsoll_spec::options::{Key, Overrides, Setting};
+use plimsoll_spec::options::{Overrides, Setting};
 use toml::Value;
+
+use super::manifest::Source;
 
 /// The suite that is used when none is given.
 pub const BUILT_IN: &str = include_str!("../../../../suites/nightly.toml");
 pub const BUILT_IN_NAME: &str = "nightly (built in)";
 
-/// The suite of a soak that has only test options.
+/// The suites of a soak that has only test options.
 const SINGLE_RUN: &str = "[[run]]\nname = \"test\"\n";
-
-/// Options that adapt a test to the machine, and so do not describe a test by themselves.
-const MACHINE_OPTIONS: [Key; 2] = [Key::Fabric, Key::Firewall];
+const GENERATED: &str = "title = \"Generated scenarios\"\n[[run]]\nname = \"generated\"\n";
 
 /// A validated suite.
 #[derive(Clone, Debug)]
@@ -73,15 +72,13 @@ impl Suite {
     /// Also returns its name, and its source text without secrets.
     pub fn load(
         path: Option<&Path>,
+        source: Source,
         given: &Overrides,
     ) -> Result<(Suite, String, String), UsageError> {
         let (name, text) = match path {
-            None if given.iter().any(|it| !MACHINE_OPTIONS.contains(&it.key())) => {
-                // A program that is built on `Test` has no nightly suite.
-                if Invocation::current().is_plimsoll() && !given.iter().any(Setting::is_custom) {
-                    say!("soak: the test options replace the nightly suite and its canaries");
-                }
-                ("of one test".to_owned(), SINGLE_RUN.to_owned())
+            None if source == Source::Test => ("of one test".to_owned(), SINGLE_RUN.to_owned()),
+            None if source == Source::Generated => {
+                ("of generated scenarios".to_owned(), GENERATED.to_owned())
             }
             None => (BUILT_IN_NAME.to_owned(), BUILT_IN.to_owned()),
             Some(path) => {

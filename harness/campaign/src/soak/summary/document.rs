@@ -12,14 +12,13 @@ use plimsoll_spec::Invocation;
 use plimsoll_spec::options::shell_quote;
 
 use super::format::{bytes, excerpt, kib_as_mib, seconds};
-use super::{Summary, headline};
+use super::{Summary, headline, search};
 use crate::soak::ledger::{CanaryTally, Ledger};
+use crate::soak::manifest::Source;
 use crate::soak::record::Record;
 use crate::soak::series::Series;
 
 const MAX_RUNS_IN_MARKDOWN: usize = 20;
-const MAX_RUNS_IN_TERMINAL: usize = 5;
-
 impl Summary<'_> {
     /// Returns the content of `summary.md` and `summary.html`.
     pub(super) fn document(&self) -> Document {
@@ -42,10 +41,22 @@ impl Summary<'_> {
             ),
             ..Headline::default()
         });
-        let list = |records| recent_runs(records, MAX_RUNS_IN_MARKDOWN, Path::new(""));
+        let list = |records| recent_runs(records, MAX_RUNS_IN_MARKDOWN);
         document.summary = cells(ledger);
+        document
+            .summary
+            .push(search::unseen(ledger, &manifest.known));
         document.sections = vec![
-            Section::new("Canaries", canaries(&ledger.canaries)),
+            Section::new("Findings", search::findings(ledger, Path::new(""))),
+            Section::new("Coverage", search::coverage(ledger)),
+            Section::new(
+                "Canaries",
+                if self.has_suite() {
+                    canaries(&ledger.canaries)
+                } else {
+                    Vec::new()
+                },
+            ),
             Section::new("Violations", list(&ledger.violations)),
             Section::new("Inconclusive runs", list(&ledger.inconclusive)),
             Section::new("Memory and disk", self.resources()),
@@ -53,15 +64,23 @@ impl Summary<'_> {
         document
     }
 
+    fn has_suite(&self) -> bool {
+        self.manifest.source == Source::Suite
+    }
+
     /// Returns the text to print when the soak ends.
     pub fn terminal(&self) -> String {
         let ledger = self.ledger;
         let outcomes = ledger.total.outcomes;
         let counts = format!(
-            "{} valid ({} with permitted losses), {} invalid, {} unknown, {}",
+            "{} valid ({} with permitted losses), {} invalid, {}{} unknown, {}",
             outcomes.valid,
             outcomes.permitted_losses,
             outcomes.invalid,
+            text_if(
+                outcomes.known > 0,
+                format!("{} with known violations, ", outcomes.known)
+            ),
             outcomes.unknown,
             counted(outcomes.harness_failures, "harness failure")
         );
@@ -75,18 +94,19 @@ impl Summary<'_> {
         });
         let scores =
             join(scores, ", ") + &text_if(ledger.canaries.is_empty(), "the suite has none");
+        let scores = self
+            .has_suite()
+            .then(|| format!("canaries caught: {scores}"));
+        let lines = [counts, search::reached(ledger)].into_iter().chain(scores);
         let mut blocks = vec![
             Block::Paragraph(headline(ledger, self.manifest)),
-            Block::List(vec![
-                counts.into(),
-                format!("canaries caught: {scores}").into(),
-            ]),
+            Block::List(lines.map(Into::into).collect()),
         ];
-        blocks.extend(recent_runs(
-            &ledger.violations,
-            MAX_RUNS_IN_TERMINAL,
-            self.dir,
-        ));
+        if self.manifest.source == Source::Generated {
+            blocks.extend(search::gaps(ledger));
+        }
+        blocks.extend(search::findings(ledger, self.dir));
+        blocks.push(search::unseen(ledger, &self.manifest.known));
         let dir = self.dir.to_string_lossy();
         let resume = format!(
             "{} soak --resume {}",
@@ -140,6 +160,7 @@ fn cells(ledger: &Ledger) -> Vec<Block> {
         "valid",
         "valid with permitted losses",
         "invalid",
+        "known",
         "unknown",
         "harness failures",
         "acked",
@@ -161,6 +182,7 @@ fn cells(ledger: &Ledger) -> Vec<Block> {
             count(cell.outcomes.valid),
             count(cell.outcomes.permitted_losses),
             problem_count(cell.outcomes.invalid),
+            count(cell.outcomes.known),
             count(cell.outcomes.unknown),
             count(cell.outcomes.harness_failures),
             measured(cell.acked),
@@ -207,8 +229,8 @@ fn canaries(canaries: &[CanaryTally]) -> Vec<Block> {
     vec![Block::Note(note.into()), table.into()]
 }
 
-/// Lists the last `limit` runs, newest first. Their directories are prefixed with `base`.
-fn recent_runs(records: &VecDeque<Record>, limit: usize, base: &Path) -> Vec<Block> {
+/// Lists the last `limit` runs, newest first.
+fn recent_runs(records: &VecDeque<Record>, limit: usize) -> Vec<Block> {
     let mut blocks = Vec::new();
     for record in records.iter().rev().take(limit) {
         let title = format!(
@@ -217,10 +239,7 @@ fn recent_runs(records: &VecDeque<Record>, limit: usize, base: &Path) -> Vec<Blo
             record.cell,
             record.status.name()
         );
-        let dir = record
-            .dir
-            .as_ref()
-            .map(|dir| base.join(dir).display().to_string());
+        let dir = record.dir.clone();
         blocks.extend([
             Block::Heading(title.into()),
             Block::Paragraph(excerpt(&record.finding)),
@@ -292,7 +311,7 @@ mod tests {
             "{text}"
         );
         assert!(
-            text.contains("| a\\|b | 2 | 2 | 1 | 0 | 0 | 0 | 1,800 | 0.5000 % | 1.2 s |"),
+            text.contains("| a\\|b | 2 | 2 | 1 | 0 | 0 | 0 | 0 | 1,800 | 0.5000 % | 1.2 s |"),
             "{text}"
         );
         assert!(

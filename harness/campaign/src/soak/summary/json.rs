@@ -1,5 +1,7 @@
 //! The summary as JSON, for other programs.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Value, json};
 
 use super::{Summary, headline};
@@ -19,6 +21,7 @@ impl Summary<'_> {
             "valid": outcomes.valid,
             "permitted_losses": outcomes.permitted_losses,
             "invalid": outcomes.invalid,
+            "known": outcomes.known,
             "unknown": outcomes.unknown,
             "harness_failures": outcomes.harness_failures,
             "interrupted": self.stopped,
@@ -26,6 +29,12 @@ impl Summary<'_> {
             "cells": ledger.cells,
             "canaries": ledger.canaries,
             "violations": ledger.violations,
+            "findings": super::search::findings_json(ledger),
+            "coverage": ledger.coverage.runs,
+            "never_reached": ledger.coverage.missing().0,
+            "not_tested": BTreeMap::from_iter(ledger.experience.refusals()),
+            "corpus": ledger.experience.corpus_size(),
+            "scenario_share": (ledger.scenario_ms.1 > 0).then(|| ledger.scenario_ms.0 as f64 / ledger.scenario_ms.1 as f64),
             "kept": self.kept,
             "thinned": self.thinned,
             "soak_rss_kib": ledger.soak_rss_kib.stats(),

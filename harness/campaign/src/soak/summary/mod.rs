@@ -3,6 +3,7 @@
 mod document;
 mod format;
 mod json;
+mod search;
 
 use std::path::Path;
 
@@ -11,7 +12,7 @@ use plimsoll_report::numbers::{count, counted, labeled};
 use plimsoll_report::render;
 use plimsoll_report::text::{join, text_if};
 
-use self::format::{bytes, excerpt, seconds};
+use self::format::{excerpt, seconds};
 use super::junit;
 use super::ledger::Ledger;
 use super::manifest::{SoakDir, SoakManifest};
@@ -44,7 +45,7 @@ impl Summary<'_> {
             let written = dir.write(name, &text);
             written.with_context(|| format!("writing {name}"))?;
         }
-        Ok(())
+        super::findings::write_pages(&self.ledger.findings, dir).context("writing the findings")
     }
 }
 
@@ -52,8 +53,14 @@ impl Summary<'_> {
 pub fn headline(ledger: &Ledger, manifest: &SoakManifest) -> String {
     let outcomes = ledger.total.outcomes;
     let runs = counted(outcomes.runs, "run");
-    let conclusive = outcomes.valid + outcomes.invalid;
+    let conclusive = outcomes.conclusive();
+    let none = if outcomes.known > 0 {
+        "No new violation"
+    } else {
+        "No violation"
+    };
     let result = match (outcomes.runs, outcomes.invalid) {
+        (0, _) if ledger.refused > 0 => "The system refused every scenario".to_owned(),
         (0, _) if ledger.lines > 0 => {
             "No run was completed, only canaries; give the soak more time".to_owned()
         }
@@ -64,11 +71,11 @@ pub fn headline(ledger: &Ledger, manifest: &SoakManifest) -> String {
             format!("Inconclusive: {runs}, none of them VALID")
         }
         (all, 0) if conclusive < all => format!(
-            "No violation in {}; {} more ended UNKNOWN or failed",
+            "{none} in {}; {} more ended UNKNOWN or failed",
             counted(conclusive, "run"),
             count(all - conclusive)
         ),
-        (_, 0) => format!("No violation in {runs}"),
+        (_, 0) => format!("{none} in {runs}"),
         (_, invalid) => format!("VIOLATIONS in {} of {runs}", count(invalid)),
     };
     let canary = text_if(
@@ -91,6 +98,21 @@ pub fn headline(ledger: &Ledger, manifest: &SoakManifest) -> String {
 
 /// Formats the progress line of a completed run.
 pub fn progress(ledger: &Ledger, record: &Record) -> String {
+    if let Some(triage) = &record.triage {
+        let (before, after) = (triage.original_steps, triage.steps.len());
+        let result = match triage.trials {
+            _ if !record.finding.is_empty() => excerpt(&record.finding),
+            0 => format!("{before} steps to {after}"),
+            trials => format!(
+                "{before} steps to {after}, which hit {} of {trials} times",
+                triage.hits
+            ),
+        };
+        return format!(
+            "{:5}  shrinking {}: {result}",
+            ledger.lines, triage.signature
+        );
+    }
     let outcome = match &record.canary {
         Some(trial) => {
             let caught = match (trial.caught, record.status.has_verdict()) {
@@ -126,22 +148,17 @@ pub fn progress(ledger: &Ledger, record: &Record) -> String {
         }
     };
     let finding = match record.status {
-        RunStatus::Valid | RunStatus::PermittedLoss => String::new(),
+        RunStatus::Valid | RunStatus::PermittedLoss | RunStatus::Known => String::new(),
         _ if record.canary.as_ref().is_some_and(|trial| trial.caught) => String::new(),
         _ => format!("\n      {}", excerpt(&record.finding)),
     };
-    let violations = counted(ledger.violations_count, "violation");
+    let total = format!(", {} so far", counted(ledger.violations_count, "violation"));
     format!(
-        "{:5}  {outcome}  (seed {}, {}, RSS {} MiB, disk {}{}{}){finding}",
+        "{:5}  {outcome}  (seed {}, {}{}{}){finding}",
         ledger.lines,
         record.seed,
         seconds(record.wall_ms),
-        record.soak_rss_kib / 1024,
-        bytes(record.disk_bytes),
-        text_if(
-            ledger.violations_count > 0,
-            format!(", {violations} so far")
-        ),
+        text_if(ledger.violations_count > 0, total),
         text_if(ledger.missed_canary(), ", CANARY MISSED"),
     )
 }
@@ -188,6 +205,7 @@ mod tests {
         let mut ledger = Ledger::new(&suite, Shard::WHOLE);
         ledger.add(&Record {
             status: RunStatus::Invalid,
+            signatures: vec!["lost-write.log".to_owned()],
             dir: Some("kept/000001-a-100".to_owned()),
             ..passed(0, "a")
         });
@@ -210,7 +228,10 @@ mod tests {
             "{text}"
         );
         assert!(text.contains("VIOLATIONS in 1 of 1 run."), "{text}");
-        assert!(text.contains("\nRun 1, a:"), "{text}");
+        assert!(
+            text.contains("\nlost-write.log: violation in 1 run"),
+            "{text}"
+        );
         assert!(
             text.contains("Files:   results/x/kept/000001-a-100\n"),
             "{text}"

@@ -2,7 +2,6 @@
 //! run is fully determined by its seed.
 
 mod clients;
-mod coverage;
 mod election;
 mod machine_faults;
 mod nemesis;
@@ -16,7 +15,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use plimsoll_broker::core::ids::NodeId;
 use plimsoll_broker::core::io;
-use plimsoll_broker::simulation::disk::Loss;
 use plimsoll_broker::simulation::{Cluster, Side, SimEvent};
 use plimsoll_checkers::history::Op;
 use plimsoll_nemesis::faults::ClusterView;
@@ -24,7 +22,6 @@ use plimsoll_nemesis::schedule::PlannedFault;
 
 use self::clients::Clients;
 pub use self::clients::Codec;
-pub use self::coverage::Coverage;
 use self::nemesis::Nemesis;
 use self::pending_faults::{MAX_WAIT_NS, PendingFaults};
 use super::LiveChecker;
@@ -231,11 +228,10 @@ impl Runner<'_> {
     fn handle_node_events(&mut self) {
         for (node, event) in self.cluster.take_events() {
             match event {
-                io::Event::Fatal(_) if self.nemesis.explains_exit(node) => {
-                    self.cluster.kill(node, Loss::Process);
+                io::Event::Fatal(message) if !self.nemesis.explains_exit(node) => {
+                    self.fail(format!("node {node} exited: {message}"))
                 }
-                io::Event::Fatal(message) => self.fail(format!("node {node} exited: {message}")),
-                io::Event::MayStop => {
+                io::Event::Fatal(_) | io::Event::MayStop => {
                     let done = self.nemesis.finish_shutdown(&mut self.cluster, node);
                     let event = done.map(|(id, step)| Event::Fault { id, step });
                     self.events.extend(event);

@@ -68,6 +68,12 @@ impl Nemesis {
         self.nodes.get(name).copied().unwrap_or(-1)
     }
 
+    /// A node that is killed or paused during its controlled shutdown would never complete it.
+    fn is_stopping(&self, name: &str) -> bool {
+        let node = self.id(name);
+        self.stopping.iter().any(|it| it.remaining.contains(&node))
+    }
+
     /// Injects a fault, or returns the reason to skip it. A shutdown or election completes later.
     pub fn inject(
         &mut self,
@@ -80,7 +86,7 @@ impl Nemesis {
             Fault::Kill(kill) => self.kill(cluster, id, kill, view),
             Fault::Pause(pause) => {
                 let mut paused = pause.selector.resolve(view)?;
-                paused.retain(|name| cluster.pause(self.id(name)));
+                paused.retain(|name| !self.is_stopping(name) && cluster.pause(self.id(name)));
                 if paused.is_empty() {
                     return Err("no target is running".to_owned());
                 }
@@ -120,7 +126,8 @@ impl Nemesis {
         view: &ClusterView,
     ) -> Result<FaultStep, String> {
         let targets = kill.selector.resolve(view)?;
-        let runs = |name: &&String| cluster.node(self.id(name)).is_some();
+        let runs =
+            |name: &&String| cluster.node(self.id(name)).is_some() && !self.is_stopping(name);
         let running: Vec<String> = targets.iter().filter(runs).cloned().collect();
         if running.is_empty() {
             return Err(format!("no target is running: {}", targets.join(", ")));

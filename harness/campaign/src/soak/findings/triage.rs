@@ -1,0 +1,154 @@
+//! Shrinks the generated scenario of a finding on the system itself, and measures how often it hits.
+
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use plimsoll_spec::options::{Overrides, Setting};
+use plimsoll_spec::scenario::Scenario;
+use serde::{Deserialize, Serialize};
+
+use super::Finding;
+use super::signature::{NO_RECOVERY, anomaly};
+use crate::engine::millis;
+use crate::shrink::reduce_steps;
+use crate::soak::generate::Plan;
+use crate::soak::record::Record;
+use crate::soak::retention::{self, RUNNING};
+use crate::soak::runner::Runner;
+
+/// The seeds that a candidate gets, and the runs that measure the hit rate.
+const REAL_RUNS: (u64, u64) = (1, 3);
+const SIMULATED_RUNS: (u64, u64) = (4, 20);
+
+/// The result of a [`TriageJob`].
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Triage {
+    pub signature: String,
+    /// The smallest scenario that hit.
+    pub steps: Vec<toml::Table>,
+    pub settings: Overrides,
+    /// A seed with which it hit.
+    pub seed: u64,
+    pub original_steps: usize,
+    /// Further runs of that scenario, and those that hit.
+    pub trials: u64,
+    pub hits: u64,
+}
+
+impl Triage {
+    pub(super) fn is_better_than(&self, other: &Self) -> bool {
+        (self.hits == 0, self.steps.len()) < (other.hits == 0, other.steps.len())
+    }
+}
+
+pub struct TriageJob<'a> {
+    signature: String,
+    plan: Plan,
+    seed: u64,
+    given: &'a Overrides,
+    /// When the last candidate, and the last trial, may start.
+    deadlines: (Instant, Instant),
+}
+
+impl<'a> TriageJob<'a> {
+    /// Returns a job that shrinks for `budget`, and starts no run after `remaining`.
+    pub fn new(
+        finding: &Finding,
+        given: &'a Overrides,
+        budget: Duration,
+        remaining: Duration,
+    ) -> Option<Self> {
+        let now = Instant::now();
+        Some(Self {
+            signature: finding.signature.clone(),
+            plan: finding.first.plan.clone()?,
+            seed: finding.first.seed,
+            given,
+            deadlines: (now + budget.min(remaining / 2), now + remaining),
+        })
+    }
+
+    pub fn execute(&self, runner: &Runner<'_>) -> Record {
+        let start = Instant::now();
+        let (triage, finding) = match self.triage(runner) {
+            Ok(triage) => (triage, String::new()),
+            Err(error) => (self.unchanged(Vec::new()), format!("{error:#}")),
+        };
+        retention::remove(&runner.dir.path().join(RUNNING).join("triage"));
+        Record {
+            triage: Some(triage),
+            finding,
+            wall_ms: millis(start.elapsed()),
+            ..Record::default()
+        }
+    }
+
+    fn unchanged(&self, steps: Vec<toml::Table>) -> Triage {
+        Triage {
+            signature: self.signature.clone(),
+            original_steps: steps.len(),
+            steps,
+            settings: self.plan.settings.clone(),
+            seed: self.seed,
+            trials: 0,
+            hits: 0,
+        }
+    }
+
+    fn triage(&self, runner: &Runner<'_>) -> anyhow::Result<Triage> {
+        let mut triage = self.unchanged(Scenario::parse("generated", &self.plan.to_toml())?.source);
+        let (attempts, trials) = match runner.dir.manifest.is_simulated_search() {
+            true => SIMULATED_RUNS,
+            false => REAL_RUNS,
+        };
+        let has_time =
+            |deadline| Instant::now() < deadline && !runner.interrupted.load(Ordering::Relaxed);
+        triage.steps = reduce_steps(triage.steps.clone(), &mut |steps| {
+            let first = triage.seed;
+            for seed in (0..attempts).map(|it| first.wrapping_add(it)) {
+                if has_time(self.deadlines.0) && self.hits(steps, seed, runner)? == Some(true) {
+                    triage.seed = seed;
+                    return Ok(true);
+                }
+            }
+            Ok(false)
+        })?;
+        for offset in (1..=trials).take_while(|_| has_time(self.deadlines.1)) {
+            let hit = self.hits(&triage.steps, triage.seed.wrapping_add(offset), runner)?;
+            triage.trials += u64::from(hit.is_some());
+            triage.hits += u64::from(hit == Some(true));
+        }
+        Ok(triage)
+    }
+
+    /// Returns whether a run shows the finding's anomaly, or `None` if it has no verdict.
+    fn hits(
+        &self,
+        steps: &[toml::Table],
+        seed: u64,
+        runner: &Runner<'_>,
+    ) -> anyhow::Result<Option<bool>> {
+        let scratch = runner.dir.path().join(RUNNING).join("triage");
+        retention::remove(&scratch);
+        std::fs::create_dir_all(&scratch)?;
+        let scenario = Scenario {
+            options: self.plan.settings.clone(),
+            source: steps.to_vec(),
+            ..Scenario::default()
+        };
+        let file = scratch.join("candidate.toml");
+        std::fs::write(&file, scenario.to_toml())?;
+        let overrides = self.given.clone().with(Setting::Scenario(file));
+        let is_stall = |it: &Record| {
+            !it.status.is_conclusive() && NO_RECOVERY.contains(&anomaly(&self.signature))
+        };
+        let record = runner.simulate(&overrides, seed).filter(|it| !is_stall(it));
+        let record = record.unwrap_or_else(|| runner.run(&overrides, seed, &scratch));
+        // A smaller scenario can do less damage to storage, which changes the rest of its signature.
+        let is_hit = record
+            .signatures
+            .iter()
+            .any(|it| anomaly(it) == anomaly(&self.signature));
+        Ok(record.status.has_verdict().then_some(is_hit))
+    }
+}

@@ -1,0 +1,155 @@
+//! Generates a scenario for each run of a soak.
+//!
+//! A run has a [theme](theme): a workload, a random subset of fault kinds, and settings. Its scenario is
+//! a few *episodes*, each of which applies one failure mechanism and lets the system recover. They share
+//! the cluster, because Kafka takes as long to start as an episode lasts.
+//!
+//! The search prefers what it has tried least, and builds on the runs that reached new situations.
+//! Sources: Groce et al., "Swarm Testing" (ISSTA 2012), and Meng et al., "Greybox Fuzzing of Distributed
+//! Systems" (CCS 2023).
+
+mod clients;
+mod episode;
+mod experience;
+mod nodes;
+mod plan;
+mod subject;
+#[cfg(test)]
+mod tests;
+mod theme;
+
+use std::cmp::Reverse;
+
+use plimsoll_spec::options::Overrides;
+use rand::RngExt;
+use rand::rngs::ChaCha8Rng;
+use rand::seq::{IndexedRandom, SliceRandom};
+
+use self::episode::{Builder, Stage};
+pub use self::experience::{CORPUS_FILE, Experience, StoredCorpus};
+use self::plan::Episode;
+pub use self::plan::Plan;
+use self::subject::Subject;
+use self::theme::Theme;
+
+/// The number of random alternatives of which the least tried is chosen.
+const ALTERNATIVES: usize = 5;
+/// The share of runs that start from a scenario of the corpus.
+const MUTATED_SHARE: f64 = 0.25;
+
+/// Generates scenarios for one system.
+pub struct Generator {
+    subject: Subject,
+    themes: Vec<(&'static Theme, u32)>,
+}
+
+impl Generator {
+    /// Finds out what the system that the `given` options select supports.
+    pub fn new(given: &Overrides) -> anyhow::Result<Self> {
+        let mut subject = Subject::new(given)?;
+        let themes = theme::weights(&mut subject);
+        Ok(Self { subject, themes })
+    }
+
+    /// Returns the theme that is furthest behind its share of the runs, so that each comes once before any
+    /// comes twice.
+    fn theme(&self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<&'static Theme> {
+        let mut themes = self.themes.clone();
+        themes.retain(|(it, _)| !it.lacks(|need| experience.is_refused(need)));
+        // Until an unknown system has run the plainest theme, a failure says nothing about the others.
+        if !self.subject.is_bundled() && !experience.has_verdict() {
+            themes.truncate(1);
+        }
+        themes.shuffle(rng);
+        let lag = |(theme, weight): &(&Theme, u32)| {
+            (
+                1000 * experience.runs(theme.name) / u64::from(*weight),
+                Reverse(*weight),
+            )
+        };
+        themes.into_iter().min_by_key(lag).map(|(theme, _)| theme)
+    }
+
+    /// Returns whether every theme that the system accepts has had a run.
+    pub fn has_tried_all(&self, experience: &Experience) -> bool {
+        let mut themes = self.themes.iter().map(|(theme, _)| theme);
+        themes
+            .all(|it| experience.runs(it.name) > 0 || it.lacks(|need| experience.is_refused(need)))
+    }
+
+    /// Returns the next scenario, unless the system has refused every theme.
+    pub fn plan(&mut self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<Plan> {
+        let theme = self.theme(experience, rng)?;
+        let parent = experience.parent(theme.name, rng);
+        let parent = parent
+            .filter(|it| rng.random_bool(MUTATED_SHARE) && self.subject.accepts(&it.settings));
+        let settings = match parent {
+            Some(parent) => parent.settings.clone(),
+            None => self.settings(theme, experience, rng),
+        };
+        let kinds = self.subject.kinds(theme, experience, rng);
+        let stage = Stage::new(&mut self.subject, &settings, kinds)?;
+        let mut plan = Plan {
+            theme: theme.name.to_owned(),
+            settings,
+            episodes: Vec::new(),
+        };
+        if let Some(episode) = parent.and_then(|it| it.episodes.choose(rng)) {
+            plan.episodes
+                .push(Builder::new(&stage, experience, rng).mutate(episode));
+        }
+        while plan.episodes.len() < theme.episodes(self.subject.is_slow_to_start()) {
+            let episode = next_episode(theme, &plan, Builder::new(&stage, experience, rng));
+            plan.episodes.push(episode?);
+        }
+        Some(plan)
+    }
+
+    fn settings(
+        &mut self,
+        theme: &Theme,
+        experience: &Experience,
+        rng: &mut ChaCha8Rng,
+    ) -> Overrides {
+        let mut settings = self.subject.base(theme).unwrap_or_default();
+        for choices in theme.settings {
+            let mut usable = Vec::from_iter(choices.iter().filter_map(|text| {
+                let is_refused = text.split_whitespace().any(|it| experience.is_refused(it));
+                Some((
+                    *text,
+                    self.subject.vary(&settings, text).filter(|_| !is_refused)?,
+                ))
+            }));
+            // Choosing twice keeps the order of the runs unpredictable.
+            let tries = |text: &str| {
+                text.split_whitespace()
+                    .map(|it| experience.tries(theme.name, it))
+                    .min()
+            };
+            let drawn = [(); 2].map(|()| rng.random_range(0..usable.len().max(1)));
+            let cost = |index: &usize| usable.get(*index).and_then(|(text, _)| tries(text));
+            let index = match drawn.map(|it| cost(&it)) {
+                [Some(first), Some(second)] if second < first => drawn[1],
+                _ => drawn[0],
+            };
+            if index < usable.len() {
+                settings = usable.swap_remove(index).1;
+            }
+        }
+        settings
+    }
+}
+
+/// Returns the least tried of a few random episodes.
+fn next_episode(theme: &Theme, plan: &Plan, mut builder: Builder<'_>) -> Option<Episode> {
+    let (experience, mut episodes) = (builder.experience, Vec::new());
+    while episodes.len() < ALTERNATIVES {
+        let opening = theme.opening.as_ref().filter(|_| plan.episodes.is_empty());
+        let mechanism = opening.or(theme.mechanisms.choose(builder.rng))?;
+        episodes.push(builder.build(*mechanism, plan.episodes.is_empty()));
+    }
+    episodes.into_iter().min_by_key(|episode| {
+        let repeats = plan.episodes.iter().filter(|it| it.label == episode.label);
+        experience.tries(theme.name, &episode.label) + repeats.count() as u64
+    })
+}

@@ -1,0 +1,174 @@
+//! Generated scenarios are valid, respect the user's options, and learn from their results.
+
+use std::collections::BTreeSet;
+
+use plimsoll_clusters::resolve;
+use plimsoll_run::Situation;
+use plimsoll_spec::options::{Key, Setting};
+use rand::SeedableRng;
+
+use super::*;
+use crate::soak::record::{Record, RunStatus};
+
+fn plans(given: &str, experience: &Experience) -> Vec<Plan> {
+    let mut generator = Generator::new(&given.parse().unwrap()).unwrap();
+    let (mut experience, mut rng) = (experience.clone(), ChaCha8Rng::seed_from_u64(1));
+    let plan = |_| {
+        let plan = generator.plan(&experience, &mut rng).expect(given);
+        experience.count_run(&plan.theme, []);
+        plan
+    };
+    (0..40).map(plan).collect()
+}
+
+fn themes(plans: &[Plan]) -> String {
+    Vec::from_iter(BTreeSet::from_iter(
+        plans.iter().map(|it| it.theme.as_str()),
+    ))
+    .join(",")
+}
+
+fn record(status: RunStatus, plan: &Plan, situations: &[Situation]) -> Record {
+    Record {
+        status,
+        needs: plan.needs(),
+        plan: Some(plan.clone()),
+        situations: situations.iter().copied().collect(),
+        ..Record::default()
+    }
+}
+
+#[test]
+fn every_scenario_is_valid_for_its_system() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    for (given, expected) in [
+        ("simulate", "blackout,disk,gray failure,power,replication"),
+        (
+            "system=builtin",
+            "blackout,disk,gray failure,power,producer,replication",
+        ),
+        ("client=franz-go", "group,producer,replication"),
+        (
+            "system=kafka",
+            "blackout,compaction,disk,expiring sends,gray failure,group,maintenance,power,producer,replication,transactions",
+        ),
+        (
+            "system=kafka workload=txn client=sarama",
+            "replication,transactions",
+        ),
+        (
+            "system=compose:a.yml",
+            "blackout,compaction,disk,expiring sends,gray failure,group,power,producer,replication,transactions",
+        ),
+        (
+            "system=nats",
+            "blackout,disk,gray failure,power,replication",
+        ),
+        (
+            "system=cassandra",
+            "blackout,disk,gray failure,power,replication",
+        ),
+        ("app=true app-forward=5432", "application,replication"),
+        (
+            "nodes=1 replication-factor=1",
+            "blackout,disk,gray failure,power,producer,replication",
+        ),
+    ] {
+        let mut experience = Experience::default();
+        for (plan, situation) in plans(given, &experience).iter().zip(Situation::ALL) {
+            experience.learn(&record(RunStatus::Valid, plan, &[*situation]));
+        }
+        let plans = plans(given, &experience);
+        assert_eq!(themes(&plans), expected, "{given}");
+        let options = given
+            .parse::<Overrides>()
+            .unwrap()
+            .with(Setting::Scenario(file.path().into()));
+        for plan in plans {
+            std::fs::write(&file, plan.to_toml()).unwrap();
+            resolve(&options)
+                .unwrap_or_else(|error| panic!("{given}: {error}\n{}", plan.to_toml()));
+        }
+    }
+}
+
+#[test]
+fn settings_of_the_user_and_of_a_compose_file_are_not_varied() {
+    for (given, fixed) in [
+        (
+            "system=kafka acks=all rate=7",
+            &[Key::Acks, Key::Rate, Key::MinInsync, Key::UncleanElections][..],
+        ),
+        (
+            "system=kafka nodes=3",
+            &[Key::Nodes, Key::Controllers, Key::ReplicationFactor],
+        ),
+        (
+            "system=kafka default-timers",
+            &[Key::ReplicaLagTimeMax, Key::ClientConfig],
+        ),
+        (
+            "system=compose:a.yml",
+            &[
+                Key::BrokerConfig,
+                Key::MinInsync,
+                Key::UncleanElections,
+                Key::Flush,
+            ],
+        ),
+    ] {
+        for plan in plans(given, &Experience::default()) {
+            assert_eq!(plan.settings.first_of(fixed), None, "{given}");
+        }
+    }
+}
+
+#[test]
+fn a_refused_fault_is_not_tried_again() {
+    let mut experience = Experience::default();
+    let all = plans("simulate", &experience);
+    let plan = all.iter().find(|it| it.theme == "power").unwrap();
+    experience.learn(&Record {
+        finding: "cannot inject power: /dev/fuse is missing".into(),
+        ..record(RunStatus::Refused, plan, &[])
+    });
+    assert_eq!(
+        Vec::from_iter(experience.refusals().map(|it| it.0)),
+        ["power"]
+    );
+    assert_eq!(
+        themes(&plans("simulate", &experience)),
+        "disk,gray failure,replication"
+    );
+}
+
+#[test]
+fn the_corpus_keeps_new_combinations_and_survives_in_its_file() {
+    let (mut experience, dir) = (Experience::default(), tempfile::tempdir().unwrap());
+    let plan = &plans("simulate", &experience)[0];
+    let (a, b) = (Situation::Failover, Situation::PowerLoss);
+    for (situations, size) in [
+        (&[a][..], 1),
+        (&[b], 2),
+        (&[a], 2),
+        (&[a, b], 3),
+        (&[a, b], 3),
+    ] {
+        experience.learn(&record(RunStatus::Valid, plan, situations));
+        assert_eq!(experience.corpus_size(), size);
+    }
+    let file = dir.path().join(CORPUS_FILE);
+    experience.save(&file, "one").unwrap();
+    for (subject, size) in [("one", 3), ("another", 0)] {
+        let mut loaded = Experience::default();
+        loaded.load(&file, subject).unwrap();
+        assert_eq!(loaded.corpus_size(), size);
+    }
+}
+
+#[test]
+fn a_corpus_cannot_add_a_command() {
+    let mut subject = Subject::new(&Overrides::default()).unwrap();
+    assert!(subject.accepts(&"rate=100".parse().unwrap()));
+    assert!(!subject.accepts(&"client=exec:sh".parse().unwrap()));
+}

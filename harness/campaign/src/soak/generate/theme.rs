@@ -1,0 +1,372 @@
+//! The themes of generated runs. Each names a workload, and the settings, faults and mechanisms that fit it.
+//!
+//! A setting either widens a race window, such as a tiny fetch size, or is a configuration that people
+//! run, such as `acks=1`. The checkers derive the guarantees from the settings.
+
+use plimsoll_spec::options::{Overrides, Setting};
+
+use super::episode::Mechanism;
+use super::subject::Subject;
+use super::{clients, nodes};
+
+/// The kinds that any theme may have. `shutdown` is a kill with SIGTERM. Repeats are weights.
+pub const ORDINARY_KINDS: [&str; 5] = ["kill", "kill", "shutdown", "pause", "partition"];
+/// The library for groups and transactions if the user names none. It is the one that Kafka's authors test.
+pub const DEFAULT_CLIENT: &str = "client=java";
+
+/// Alternatives, each a list of `NAME=VALUE` pairs. Those that do not apply to a system are skipped.
+type Choices = &'static [&'static str];
+
+pub struct Theme {
+    pub name: &'static str,
+    /// The workload, or empty for the system's own.
+    pub workload: &'static str,
+    /// Settings without which the theme is pointless.
+    pub requires: &'static str,
+    /// A run gets one alternative of each list.
+    pub settings: &'static [Choices],
+    /// The kinds of fault that only this theme has.
+    pub own_kinds: &'static [&'static str],
+    pub mechanisms: &'static [Mechanism],
+    /// The mechanism of the first episode, if it is always the same.
+    pub opening: Option<Mechanism>,
+    /// The episodes per run on a system that starts quickly, and on a slow one.
+    episodes: [usize; 2],
+    /// The relative frequency in a soak of a system, and in one of a client library.
+    weights: [u32; 2],
+}
+
+const ONE_PARTITION: Choices = &["partitions=1"];
+const RATE: Choices = &["rate=100"];
+const FEW_CLIENTS: Choices = &["concurrency=8"];
+const PLACEMENT: Choices = &[
+    "client-placement=everywhere",
+    "client-placement=everywhere",
+    "",
+];
+const SEGMENTS: Choices = &["", "topic-config=segment.ms=1000"];
+const FETCHES: Choices = &["", "broker-config=replica.fetch.max.bytes=1"];
+/// With a dedicated controller, elections continue while most brokers are down.
+const CONTROLLERS: Choices = &["", "controllers=1"];
+/// One broker is enough for most bugs between a client and its coordinator, and starts sooner.
+const ONE_BROKER: Choices = &[
+    "nodes=1 replication-factor=1",
+    "nodes=1 replication-factor=1",
+    "nodes=1 replication-factor=1",
+    "",
+];
+const REPLICAS: Choices = &[
+    "",
+    "controllers=1",
+    "nodes=5 replication-factor=4",
+    "controllers=1 min-insync=1",
+    "controllers=1 min-insync=1 acks=1 unclean-elections=true",
+    "nodes=2 controllers=1 replication-factor=2 min-insync=1 acks=1 unclean-elections=true",
+];
+const RETRIES: Choices = &["", "", "idempotent=true retries=20"];
+
+const NODE_FAULTS: Theme = Theme {
+    name: "replication",
+    workload: "",
+    requires: "",
+    settings: &[
+        ONE_PARTITION,
+        RATE,
+        FEW_CLIENTS,
+        PLACEMENT,
+        REPLICAS,
+        RETRIES,
+        SEGMENTS,
+        FETCHES,
+        &["", "", "replica-lag-time-max=6s"],
+    ],
+    own_kinds: &[],
+    mechanisms: &[
+        nodes::failovers,
+        nodes::failovers,
+        nodes::catch_up,
+        nodes::last_replica,
+        nodes::outage,
+        nodes::outage_in_turn,
+        nodes::walk,
+    ],
+    opening: None,
+    episodes: [2, 3],
+    weights: [3, 1],
+};
+
+const POWER: Theme = Theme {
+    name: "power",
+    settings: &[
+        ONE_PARTITION,
+        RATE,
+        FEW_CLIENTS,
+        PLACEMENT,
+        CONTROLLERS,
+        SEGMENTS,
+        &["", "", "", "flush=batch"],
+    ],
+    own_kinds: &["power"],
+    mechanisms: &[
+        nodes::last_replica,
+        nodes::last_replica,
+        nodes::outage_in_turn,
+        nodes::catch_up,
+    ],
+    weights: [2, 0],
+    ..NODE_FAULTS
+};
+
+const TRANSACTIONS: Theme = Theme {
+    name: "transactions",
+    workload: "txn",
+    requires: "",
+    settings: &[
+        RATE,
+        ONE_BROKER,
+        &["app-instances=1", "app-instances=1", ""],
+        &[
+            "txn-faults=abort",
+            "txn-faults=all",
+            // These are the libraries' defaults, with which a transaction outlives a restart.
+            "txn-faults=abort client-config=transaction.timeout.ms=60000,metadata.max.age.ms=900000",
+        ],
+    ],
+    own_kinds: &[],
+    mechanisms: &[
+        clients::late_request,
+        clients::late_request,
+        clients::late_request,
+        clients::lost_response,
+        clients::member_fails,
+        nodes::outage,
+    ],
+    opening: None,
+    episodes: [5, 6],
+    weights: [3, 3],
+};
+
+static THEMES: [Theme; 12] = [
+    NODE_FAULTS,
+    POWER,
+    // A loss with several nodes is expected, and would hide one with a single node in the same run.
+    Theme {
+        name: "blackout",
+        mechanisms: &[nodes::outage, nodes::outage, nodes::walk],
+        episodes: [1, 2],
+        weights: [1, 0],
+        ..POWER
+    },
+    Theme {
+        name: "disk",
+        // Large records fill files and push them out of caches and Raft logs.
+        settings: &[
+            ONE_PARTITION,
+            &["rate=200"],
+            FEW_CLIENTS,
+            PLACEMENT,
+            SEGMENTS,
+            &["record-size=16KiB"],
+        ],
+        own_kinds: &["wipe", "bit-flip", "io-error", "disk-full", "slow-disk"],
+        mechanisms: &[nodes::damage],
+        episodes: [4, 3],
+        weights: [2, 0],
+        ..NODE_FAULTS
+    },
+    Theme {
+        name: "gray failure",
+        own_kinds: &[
+            "delay",
+            "packet-loss",
+            "flapping",
+            "clock-jump",
+            "clock-drift",
+        ],
+        mechanisms: &[nodes::degradation, nodes::degradation, nodes::walk],
+        weights: [1, 0],
+        ..NODE_FAULTS
+    },
+    Theme {
+        name: "maintenance",
+        settings: &[
+            ONE_PARTITION,
+            RATE,
+            FEW_CLIENTS,
+            PLACEMENT,
+            &["nodes=4 controllers=1", ""],
+            RETRIES,
+            FETCHES,
+        ],
+        own_kinds: &["operation"],
+        mechanisms: &[nodes::maintenance],
+        episodes: [2, 2],
+        weights: [1, 0],
+        ..NODE_FAULTS
+    },
+    Theme {
+        name: "producer",
+        workload: "log",
+        settings: &[
+            &["partitions=1", "partitions=1", "partitions=3"],
+            &["client-placement=everywhere"],
+            ONE_BROKER,
+            // With one send at a time, batches have the same size. With many, they expire at different times.
+            &["concurrency=2 rate=50", "concurrency=400 rate=40"],
+            &[
+                "acks=all idempotent=true",
+                "acks=all idempotent=true",
+                "acks=all idempotent=true",
+                "acks=all retries=5",
+            ],
+            &[
+                "",
+                "client-config=delivery.timeout.ms=4000",
+                "client-config=cancel.after.ms=1000",
+                "client-config=cancel.after.ms=1000",
+            ],
+        ],
+        own_kinds: &["drop-response"],
+        mechanisms: &[
+            clients::lost_response,
+            clients::lost_response,
+            clients::lost_response,
+            clients::lost_response,
+            clients::late_request,
+            clients::abandoned_request,
+        ],
+        weights: [1, 3],
+        ..TRANSACTIONS
+    },
+    Theme {
+        name: "group",
+        workload: "group",
+        settings: &[
+            RATE,
+            ONE_BROKER,
+            &["commit=auto", "commit=auto", "commit=after", "commit=async"],
+            &[
+                "",
+                "",
+                "rebalance=cooperative",
+                "rebalance=consumer",
+                "static-membership=true",
+            ],
+            &["churn=leave", "churn=leave", "churn=all"],
+            &["fault-interval=3s"],
+        ],
+        mechanisms: &[
+            clients::member_fails,
+            clients::lost_response,
+            clients::late_request,
+        ],
+        // A fault excuses a redelivery for a long time afterward.
+        opening: Some(clients::calm),
+        episodes: [3, 3],
+        weights: [1, 3],
+        ..TRANSACTIONS
+    },
+    TRANSACTIONS,
+    Theme {
+        name: "expiring sends",
+        // Sends expire before their transaction does.
+        requires: "client-config=delivery.timeout.ms=5000,transaction.timeout.ms=15000",
+        settings: &[
+            RATE,
+            ONE_BROKER,
+            &["app-instances=1"],
+            &["txn-faults=none"],
+            &[
+                "after-abort=restart",
+                "after-abort=restart",
+                "after-abort=rewind",
+            ],
+        ],
+        mechanisms: &[
+            clients::abandoned_request,
+            clients::abandoned_request,
+            clients::lost_response,
+        ],
+        opening: Some(clients::abandoned_request),
+        episodes: [2, 2],
+        weights: [2, 1],
+        ..TRANSACTIONS
+    },
+    Theme {
+        name: "compaction",
+        requires: "compaction=true",
+        settings: &[
+            ONE_PARTITION,
+            &["rate=20"],
+            &["app-instances=1"],
+            &["txn-faults=none"],
+        ],
+        mechanisms: &[nodes::absence],
+        episodes: [2, 2],
+        weights: [1, 0],
+        ..TRANSACTIONS
+    },
+    Theme {
+        name: "application",
+        workload: "app",
+        settings: &[&["", "", "app-instances=1"]],
+        mechanisms: &[
+            clients::member_fails,
+            clients::member_fails,
+            clients::lost_response,
+            clients::stalled_output,
+            clients::dependency_fails,
+        ],
+        // Its input may be limited to that of the reference.
+        episodes: [2, 2],
+        weights: [8, 8],
+        ..TRANSACTIONS
+    },
+];
+
+impl Theme {
+    pub fn episodes(&self, is_slow_to_start: bool) -> usize {
+        self.episodes[usize::from(is_slow_to_start)]
+    }
+
+    /// Returns whether `is_refused` holds for something that every run of the theme needs.
+    pub fn lacks(&self, is_refused: impl Fn(&str) -> bool) -> bool {
+        let has_no_kind =
+            !self.own_kinds.is_empty() && self.own_kinds.iter().all(|it| is_refused(it));
+        has_no_kind
+            || is_refused(self.requires)
+            || is_refused(&format!("workload={}", self.workload))
+    }
+}
+
+/// Returns the themes that the system supports, with their relative frequencies.
+pub fn weights(subject: &mut Subject) -> Vec<(&'static Theme, u32)> {
+    let is_about_client = subject.options.is_app() || subject.names_client();
+    let weighted = THEMES
+        .iter()
+        .map(|it| (it, it.weights[usize::from(is_about_client)]));
+    weighted
+        .filter(|(theme, weight)| *weight > 0 && subject.base(theme).is_some())
+        .collect()
+}
+
+/// Returns whether some theme can have `setting`.
+pub fn has_setting(setting: &Setting) -> bool {
+    THEMES.iter().any(|theme| {
+        let workload = format!("workload={}", theme.workload);
+        let choices = theme.settings.iter().flat_map(|it| it.iter().copied());
+        let mut texts = choices.chain([theme.requires, DEFAULT_CLIENT, &workload]);
+        texts.any(|text| {
+            text.parse::<Overrides>()
+                .is_ok_and(|it| it.get(setting.key()) == Some(setting))
+        })
+    })
+}
+
+#[cfg(test)]
+#[test]
+fn every_alternative_parses() {
+    for text in THEMES.iter().flat_map(|it| it.settings).flat_map(|it| *it) {
+        text.parse::<Overrides>().expect(text);
+    }
+}

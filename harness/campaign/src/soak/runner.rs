@@ -1,0 +1,100 @@
+//! Executes one test, in memory or in a child process, and summarizes it as a [`Record`].
+
+use std::path::Path;
+use std::sync::OnceLock;
+use std::sync::atomic::AtomicBool;
+
+use plimsoll_engine::duration::Duration;
+use plimsoll_spec::Invocation;
+use plimsoll_spec::options::{Key, Overrides, Setting};
+
+use super::findings::{Evidence, Symptoms};
+use super::manifest::{SoakDir, Source};
+use super::record::{Record, RunStatus};
+use super::simulate::SimulatedTest;
+use crate::engine::run_child;
+
+/// What the jobs of a soak share.
+pub struct Runner<'a> {
+    pub dir: &'a SoakDir,
+    pub interrupted: &'a AtomicBool,
+    /// The test of a soak that repeats one.
+    repeated: OnceLock<Option<SimulatedTest>>,
+}
+
+impl<'a> Runner<'a> {
+    pub fn new(dir: &'a SoakDir, interrupted: &'a AtomicBool) -> Self {
+        Self {
+            dir,
+            interrupted,
+            repeated: OnceLock::new(),
+        }
+    }
+
+    /// Runs a test in memory if the soak is a simulated search. The record has no files or evidence.
+    pub fn simulate(&self, overrides: &Overrides, seed: u64) -> Option<Record> {
+        let manifest = &self.dir.manifest;
+        // A program's own checkers run only in a child.
+        (manifest.is_simulated_search() && Invocation::current().is_plimsoll()).then_some(())?;
+        let new = || SimulatedTest::new(overrides).ok();
+        let own;
+        let test = match manifest.source {
+            Source::Test => self.repeated.get_or_init(new).as_ref()?,
+            _ => {
+                own = new()?;
+                &own
+            }
+        };
+        let mut record = Record::from_simulation(test.run(seed, self.interrupted).ok()?);
+        record.changed_timers = test.changed_timers();
+        record.workload = test.spec.options().workload.name().to_owned();
+        record.signatures = Symptoms::from_options(test.spec.options()).signatures(&record);
+        Some(record)
+    }
+
+    /// Runs a test in a child process, with its run directory in `scratch`.
+    pub fn run(&self, overrides: &Overrides, seed: u64, scratch: &Path) -> Record {
+        let timeout = self
+            .dir
+            .manifest
+            .run_limit_ms
+            .map(|ms| Setting::RunTimeout(Duration { ms }));
+        let limited = timeout.into_iter().fold(overrides.clone(), Overrides::with);
+        let limited = limited.with(Setting::Seed(seed));
+        let child = run_child(&limited, scratch, self.interrupted);
+        let mut record = Record {
+            run_rss_kib: child.max_rss_kib,
+            changed_timers: child.changed_timers,
+            ..Record::default()
+        };
+        match (child.verdict, child.finished) {
+            (Ok(verdict), Some(finished)) => {
+                record.apply_verdict(&verdict);
+                record.situations.clone_from(&finished.situations);
+                // Virtual time is no share of the run's real time.
+                let is_real = !limited.options().simulate;
+                record.scenario_ms = finished
+                    .scenario
+                    .as_ref()
+                    .filter(|_| is_real)
+                    .map(|it| it.incident_ms);
+                let workload = plimsoll_clusters::resolve(&limited).map(|it| it.options().workload);
+                record.workload = workload
+                    .unwrap_or(limited.options().workload)
+                    .name()
+                    .to_owned();
+                record.signatures = Symptoms::new(&finished.facts, &verdict).signatures(&record);
+                record.evidence =
+                    (!record.signatures.is_empty()).then(|| Evidence::new(&finished, &verdict));
+            }
+            (verdict, _) => record.finding = verdict.err().unwrap_or_default(),
+        }
+        if child.is_refused
+            && self.dir.manifest.source == Source::Generated
+            && overrides.contains(Key::Scenario)
+        {
+            record.status = RunStatus::Refused;
+        }
+        record
+    }
+}

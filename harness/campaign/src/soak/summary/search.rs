@@ -1,0 +1,163 @@
+//! The parts of a summary that say what a soak found, and what it reached.
+
+use std::path::Path;
+
+use plimsoll_report::document::{Block, Cell, Table};
+use plimsoll_report::numbers::{count, counted, share};
+use plimsoll_report::row;
+use plimsoll_report::text::{join, text_if};
+use plimsoll_run::Situation;
+use serde_json::{Value, json};
+
+use super::format::excerpt;
+use crate::soak::findings::Finding;
+use crate::soak::ledger::Ledger;
+
+/// The terminal names this many of the situations that were never reached.
+const LISTED_MAX: usize = 4;
+
+/// Describes each finding. Its paths are prefixed with `base`.
+pub fn findings(ledger: &Ledger, base: &Path) -> Vec<Block> {
+    let describe = |finding: &Finding| {
+        let hit_rate = finding
+            .hit_rate()
+            .map(|it| format!("; its scenario hits {it} times"));
+        let files = finding
+            .first
+            .dir
+            .as_ref()
+            .map(|it| base.join(it).display().to_string());
+        let (signature, kind, runs) = (
+            &finding.signature,
+            finding.kind(),
+            counted(finding.runs, "run"),
+        );
+        [
+            Block::Heading(
+                format!(
+                    "{signature}: {kind} in {runs}{}",
+                    hit_rate.unwrap_or_default()
+                )
+                .into(),
+            ),
+            Block::Paragraph(excerpt(finding.sentence())),
+            Block::Note(text_if(
+                finding.signatures.len() > 1,
+                format!("Its signatures: {}", join(&finding.signatures, ", ")),
+            )),
+            Block::Command(
+                "Page".into(),
+                base.join(finding.file("md")).display().to_string(),
+            ),
+            Block::Command("Files".into(), files.unwrap_or_default()),
+            Block::Command(
+                "Repeat".into(),
+                text_if(finding.first.plan.is_none(), &finding.first.replay),
+            ),
+        ]
+    };
+    ledger.findings.0.iter().flat_map(describe).collect()
+}
+
+/// Lists the `known` signatures that no run had. They may be fixed, or misspelled.
+pub fn unseen(ledger: &Ledger, known: &[String]) -> Block {
+    let seen = ledger.findings.signatures();
+    let unseen = join(known.iter().filter(|it| !seen.contains(*it)), ", ");
+    Block::Note(text_if(
+        !unseen.is_empty(),
+        format!("Known, but not seen in this soak: {unseen}"),
+    ))
+}
+
+/// Returns a sentence with the number of situations that were reached.
+pub fn reached(ledger: &Ledger) -> String {
+    let ((missing, others), reached) = (ledger.coverage.missing(), ledger.coverage.runs.len());
+    let others = text_if(
+        !others.is_empty(),
+        format!("; other workloads have {} more", others.len()),
+    );
+    format!(
+        "reached {reached} of {} situations{others}",
+        reached + missing.len()
+    )
+}
+
+/// Lists the situations that were never reached, and the features that could not be tried.
+pub fn gaps(ledger: &Ledger) -> Vec<Block> {
+    let (missing, _) = ledger.coverage.missing();
+    let listed = missing.iter().take(LISTED_MAX).map(|it| it.description());
+    let rest = missing.len().saturating_sub(LISTED_MAX);
+    let never = join(listed, "; ") + &text_if(rest > 0, format!("; and {rest} more"));
+    // A variation that does not apply, such as a flush policy, leaves no gap.
+    let is_gap = |feature: &str| {
+        !feature.contains('=')
+            || ["workload", "compaction", "client"]
+                .iter()
+                .any(|it| feature.starts_with(it))
+    };
+    let refusals = ledger
+        .experience
+        .refusals()
+        .filter(|(feature, _)| is_gap(feature));
+    let refusals = refusals
+        .map(|(feature, error)| format!("Not tested: {feature} ({})", excerpt(error)).into());
+    vec![
+        Block::Paragraph(text_if(
+            !missing.is_empty(),
+            format!("Never reached: {never}."),
+        )),
+        Block::List(refusals.collect()),
+    ]
+}
+
+/// Returns the table of all situations.
+pub fn coverage(ledger: &Ledger) -> Vec<Block> {
+    let mut table = Table::new(&["situation", "runs"]).align_right(1..);
+    let (_, others) = ledger.coverage.missing();
+    for situation in Situation::ALL.iter().filter(|it| !others.contains(it)) {
+        let runs = ledger.coverage.runs.get(situation).map(|it| count(*it));
+        let is_missing = runs.is_none();
+        table.push(row![
+            situation.description(),
+            Cell::from(runs.unwrap_or("never".into())).alert_if(is_missing)
+        ]);
+    }
+    let others = join(others.iter().map(|it| it.description()), "; ");
+    let (inside_ms, total_ms) = ledger.scenario_ms;
+    let time = share(inside_ms, total_ms.max(1));
+    let mut blocks = vec![
+        Block::Paragraph(format!(
+            "The conclusive runs {}. A soak says nothing about a situation that it never reached.",
+            reached(ledger)
+        )),
+        table.into(),
+        Block::Note(text_if(
+            !others.is_empty(),
+            format!("These need a workload that did not run: {others}."),
+        )),
+        Block::Note(text_if(
+            total_ms > 0,
+            format!("The runs spent {time} of their time inside scenarios."),
+        )),
+    ];
+    blocks.extend(gaps(ledger).pop());
+    blocks
+}
+
+pub fn findings_json(ledger: &Ledger) -> Value {
+    let describe = |finding: &Finding| {
+        json!({
+            "signature": finding.signature,
+            "signatures": finding.signatures,
+            "kind": finding.kind(),
+            "message": finding.sentence(),
+            "runs": finding.runs,
+            "first_at_ms": finding.first.at_ms,
+            "hits": finding.triage.as_ref().map(|it| it.hits),
+            "trials": finding.triage.as_ref().map(|it| it.trials),
+            "page": finding.file("md"),
+            "scenario": finding.first.plan.as_ref().map(|_| finding.file("toml")),
+        })
+    };
+    ledger.findings.0.iter().map(describe).collect()
+}

@@ -1,0 +1,134 @@
+//! Each history reaches its situation, and does not without its last event.
+
+use plimsoll_checkers::history::{Op, OpType, Process, Value};
+use serde_json::json;
+
+use super::Situation::{self, *};
+use super::Tracker;
+
+fn event(name: &str, value: serde_json::Value) -> Op {
+    Op::new(Process::Nemesis, OpType::Info, name, Value::Other(value))
+}
+
+fn report(node: i64, (leader, epoch): (i64, i64), isr: &[i64], leo: i64) -> Op {
+    let role = if node == leader { "leader" } else { "follower" };
+    let replica = json!({"key": "log-0", "role": role, "leader": leader, "leader_epoch": epoch, "isr": isr, "leo": leo});
+    event(
+        "observe",
+        json!({"node": format!("n{node}"), "id": node, "partitions": [replica]}),
+    )
+}
+
+fn fault(id: u64, node: &str, effect: &str, data_loss: &str) -> Op {
+    let description = json!({"effect": effect, "data_loss": data_loss});
+    event(
+        "fault",
+        json!({"id": id, "phase": "installed", "targets": [node], "description": description}),
+    )
+}
+
+fn kill(id: u64, node: &str) -> Op {
+    fault(id, node, "crash", "none")
+}
+
+fn heal(id: u64, request: &str) -> Op {
+    event(
+        "fault",
+        json!({"id": id, "phase": "healed", "requests": [request]}),
+    )
+}
+
+fn reaches(ops: &[Op], situation: Situation) -> bool {
+    let mut tracker = Tracker::default();
+    let healthy = [1, 2, 3].map(|node| report(node, (1, 0), &[1, 2, 3], 9));
+    healthy.iter().chain(ops).for_each(|op| tracker.push(op));
+    tracker.reached.contains(&situation)
+}
+
+#[test]
+fn a_situation_needs_its_last_event() {
+    let group = |state| {
+        event(
+            "group-state",
+            json!({"group": "g", "state": state, "members": []}),
+        )
+    };
+    let power = |id, node| fault(id, node, "crash", "unsynced");
+    let second = || report(2, (2, 1), &[2, 3], 9);
+    for (situation, ops) in [
+        (Failover, vec![second()]),
+        (RepeatedFailover, vec![second(), report(3, (3, 2), &[3], 9)]),
+        (
+            StaleLeader,
+            vec![second(), report(1, (1, 0), &[1, 2, 3], 9)],
+        ),
+        (IsrShrank, vec![report(1, (1, 0), &[1, 2], 9)]),
+        (
+            LastReplicaCrashed,
+            vec![report(1, (1, 0), &[1], 9), kill(1, "n2"), kill(2, "n1")],
+        ),
+        (
+            LastReplicaLost,
+            vec![report(1, (1, 0), &[1], 9), power(1, "n1")],
+        ),
+        (
+            FailureDuringCatchUp,
+            vec![report(1, (1, 0), &[1, 2], 9), kill(1, "n1")],
+        ),
+        (Truncation, vec![report(2, (1, 0), &[], 7)]),
+        (
+            RepeatedTruncation,
+            vec![report(2, (1, 0), &[], 7), report(2, (1, 0), &[], 5)],
+        ),
+        (
+            OverlappingFaults,
+            vec![kill(1, "n1"), heal(1, ""), kill(2, "n2"), kill(3, "n3")],
+        ),
+        (
+            AllNodesDown,
+            vec![kill(1, "n1"), kill(2, "n2"), kill(3, "n3")],
+        ),
+        (SeveralNodesLostData, vec![power(1, "n1"), power(2, "n2")]),
+        (MemberCrashed, vec![kill(1, "n1"), kill(2, "app-1")]),
+        (
+            MemberEvicted,
+            vec![
+                group("Stable"),
+                fault(1, "app-1", "freeze", "none"),
+                group("Stable"),
+            ],
+        ),
+        (
+            FaultDuringRebalance,
+            vec![kill(1, "n1"), group("PreparingRebalance"), kill(2, "n2")],
+        ),
+        (
+            AppliedLate,
+            vec![
+                heal(1, "released by the heal after 9 ms; the broker accepted it"),
+                heal(2, "released as planned after 9 ms; the broker accepted it"),
+            ],
+        ),
+    ] {
+        assert!(reaches(&ops, situation), "{situation:?}");
+        assert!(!reaches(&ops[..ops.len() - 1], situation), "{situation:?}");
+    }
+}
+
+#[test]
+fn a_recovery_in_between_is_not_a_second_failure() {
+    let [out, back] = [&[2, 3][..], &[1, 2, 3]].map(|isr| report(2, (2, 1), isr, 9));
+    assert!(!reaches(
+        &[out, back.clone(), report(3, (3, 2), &[3], 9)],
+        RepeatedFailover
+    ));
+    let power = |id, node| fault(id, node, "crash", "unsynced");
+    assert!(!reaches(
+        &[power(1, "n1"), heal(1, ""), back, power(2, "n2")],
+        SeveralNodesLostData
+    ));
+    assert!(!reaches(
+        &[power(1, "n2"), report(2, (1, 0), &[], 0)],
+        Truncation
+    ));
+}

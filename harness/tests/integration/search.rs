@@ -1,0 +1,188 @@
+//! A soak generates its own scenarios, and turns what they find into pages, scenarios and coverage.
+
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::binary::{assert_exit_code, plimsoll, stderr, stdout_json};
+
+const BUGGY: &str = "soak --simulate --bug ack-all-on-local-append --acks all --seed 1 --jobs 1";
+
+#[track_caller]
+fn soak(dir: &Path, line: &str, code: i32) -> Value {
+    let output = plimsoll(dir, &format!("{line} --format json"));
+    assert_exit_code(&output, code);
+    stdout_json(&output)
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap()
+}
+
+fn findings(summary: &Value) -> &[Value] {
+    summary["findings"].as_array().unwrap()
+}
+
+#[test]
+fn a_finding_gets_a_page_and_a_smaller_scenario_that_repeats_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let summary = soak(dir.path(), &format!("{BUGGY} --runs 8"), 1);
+    let finding = findings(&summary)
+        .iter()
+        .find(|it| it["signature"] == "lost-write.log");
+    let (finding, soak_dir) = (finding.expect("a loss"), Path::new(text(&summary["dir"])));
+    assert!(finding["hits"].as_u64() > Some(0), "{finding:#}");
+    let page = std::fs::read_to_string(soak_dir.join(text(&finding["page"]))).unwrap();
+    for part in ["Shrunk", "Hit rate", "acks", "inject =", "is missing"] {
+        assert!(page.contains(part), "{part}: {page}");
+    }
+    let line = format!("scenario {} --out again", text(&finding["scenario"]));
+    assert_exit_code(&plimsoll(soak_dir, &line), 1);
+    let shrunk = plimsoll(soak_dir, "shrink again/latest --time-budget 1s --out small");
+    assert_exit_code(&shrunk, 1);
+    assert!(stderr(&shrunk).contains(" step"), "{}", stderr(&shrunk));
+}
+
+#[test]
+fn known_findings_keep_a_soak_green_until_another_appears() {
+    let dir = tempfile::tempdir().unwrap();
+    let line =
+        "soak --simulate --bug ack-all-on-local-append --fault-target leader --runs 6 --seed 1";
+    let summary = soak(dir.path(), line, 1);
+    let signatures = findings(&summary)
+        .iter()
+        .flat_map(|it| it["signatures"].as_array().unwrap());
+    let all = Vec::from_iter(signatures.map(text)).join("\n");
+    for (known, code) in [(all.clone(), 0), (all.replace("lost-write", "# fixed"), 1)] {
+        std::fs::write(dir.path().join("known"), known).unwrap();
+        let summary = soak(dir.path(), &format!("{line} --known known"), code);
+        let junit = std::fs::read_to_string(dir.path().join("results/latest/junit.xml")).unwrap();
+        assert!(
+            code == 1 || junit.contains("name=\"lost-write.log\""),
+            "{junit}"
+        );
+        for finding in findings(&summary) {
+            let anomaly = text(&finding["signature"]).split('.').next().unwrap();
+            assert!(
+                text(&finding["message"]).starts_with(anomaly),
+                "{finding:#}"
+            );
+        }
+        assert!(code == 1 || text(&summary["headline"]).starts_with("No new violation"));
+    }
+    std::fs::write(dir.path().join("known"), "# fine\nlost write").unwrap();
+    let refused = plimsoll(dir.path(), &format!("{line} --known known"));
+    assert_exit_code(&refused, 64);
+    assert!(stderr(&refused).contains("line 2"), "{}", stderr(&refused));
+}
+
+#[test]
+fn a_correct_broker_passes_and_the_next_night_continues_from_the_corpus() {
+    let dir = tempfile::tempdir().unwrap();
+    let first = soak(dir.path(), "soak --simulate --runs 14 --seed 1 --jobs 1", 0);
+    assert!(
+        first["coverage"]["repeated-failover"].as_u64() > Some(0),
+        "{first:#}"
+    );
+    let report = std::fs::read_to_string(dir.path().join("results/latest/summary.md")).unwrap();
+    assert!(
+        report.contains("a fault hit during a maintenance operation | **never**"),
+        "{report}"
+    );
+    assert!(first["scenario_share"].is_null(), "{first:#}");
+    let resumed = soak(dir.path(), "soak --resume results/latest --runs 15", 0);
+    assert_eq!(resumed["runs"], 15);
+    let second = plimsoll(dir.path(), "soak --simulate --runs 1");
+    let banner = format!("with {} in the corpus", resumed["corpus"]);
+    assert!(
+        resumed["corpus"].as_u64() > Some(1) && stderr(&second).contains(&banner),
+        "{}",
+        stderr(&second)
+    );
+}
+
+#[test]
+fn an_invalid_scenario_in_the_corpus_is_dropped() {
+    let dir = tempfile::tempdir().unwrap();
+    soak(dir.path(), "soak --simulate --runs 1 --seed 1", 0);
+    let file = dir.path().join("results/corpus.json");
+    std::fs::write(
+        &file,
+        std::fs::read_to_string(&file)
+            .unwrap()
+            .replace("isr-full", "bogus"),
+    )
+    .unwrap();
+    let output = plimsoll(dir.path(), "soak --simulate --runs 1 --seed 1");
+    assert!(
+        stderr(&output).contains("dropping a scenario"),
+        "{}",
+        stderr(&output)
+    );
+    assert!(!std::fs::read_to_string(&file).unwrap().contains("bogus"));
+}
+
+#[test]
+fn a_key_value_store_with_a_dedicated_controller_gets_a_verdict_and_no_isr_coverage() {
+    let dir = tempfile::tempdir().unwrap();
+    let summary = soak(
+        dir.path(),
+        "soak --simulate --workload register --controllers 1 --runs 1 --seed 1",
+        0,
+    );
+    assert_eq!(summary["valid"], 1);
+    assert!(!format!("{}{}", summary["coverage"], summary["never_reached"]).contains("isr"));
+}
+
+#[test]
+fn shards_merge_their_findings_coverage_and_corpora() {
+    let dir = tempfile::tempdir().unwrap();
+    let shard = |number| {
+        let line =
+            format!("{BUGGY} --runs 40 --shard {number}/2 --out {number} --stop-on-violation");
+        soak(dir.path(), &line, 1)
+    };
+    let (shards, merged) = (
+        [1, 2].map(shard),
+        soak(dir.path(), "merge 1 2 --out merged", 1),
+    );
+    for shard in &shards {
+        for finding in findings(shard) {
+            assert!(
+                findings(&merged)
+                    .iter()
+                    .any(|it| it["signature"] == finding["signature"])
+            );
+            assert!(
+                dir.path()
+                    .join("merged/latest")
+                    .join(text(&finding["scenario"]))
+                    .exists()
+            );
+        }
+        assert!(merged["corpus"].as_u64() >= shard["corpus"].as_u64());
+    }
+    let failovers = |summary: &Value| summary["coverage"]["failover"].as_u64().unwrap_or(0);
+    assert_eq!(
+        failovers(&merged),
+        shards.iter().map(failovers).sum::<u64>()
+    );
+    assert!(dir.path().join("merged/corpus.json").exists());
+}
+
+#[test]
+fn a_step_with_a_fixed_time_cannot_be_mixed_with_a_wait() {
+    let dir = tempfile::tempdir().unwrap();
+    for (second, code) in [
+        ("{inject='pause', at='2s', lasts='1s'}", 0),
+        ("{wait='writes'}", 64),
+    ] {
+        let text = format!("title='t'\nsteps=[{{inject='kill', at='1s', lasts='1s'}}, {second}]");
+        std::fs::write(dir.path().join("s.toml"), text).unwrap();
+        let output = plimsoll(
+            dir.path(),
+            "scenario s.toml --simulate --time-limit 4 --rate 30 --seed 1",
+        );
+        assert_exit_code(&output, code);
+    }
+}
