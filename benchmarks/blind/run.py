@@ -1,0 +1,105 @@
+#!/usr/bin/env python3
+"""Gives a soak only the affected version of each published bug, and prints the time to its finding.
+
+Usage: benchmarks/blind/run.py BINARY [--seed N] [--limit SECONDS] [--only REGEX] [--mode MODE] [--out DIR]
+
+The mode is `affected`, `fixed` (the version or setting without the bug, which must not have the
+finding) or `random` (the affected version under the random faults of `plimsoll test`). It needs Java 17,
+Maven, Go, pip, FUSE and a binary with the `nats` feature. Downloads count as search time, so run it
+once with `--limit 60` first.
+"""
+
+import argparse
+import json
+import re
+import signal
+import statistics
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+# The name, the affected options, the signature of the finding, and the options without the bug.
+BUGS = [
+    ("KAFKA-6361", "--system kafka:1.1.0", r"divergent-replicas\.log$", "--system kafka:2.8.2"),
+    ("KAFKA-7128", "--system kafka:1.1.0", r"lost-write\.log$", "--system kafka:2.8.2"),
+    ("KIP-966", "--system kafka --elr=false", r"permitted-loss-one-node\.log\.power-loss", "--system kafka --elr=true"),
+    ("Unsynced tail", "--system kafka-zookeeper:3.4.0", r"permitted-loss-one-node\.log\.power-loss", "--system kafka-zookeeper:3.4.0 --flush batch"),
+    ("KAFKA-17754", "--system kafka:3.8.0", r"torn-transaction\.txn", "--system kafka"),
+    ("KIP-890", "--system kafka:3.5.2", r"hanging-transaction\.txn", "--system kafka:3.6.2"),
+    ("KAFKA-17582", "--system kafka:3.8.0", r"lost-input\.txn", None),
+    ("KAFKA-14196", "--client java:3.2.1", r"redelivery\.group", "--client java:3.2.3"),
+    ("franz-go #1217", "--client franz-go:1.20.6", r"lost-write\.log$", "--client franz-go"),
+    ("librdkafka #4953", "--client confluent-kafka:2.16.2", r"duplicate\.log$", None),
+    ("librdkafka #5511", "--system kafka --client confluent-kafka:2.16.2", r"blocked-client\.txn", "--system kafka --client confluent-kafka:2.8.2"),
+    ("nats-server #6888", "--system nats:2.10.22", r"lost-write\.log$", "--system nats:2.10.23"),
+    ("nats-server #7564", "--system nats:2.12.1", r"(permitted-loss-several-nodes|lost-write)\.log\.power-loss", "--system nats:2.12.1 --flush batch"),
+    ("nats-server #7549", "--system nats:2.12.1", r"divergent-replicas\.log\.corruption", None),
+    ("Compaction", "--system kafka", r"resurrected-key\.txn", None),
+]
+# A torn transaction also loses inputs, so only a finding that is named after the loss counts.
+MAIN_SIGNATURE_ONLY = {"KAFKA-17582"}
+
+
+def findings(out):
+    """Yields the time and the signatures of each run with a finding."""
+    log = out / "latest" / "soak.jsonl"
+    lines = log.read_text().splitlines(keepends=True) if log.exists() else []
+    for record in (json.loads(line) for line in lines if line.endswith("\n")):
+        if record.get("signatures"):
+            yield record["at_ms"] / 1000, record["signatures"]
+
+
+def first_hit(out, name, pattern):
+    count = 1 if name in MAIN_SIGNATURE_ONLY else None
+    hits = (at for at, signatures in findings(out) if any(re.match(pattern, it) for it in signatures[:count]))
+    return next(hits, None)
+
+
+def soak(command, out, bugs, limit):
+    """Runs one soak until it has found all its bugs, or its time is up."""
+    with open(f"{out}.log", "w") as log:
+        process = subprocess.Popen([*command, "--time-budget", f"{limit}s", "--out", out], stderr=log)
+    deadline = time.monotonic() + limit
+    while process.poll() is None and time.monotonic() < deadline and None in (first_hit(out, *bug) for bug in bugs):
+        time.sleep(1)
+    process.send_signal(signal.SIGINT)
+    process.wait()
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("binary")
+    parser.add_argument("--seed", default="1")
+    parser.add_argument("--limit", type=int, default=1200)
+    parser.add_argument("--only", default="")
+    parser.add_argument("--mode", choices=["affected", "fixed", "random"], default="affected")
+    parser.add_argument("--out", type=Path, default=time.strftime("results/%Y%m%dT%H%M%S-blind"))
+    arguments = parser.parse_args()
+    arguments.out.mkdir(parents=True, exist_ok=True)
+    # Bugs with the same options share a soak, because the soak is told nothing else.
+    subjects = {}
+    for name, affected, pattern, fixed in BUGS:
+        options = fixed if arguments.mode == "fixed" else affected
+        if options and re.search(arguments.only, name):
+            subjects.setdefault(options, []).append((name, pattern))
+    print("| Bug | Options | Found after | Other findings |\n|---|---|--:|---|")
+    times = []
+    for options, bugs in subjects.items():
+        out = arguments.out / re.sub(r"[^\w.]+", "-", options).strip("-")
+        extra = ["--time-limit", "60"] if arguments.mode == "random" else []
+        soak([arguments.binary, "soak", *options.split(), *extra, "--seed", arguments.seed], out, bugs, arguments.limit)
+        if not (out / "latest" / "soak.jsonl").exists():
+            sys.exit(f"the soak did not start; see {out}.log")
+        others = {it[0] for _, it in findings(out) if not any(re.match(pattern, it[0]) for _, pattern in bugs)}
+        for bug in bugs:
+            times.append(first_hit(out, *bug))
+            found = "not found" if times[-1] is None else f"{times[-1]:.0f} s"
+            print(f"| {bug[0]} | `{options}` | {found} | {', '.join(sorted(others))} |", flush=True)
+    hits = [it for it in times if it is not None]
+    median = statistics.median(float("inf") if it is None else it for it in times or [None])
+    print(f"\n{len(hits)} of {len(times)} found; median {'over the limit' if median == float('inf') else f'{median:.0f} s'}")
+
+
+if __name__ == "__main__":
+    main()
