@@ -29,7 +29,8 @@ fn a_finding_gets_a_page_and_a_smaller_scenario_that_repeats_it() {
     let summary = soak(dir.path(), &format!("{BUGGY} --runs 8"), 1);
     let finding = findings(&summary)
         .iter()
-        .find(|it| it["signature"] == "lost-write.log");
+        .filter(|it| text(&it["signature"]).starts_with("lost-write.log"))
+        .max_by_key(|it| it["hits"].as_u64());
     let (finding, soak_dir) = (finding.expect("a loss"), Path::new(text(&summary["dir"])));
     assert!(finding["hits"].as_u64() > Some(0), "{finding:#}");
     let page = std::fs::read_to_string(soak_dir.join(text(&finding["page"]))).unwrap();
