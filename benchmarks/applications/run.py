@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """Audits services with known bugs and their correct twins, and prints the score.
 
-Usage: benchmarks/applications/run.py BINARY [--seeds 1,2,3] [--only REGEX] [--out DIR] [-- AUDIT OPTIONS]
+Usage: benchmarks/applications/run.py BINARY [--seeds 1,2,3] [--only REGEX] [--jobs N] [--out DIR] [-- AUDIT OPTIONS]
 
 It needs Python's venv module, Java 17, Maven and PostgreSQL. The options of each service describe
 only its inputs, outputs and invariants. The exit code is 1 if any result is wrong.
 """
 
 import argparse
+import concurrent.futures
 import contextlib
 import glob
 import json
@@ -160,25 +161,38 @@ def audit(binary, options, expected, out):
     return is_right, "; ".join(parts) or "passed"
 
 
+def trial(arguments, extra, index, seed):
+    """Audits one case with its own database. Returns whether the result is right, and its row."""
+    name, expected, options = CASES[index]
+    with environment():
+        line, start = [*options(), "--seed", seed, *extra], time.monotonic()
+        is_right, result = audit(arguments.binary, line, expected, f"{arguments.out}/{re.sub('[ ,]+', '-', name)}-{seed}")
+        return is_right, [name, seed, expected or "passes", result, "yes" if is_right else "NO", f"{time.monotonic() - start:.0f} s"]
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binary")
     parser.add_argument("--seeds", default="1,2,3")
     parser.add_argument("--only", default="")
+    parser.add_argument("--jobs", type=int, default=1, help="audits at once; a JVM service needs about one core")
     parser.add_argument("--out", default=time.strftime("results/%Y%m%dT%H%M%S-applications"))
     own, extra = (sys.argv[1 : sys.argv.index("--")], sys.argv[sys.argv.index("--") + 1 :]) if "--" in sys.argv else (sys.argv[1:], [])
     arguments = parser.parse_args(own)
     os.makedirs(arguments.out, exist_ok=True)
+    selected = [index for index, case in enumerate(CASES) if re.search(arguments.only, case[0])]
+    # Listing the options builds the services, which parallel jobs must not do at once.
+    with environment():
+        for index in selected:
+            CASES[index][2]()
     print("| Service | Seed | Expected | Result | Right | Time |\n|---|--:|---|---|---|--:|")
     scores = []
-    with environment():
-        for name, expected, options in (case for case in CASES if re.search(arguments.only, case[0])):
-            for seed in arguments.seeds.split(","):
-                line, start = [*options(), "--seed", seed, *extra], time.monotonic()
-                is_right, result = audit(arguments.binary, line, expected, f"{arguments.out}/{re.sub('[ ,]+', '-', name)}-{seed}")
-                scores.append(is_right)
-                row = [name, seed, expected or "passes", result, "yes" if is_right else "NO", f"{time.monotonic() - start:.0f} s"]
-                print(f"| {' | '.join(row)} |", flush=True)
+    with concurrent.futures.ProcessPoolExecutor(arguments.jobs) as pool:
+        trials = [pool.submit(trial, arguments, extra, index, seed) for seed in arguments.seeds.split(",") for index in selected]
+        for finished in concurrent.futures.as_completed(trials):
+            is_right, row = finished.result()
+            scores.append(is_right)
+            print(f"| {' | '.join(row)} |", flush=True)
     print(f"\n{sum(scores)} of {len(scores)} right")
     return 0 if scores and all(scores) else 1
 
