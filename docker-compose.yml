@@ -109,7 +109,7 @@ services:
       plimsoll.replication-port: "9093"
       plimsoll.controller-port: "9094"
       plimsoll.admin-port: "9095"
-    ports: ["127.0.0.1:39092:9092"]
+    ports: ["127.0.0.1:29093:9092"]
     networks: {log: {ipv4_address: 172.30.77.13}}
 
   kafka-1:
