@@ -55,7 +55,8 @@ impl CauseKind {
         }
     }
 
-    fn is_storage(self) -> bool {
+    /// Returns whether a storage fault destroyed the records.
+    pub fn is_storage(self) -> bool {
         matches!(self, Self::PowerLoss | Self::DiskLoss)
     }
 

@@ -1,8 +1,8 @@
 //! Finds the election at which a record was lost.
 //!
 //! A record is appended in one term, its *origin*. It is gone once a later leader's log is too short,
-//! or another record has its offset. Only the elections in between can have lost it, so a fault
-//! before or after them permits nothing.
+//! or another record has its offset, unless the first leader returns with it. Only the elections in
+//! between can have lost it, so a fault before or after them permits nothing.
 
 use std::collections::BTreeSet;
 
@@ -234,9 +234,12 @@ impl Search<'_> {
                 terms: Vec::new(),
                 is_bounded: false,
             };
-            for index in terms {
+            let terms = Vec::from_iter(terms);
+            for (position, index) in terms.iter().copied().enumerate() {
                 window.terms.push(index);
-                if self.terms[index].began_before(self.trace.offset) {
+                if self.terms[index].began_before(self.trace.offset)
+                    && !self.comes_back(origin, &terms[position..])
+                {
                     window.is_bounded = true;
                     break;
                 }
@@ -262,6 +265,21 @@ impl Search<'_> {
             }
         }
         until_short(&mut later.into_iter())
+    }
+
+    /// Returns whether the leader of `origin` leads again in one of `terms`, still with the record,
+    /// because it was in no ISR while the others led.
+    fn comes_back(&self, origin: usize, terms: &[usize]) -> bool {
+        let owner = self.terms[origin].leader;
+        let has_owner = |term: &&Term| {
+            let mut members = term.isrs.iter().flat_map(|isr| &isr.members);
+            members.any(|id| Some(*id) == owner)
+        };
+        let first = terms.iter().map(|it| &self.terms[*it]).find(has_owner);
+        first.is_some_and(|term| {
+            let end = term.samples.first().map(|it| it.log_end);
+            term.leader == owner && self.trace.offset.is_some_and(|offset| end > Some(offset))
+        })
     }
 
     fn election<'s>(

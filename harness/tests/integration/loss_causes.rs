@@ -223,6 +223,23 @@ fn nightly_no_fault_or_setting_hides_a_bug_that_loses_records() {
 }
 
 #[test]
+fn a_record_that_comes_back_with_its_leader_is_explained_by_its_last_loss() {
+    let options = "replication-factor=2 min-insync=1 acks=1 unclean-elections faults=power,partition \
+                   fault-plane=controller rate=50 time-limit=15";
+    let verdict = checked_run(options, 59);
+    assert!(
+        verdict.measures.lost_acked > 100,
+        "the schedule has changed"
+    );
+    assert_ne!(
+        verdict.valid,
+        Validity::Invalid,
+        "{:?}",
+        verdict.measures.causes
+    );
+}
+
+#[test]
 fn a_later_fault_or_a_setting_does_not_excuse_an_earlier_loss() {
     for more in [
         "faults=kill,partition,power",
