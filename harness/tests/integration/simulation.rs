@@ -1,10 +1,14 @@
 //! Runs in virtual time are deterministic, find known bugs and report no false positives.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use plimsoll_clusters::{Observer, ResolvedSystem, resolve};
+use plimsoll_run::simulated::Simulation;
 
 use crate::binary::{PLIMSOLL, assert_exit_code, plimsoll, send_signal, stderr, stdout_json};
 
@@ -268,7 +272,36 @@ fn nightly_a_thousand_results_do_not_depend_on_the_thread_count() {
     assert_deterministic(1000);
 }
 
+/// Returns a hash of the histories of `runs` seeds, which `threads` simulate at once.
+fn hash_of_histories(runs: u32, threads: usize) -> u64 {
+    let options = "simulate triggered-faults time-limit=1 partitions=1 concurrency=4 rate=50 \
+                   faults=kill,partition fault-interval=500ms";
+    let hash = |seed: u32| {
+        let spec = resolve(&options.parse().unwrap()).unwrap();
+        let system = ResolvedSystem::find(spec.options(), None).unwrap();
+        let simulation = Simulation::new(&spec, &system, seed.into()).unwrap();
+        let canceled = AtomicBool::new(false);
+        let (history, _) = simulation.run_log(Observer::until(&canceled)).unwrap();
+        BuildHasherDefault::<DefaultHasher>::default().hash_one(format!("{:?}", history.ops()))
+    };
+    let xor = |a, b| a ^ b;
+    std::thread::scope(|scope| {
+        let share = |first| {
+            scope.spawn(move || {
+                (0..runs)
+                    .skip(first)
+                    .step_by(threads)
+                    .map(hash)
+                    .fold(0, xor)
+            })
+        };
+        let shares = Vec::from_iter((0..threads).map(share));
+        shares.into_iter().map(|it| it.join().unwrap()).fold(0, xor)
+    })
+}
+
 fn assert_deterministic(runs: u32) {
+    assert_eq!(hash_of_histories(runs, 1), hash_of_histories(runs, 3));
     let dir = tempfile::tempdir().unwrap();
     let totals = |jobs: u32, seed: u32| {
         let line = format!(
