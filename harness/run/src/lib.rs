@@ -35,7 +35,7 @@ pub use components::{Components, LogTarget};
 pub use execute::{can_share_cluster, run, run_job_file};
 pub use job::{JOB_COMMAND, Job};
 pub use measure::ScenarioMeasures;
-pub use reference::{pace, read_reference, record_reference};
+pub use reference::{APP_RATE_MAX, needs_reference, pace, read_reference, record_reference};
 pub use resolved::{ClusterFacts, ResolvedRun};
 pub use result::{Finished, RunResult};
 pub use situation::Situation;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::history::{History, Op, OpType, Process};
-use plimsoll_checkers::{Latency, Totals, quantile, stalled_ns};
+use plimsoll_checkers::{Latency, SCENARIO_INCOMPLETE, Totals, quantile, stalled_ns};
 use plimsoll_engine::session::Phase;
 use plimsoll_nemesis::schedule::script::Condition;
 use serde::{Deserialize, Serialize};
@@ -26,6 +26,8 @@ pub struct ScenarioMeasures {
     pub consumers_stalled_ms: Option<u64>,
     /// The time from the first fault until the cluster had recovered.
     pub incident_ms: u64,
+    /// Whether a step waited in vain for the system to recover, although no fault was left.
+    pub is_unrecovered: bool,
 }
 
 impl ScenarioMeasures {
@@ -39,6 +41,8 @@ impl ScenarioMeasures {
             writes_stalled_ms: stalled_ms(history, &Condition::Writes),
             consumers_stalled_ms: stalled_ms(history, &Condition::Consumed),
             incident_ms: incident_ms(history),
+            is_unrecovered: nemesis_ops(history, SCENARIO_INCOMPLETE)
+                .any(|(_, value)| value["is_unrecovered"] == true),
         }
     }
 }

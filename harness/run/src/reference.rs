@@ -29,6 +29,8 @@ const UNUSED: [Key; 13] = [
     Key::Scenario, Key::Faults, Key::FaultInterval, Key::FaultTarget, Key::FaultPlane, Key::LostNodes,
     Key::WritebackAge, Key::TornWrites, Key::UpgradeTo, Key::StopOnViolation, Key::WarmUp, Key::Rate, Key::Bug,
 ];
+/// The most inputs per second in a campaign. More would only lengthen each recovery.
+pub const APP_RATE_MAX: f64 = 100.0;
 /// The reference's inputs took the application 5 to 15 s. Spreading them over this many seconds lets
 /// it catch up after a fault.
 const SECONDS_PER_REFERENCE: f64 = 40.0;
@@ -68,17 +70,25 @@ pub fn read_reference(options: &Options) -> Result<Option<Reference>, UsageError
     })
 }
 
-/// Returns the job that runs `spec`, after recording a reference if it is an application's.
-pub(crate) fn job_with_reference(spec: &RunSpec) -> anyhow::Result<Job> {
-    let options = spec.options();
+/// Returns whether a reference must be recorded for a test. Says so if an application cannot have one.
+pub fn needs_reference(options: &Options) -> bool {
     // A shared cluster would keep the topics and offsets of the runs without faults.
     if !options.is_app() || options.reference.is_some() || capabilities(options).is_shared {
-        return Ok(Job::new(vec![spec.clone()]));
+        return false;
     }
-    if options.output_command.is_some() && options.setup_command.is_none() {
+    let can_start_afresh = options.output_command.is_none() || options.setup_command.is_some();
+    if !can_start_afresh {
         say!(
             "plimsoll: assuming one output per input; a run without faults could show that if --setup-command emptied the sink"
         );
+    }
+    can_start_afresh
+}
+
+/// Returns the job that runs `spec`, after recording a reference if it is an application's.
+pub(crate) fn job_with_reference(spec: &RunSpec) -> anyhow::Result<Job> {
+    let options = spec.options();
+    if !needs_reference(options) {
         return Ok(Job::new(vec![spec.clone()]));
     }
     let seed = options.seed.unwrap_or_else(random_seed);

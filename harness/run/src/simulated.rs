@@ -8,7 +8,7 @@ use anyhow::Context;
 use plimsoll_checkers::history::{Header, History, Op};
 use plimsoll_checkers::stores::{StoreOptions, StoreVerdict, check_store};
 use plimsoll_checkers::stream::{Accuracy, LogStream};
-use plimsoll_checkers::{Detail, Totals, Validity, Verdict, check, evaluate};
+use plimsoll_checkers::{Cause, Detail, Totals, Validity, Verdict, check, evaluate};
 use plimsoll_clusters::{BoundWorkload, Cluster, Effective, Observer, ResolvedSystem, Simulator};
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::HarnessError;
@@ -32,6 +32,8 @@ pub struct RunSummary {
     pub outcome: Outcome,
     /// The situations that the run reached.
     pub situations: BTreeSet<Situation>,
+    /// The causes of the records that a log lost.
+    pub causes: Vec<Cause>,
 }
 
 /// The verdict of a simulation, or the reason that it has none.
@@ -134,6 +136,7 @@ impl<'a> Simulation<'a> {
             totals: Totals::default(),
             outcome: Outcome::Failed(reason),
             situations: BTreeSet::new(),
+            causes: Vec::new(),
         })
     }
 
@@ -157,7 +160,10 @@ impl<'a> Simulation<'a> {
             // The streaming checker suspects an anomaly. Repeat the run for the full checker.
             None => self.run_log(Observer::until(canceled))?.1,
         };
-        Ok(summarize_verdict(verdict, journal.tracker.reached))
+        Ok(RunSummary {
+            causes: verdict.measures.causes.clone(),
+            ..summarize_verdict(verdict, journal.tracker.reached)
+        })
     }
 
     /// Keeps the history in memory, because key-value workloads have no streaming checker.
@@ -217,5 +223,6 @@ fn summarize_verdict<D: Detail<Name = &'static str>>(
         totals: verdict.totals,
         outcome,
         situations,
+        causes: Vec::new(),
     }
 }

@@ -172,6 +172,22 @@ fn shards_merge_their_findings_coverage_and_corpora() {
 }
 
 #[test]
+fn a_wait_that_a_correct_system_can_miss_is_no_finding() {
+    let dir = tempfile::tempdir().unwrap();
+    for steps in [
+        "{wait='leader-changes'}",
+        "{inject='kill', target='follower-1'}, {wait='isr-shrinks'}, {wait='isr-full'}",
+    ] {
+        let text = format!("title='t'\nsteps=[{{wait='writes'}}, {steps}]");
+        std::fs::write(dir.path().join("s.toml"), text).unwrap();
+        let line = "soak --simulate --scenario s.toml --rate 5 --time-limit 200 --runs 1 --seed 1";
+        let summary = stdout_json(&plimsoll(dir.path(), &format!("{line} --format json")));
+        assert_eq!(summary["unknown"], 1, "{summary:#}");
+        assert!(findings(&summary).is_empty(), "{summary:#}");
+    }
+}
+
+#[test]
 fn a_step_with_a_fixed_time_cannot_be_mixed_with_a_wait() {
     let dir = tempfile::tempdir().unwrap();
     for (second, code) in [

@@ -2,13 +2,11 @@
 
 use plimsoll_checkers::history::pipeline::{Reference, Shape};
 use plimsoll_engine::usage::unsupported;
-use plimsoll_run::{pace, read_reference};
+use plimsoll_run::{APP_RATE_MAX, pace, read_reference};
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
 /// The incident that runs only if it is named, because the right response depends on the application.
 pub const MALFORMED_INPUT: &str = "malformed-input";
-/// Inputs per second. More would only lengthen the recovery.
-const RATE_MAX: f64 = 100.0;
 
 const STUCK_ADVICE: &str = "Usually an error has ended the polling thread, or a call has no timeout; let the process exit, or resume polling.";
 const CRASH_LOOP_ADVICE: &str =
@@ -117,8 +115,8 @@ impl Incident {
             Needs::Dependency if lacks(|_| true) => "it requires --app-forward or --app-service",
             _ => {
                 if !test.contains(Key::Rate) {
-                    let rate = reference.map_or(RATE_MAX, |it| pace(&it, None));
-                    test.set(Setting::Rate(rate.min(RATE_MAX)));
+                    let rate = reference.map_or(APP_RATE_MAX, |it| pace(&it, None));
+                    test.set(Setting::Rate(rate.min(APP_RATE_MAX)));
                 }
                 return Ok(test);
             }

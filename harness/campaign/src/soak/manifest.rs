@@ -66,7 +66,7 @@ pub const FAULT_OPTIONS: [Key; 8] = [
     Key::TimeLimit,
 ];
 /// Options that adapt a test to the machine, and so do not describe a test by themselves.
-const MACHINE_OPTIONS: [Key; 2] = [Key::Fabric, Key::Firewall];
+pub(super) const MACHINE_OPTIONS: [Key; 2] = [Key::Fabric, Key::Firewall];
 
 /// Where the runs of a soak come from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

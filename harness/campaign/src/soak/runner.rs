@@ -45,10 +45,12 @@ impl<'a> Runner<'a> {
                 &own
             }
         };
-        let mut record = Record::from_simulation(test.run(seed, self.interrupted).ok()?);
-        record.changed_timers = test.changed_timers();
+        let run = test.run(seed, self.interrupted).ok()?;
+        let symptoms = Symptoms::from_simulation(test.spec.options(), run.causes.clone());
+        let mut record = Record::from_simulation(run);
+        record.changed_timers.clone_from(&test.changed_timers);
         record.workload = test.spec.options().workload.name().to_owned();
-        record.signatures = Symptoms::from_options(test.spec.options()).signatures(&record);
+        record.signatures = symptoms.signatures(&record);
         Some(record)
     }
 
@@ -83,7 +85,7 @@ impl<'a> Runner<'a> {
                     .unwrap_or(limited.options().workload)
                     .name()
                     .to_owned();
-                record.signatures = Symptoms::new(&finished.facts, &verdict).signatures(&record);
+                record.signatures = Symptoms::new(&finished, &verdict).signatures(&record);
                 record.evidence =
                     (!record.signatures.is_empty()).then(|| Evidence::new(&finished, &verdict));
             }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use plimsoll_run::{pace, read_reference, record_reference};
+use plimsoll_run::{APP_RATE_MAX, needs_reference, pace, read_reference, record_reference};
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
 use super::findings::TriageJob;
@@ -22,8 +22,6 @@ const TRIAGE_SHARE: u64 = 4;
 const SHRINK_MS: (u64, u64) = (120_000, 900_000);
 /// A simulation is hundreds of times faster.
 const SIMULATED_SHRINK: Duration = Duration::from_secs(20);
-/// Records per second for an application that could take more.
-const APP_RATE_MAX: f64 = 100.0;
 
 pub struct Search<'a> {
     dir: &'a SoakDir,
@@ -43,9 +41,7 @@ pub fn corpus_file(dir: &SoakDir) -> PathBuf {
 /// Returns the options of every run. For an application, this first records its reference.
 pub fn run_options(dir: &SoakDir, interrupted: &AtomicBool) -> anyhow::Result<Overrides> {
     let mut given = dir.manifest.options.clone();
-    let options = plimsoll_clusters::resolve(&given)?.options().clone();
-    let can_start_afresh = options.output_command.is_none() || options.setup_command.is_some();
-    if options.is_app() && options.reference.is_none() && can_start_afresh {
+    if needs_reference(plimsoll_clusters::resolve(&given)?.options()) {
         let seeded = given.with(Setting::Seed(dir.manifest.seed));
         given = record_reference(&seeded, &dir.path().join("reference"), interrupted)?
             .without(&[Key::Seed]);

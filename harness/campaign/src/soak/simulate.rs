@@ -31,6 +31,7 @@ pub fn with_search_defaults(given: &Overrides) -> Overrides {
 /// A validated test that can be simulated with any seed.
 pub struct SimulatedTest {
     pub(super) spec: RunSpec,
+    pub(super) changed_timers: ChangedTimers,
     system: ResolvedSystem,
 }
 
@@ -42,7 +43,12 @@ impl SimulatedTest {
     pub fn new(overrides: &Overrides) -> anyhow::Result<Self> {
         let spec = resolve(overrides)?;
         let system = ResolvedSystem::find(spec.options(), None)?;
-        Ok(Self { spec, system })
+        let changed_timers = Simulation::new(&spec, &system, 0)?.changed_timers();
+        Ok(Self {
+            spec,
+            changed_timers,
+            system,
+        })
     }
 
     /// Simulates and checks one run.
@@ -51,10 +57,5 @@ impl SimulatedTest {
     /// If the simulation cannot be set up.
     pub fn run(&self, seed: u64, interrupted: &AtomicBool) -> anyhow::Result<RunSummary> {
         Simulation::new(&self.spec, &self.system, seed)?.summarize(Observer::until(interrupted))
-    }
-
-    pub(super) fn changed_timers(&self) -> ChangedTimers {
-        let simulation = Simulation::new(&self.spec, &self.system, 0);
-        simulation.map(|it| it.changed_timers()).unwrap_or_default()
     }
 }

@@ -66,6 +66,8 @@ pub(super) struct ScriptRunner {
     /// Whether the last wait for writes timed out, so that there is nothing to consume.
     lacks_writes: bool,
     has_failed: bool,
+    /// Whether a step waited in vain for the system to recover, although no fault was left.
+    is_unrecovered: bool,
 }
 
 impl ScriptRunner {
@@ -163,7 +165,7 @@ impl ScriptRunner {
     fn fail(&mut self, reason: &str, out: Out<'_>) {
         self.steps.clear();
         if !std::mem::replace(&mut self.has_failed, true) {
-            let line = json!({ "reason": reason });
+            let line = json!({ "reason": reason, "is_unrecovered": self.is_unrecovered });
             out.push(record::command(SCENARIO_INCOMPLETE, line));
         }
     }
@@ -411,6 +413,7 @@ impl ScriptRunner {
             None if !is_stale => {}
             Some(state) if waited_ms >= self.timeout_ms(wait, context) => {
                 if !wait.is_optional {
+                    self.is_unrecovered = faults.by_id.is_empty() && awaits_recovery(wait);
                     let seconds = std::time::Duration::from_millis(waited_ms).as_secs_f64();
                     return Err(format!(
                         "timed out after {seconds:.1} s waiting for {awaited}: {state}"
@@ -481,6 +484,16 @@ impl ScriptRunner {
             (None, _) => default_ms.saturating_add(client_ms),
         }
     }
+}
+
+/// Returns whether any healthy system meets the condition of `wait` within its timeout.
+fn awaits_recovery(wait: &Wait) -> bool {
+    use Condition::{Application, Consumed, IsrFull, Serving, Writes};
+    wait.timeout.is_none()
+        && matches!(
+            wait.condition,
+            Serving(_) | IsrFull | Writes | Consumed | Application(ApplicationState::Progress)
+        )
 }
 
 impl RunningStep {

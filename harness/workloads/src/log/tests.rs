@@ -8,7 +8,8 @@ use plimsoll_engine::session::{
     plan_clients,
 };
 use plimsoll_nemesis::faults::{Fault, Kill, KillMode, TargetRole, TargetSelector};
-use plimsoll_nemesis::schedule::{PlannedFault, Schedule};
+use plimsoll_nemesis::schedule::script::{Action, Condition, Script, Step, Wait};
+use plimsoll_nemesis::schedule::{PlannedFault, Schedule, Timers};
 
 use super::*;
 use crate::clients::{Fetched, Metadata, NewTopic, PartitionMetadata, RecordFormat, Request};
@@ -171,7 +172,16 @@ fn session_with(config: LogConfig, adapt: fn(LogWorkload) -> LogWorkload) -> Ses
         lasts_ms: 300,
         fault: kill,
     };
-    let settings = SessionSettings {
+    let settings = settings();
+    Session::new(
+        adapt(LogWorkload::new(config, &settings)),
+        settings,
+        Schedule::fixed(vec![planned]),
+    )
+}
+
+fn settings() -> SessionSettings {
+    SessionSettings {
         seed: 1,
         topic: "log".into(),
         partitions: 2,
@@ -184,18 +194,11 @@ fn session_with(config: LogConfig, adapt: fn(LogWorkload) -> LogWorkload) -> Ses
             })
             .collect(),
         clients: plan_clients(8, Placement::Mixed, 3),
-
         rate: 500.0,
         time_limit_ms: 2000,
         setup_limit_ms: 20_000,
-
         settle_limit_ms: 4000,
-    };
-    Session::new(
-        adapt(LogWorkload::new(config, &settings)),
-        settings,
-        Schedule::fixed(vec![planned]),
-    )
+    }
 }
 
 /// Runs a session to completion and returns its history.
@@ -582,5 +585,45 @@ fn an_existing_cluster_is_read_from_its_leaders_if_followers_cannot_be() {
             .filter(|op| op.kind == OpType::Ok && op.reads.iter().any(|(_, read)| read.is_final));
         let nodes = Vec::from_iter(finals.filter_map(|op| op.node.as_deref()));
         assert_eq!(nodes, ["n1"; 2]);
+    }
+}
+
+#[test]
+fn a_scenario_records_that_writes_did_not_resume_without_any_fault() {
+    const NOT_ENOUGH_REPLICAS: i16 = 19;
+    for (refuse, expected) in [(Some((1, NOT_ENOUGH_REPLICAS)), true), (None, false)] {
+        let action = Action::Wait(Wait {
+            condition: Condition::Writes,
+            partition: None,
+            timeout: None,
+            is_optional: false,
+        });
+        let script = Script {
+            steps: vec![Step {
+                number: "1".to_owned(),
+                action,
+            }],
+            timers: Timers::default(),
+            client_delay_ms: 0,
+            start_limit_ms: 0,
+            dependencies: 0,
+        };
+        let settings = SessionSettings {
+            rate: 10.0,
+            time_limit_ms: 100_000,
+            ..settings()
+        };
+        let workload = LogWorkload::new(config(0, false), &settings);
+        let mut session = Session::new(workload, settings, Schedule::scripted(script));
+        let (mut fake, mut ops) = (
+            FakeCluster {
+                refuse,
+                ..FakeCluster::healthy()
+            },
+            Vec::new(),
+        );
+        assert!(drive_until(200_000 * MS, &mut session, &mut fake, &mut ops));
+        let is_unrecovered = |op: &Op| op.value.to_json()["is_unrecovered"] == true;
+        assert_eq!(ops.iter().any(is_unrecovered), expected);
     }
 }

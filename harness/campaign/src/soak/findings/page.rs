@@ -5,11 +5,11 @@ use plimsoll_report::numbers::{NOT_MEASURED, counted};
 use plimsoll_report::render;
 use plimsoll_report::text::text_if;
 use plimsoll_spec::Invocation;
-use plimsoll_spec::options::{Key, Setting, shell_quote};
+use plimsoll_spec::options::{Setting, shell_quote};
 use plimsoll_spec::scenario::Scenario;
 
 use super::{Finding, Findings};
-use crate::soak::manifest::{SoakDir, SoakManifest};
+use crate::soak::manifest::{MACHINE_OPTIONS, SoakDir, SoakManifest};
 
 /// The subdirectory of a soak that has the pages.
 const DIRECTORY: &str = "findings";
@@ -34,10 +34,7 @@ impl Finding {
                 (steps, &plan.settings, self.first.seed)
             }
         };
-        let given = manifest
-            .options
-            .clone()
-            .without(&[Key::Fabric, Key::Firewall]);
+        let given = manifest.options.clone().without(&MACHINE_OPTIONS);
         Some(Scenario {
             title: format!("Found by a soak: {}", self.signature),
             options: given.with_all(settings).with(Setting::Seed(seed)),

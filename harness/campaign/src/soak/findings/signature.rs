@@ -6,11 +6,12 @@
 
 use std::path::Path;
 
-use plimsoll_checkers::StoredVerdict;
 use plimsoll_checkers::pipeline::BLOCKED_IN_LIBRARY;
+use plimsoll_checkers::{Cause, Permission, StoredVerdict};
 use plimsoll_engine::usage::UsageError;
-use plimsoll_run::{ClusterFacts, Situation};
+use plimsoll_run::{Finished, Situation};
 use plimsoll_spec::options::{Acks, Options};
+use serde::Deserialize;
 
 use crate::soak::record::{Record, RunStatus};
 
@@ -40,12 +41,14 @@ pub struct Symptoms {
     /// Whether the settings are those that people choose in order to lose nothing.
     is_durable: bool,
     stall: Option<&'static str>,
-    /// Whether the verdict is unknown only because a step waited in vain.
-    has_timed_out: bool,
+    /// Whether the scenario ended because the system did not recover.
+    is_unrecovered: bool,
+    /// The observed causes of its losses. Empty for workloads that report none.
+    causes: Vec<Cause>,
 }
 
 impl Symptoms {
-    pub fn new(cluster: &ClusterFacts, verdict: &StoredVerdict) -> Self {
+    pub fn new(run: &Finished, verdict: &StoredVerdict) -> Self {
         let is_blocked = verdict
             .reason
             .iter()
@@ -53,19 +56,34 @@ impl Symptoms {
         let anomaly = NO_RECOVERY
             .into_iter()
             .find(|it| verdict.anomaly_counts.contains_key(*it));
-        let has_timed_out = verdict.reason.iter().any(|it| is_step_timeout(it));
         Self {
-            has_timed_out,
-            is_durable: cluster.acks_all && !cluster.unclean_elections,
+            is_unrecovered: run.scenario.as_ref().is_some_and(|it| it.is_unrecovered),
+            causes: Deserialize::deserialize(&run.verdict["causes"]).unwrap_or_default(),
+            is_durable: run.facts.acks_all && !run.facts.unclean_elections,
             stall: anomaly.or(is_blocked.then_some("blocked-client")),
         }
     }
 
-    pub fn from_options(options: &Options) -> Self {
+    pub fn from_simulation(options: &Options, causes: Vec<Cause>) -> Self {
         Self {
             is_durable: options.acks == Acks::All && !options.unclean_elections,
             stall: None,
-            has_timed_out: false,
+            is_unrecovered: false,
+            causes,
+        }
+    }
+
+    /// Returns whether a storage fault caused a loss, and did not merely occur in the same run.
+    fn has_storage_loss(&self, record: &Record) -> bool {
+        let reached = |situation| record.situations.contains(&situation);
+        match self.causes.is_empty() {
+            true => {
+                DAMAGE.iter().any(|(it, _)| reached(*it)) && !reached(Situation::ForcedElection)
+            }
+            false => self
+                .causes
+                .iter()
+                .any(|it| it.kind.is_storage() && it.permission == Permission::Permitted),
         }
     }
 
@@ -76,22 +94,19 @@ impl Symptoms {
             .into_iter()
             .find(|(situation, _)| reached(*situation));
         let has_permitted_loss = record.status == RunStatus::PermittedLoss
-            || self.has_timed_out && record.lost_acked > Some(0);
+            || self.is_unrecovered && record.lost_acked > Some(0);
         let mut names = match record.status {
             RunStatus::Invalid => record.violations.keys().map(String::as_str).collect(),
-            _ if has_permitted_loss
-                && self.is_durable
-                && damage.is_some()
-                && !reached(Situation::ForcedElection) =>
-            {
+            _ if has_permitted_loss && self.is_durable && self.has_storage_loss(record) => {
                 vec![match reached(Situation::SeveralNodesLostData) {
                     true => "permitted-loss-several-nodes",
                     false => "permitted-loss-one-node",
                 }]
             }
-            RunStatus::Unknown => {
-                Vec::from_iter(self.stall.or(self.has_timed_out.then_some("not-recovered")))
-            }
+            RunStatus::Unknown => Vec::from_iter(
+                self.stall
+                    .or(self.is_unrecovered.then_some("not-recovered")),
+            ),
             _ => Vec::new(),
         };
         names.sort_by_key(|name| {
@@ -114,13 +129,6 @@ impl Symptoms {
 
 pub(super) fn anomaly(signature: &str) -> &str {
     signature.split('.').next().unwrap_or(signature)
-}
-
-/// A generated scenario requires nothing but the recovery after each episode.
-fn is_step_timeout(reason: &str) -> bool {
-    reason.starts_with("the scenario did not finish")
-        && reason.contains("timed out")
-        && !reason.contains("; ")
 }
 
 /// Reads a file of known findings: one signature per line, and comments that begin with `#`.
@@ -152,6 +160,26 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_storage_fault_that_did_not_cause_the_loss_makes_no_finding() {
+        use plimsoll_checkers::CauseKind;
+        let record = Record {
+            status: RunStatus::PermittedLoss,
+            situations: [Situation::PowerLoss, Situation::ForcedElection].into(),
+            ..Record::default()
+        };
+        for (kind, count) in [(CauseKind::UncleanElection, 0), (CauseKind::PowerLoss, 1)] {
+            let cause = Cause {
+                kind,
+                permission: Permission::Permitted,
+                evidence: String::new(),
+                faults: Vec::new(),
+            };
+            let symptoms = Symptoms::from_simulation(&Overrides::default().options(), vec![cause]);
+            assert_eq!(symptoms.signatures(&record).len(), count, "{kind:?}");
+        }
+    }
+
+    #[test]
     fn only_a_loss_despite_durable_settings_is_a_finding() {
         use Situation::{PowerLoss, SeveralNodesLostData};
         for (options, situations, expected) in [
@@ -176,7 +204,7 @@ mod tests {
             };
             let options = options.parse::<Overrides>().unwrap().options();
             assert_eq!(
-                Symptoms::from_options(&options)
+                Symptoms::from_simulation(&options, Vec::new())
                     .signatures(&record)
                     .concat(),
                 expected

@@ -70,20 +70,21 @@ impl<'a> TriageJob<'a> {
 
     pub fn execute(&self, runner: &Runner<'_>) -> Record {
         let start = Instant::now();
-        let (triage, finding) = match self.triage(runner) {
-            Ok(triage) => (triage, String::new()),
-            Err(error) => (self.unchanged(Vec::new()), format!("{error:#}")),
-        };
+        let mut triage = self.unchanged();
+        // What was achieved before an error is kept.
+        let error = self.improve(&mut triage, runner).err();
         retention::remove(&runner.dir.path().join(RUNNING).join("triage"));
         Record {
             triage: Some(triage),
-            finding,
+            finding: error.map_or_else(String::new, |it| format!("{it:#}")),
             wall_ms: millis(start.elapsed()),
             ..Record::default()
         }
     }
 
-    fn unchanged(&self, steps: Vec<toml::Table>) -> Triage {
+    fn unchanged(&self) -> Triage {
+        let scenario = Scenario::parse("generated", &self.plan.to_toml());
+        let steps = scenario.map(|it| it.source).unwrap_or_default();
         Triage {
             signature: self.signature.clone(),
             original_steps: steps.len(),
@@ -95,19 +96,27 @@ impl<'a> TriageJob<'a> {
         }
     }
 
-    fn triage(&self, runner: &Runner<'_>) -> anyhow::Result<Triage> {
-        let mut triage = self.unchanged(Scenario::parse("generated", &self.plan.to_toml())?.source);
-        let (attempts, trials) = match runner.dir.manifest.is_simulated_search() {
+    fn improve(&self, triage: &mut Triage, runner: &Runner<'_>) -> anyhow::Result<()> {
+        let is_simulated = runner.dir.manifest.is_simulated_search();
+        let (attempts, trials) = match is_simulated {
             true => SIMULATED_RUNS,
             false => REAL_RUNS,
         };
         let has_time =
             |deadline| Instant::now() < deadline && !runner.interrupted.load(Ordering::Relaxed);
-        triage.steps = reduce_steps(triage.steps.clone(), &mut |steps| {
+        reduce_steps(triage.steps.clone(), &mut |steps| {
             let first = triage.seed;
             for seed in (0..attempts).map(|it| first.wrapping_add(it)) {
                 if has_time(self.deadlines.0) && self.hits(steps, seed, runner)? == Some(true) {
-                    triage.seed = seed;
+                    (triage.steps, triage.seed) = (steps.to_vec(), seed);
+                    if !is_simulated {
+                        say!(
+                            "soak: {} still occurs with {} of {} steps",
+                            self.signature,
+                            steps.len(),
+                            triage.original_steps
+                        );
+                    }
                     return Ok(true);
                 }
             }
@@ -118,7 +127,7 @@ impl<'a> TriageJob<'a> {
             triage.trials += u64::from(hit.is_some());
             triage.hits += u64::from(hit == Some(true));
         }
-        Ok(triage)
+        Ok(())
     }
 
     /// Returns whether a run shows the finding's anomaly, or `None` if it has no verdict.

@@ -92,8 +92,7 @@ pub struct RunOutcome {
     pub violation: Option<String>,
     /// The harness failure that ended the run, if any.
     pub failure: Option<String>,
-    /// The run's duration in nanoseconds of virtual time.
-    pub lasted_ns: u64,
+
     /// The cluster, including its disks.
     pub cluster: Cluster,
 }
@@ -169,7 +168,7 @@ pub fn run(run: Run<'_>) -> RunOutcome {
         session: runner.session,
         violation: runner.violation,
         failure: runner.end.and_then(Result::err),
-        lasted_ns: runner.cluster.now_ns(),
+
         cluster: runner.cluster,
     }
 }
