@@ -114,13 +114,15 @@ impl Election<'_> {
                 fault.description.effect == FaultEffect::Crash && fault.from_ns < self.sent_ns;
             destroys && !was_down && fault.has_target(&name)
         })?;
+        // A change can be reported late, but nobody catches up from a leader that has stopped.
         let mut changes = self
             .since
             .iter()
-            .filter(|term| term.leader.is_some())
+            .filter(|term| term.leader.is_some() && term.closed_ns >= damage.end_ns())
             .flat_map(|term| term.isrs.windows(2));
         let has_rejoined = changes.any(|pair| {
             pair[1].seen_ns >= damage.end_ns()
+                && !pair[1].may_be_stale
                 && pair[1].members.contains(&node)
                 && !pair[0].members.contains(&node)
         });

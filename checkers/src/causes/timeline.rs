@@ -63,6 +63,8 @@ pub(super) struct Isr {
     pub seen_ns: u64,
     /// The last time at which it is known to have been current.
     pub confirmed_ns: u64,
+    /// Whether only the leader's unchanged report brought it back. An isolated leader is out of date.
+    pub may_be_stale: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -214,7 +216,7 @@ impl Partition {
             let before = self.views.get(node);
             let is_news = before.is_some_and(|it| it.epoch == view.epoch && it.isr != view.isr);
             if known.is_none() || view.is_leader || is_news {
-                self.terms[index].add(&view);
+                self.terms[index].add(&view, is_news);
             }
             let term = &mut self.terms[index];
             if let Some(sample) = view
@@ -254,14 +256,20 @@ impl Term {
         (self.epoch, self.leader) == (view.epoch, view.leader) && !has_restarted
     }
 
-    fn add(&mut self, view: &View) {
+    fn add(&mut self, view: &View, is_news: bool) {
+        let may_be_stale = !is_news && !self.samples.is_empty();
         match self.isrs.last_mut().filter(|isr| isr.members == view.isr) {
-            Some(isr) if view.is_leader => isr.confirmed_ns = view.requested_ns,
-            Some(_) => {}
+            Some(isr) => {
+                isr.may_be_stale &= !is_news;
+                if view.is_leader {
+                    isr.confirmed_ns = view.requested_ns;
+                }
+            }
             None => self.isrs.push(Isr {
                 members: view.isr.clone(),
                 seen_ns: view.time_ns,
                 confirmed_ns: view.requested_ns,
+                may_be_stale,
             }),
         }
         self.samples

@@ -223,20 +223,24 @@ fn nightly_no_fault_or_setting_hides_a_bug_that_loses_records() {
 }
 
 #[test]
-fn a_record_that_comes_back_with_its_leader_is_explained_by_its_last_loss() {
+fn overlapping_power_losses_and_unclean_elections_cause_no_violation() {
     let options = "replication-factor=2 min-insync=1 acks=1 unclean-elections faults=power,partition \
                    fault-plane=controller rate=50 time-limit=15";
-    let verdict = checked_run(options, 59);
-    assert!(
-        verdict.measures.lost_acked > 100,
-        "the schedule has changed"
-    );
-    assert_ne!(
-        verdict.valid,
-        Validity::Invalid,
-        "{:?}",
-        verdict.measures.causes
-    );
+    for (seed, trap) in [
+        (59, "lost records come back with their leader"),
+        (
+            77,
+            "an ISR expansion is reported after the power loss that followed it",
+        ),
+        (93, "an isolated leader keeps reporting its old ISR"),
+    ] {
+        let verdict = checked_run(options, seed);
+        assert!(
+            verdict.measures.lost_acked > 0,
+            "the schedule has changed: {trap}"
+        );
+        assert_ne!(verdict.valid, Validity::Invalid, "{trap}");
+    }
 }
 
 #[test]
