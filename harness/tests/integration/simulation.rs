@@ -188,6 +188,29 @@ fn a_fault_during_a_controlled_shutdown_does_not_hang_the_scenario() {
 }
 
 #[test]
+fn a_replica_is_catching_up_only_while_it_can_fetch() {
+    let dir = tempfile::tempdir().unwrap();
+    for (heal, target, code) in [
+        ("{heal='all'},", "B", 0),
+        ("", "B", 2),
+        ("{heal='all'},", "A", 2),
+    ] {
+        let steps = format!(
+            "{{wait='writes'}}, {{assign={{A='leader', B='follower-1'}}}}, \
+             {{inject='partition', target='B', shape='isolate-one', plane='replication'}}, \
+             {{wait='out-of-isr', target='B'}}, {heal} {{wait='catching-up', target='{target}', timeout=5}}"
+        );
+        std::fs::write(
+            dir.path().join("s.toml"),
+            format!("title='t'\nsteps=[{steps}]"),
+        )
+        .unwrap();
+        let output = plimsoll(dir.path(), "scenario s.toml --simulate --seed 1 --rate 50");
+        assert_exit_code(&output, code);
+    }
+}
+
+#[test]
 fn incomplete_scenario_is_unknown() {
     let dir = tempfile::tempdir().unwrap();
     for (step, options, reason) in [

@@ -127,6 +127,8 @@ pub enum Condition {
     InIsr(TargetRole),
     /// The nodes are not in the first partition's ISR.
     OutOfIsr(TargetRole),
+    /// The nodes follow the first partition, and their logs have grown since the step began.
+    CatchingUp(TargetRole),
     /// The first partition has a different leader than when the last fault was injected.
     LeaderChanges,
     /// One of the nodes leads the first partition.
@@ -171,6 +173,7 @@ impl Condition {
             Self::Serving(role)
             | Self::InIsr(role)
             | Self::OutOfIsr(role)
+            | Self::CatchingUp(role)
             | Self::Leader(role)
             | Self::NotLeader(role) => Some(role),
             Self::IsrFull
@@ -195,6 +198,7 @@ impl fmt::Display for Condition {
             Self::IsrShrinks(Some(size)) => write!(f, "the ISR to shrink to {size}"),
             Self::InIsr(role) => write!(f, "{role} to be in the ISR"),
             Self::OutOfIsr(role) => write!(f, "{role} to leave the ISR"),
+            Self::CatchingUp(role) => write!(f, "{role} to copy records from the leader"),
             Self::LeaderChanges => write!(f, "the leader to change"),
             Self::Leader(role) => write!(f, "{role} to lead"),
             Self::NotLeader(role) => write!(f, "{role} to lose leadership"),

@@ -47,6 +47,8 @@ struct NodeState {
     /// The last recorded log end offset and high watermark of each partition.
     offsets: BTreeMap<i32, (i64, i64)>,
     offsets_recorded_ns: u64,
+    /// When the log of each partition was last seen to grow on a follower.
+    copied_ns: BTreeMap<i32, u64>,
 }
 
 impl NodeState {
@@ -75,6 +77,8 @@ impl NodeState {
 /// A partition according to the running broker with the newest metadata.
 #[derive(Debug)]
 pub struct PartitionState {
+    /// The partition's number.
+    pub number: i32,
     /// The partition's name, such as `log-0`.
     pub key: String,
     /// The leader's node name, if there is a leader.
@@ -255,6 +259,11 @@ impl Cluster {
         })
     }
 
+    /// Returns when the node was last seen to have copied records of `partition` from a leader.
+    pub(super) fn copied_ns(&self, name: &str, partition: i32) -> Option<u64> {
+        self.node_state(name)?.copied_ns.get(&partition).copied()
+    }
+
     /// Returns whether every partition is known to have its replicas on other nodes.
     fn is_unassigned(&self, name: &str) -> bool {
         (0..self.partitions).all(|partition| {
@@ -289,6 +298,7 @@ impl Cluster {
             .max_by_key(|r| (r.leader_epoch, votes(r.leader), r.role == "leader"))?;
         let name_of = |id: &i32| self.name_of(*id);
         Some(PartitionState {
+            number: partition,
             key: key(&self.topic, partition),
             leader: name_of(&newest.leader),
             leader_confirms: newest.role == "leader",
@@ -323,6 +333,14 @@ impl Cluster {
                 updates.clear();
             }
             updates.retain(|r| observed.offsets.get(&r.partition) != Some(&(r.leo, r.hw)));
+        }
+        // A node that was down may have written its last records before it stopped.
+        for replica in updates.iter().filter(|_| observed.report.is_some()) {
+            let before = observed.offsets.get(&replica.partition);
+            if replica.role != "leader" && before.is_some_and(|it| (0..replica.leo).contains(&it.0))
+            {
+                observed.copied_ns.insert(replica.partition, now_ns);
+            }
         }
         let line = (changed || !updates.is_empty()).then(|| {
             observed.offsets_recorded_ns = now_ns;

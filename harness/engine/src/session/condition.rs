@@ -76,6 +76,12 @@ impl Observation<'_> {
                 first(&|state| self.nodes.iter().all(|node| state.isr.contains(node)))
             }
             Condition::OutOfIsr(_) => first(&|state| !state.isr.iter().any(is_target)),
+            Condition::CatchingUp(_) => first(&|state| {
+                let copied_ns = |node: &String| self.cluster.copied_ns(node, state.number);
+                self.nodes
+                    .iter()
+                    .all(|it| copied_ns(it) > Some(self.since_ns))
+            }),
             Condition::LeaderChanges => first(&|state| {
                 let before = self.before_fault.partitions.get(&state.key);
                 state.leader_confirms && before.is_some_and(|before| before.leader != state.leader)

@@ -21,9 +21,9 @@ pub(super) const ACTIONS: [&str; 10] = [
     "for-each-dependency",
     "feed",
 ];
-const CONDITIONS: &str = "serving, isr-full, isr-shrinks, in-isr, out-of-isr, leader-changes, leader, \
-                          not-leader, acknowledged, writes, consumed, operations, processing, progress, \
-                          rebalancing, rebalanced, before-commit, commit-interval";
+const CONDITIONS: &str = "serving, isr-full, isr-shrinks, in-isr, out-of-isr, catching-up, \
+                          leader-changes, leader, not-leader, acknowledged, writes, consumed, operations, \
+                          processing, progress, rebalancing, rebalanced, before-commit, commit-interval";
 /// The value of `heal` that means every active fault.
 const ALL_FAULTS: &str = "all";
 
@@ -186,6 +186,7 @@ fn condition(name: &str, fields: &mut Fields) -> Result<Condition, String> {
         "isr-shrinks" => Condition::IsrShrinks(fields.take("size")?),
         "in-isr" => Condition::InIsr(fields.target()?),
         "out-of-isr" => Condition::OutOfIsr(fields.target()?),
+        "catching-up" => Condition::CatchingUp(fields.target()?),
         "leader-changes" => Condition::LeaderChanges,
         "leader" => Condition::Leader(fields.target()?),
         "not-leader" => Condition::NotLeader(fields.target()?),

@@ -45,8 +45,10 @@ pub fn catch_up(b: &mut Builder<'_>) {
         b.fail("A");
     }
     b.heal(&absence);
-    if b.choose(&["behind", "rejoined"]) == "rejoined" {
-        b.react("in-isr", follower);
+    match b.choose(&["behind", "fetching", "rejoined"]) {
+        "fetching" => b.react("catching-up", follower),
+        "rejoined" => b.react("in-isr", follower),
+        _ => {}
     }
     let kind = b.own_kind();
     b.inject(kind, b.current_leader());
