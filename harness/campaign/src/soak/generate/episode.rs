@@ -349,6 +349,13 @@ impl<'a> Builder<'a> {
         self.step(format!("wait = \"acknowledged\", count = {count}, timeout = \"{timeout_ms}ms\", optional = true"));
     }
 
+    /// Waits for `count` writes to a healthy cluster. A busy machine takes much longer than the rate implies.
+    pub fn fill(&mut self, count: u32) {
+        self.step(format!(
+            "wait = \"acknowledged\", count = {count}, timeout = \"20s\", optional = true"
+        ));
+    }
+
     /// Heals `fault`, and waits until a node that it stopped is back.
     pub fn heal(&mut self, fault: &Injected) {
         self.active.retain(|it| it.name != fault.name);

@@ -36,6 +36,8 @@ use self::theme::Theme;
 const ALTERNATIVES: usize = 5;
 /// The share of runs that start from a scenario of the corpus.
 const MUTATED_SHARE: f64 = 0.25;
+/// The first runs of a theme are never mutations, because most of its mechanisms are still untried.
+const FRESH_RUNS: u64 = 3;
 
 /// Generates scenarios for one system.
 pub struct Generator {
@@ -80,9 +82,10 @@ impl Generator {
     /// Returns the next scenario, unless the system has refused every theme.
     pub fn plan(&mut self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<Plan> {
         let theme = self.theme(experience, rng)?;
+        let is_mutation =
+            experience.runs(theme.name) >= FRESH_RUNS && rng.random_bool(MUTATED_SHARE);
         let parent = experience.parent(theme.name, rng);
-        let parent = parent
-            .filter(|it| rng.random_bool(MUTATED_SHARE) && self.subject.accepts(&it.settings));
+        let parent = parent.filter(|it| is_mutation && self.subject.accepts(&it.settings));
         let settings = match parent {
             Some(parent) => parent.settings.clone(),
             None => self.settings(theme, experience, rng),

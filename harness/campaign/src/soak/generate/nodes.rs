@@ -88,6 +88,12 @@ pub fn outage(b: &mut Builder<'_>) {
     b.sleep("1s");
 }
 
+/// The same, with writes that the nodes have had no time to sync.
+pub fn blackout(b: &mut Builder<'_>) {
+    b.fill(300);
+    outage(b);
+}
+
 /// The leader crashes, its followers fail at the same time, and they come back in random order.
 pub fn outage_in_turn(b: &mut Builder<'_>) {
     b.label("staggered-outage");
@@ -107,7 +113,7 @@ pub fn damage(b: &mut Builder<'_>) {
     let (kind, node) = (b.own_kind(), b.any_replica());
     b.label(kind);
     b.label(if node == "A" { "leader" } else { "follower" });
-    b.traffic(600);
+    b.fill(600);
     let fault = b.inject(kind, node);
     b.traffic(100);
     b.heal(&fault);

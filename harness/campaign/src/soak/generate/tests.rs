@@ -167,6 +167,30 @@ fn the_corpus_keeps_new_combinations_and_survives_in_its_file() {
 }
 
 #[test]
+fn a_theme_is_mutated_only_after_its_first_runs() {
+    let mut experience = Experience::default();
+    for (plan, situation) in plans("simulate", &experience)[..5]
+        .iter()
+        .zip(Situation::ALL)
+    {
+        let mut parent = plan.clone();
+        parent
+            .episodes
+            .iter_mut()
+            .for_each(|it| it.label = "parent".into());
+        experience.learn(&record(RunStatus::Valid, &parent, &[*situation]));
+    }
+    let (mut runs, mut mutations) = (Experience::default(), 0);
+    for plan in plans("simulate", &experience) {
+        let is_mutation = plan.episodes[0].label == "parent";
+        assert!(!is_mutation || runs.runs(&plan.theme) >= FRESH_RUNS);
+        mutations += u32::from(is_mutation);
+        runs.count_run(&plan.theme, []);
+    }
+    assert!(mutations > 0);
+}
+
+#[test]
 fn a_corpus_cannot_add_a_command() {
     let mut subject = Subject::new(&Overrides::default()).unwrap();
     assert!(subject.accepts(&"rate=100".parse().unwrap()));

@@ -152,8 +152,9 @@ static THEMES: [Theme; 12] = [
     // A loss with several nodes is expected, and would hide one with a single node in the same run.
     Theme {
         name: "blackout",
-        mechanisms: &[nodes::outage, nodes::outage, nodes::walk],
-        episodes: [1, 2],
+        mechanisms: &[nodes::outage, nodes::walk],
+        opening: Some(nodes::blackout),
+        episodes: [2, 2],
         weights: [1, 0],
         ..POWER
     },
