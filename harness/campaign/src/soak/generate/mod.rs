@@ -132,6 +132,8 @@ impl Generator {
             let drawn = [(); 2].map(|()| rng.random_range(0..usable.len().max(1)));
             let cost = |index: &usize| usable.get(*index).and_then(|(text, _)| tries(text));
             let index = match drawn.map(|it| cost(&it)) {
+                // A bug under the usual settings affects the most people.
+                _ if experience.runs(theme.name) == 0 => 0,
                 [Some(first), Some(second)] if second < first => drawn[1],
                 _ => drawn[0],
             };

@@ -42,15 +42,18 @@ fn record(status: RunStatus, plan: &Plan, situations: &[Situation]) -> Record {
 fn every_scenario_is_valid_for_its_system() {
     let file = tempfile::NamedTempFile::new().unwrap();
     for (given, expected) in [
-        ("simulate", "blackout,disk,gray failure,power,replication"),
+        (
+            "simulate",
+            "blackout,disk,fsync,gray failure,power,replication,unclean elections",
+        ),
         (
             "system=builtin",
-            "blackout,disk,gray failure,power,producer,replication",
+            "blackout,disk,fsync,gray failure,power,producer,replication,unclean elections",
         ),
         ("client=franz-go", "group,producer,replication"),
         (
             "system=kafka",
-            "blackout,compaction,disk,expiring sends,gray failure,group,maintenance,power,producer,replication,transactions",
+            "blackout,compaction,disk,expiring sends,fsync,gray failure,group,maintenance,power,producer,replication,transactions,unclean elections",
         ),
         (
             "system=kafka workload=txn client=sarama",
@@ -62,16 +65,16 @@ fn every_scenario_is_valid_for_its_system() {
         ),
         (
             "system=nats",
-            "blackout,disk,gray failure,power,replication",
+            "blackout,disk,fsync,gray failure,power,replication",
         ),
         (
             "system=cassandra",
-            "blackout,disk,gray failure,power,replication",
+            "blackout,disk,fsync,gray failure,power,replication",
         ),
         ("app=true app-forward=5432", "application,replication"),
         (
             "nodes=1 replication-factor=1",
-            "blackout,disk,gray failure,power,producer,replication",
+            "blackout,disk,fsync,gray failure,power,producer,replication",
         ),
     ] {
         let mut experience = Experience::default();
@@ -124,6 +127,18 @@ fn settings_of_the_user_and_of_a_compose_file_are_not_varied() {
 }
 
 #[test]
+fn a_theme_starts_with_the_usual_settings_and_then_varies_them() {
+    let plans = plans("client=java", &Experience::default());
+    let groups = plans.iter().filter(|it| it.theme == "group");
+    let commits = Vec::from_iter(groups.map(|it| it.settings.get(Key::Commit).unwrap().text()));
+    assert_eq!(commits[0], "auto");
+    assert!(commits.iter().any(|it| it != "auto"), "{commits:?}");
+    let first = plans.iter().find(|it| it.theme == "group").unwrap();
+    let unusual = [Key::Rebalance, Key::StaticMembership];
+    assert_eq!(first.settings.first_of(&unusual), None);
+}
+
+#[test]
 fn a_refused_fault_is_not_tried_again() {
     let mut experience = Experience::default();
     let all = plans("simulate", &experience);
@@ -138,7 +153,7 @@ fn a_refused_fault_is_not_tried_again() {
     );
     assert_eq!(
         themes(&plans("simulate", &experience)),
-        "disk,gray failure,replication"
+        "disk,gray failure,replication,unclean elections"
     );
 }
 

@@ -15,6 +15,7 @@ pub const ORDINARY_KINDS: [&str; 5] = ["kill", "kill", "shutdown", "pause", "par
 pub const DEFAULT_CLIENT: &str = "client=java";
 
 /// Alternatives, each a list of `NAME=VALUE` pairs. Those that do not apply to a system are skipped.
+/// The first is the usual one, and the first run of a theme has it.
 type Choices = &'static [&'static str];
 
 pub struct Theme {
@@ -60,9 +61,8 @@ const REPLICAS: Choices = &[
     "controllers=1",
     "nodes=5 replication-factor=4",
     "controllers=1 min-insync=1",
-    "controllers=1 min-insync=1 acks=1 unclean-elections=true",
-    "nodes=2 controllers=1 replication-factor=2 min-insync=1 acks=1 unclean-elections=true",
 ];
+const LAG_TIME: Choices = &["", "", "replica-lag-time-max=6s"];
 const RETRIES: Choices = &["", "", "idempotent=true retries=20"];
 
 const NODE_FAULTS: Theme = Theme {
@@ -78,7 +78,7 @@ const NODE_FAULTS: Theme = Theme {
         RETRIES,
         SEGMENTS,
         FETCHES,
-        &["", "", "replica-lag-time-max=6s"],
+        LAG_TIME,
     ],
     own_kinds: &[],
     mechanisms: &[
@@ -97,15 +97,8 @@ const NODE_FAULTS: Theme = Theme {
 
 const POWER: Theme = Theme {
     name: "power",
-    settings: &[
-        ONE_PARTITION,
-        RATE,
-        FEW_CLIENTS,
-        PLACEMENT,
-        CONTROLLERS,
-        SEGMENTS,
-        &["", "", "", "flush=batch"],
-    ],
+    // Segments keep their size, because rolling one syncs it and leaves little to lose.
+    settings: &[ONE_PARTITION, RATE, FEW_CLIENTS, PLACEMENT, CONTROLLERS],
     own_kinds: &["power"],
     mechanisms: &[
         nodes::last_replica,
@@ -115,6 +108,24 @@ const POWER: Theme = Theme {
     ],
     weights: [2, 0],
     ..NODE_FAULTS
+};
+
+// A loss with several nodes is expected, and would hide one with a single node in the same run.
+const BLACKOUT: Theme = Theme {
+    name: "blackout",
+    settings: &[
+        ONE_PARTITION,
+        RATE,
+        FEW_CLIENTS,
+        PLACEMENT,
+        CONTROLLERS,
+        SEGMENTS,
+    ],
+    mechanisms: &[nodes::outage, nodes::walk],
+    opening: Some(nodes::blackout),
+    episodes: [2, 2],
+    weights: [1, 0],
+    ..POWER
 };
 
 const TRANSACTIONS: Theme = Theme {
@@ -146,17 +157,35 @@ const TRANSACTIONS: Theme = Theme {
     weights: [3, 3],
 };
 
-static THEMES: [Theme; 12] = [
+static THEMES: [Theme; 14] = [
     NODE_FAULTS,
-    POWER,
-    // A loss with several nodes is expected, and would hide one with a single node in the same run.
+    // Logs diverge the most here, so it tests truncation harder than any other theme.
     Theme {
-        name: "blackout",
-        mechanisms: &[nodes::outage, nodes::walk],
-        opening: Some(nodes::blackout),
-        episodes: [2, 2],
-        weights: [1, 0],
-        ..POWER
+        name: "unclean elections",
+        requires: "acks=1 min-insync=1 unclean-elections=true",
+        settings: &[
+            ONE_PARTITION,
+            RATE,
+            FEW_CLIENTS,
+            &["client-placement=everywhere"],
+            &[
+                "controllers=1",
+                "nodes=2 controllers=1 replication-factor=2",
+            ],
+            SEGMENTS,
+            FETCHES,
+            LAG_TIME,
+        ],
+        weights: [2, 0],
+        ..NODE_FAULTS
+    },
+    POWER,
+    BLACKOUT,
+    Theme {
+        name: "fsync",
+        requires: "flush=batch",
+        mechanisms: &[nodes::last_replica, nodes::outage_in_turn, nodes::walk],
+        ..BLACKOUT
     },
     Theme {
         name: "disk",
@@ -335,7 +364,7 @@ impl Theme {
         let has_no_kind =
             !self.own_kinds.is_empty() && self.own_kinds.iter().all(|it| is_refused(it));
         has_no_kind
-            || is_refused(self.requires)
+            || self.requires.split_whitespace().any(&is_refused)
             || is_refused(&format!("workload={}", self.workload))
     }
 }
