@@ -39,20 +39,22 @@ BUGS = [
 ]
 # A torn transaction also loses inputs, so only a finding that is named after the loss counts.
 MAIN_SIGNATURE_ONLY = {"KAFKA-17582"}
+# With acks=1, a loss is not this bug.
+ACKS_ALL_ONLY = {"KAFKA-7128"}
 
 
-def findings(out):
+def findings(out, needs_acks_all=False):
     """Yields the time and the signatures of each run with a finding."""
     log = out / "latest" / "soak.jsonl"
     lines = log.read_text().splitlines(keepends=True) if log.exists() else []
     for record in (json.loads(line) for line in lines if line.endswith("\n")):
-        if record.get("signatures"):
+        if record.get("signatures") and not (needs_acks_all and "acks=1" in record.get("needs", [])):
             yield record["at_ms"] / 1000, record["signatures"]
 
 
 def first_hit(out, name, pattern):
     count = 1 if name in MAIN_SIGNATURE_ONLY else None
-    hits = (at for at, signatures in findings(out) if any(re.match(pattern, it) for it in signatures[:count]))
+    hits = (at for at, signatures in findings(out, name in ACKS_ALL_ONLY) if any(re.match(pattern, it) for it in signatures[:count]))
     return next(hits, None)
 
 

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
+use plimsoll_engine::usage::unsupported;
 
 use super::AdapterProgram;
 use crate::{Kafka, cache};
@@ -15,9 +16,9 @@ const CLASS: &str = "Adapter";
 /// Returns the adapter, compiling it if necessary.
 pub fn adapter(kafka: &Kafka) -> anyhow::Result<AdapterProgram> {
     if kafka.minor() < (2, 5) {
-        bail!(
-            "the Java adapter requires kafka-clients 2.5 or later; choose one, such as --client java:3.9.1"
-        );
+        return Err(unsupported(
+            "the Java adapter requires kafka-clients 2.5 or later; choose one, such as --client java:3.9.1",
+        ));
     }
     let classes = compile(kafka, CLASS, SOURCE)?;
     let class_path = format!("{}:{}/*", classes.display(), kafka.libs.display());

@@ -30,7 +30,7 @@ pub use self::experience::{CORPUS_FILE, Experience, StoredCorpus};
 use self::plan::Episode;
 pub use self::plan::Plan;
 use self::subject::Subject;
-use self::theme::Theme;
+use self::theme::{Candidate, Theme};
 
 /// The number of random alternatives of which the least tried is chosen.
 const ALTERNATIVES: usize = 5;
@@ -42,41 +42,37 @@ const FRESH_RUNS: u64 = 3;
 /// Generates scenarios for one system.
 pub struct Generator {
     subject: Subject,
-    themes: Vec<(&'static Theme, u32)>,
+    themes: Vec<Candidate>,
 }
 
 impl Generator {
     /// Finds out what the system that the `given` options select supports.
     pub fn new(given: &Overrides) -> anyhow::Result<Self> {
         let mut subject = Subject::new(given)?;
-        let themes = theme::weights(&mut subject);
+        let themes = theme::candidates(&mut subject);
         Ok(Self { subject, themes })
     }
 
     /// Returns the theme that is furthest behind its share of the runs, so that each comes once before any
     /// comes twice.
     fn theme(&self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<&'static Theme> {
-        let mut themes = self.themes.clone();
-        themes.retain(|(it, _)| !it.lacks(|need| experience.is_refused(need)));
+        let mut themes = Vec::from_iter(self.themes.iter().filter(|it| !it.is_refused(experience)));
         // Until an unknown system has run the plainest theme, a failure says nothing about the others.
         if !self.subject.is_bundled() && !experience.has_verdict() {
             themes.truncate(1);
         }
         themes.shuffle(rng);
-        let lag = |(theme, weight): &(&Theme, u32)| {
-            (
-                1000 * experience.runs(theme.name) / u64::from(*weight),
-                Reverse(*weight),
-            )
+        let lag = |it: &&Candidate| {
+            let runs = experience.runs(it.theme.name);
+            (1000 * runs / u64::from(it.weight), Reverse(it.weight))
         };
-        themes.into_iter().min_by_key(lag).map(|(theme, _)| theme)
+        themes.into_iter().min_by_key(lag).map(|it| it.theme)
     }
 
     /// Returns whether every theme that the system accepts has had a run.
     pub fn has_tried_all(&self, experience: &Experience) -> bool {
-        let mut themes = self.themes.iter().map(|(theme, _)| theme);
-        themes
-            .all(|it| experience.runs(it.name) > 0 || it.lacks(|need| experience.is_refused(need)))
+        let mut themes = self.themes.iter();
+        themes.all(|it| experience.runs(it.theme.name) > 0 || it.is_refused(experience))
     }
 
     /// Returns the next scenario, unless the system has refused every theme.
@@ -132,7 +128,7 @@ impl Generator {
             let drawn = [(); 2].map(|()| rng.random_range(0..usable.len().max(1)));
             let cost = |index: &usize| usable.get(*index).and_then(|(text, _)| tries(text));
             let index = match drawn.map(|it| cost(&it)) {
-                // A bug under the usual settings affects the most people.
+                // The first alternative is the plainest, so a short soak must not miss it.
                 _ if experience.runs(theme.name) == 0 => 0,
                 [Some(first), Some(second)] if second < first => drawn[1],
                 _ => drawn[0],

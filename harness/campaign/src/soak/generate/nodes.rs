@@ -35,6 +35,25 @@ pub fn failovers(b: &mut Builder<'_>) {
     b.restore();
 }
 
+/// A leader with an unreplicated tail is deposed, and returns when all other replicas have failed. Each
+/// log then has records of an epoch that the other has never seen (the Raft paper, figure 8).
+pub fn comeback(b: &mut Builder<'_>) {
+    b.label("comeback");
+    if b.can_lag() {
+        b.inject("lag", "A");
+        b.traffic(100);
+    }
+    let deposed = b.fail("A");
+    b.react("leader-changes", "");
+    let count = b.pick(&[10, 150]);
+    b.fill(count);
+    b.followers().into_iter().for_each(|it| _ = b.fail(it));
+    b.heal(&deposed);
+    b.react("leader", "A");
+    b.traffic(50);
+    b.restore();
+}
+
 /// The leader fails while a replica is catching up, or just after it has.
 pub fn catch_up(b: &mut Builder<'_>) {
     b.label("catch-up");

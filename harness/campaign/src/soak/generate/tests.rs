@@ -158,6 +158,24 @@ fn a_refused_fault_is_not_tried_again() {
 }
 
 #[test]
+fn a_refused_setting_ends_the_themes_that_need_it() {
+    let all = plans("system=kafka", &Experience::default());
+    for (theme, error) in [
+        ("group", "the adapter is too old; use --client java:3.9.1"),
+        ("unclean elections", "--unclean-elections does not apply"),
+    ] {
+        let mut experience = Experience::default();
+        let plan = all.iter().find(|it| it.theme == theme).unwrap();
+        experience.learn(&Record {
+            finding: error.into(),
+            ..record(RunStatus::Refused, plan, &[])
+        });
+        let left = themes(&plans("system=kafka", &experience));
+        assert!(!left.contains(theme) && left.contains("power"), "{left}");
+    }
+}
+
+#[test]
 fn the_corpus_keeps_new_combinations_and_survives_in_its_file() {
     let (mut experience, dir) = (Experience::default(), tempfile::tempdir().unwrap());
     let plan = &plans("simulate", &experience)[0];

@@ -7,7 +7,7 @@ use plimsoll_spec::options::{Overrides, Setting};
 
 use super::episode::Mechanism;
 use super::subject::Subject;
-use super::{clients, nodes};
+use super::{Experience, clients, nodes};
 
 /// The kinds that any theme may have. `shutdown` is a kill with SIGTERM. Repeats are weights.
 pub const ORDINARY_KINDS: [&str; 5] = ["kill", "kill", "shutdown", "pause", "partition"];
@@ -15,7 +15,7 @@ pub const ORDINARY_KINDS: [&str; 5] = ["kill", "kill", "shutdown", "pause", "par
 pub const DEFAULT_CLIENT: &str = "client=java";
 
 /// Alternatives, each a list of `NAME=VALUE` pairs. Those that do not apply to a system are skipped.
-/// The first is the usual one, and the first run of a theme has it.
+/// The first run of a theme has the first one.
 type Choices = &'static [&'static str];
 
 pub struct Theme {
@@ -84,6 +84,7 @@ const NODE_FAULTS: Theme = Theme {
     mechanisms: &[
         nodes::failovers,
         nodes::failovers,
+        nodes::comeback,
         nodes::catch_up,
         nodes::last_replica,
         nodes::outage,
@@ -97,7 +98,7 @@ const NODE_FAULTS: Theme = Theme {
 
 const POWER: Theme = Theme {
     name: "power",
-    // Segments keep their size, because rolling one syncs it and leaves little to lose.
+    // Segments keep their size, because Kafka syncs a segment when it rolls.
     settings: &[ONE_PARTITION, RATE, FEW_CLIENTS, PLACEMENT, CONTROLLERS],
     own_kinds: &["power"],
     mechanisms: &[
@@ -176,6 +177,8 @@ static THEMES: [Theme; 14] = [
             FETCHES,
             LAG_TIME,
         ],
+        opening: Some(nodes::comeback),
+        episodes: [2, 2],
         weights: [2, 0],
         ..NODE_FAULTS
     },
@@ -358,26 +361,33 @@ impl Theme {
     pub fn episodes(&self, is_slow_to_start: bool) -> usize {
         self.episodes[usize::from(is_slow_to_start)]
     }
+}
 
-    /// Returns whether `is_refused` holds for something that every run of the theme needs.
-    pub fn lacks(&self, is_refused: impl Fn(&str) -> bool) -> bool {
-        let has_no_kind =
-            !self.own_kinds.is_empty() && self.own_kinds.iter().all(|it| is_refused(it));
-        has_no_kind
-            || self.requires.split_whitespace().any(&is_refused)
-            || is_refused(&format!("workload={}", self.workload))
+/// A theme that the options allow.
+pub struct Candidate {
+    pub theme: &'static Theme,
+    /// Its relative frequency.
+    pub weight: u32,
+    /// The settings of all its runs.
+    base: Overrides,
+}
+
+impl Candidate {
+    /// Returns whether the system has refused something that every run of the theme needs.
+    pub fn is_refused(&self, experience: &Experience) -> bool {
+        let kinds = self.theme.own_kinds;
+        !kinds.is_empty() && kinds.iter().all(|it| experience.is_refused(it))
+            || self.base.iter().any(|it| experience.is_refused(&it.to_string()))
     }
 }
 
-/// Returns the themes that the system supports, with their relative frequencies.
-pub fn weights(subject: &mut Subject) -> Vec<(&'static Theme, u32)> {
+pub fn candidates(subject: &mut Subject) -> Vec<Candidate> {
     let is_about_client = subject.options.is_app() || subject.names_client();
-    let weighted = THEMES
-        .iter()
-        .map(|it| (it, it.weights[usize::from(is_about_client)]));
-    weighted
-        .filter(|(theme, weight)| *weight > 0 && subject.base(theme).is_some())
-        .collect()
+    let candidate = |theme: &'static Theme| {
+        let weight = Some(theme.weights[usize::from(is_about_client)]).filter(|it| *it > 0)?;
+        Some(Candidate { theme, weight, base: subject.base(theme)? })
+    };
+    THEMES.iter().filter_map(candidate).collect()
 }
 
 /// Returns whether some theme can have `setting`.
