@@ -150,7 +150,7 @@ impl NodeSet {
         targets
     }
 
-    fn supervisors(&self) -> impl Iterator<Item = (&str, &Supervisor)> {
+    pub(super) fn supervisors(&self) -> impl Iterator<Item = (&str, &Supervisor)> {
         let processes = self.processes.iter().map(|it| (it.name(), it.supervisor()));
         let containers = self.containers.iter();
         processes.chain(containers.map(|it| (it.name(), it.supervisor())))
@@ -179,6 +179,10 @@ impl NodeSet {
 
     /// Describes the first node that exited without a fault, including the end of its log.
     pub fn unexpected_exit(&self) -> Option<String> {
+        // Damage spreads: an intact follower may exit rather than follow a leader that has lost data.
+        if self.supervisors().any(|(_, it)| it.is_damaged()) {
+            self.supervisors().for_each(|(_, it)| it.mark_damaged());
+        }
         match &self.attached_exit {
             Some(exit) => exit.get().cloned(),
             None => self.processes.iter().find_map(Node::unexpected_exit),

@@ -420,6 +420,23 @@ mod tests {
     }
 
     #[test]
+    fn the_exit_of_an_intact_node_is_a_result_once_another_is_damaged() {
+        let (dir, system) = (
+            tempfile::tempdir().unwrap(),
+            Arc::new(Echo) as Arc<dyn System>,
+        );
+        let nodes = NodeSet::new(&system, &Layout::new(2, 0), None, dir.path()).unwrap();
+        nodes.supervisors().next().unwrap().1.mark_damaged();
+        let _running = nodes.start_all().unwrap();
+        let deadline = Instant::now() + Duration::from_secs(20);
+        while !nodes.take_exits().iter().any(|it| it.node == "n2") {
+            assert_eq!(nodes.unexpected_exit(), None);
+            assert!(Instant::now() < deadline, "the exit was not detected");
+            std::thread::sleep(Duration::from_millis(2));
+        }
+    }
+
+    #[test]
     fn unexpected_exit_is_reported_with_the_log_tail() {
         let dir = tempfile::tempdir().expect("create a directory");
         let system: Arc<dyn System> = Arc::new(Echo);

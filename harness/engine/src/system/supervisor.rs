@@ -78,6 +78,10 @@ impl Supervisor {
         self.lock().is_damaged = true;
     }
 
+    pub(super) fn is_damaged(&self) -> bool {
+        self.lock().is_damaged
+    }
+
     /// Keeps the node down if it exits, and attributes that exit to a storage fault.
     pub fn hold(&self) {
         self.lock().holds += 1;

@@ -377,7 +377,10 @@ impl Candidate {
     pub fn is_refused(&self, experience: &Experience) -> bool {
         let kinds = self.theme.own_kinds;
         !kinds.is_empty() && kinds.iter().all(|it| experience.is_refused(it))
-            || self.base.iter().any(|it| experience.is_refused(&it.to_string()))
+            || self
+                .base
+                .iter()
+                .any(|it| experience.is_refused(&it.to_string()))
     }
 }
 
@@ -385,7 +388,11 @@ pub fn candidates(subject: &mut Subject) -> Vec<Candidate> {
     let is_about_client = subject.options.is_app() || subject.names_client();
     let candidate = |theme: &'static Theme| {
         let weight = Some(theme.weights[usize::from(is_about_client)]).filter(|it| *it > 0)?;
-        Some(Candidate { theme, weight, base: subject.base(theme)? })
+        Some(Candidate {
+            theme,
+            weight,
+            base: subject.base(theme)?,
+        })
     };
     THEMES.iter().filter_map(candidate).collect()
 }
