@@ -88,6 +88,7 @@ impl Election<'_> {
     /// Returns whether the new leader appended the record, or was in the ISR at least `margin_ns`
     /// after the commit.
     fn had_record(&self, margin_ns: u64) -> bool {
+        let margin_ns = margin_ns + self.timeline.isr_lag_ns;
         let led = self.since.iter().filter(|term| term.leader.is_some());
         let is_origin = self
             .since

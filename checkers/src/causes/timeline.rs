@@ -16,6 +16,9 @@ pub(super) const MONITOR_LAG_NS: u64 = 3_000_000_000;
 /// Kafka's metadata can differ from the state of its replicas for about this long.
 pub(super) const METADATA_LAG_NS: u64 = 500_000_000;
 
+/// With ZooKeeper, a leader can change its ISR alone and tell the controller this much later (KIP-497).
+const ZOOKEEPER_ISR_LAG_NS: u64 = 60_000_000_000;
+
 /// The faults of a run, and the states that its partitions went through.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Timeline {
@@ -25,6 +28,8 @@ pub(crate) struct Timeline {
     names: BTreeMap<i64, String>,
     /// Whether others can also use and administer the cluster.
     pub(super) is_shared: bool,
+    /// How much longer than other metadata a reported ISR can be out of date.
+    pub(super) isr_lag_ns: u64,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -127,6 +132,12 @@ impl Timeline {
     pub(crate) fn finish(mut self, history: &History) -> Self {
         self.faults = Faults::new(nemesis_ops(history));
         self.is_shared = (history.header()).is_some_and(|it| it.extra.contains_key("external"));
+        if history
+            .header()
+            .is_some_and(|it| it.system.contains("ZooKeeper"))
+        {
+            self.isr_lag_ns = ZOOKEEPER_ISR_LAG_NS;
+        }
         for partition in self.partitions.values_mut() {
             partition.terms.sort_by_key(|it| (it.epoch, it.seen_ns));
         }
