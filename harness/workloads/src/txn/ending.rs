@@ -11,6 +11,7 @@ const ABORT_PROBABILITY: f64 = 0.1;
 /// Timeouts and fencing stall the readers and restart a member, so they are spaced in time.
 const FIRST_STALL_NS: u64 = 2_000_000_000;
 const STALL_INTERVAL_NS: u64 = 20_000_000_000;
+const RECOVERY_NS: u64 = 10_000_000_000;
 
 /// What a member does after it has sent a transaction's records and offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,13 +26,19 @@ pub(super) enum Ending {
 #[derive(Default)]
 pub(super) struct Endings {
     next_stall_ns: Cell<Option<u64>>,
+    stalled_last: Cell<bool>,
     fenced_last: Cell<bool>,
 }
 
 impl Endings {
     pub fn next(&self, faults: TxnFaults, now_ns: u64, rng: &mut ChaCha8Rng) -> Ending {
-        let due_ns = self.next_stall_ns.get().unwrap_or(now_ns + FIRST_STALL_NS);
+        let mut due_ns = self.next_stall_ns.get().unwrap_or(now_ns + FIRST_STALL_NS);
+        // A stall and the restart after it can outlast the interval, and then nothing would ever commit.
+        if self.stalled_last.get() {
+            due_ns = due_ns.max(now_ns + RECOVERY_NS);
+        }
         let is_due = now_ns >= due_ns;
+        self.stalled_last.set(is_due);
         self.next_stall_ns.set(Some(if is_due {
             now_ns + STALL_INTERVAL_NS
         } else {
@@ -50,4 +57,17 @@ impl Endings {
             _ => Ending::Commit,
         }
     }
+}
+
+#[cfg(test)]
+#[test]
+fn a_member_that_restarts_slowly_commits_between_two_stalls() {
+    let (endings, mut rng) = (Endings::default(), rand::SeedableRng::seed_from_u64(1));
+    let is_fenced = |s: u64| {
+        endings.next(TxnFaults::Fence, s * 1_000_000_000, &mut rng) == Ending::CommitAsZombie
+    };
+    assert_eq!(
+        [0, 2, 30, 35, 40].map(is_fenced),
+        [false, true, false, false, true]
+    );
 }
