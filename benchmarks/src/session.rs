@@ -47,7 +47,7 @@ impl BenchSession<'_> {
             nodes: &NodeSet::default(),
             nemesis: Box::<CompositeNemesis>::default(),
             monitor: match self.wait_for_replicas {
-                true => kafka_monitor(client.clone()),
+                true => kafka_monitor(client.clone(), false),
                 false => Box::new(|_| {}),
             },
             transport: Box::new(LogTransport::new(client, None)),

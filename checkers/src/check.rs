@@ -10,7 +10,7 @@ use crate::facts::Facts;
 use crate::finding::FindingSink;
 use crate::history::{History, Process};
 use crate::measures::{Measures, measure};
-use crate::run_status::{faults_incomplete, harness_failure, stopped};
+use crate::run_status::{UNCHECKED, faults_incomplete, harness_failure, recorded_reason, stopped};
 use crate::stream::{Accuracy, Excerpts, LogStream};
 
 /// Checks a log history for every anomaly.
@@ -79,6 +79,10 @@ pub fn check_full(history: &History) -> Findings {
 
 fn unknown_reasons(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
     let mut unknown_reasons = Vec::from_iter(faults_incomplete(facts.history));
+    if let Some(reason) = recorded_reason(facts.history, UNCHECKED) {
+        unknown_reasons.push(reason);
+        return unknown_reasons;
+    }
     let mut ops = facts.history.ops().iter();
     if ops.all(|op| op.process == Process::Nemesis) {
         unknown_reasons.push("the history contains no client operations".to_owned());
@@ -94,7 +98,7 @@ fn unknown_reasons(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
         ));
     }
     if facts.has_final_reads {
-        unknown_reasons.extend(unread(facts));
+        unknown_reasons.extend(unread(facts, measures));
     } else if facts.history.header().is_some() && measures.attempted > 0 {
         unknown_reasons.push("the run ended before its final reads".to_owned());
     }
@@ -128,10 +132,10 @@ fn read_unacknowledged_record(facts: &Facts<'_>) -> bool {
 }
 
 /// Describes each partition whose replicas were not all read up to the barrier.
-fn unread(facts: &Facts<'_>) -> Vec<String> {
+fn unread(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
     let mut unread = Vec::new();
     for partition in &facts.partitions {
-        if partition.sends.iter().all(|send| send.barrier) {
+        if !partition.needs_final_log(measures.is_from_proxy) {
             continue;
         }
         let complete = partition.complete_finals().count();

@@ -61,7 +61,7 @@ pub use measures::{
     Measures, RemovedRecords, UnseenCounts, realtime_lag, stalled_ns, unseen_series,
 };
 pub use models::Anomaly;
-pub use run_status::{HARNESS_FAILED, NODE_EXIT, SCENARIO_INCOMPLETE};
+pub use run_status::{HARNESS_FAILED, LOG_END, NODE_EXIT, SCENARIO_INCOMPLETE, UNCHECKED};
 pub use statistics::{quantile, with_separators};
 pub use stored::{Stored, StoredFinding, StoredVerdict};
 pub use totals::Totals;

@@ -15,6 +15,13 @@ pub const SCENARIO_INCOMPLETE: &str = "scenario-incomplete";
 /// The `f` of the nemesis operation that records the exit of a node with damaged storage.
 pub const NODE_EXIT: &str = "node-exit";
 
+/// The `f` of the nemesis operation that replaces the barrier in a partition that the harness must not
+/// write to. It has the `key`, and the leader's log `end` offset after the last recorded send.
+pub const LOG_END: &str = "log-end";
+
+/// The `f` of the nemesis operation that records the `reason` why some records could not be checked.
+pub const UNCHECKED: &str = "unchecked";
+
 /// A node that stayed down, because it exited every time that it was restarted.
 pub(crate) struct FailedRestart<'h> {
     pub op: &'h Op,
@@ -56,7 +63,7 @@ pub(crate) fn faults_incomplete(history: &History) -> Option<String> {
     Some(format!("the scenario did not finish: {reason}"))
 }
 
-fn recorded_reason(history: &History, f: &str) -> Option<String> {
+pub(crate) fn recorded_reason(history: &History, f: &str) -> Option<String> {
     let op = nemesis_op(history, f)?;
     let reason = match &op.value {
         Value::Other(value) => value.get("reason").and_then(|reason| reason.as_str()),

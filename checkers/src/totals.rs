@@ -50,7 +50,9 @@ impl Totals {
         loss: Option<Permission>,
     ) -> Self {
         let was_read = !measures.final_read_incomplete;
-        let awaited_acks = measures.attempted > 0 && measures.unacknowledged == 0;
+        let awaited_acks =
+            measures.attempted > 0 && measures.unacknowledged == 0 && !measures.is_from_proxy;
+        let has_reads = measures.reads > 0 && !measures.is_from_proxy;
         let read_outage_ms = measures.unavailable.reads.worst_ms;
         Self {
             attempted: Some(measures.attempted),
@@ -65,11 +67,11 @@ impl Totals {
                 Some(permission) => Some(permission == Permission::Permitted),
             },
             duplicates: measured(measures.duplicates, was_read),
-            stale_reads: measured(measures.stale_reads, measures.reads > 0),
+            stale_reads: measured(measures.stale_reads, has_reads),
             faults: Some(measures.faults),
             leader_changes: measured(measures.leader_changes, measures.leaders_observed),
             unavailable_ms: awaited_acks.then_some(measures.unavailable_ms),
-            reads_unavailable_ms: measured(read_outage_ms, measures.reads > 0),
+            reads_unavailable_ms: measured(read_outage_ms, has_reads),
             latency_ms: measures.latency_ms,
         }
     }

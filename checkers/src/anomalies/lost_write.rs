@@ -119,6 +119,7 @@ fn report_missing(
     let replacement = (send.offset).and_then(|at| witness::value_at(read, partition.key, at));
     let detail = match (replacement, send.offset) {
         (Some(value), _) => format!("; that offset holds {}", partition.describe(value)),
+        (None, Some(_)) if barrier < 0 => "; the log is empty".to_owned(),
         // The barrier was the last record to be written.
         (None, Some(offset)) if offset > barrier => format!("; the log ends at {barrier}"),
         (None, Some(offset)) if send.absence.is_some() => rule_out_cleanup(partition, send, offset),

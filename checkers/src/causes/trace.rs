@@ -96,7 +96,15 @@ fn fate(
     if !partition.has_final_log() {
         return Some(Fate::TopicGone(facts.op(partition.topic_gone?).time));
     }
-    let offset = offset?.min(partition.barrier?.offset);
+    let (offset, barrier) = (offset?, partition.barrier?);
+    if barrier.is_log_end() && offset > barrier.offset {
+        let time_ns = facts.op(barrier.invoke?).time;
+        return Some(Fate::Replaced {
+            time_ns,
+            node: None,
+        });
+    }
+    let offset = offset.min(barrier.offset);
     let Some(value) = partition.known[partition.offsets.rank(offset)?] else {
         let log_start = partition.cleanup.log_start;
         let is_deleted = offset < log_start && !partition.is_removable(offset, send.value);

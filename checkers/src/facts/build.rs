@@ -98,6 +98,9 @@ impl<'h> Builder<'h, '_> {
         let op = &self.history.ops()[position];
         let Process::Client(process) = op.process else {
             self.nemesis.push(position as u32);
+            if op.f == crate::LOG_END {
+                self.end_log(position, op);
+            }
             return;
         };
         let sends = op.value.sends();
@@ -112,6 +115,17 @@ impl<'h> Builder<'h, '_> {
                 self.complete(position);
             }
         }
+    }
+
+    fn end_log(&mut self, position: usize, op: &'h Op) -> Option<()> {
+        let fields = faults::nemesis_value(op)?;
+        let partition = *self.by_key.get(fields.get("key")?.as_str()?)?;
+        self.partitions[partition as usize].barrier = Some(Barrier {
+            offset: fields.get("end")?.as_i64()?.checked_sub(1)?,
+            value: None,
+            invoke: Some(position as u32),
+        });
+        Some(())
     }
 
     fn invoke(&mut self, position: usize, op: &'h Op, process: u64) {
@@ -220,11 +234,11 @@ impl<'h> Builder<'h, '_> {
                 let replicas = usize::from(info.replication_factor);
                 partition.replication_factor = (replicas > 0).then_some(replicas);
                 let barrier = info.barrier.or_else(|| last_offset(partition.key));
-                partition.barrier = barrier.map(|offset| Barrier {
+                partition.barrier = partition.barrier.or(barrier.map(|offset| Barrier {
                     offset,
                     value: None,
                     invoke: None,
-                });
+                }));
             }
             partition.link_reads();
         }

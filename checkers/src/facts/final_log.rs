@@ -45,6 +45,13 @@ impl<'h> FinalLog<'h> {
             }
         }
         for pass in &mut passes {
+            // Such a log can end with markers, or with records of other runs, which reads leave out.
+            if barrier.is_some_and(Barrier::is_log_end)
+                && let Some(last) = pass.reads.last().map(|row| &reads[*row as usize])
+                && let (true, Some(info)) = (last.records.is_empty(), last.info)
+            {
+                pass.end = pass.end.max(info.hw);
+            }
             pass.complete = barrier.is_some_and(|barrier| pass.end > barrier.offset);
         }
         passes

@@ -97,6 +97,13 @@ impl<'h> Partition<'h> {
         self.reference().is_some()
     }
 
+    /// Returns whether anything was sent. If a partition `may_not_exist`, a send must also have succeeded.
+    pub(crate) fn needs_final_log(&self, may_not_exist: bool) -> bool {
+        self.sends
+            .iter()
+            .any(|it| !it.barrier && (!may_not_exist || it.outcome == Outcome::Ok))
+    }
+
     /// Returns the final log that the others are compared with.
     pub(crate) fn reference(&self) -> Option<&FinalLog<'h>> {
         self.complete_finals().next()

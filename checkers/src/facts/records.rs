@@ -131,10 +131,17 @@ pub(crate) enum Event {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Barrier {
     pub offset: i64,
-    /// The barrier's value. `None` if only the header records the barrier.
+    /// The barrier's value. `None` if it comes from the header or a `log-end` operation.
     pub value: Option<i64>,
     /// Position of its invocation. `None` if only the header records the barrier.
     pub invoke: Option<u32>,
+}
+
+impl Barrier {
+    /// Returns whether this is the observed end of the log, and not a record.
+    pub(crate) fn is_log_end(self) -> bool {
+        self.value.is_none() && self.invoke.is_some()
+    }
 }
 
 /// Extends an inclusive offset range to contain `offset`.

@@ -101,6 +101,9 @@ pub struct Measures {
     pub changes_under_load: u64,
     /// Acknowledgments that arrived while a fault was active.
     pub acks_in_fault_windows: u64,
+    /// Whether a proxy recorded the sends. It records no reads, and cannot tell an outage from a pause.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_from_proxy: bool,
     /// The total write downtime of the worst partition, in milliseconds.
     #[serde(skip)]
     pub unavailable_ms: u64,
@@ -127,6 +130,9 @@ pub(crate) fn measure(facts: &Facts<'_>, timeline: &Timeline) -> Measures {
     let (availability, outages) = availability::measure(facts);
     measures.leader_changes = cluster.leader_changes;
     measures.leaders_observed = cluster.has_leaders();
+    measures.is_from_proxy = facts
+        .nemesis_ops()
+        .any(|op| op.f == crate::LOG_END || op.f == crate::UNCHECKED);
     measures.final_read_incomplete = final_read_incomplete(facts, &measures);
     measures.isr_shrinks = cluster.isr_shrinks;
     measures.changes_under_load = cluster.changes_under_load;
@@ -151,7 +157,7 @@ fn final_read_incomplete(facts: &Facts<'_>, measures: &Measures) -> bool {
     }
     let mut partitions = facts.partitions.iter();
     partitions.any(|partition| {
-        !partition.has_final_log() && partition.sends.iter().any(|send| !send.barrier)
+        !partition.has_final_log() && partition.needs_final_log(measures.is_from_proxy)
     })
 }
 

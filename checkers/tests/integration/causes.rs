@@ -148,6 +148,22 @@ fn acks_1_permits_a_leader_change_only_before_the_record_is_replicated() {
 }
 
 #[test]
+fn only_with_zookeeper_can_an_isr_report_be_seconds_late() {
+    for (system, valid, kind) in [
+        ("Kafka with ZooKeeper", Valid, UncleanElection),
+        ("Kafka", Invalid, LeaderChange),
+    ] {
+        let mut run = Run::new(json!({"unclean_elections": true}), ALL);
+        run.extra = json!({ "system": system });
+        run.has_record(14, 1, ALL)
+            .has_record(16, 1, &[1])
+            .fault(17, "kill", &["n1"])
+            .leads(20, 2, 1, &[2])
+            .assert(2, valid, kind);
+    }
+}
+
+#[test]
 fn a_fault_without_a_leader_change_is_no_cause() {
     let verdict = Run::new(json!({"acks": 1}), ALL)
         .fault(9, "pause", &["n2"])

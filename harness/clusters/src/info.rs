@@ -12,7 +12,7 @@ use plimsoll_workloads::transport::{
 };
 use serde_json::{Value, json};
 
-use crate::proxy::Proxy;
+use crate::proxy::{HostProxy, Proxy};
 use crate::system::ResolvedSystem;
 
 /// The subdirectory of a run that holds the instances' logs.
@@ -38,6 +38,8 @@ pub struct ClusterInfo {
     pub dependencies: Vec<String>,
     /// The proxy for request faults, once it has started.
     pub proxy: Option<Proxy>,
+    /// The proxy through which the user's own clients connect. It serves all runs on this cluster.
+    pub host_proxy: Option<HostProxy>,
     /// The prefix of Kafka's variables in each compose service that takes its settings from them.
     pub services: BTreeMap<String, String>,
     /// Set if the brokers are found through their metadata instead of the layout.
@@ -61,6 +63,7 @@ impl ClusterInfo {
             instances: Instances::default(),
             dependencies: Vec::new(),
             proxy: None,
+            host_proxy: None,
             services: BTreeMap::new(),
             remote: None,
         }
@@ -93,7 +96,7 @@ impl ClusterInfo {
                 (_, State::Admin, Some(port)) => {
                     admin_monitor(self.layout.at_port(port).map(|(_, addr)| addr).collect())
                 }
-                _ => kafka_monitor(self.kafka_client(topic)),
+                _ => kafka_monitor(self.kafka_client(topic), self.host_proxy.is_some()),
             }
         })
     }

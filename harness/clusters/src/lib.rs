@@ -33,7 +33,7 @@ pub use compose::{parse_docker_inspect, serve_guard, serve_helper};
 pub use effective::{Effective, random_seed};
 pub use existing::{GUARD_COMMAND, WATCH_OPTIONS, guard_heals, heal};
 pub use info::{ClusterInfo, INSTANCE_LOG_DIR};
-pub use proxy::Proxy;
+pub use proxy::{HostPorts, HostProxy, Proxy};
 pub use select::{capabilities, open, resolve};
 pub use simulator::{Observer, Simulator};
 pub use system::ResolvedSystem;

@@ -15,7 +15,7 @@ use crate::cluster::Execution;
 use crate::effective::Effective;
 use crate::info::ClusterInfo;
 use crate::preflight::preflight;
-use crate::proxy::Proxy;
+use crate::proxy::{HostProxy, Proxy};
 
 /// Real nodes, and the nemeses of the current test. Dropping it stops the nodes that it started.
 #[derive(Default)]
@@ -58,12 +58,24 @@ impl LiveNodes {
     ) -> anyhow::Result<()> {
         if info.speaks_kafka() && effective.options.workload.uses_topics() {
             preflight(info, effective, self.nodes()?)?;
+            // The checkers allow for the late ISR reports of such a system.
+            if effective.uses_zookeeper() && !info.title.contains("ZooKeeper") {
+                info.title += " with ZooKeeper";
+            }
         }
         if effective.faults().contains(FaultKind::FORCE_ELECTION) {
             let client = info.kafka_client(&effective.options.topic);
             self.nemeses.push(Box::new(ElectionNemesis::new(client)));
         }
-        if effective.faults().any(FaultKind::affects_requests) {
+        if effective.options.workload.is_external() {
+            if info.host_proxy.is_none() {
+                let netns = lab.map(|it| it.netns(UNPINNED_NETNS)).transpose()?;
+                let proxy = HostProxy::start(&info.layout, info.client_port(), netns);
+                info.host_proxy = Some(proxy.context("starting the proxy for clients")?);
+            }
+            self.nemeses
+                .splice(..0, info.host_proxy.as_ref().map(HostProxy::nemesis));
+        } else if effective.faults().any(FaultKind::affects_requests) {
             let nodes = info.layout.names();
             let namespaces = lab.into_iter().flat_map(Lab::namespaces);
             let clients = Vec::from_iter(

@@ -92,7 +92,7 @@ impl ResolvedSystem {
         }
         let exe = own_exe()?.display().to_string();
         let mut values = BTreeMap::from([("plimsoll".to_owned(), exe)]);
-        if options.is_app() {
+        if options.has_own_clients() {
             values.insert(
                 "initial_rebalance_delay_ms".to_owned(),
                 APP_REBALANCE_DELAY_MS.to_string(),

@@ -44,7 +44,7 @@ pub fn in_lab(work: impl FnOnce() -> anyhow::Result<Exit>) -> anyhow::Result<Exi
     }
 }
 
-/// Runs the executable with `args` and a further environment `variable` in a new lab,
+/// Runs the executable with `args` and further environment `variables` in a new lab,
 /// and relays the connections that [`Forwards::listen_in`] accepts to the host.
 ///
 /// # Errors
@@ -52,10 +52,10 @@ pub fn in_lab(work: impl FnOnce() -> anyhow::Result<Exit>) -> anyhow::Result<Exi
 pub fn launch(
     args: &[OsString],
     forwards: &Forwards,
-    variable: Option<(OsString, OsString)>,
+    variables: impl IntoIterator<Item = (OsString, OsString)>,
 ) -> anyhow::Result<Exit> {
     let relay = forwards.relay_to_host()?;
-    let variables = relay.iter().map(|it| it.variable()).chain(variable);
+    let variables = relay.iter().map(|it| it.variable()).chain(variables);
     let code = lab::launch(args, &Vec::from_iter(variables))?;
     Exit::from_code(code)
         .with_context(|| format!("the lab process exited with unknown code {code}"))

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::io::Write;
-use std::path::Path;
 
 use anyhow::Context;
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::{AnyVerdict, Checker, Validity, Verdict};
 use plimsoll_engine::exit::Exit;
-use plimsoll_engine::journal::read_history;
+use plimsoll_engine::journal::{read_history, replace_header};
 use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::runner::real::stop;
 use plimsoll_report::evidence::DiskEvidence;
@@ -19,17 +18,20 @@ use crate::context::Run;
 use crate::measure::ScenarioMeasures;
 use crate::report_settings::settings;
 use crate::resolved::ClusterFacts;
-use crate::result::{Finished, RunResult};
+use crate::result::Finished;
 use crate::streamed::check_if_large;
 use plimsoll_spec::options::Format;
 
+/// Receives a report once its files are complete.
+type Deliver<'a> = &'a dyn Fn(&History, &RunReport<'_>) -> anyhow::Result<()>;
+
 /// Closes the journal, checks the history, writes the reports and returns the exit code. The
-/// `custom` checkers run after those of the workload. The result is also appended to `results`.
+/// `custom` checkers run after those of the workload. The report is also passed to `deliver`.
 pub fn conclude(
     run: Run<'_>,
     mut result: RunOutcome,
     custom: Vec<Box<dyn Checker>>,
-    results: Option<&Path>,
+    deliver: Deliver<'_>,
 ) -> anyhow::Result<Exit> {
     let closed = result.recorder.close().context("closing the journal");
     if let Some(failure) = result.failure {
@@ -40,13 +42,18 @@ pub fn conclude(
     if result.aborted {
         return Ok(stop::report_abort(&dir));
     }
-    // If the handlers cannot be installed, the check still runs to completion.
-    let _handlers = stop::handle_signals_during_check(result.stopped, dir);
+    if run.options.workload.is_external() {
+        let header = crate::header::header(run, result.session.as_ref());
+        replace_header(&run.record.dir.journal(), &header)?;
+    } else {
+        // If the handlers cannot be installed, the check still runs to completion.
+        let _ = stop::handle_signals_during_check(result.stopped, dir);
+    }
     let can_stream = custom.is_empty() && result.violation.is_none();
     if can_stream && let Some((history, verdict)) = check_if_large(run) {
         // The disk evidence is as large as the log, and its analysis needs the client operations.
         let meta = meta_without_disks(run, &history);
-        return publish(run, &history, (verdict.into(), meta), results);
+        return publish(run, &history, (verdict.into(), meta), deliver);
     }
     let history = read_history(&run.record.dir.journal())?;
     let checkers = Vec::from_iter(result.session.checkers().into_iter().chain(custom));
@@ -54,7 +61,7 @@ pub fn conclude(
     verdict.set_seed(Some(run.effective.seed));
     let meta = meta(run, &history)?;
     let AnyVerdict::Log(mut verdict) = verdict else {
-        return publish(run, &history, (verdict, meta), results);
+        return publish(run, &history, (verdict, meta), deliver);
     };
     let at = (result.violation.as_ref()).map(|violation| describe_stop(violation, &verdict));
     if let Some((stopped, at)) = verdict.stopped.as_mut().zip(at) {
@@ -65,7 +72,7 @@ pub fn conclude(
     {
         reason.push_str(&format!("; the most common send error was: {error}"));
     }
-    publish(run, &history, (verdict.into(), meta), results)
+    publish(run, &history, (verdict.into(), meta), deliver)
 }
 
 /// Writes the reports, seals the run directory and prints the verdict.
@@ -73,7 +80,7 @@ fn publish(
     run: Run<'_>,
     history: &History,
     (verdict, meta): (AnyVerdict, RunMeta),
-    results: Option<&Path>,
+    deliver: Deliver<'_>,
 ) -> anyhow::Result<Exit> {
     let mut report = RunReport::new(history, verdict, meta);
     report.write(run.record.dir.path())?;
@@ -94,9 +101,7 @@ fn publish(
         .dir
         .seal()
         .context("writing the run's manifest")?;
-    if let Some(file) = results {
-        RunResult::Finished(finished(run, history, &report)?).append_to(file)?;
-    }
+    deliver(history, &report)?;
     match run.options.format {
         Format::Json => {
             let json = report.json();
@@ -109,7 +114,7 @@ fn publish(
     Ok(Exit::from_validity(verdict.valid()))
 }
 
-fn finished(
+pub fn finished(
     run: Run<'_>,
     history: &History,
     report: &RunReport<'_>,

@@ -6,8 +6,8 @@ use std::time::Instant;
 
 use anyhow::{Context, anyhow, ensure};
 use plimsoll_clusters::{
-    Cluster, Effective, Execution, OpenRequest, Opened, ResolvedSystem, capabilities, open,
-    random_seed,
+    Cluster, Effective, Execution, HostPorts, OpenRequest, Opened, ResolvedSystem, capabilities,
+    open, random_seed,
 };
 use plimsoll_engine::enter::launch;
 use plimsoll_engine::exit::Exit;
@@ -22,7 +22,7 @@ use plimsoll_spec::options::Key;
 use plimsoll_systems::{Description, Protocol};
 
 use crate::components::{Components, WorkloadFactory};
-use crate::conclude::conclude;
+use crate::conclude::{conclude, finished};
 use crate::context::{Run, RunRecord};
 use crate::failure::{panic_message, report_failure};
 use crate::follow_up::run_follow_up;
@@ -31,6 +31,7 @@ use crate::job::{JOB_COMMAND, Job};
 use crate::progress::Progress;
 use crate::reference::job_with_reference;
 use crate::result::RunResult;
+use crate::up;
 use crate::workloads::library;
 
 /// Runs one test, prints its report and returns the exit code of its verdict.
@@ -40,12 +41,19 @@ use crate::workloads::library;
 /// interruption.
 pub fn run(spec: &RunSpec, components: Components) -> anyhow::Result<Exit> {
     let job = job_with_reference(spec)?;
+    let is_external = spec.options().workload.is_external();
+    if is_external {
+        up::exit_with_parent()?;
+    }
     execute(&job, components, &|| {
+        let bind = || HostPorts::bind(spec.options().nodes.into());
+        let ports = is_external.then(bind).transpose()?;
+        let shared = ports.as_ref().map(HostPorts::share).transpose()?;
         let file = job.write()?;
         launch(
             &[JOB_COMMAND.into(), file.0.clone().into()],
             &spec.options().app_forward,
-            Some(job.secrets_variable()),
+            shared.into_iter().chain([job.secrets_variable()]),
         )
     })
 }
@@ -58,6 +66,7 @@ pub fn run_job_file(file: &Path, job: &Job, components: Components) -> anyhow::R
     if stage() == Stage::Runner {
         // No further process reads it, and a killed launcher would leave it behind.
         let _ = std::fs::remove_file(file);
+        HostPorts::inherit()?;
     }
     let args = Vec::from_iter(std::env::args_os().skip(1));
     let relaunch = || launch(&args, &job.first()?.options().app_forward, None);
@@ -122,7 +131,8 @@ fn execute(
         let cluster = capabilities(spec.options());
         library::adopt(&mut Effective::new(spec, 0, &cluster, system.elr)?, &system)?;
     }
-    let is_reused = job.tests.len() > 1;
+    let is_external = spec.options().workload.is_external();
+    let is_reused = job.tests.len() > 1 || is_external;
     let cluster = match open(OpenRequest {
         spec,
         system,
@@ -139,8 +149,10 @@ fn execute(
     };
     let mut result = Ok(Exit::Valid);
     for (spec, number) in job.tests.iter().zip(1..) {
-        // Only a valid verdict shows that every replica has recovered.
-        if matches!(result, Ok(Exit::Valid)) {
+        if is_external {
+            result = up::serve(&mut executor, spec);
+        } else if matches!(result, Ok(Exit::Valid)) {
+            // Only a valid verdict shows that every replica has recovered.
             result = executor.run_test(spec, number);
         }
     }
@@ -148,10 +160,10 @@ fn execute(
     result.and_then(|exit| stopped.map(|()| exit))
 }
 
-struct Executor<'a> {
+pub(crate) struct Executor<'a> {
     job: &'a Job,
     components: Components,
-    cluster: Box<dyn Cluster>,
+    pub cluster: Box<dyn Cluster>,
 }
 
 impl Executor<'_> {
@@ -187,13 +199,23 @@ impl Executor<'_> {
                 saved?;
             }
             let checkers = std::mem::take(&mut self.components.checkers);
-            conclude(run, outcome, checkers, self.job.results.as_deref())
+            conclude(
+                run,
+                outcome,
+                checkers,
+                &|history, report| match &self.job.results {
+                    Some(file) => {
+                        RunResult::Finished(finished(run, history, report)?).append_to(file)
+                    }
+                    None => Ok(()),
+                },
+            )
         });
         let exit = concluded.map_err(|error| report_failure(run, error))?;
         stopped.transpose().map(|_| exit)
     }
 
-    fn create_record(&self, spec: &RunSpec, seed: u64) -> anyhow::Result<RunRecord> {
+    pub fn create_record(&self, spec: &RunSpec, seed: u64) -> anyhow::Result<RunRecord> {
         let (out, name) = (
             &spec.options().out,
             self.components
@@ -215,7 +237,7 @@ impl Executor<'_> {
         })
     }
 
-    fn record_history(
+    pub fn record_history(
         &mut self,
         effective: &mut Effective<'_>,
         record: &RunRecord,

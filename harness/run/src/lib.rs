@@ -27,6 +27,7 @@ mod schedule;
 pub mod simulated;
 mod situation;
 mod streamed;
+mod up;
 mod wait;
 mod workloads;
 

@@ -26,8 +26,10 @@ impl Progress {
     /// Chooses the display according to the output format and whether stderr is a terminal.
     pub fn new(effective: &Effective<'_>) -> Progress {
         let (options, is_watching) = (&effective.options, effective.is_watching());
-        if !std::io::stderr().is_terminal() {
-            let last = (options.format == Format::Human).then_some(Duration::ZERO);
+        // Someone may be typing the steps.
+        let is_quiet = effective.spec.takes_steps();
+        if is_quiet || !std::io::stderr().is_terminal() {
+            let last = (options.format == Format::Human && !is_quiet).then_some(Duration::ZERO);
             return Progress {
                 bar: None,
                 last,

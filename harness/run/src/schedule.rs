@@ -6,6 +6,7 @@ use plimsoll_engine::session::UNTIL_STOPPED_MS;
 use plimsoll_nemesis::faults::{FaultKind, Plane, TargetRole};
 use plimsoll_nemesis::schedule::{InstanceSchedule, Schedule, ScheduleSettings};
 use plimsoll_spec::options::{Acks, Key, TIME_LIMIT_FACTOR};
+use plimsoll_spec::scenario::Scenario;
 use plimsoll_systems::SystemChoice;
 
 use crate::context::Run;
@@ -15,7 +16,8 @@ const MIN_ACKS_MAX: f64 = 250.0;
 
 /// Returns the scenario's fault schedule, or a random one.
 pub fn schedule(run: Run<'_>) -> Schedule {
-    let Some(scenario) = run.spec.scenario() else {
+    let open = run.spec.takes_steps().then(Scenario::default);
+    let Some(scenario) = run.spec.scenario().or(open.as_ref()) else {
         return random_schedule(run);
     };
     let start_limit_ms = run.cluster.system.description.start_limit.ms;
@@ -94,7 +96,10 @@ pub fn fault_goal(run: Run<'_>) -> Option<FaultGoal> {
             suggested_time_limit_ms: 0,
         });
     }
-    if run.spec.scenario().is_some() || options.faults.kinds.is_empty() {
+    if run.spec.scenario().is_some()
+        || options.workload.is_external()
+        || options.faults.kinds.is_empty()
+    {
         return None;
     }
     let has = |kind| options.faults.kinds.contains(&kind);

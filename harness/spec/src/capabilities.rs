@@ -58,6 +58,12 @@ impl Capabilities {
             .extend(keys.iter().map(|key| (*key, reason)));
     }
 
+    /// Returns why the cluster does not support `kind`, if it does not.
+    pub fn refusal(&self, kind: FaultKind) -> Option<&str> {
+        let refused = self.refused_faults.iter().find(|(filter, _)| filter(kind));
+        refused.map(|(_, reason)| reason.as_str())
+    }
+
     /// Returns whether the nodes' data is on the fault-injecting file system in a run with `faults`.
     pub fn uses_fuse(&self, faults: &PlannedFaults) -> bool {
         faults.any(self.needs_fuse)

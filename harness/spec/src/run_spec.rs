@@ -49,6 +49,12 @@ impl RunSpec {
         PlannedFaults::new(&self.options, self.scenario())
     }
 
+    /// Returns whether the faults come from steps that arrive during the run.
+    pub fn takes_steps(&self) -> bool {
+        let is_random = self.is_set(Key::Faults) && !self.options.faults.kinds.is_empty();
+        self.options.workload.is_external() && !is_random
+    }
+
     /// Returns the wall-clock time after which the run counts as hung.
     pub fn timeout(&self) -> Duration {
         self.timeout

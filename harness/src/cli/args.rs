@@ -98,6 +98,14 @@ impl OptionArgs<'_> {
             .filter(|it| !flags.iter().any(|flag| flag.sets(it.key())));
         let matrix = Matrix::from_iter(base.chain(flags.iter()).cloned());
         matrix.iter().try_for_each(Setting::refuse_redacted)?;
+        if matrix
+            .iter()
+            .any(|it| matches!(it, Setting::Workload(it) if it.is_external()))
+        {
+            return Err(UsageError(
+                "`up` is a command, not a workload; run `plimsoll up`".to_owned(),
+            ));
+        }
         Ok(matrix)
     }
 

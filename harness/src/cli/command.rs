@@ -31,6 +31,12 @@ pub enum Command {
     /// and lasts until Ctrl-C.
     #[command(after_help = examples::WATCH)]
     Watch,
+    /// Start a cluster for your own clients, and report what it loses of their records
+    ///
+    /// It prints the bootstrap servers, and then takes scenario steps as JSON lines on standard input.
+    /// It stops when the input closes. docs/reference/up.md describes the protocol.
+    #[command(after_help = examples::UP)]
+    Up,
     /// Compare what configurations lose, and how long they are down, in the same incidents
     #[command(after_help = examples::COMPARE)]
     Compare(super::compare::CompareArgs),

@@ -64,6 +64,8 @@ fn applies(args: &OptionArgs<'_>, setting: &Setting, given: &Overrides) -> bool 
         _ if !args.keys.contains(&key) => false,
         Setting::BootstrapServer(_) => connects,
         Setting::CommandConfig(_) => connects || !given.contains(Key::BootstrapServer),
+        // The faults of a file are for `test`, and would replace the steps.
+        Setting::Faults(_) if args.command == "up" => args.matches.contains_id(CONFIG),
         Setting::Faults(faults) if is_watch => {
             faults.kinds.is_empty() && !given.contains(Key::FaultCommands)
         }

@@ -5,7 +5,8 @@ use std::path::Path;
 use nix::sys::signal::{SigSet, Signal};
 use plimsoll_clusters::{resolve, serve_guard, serve_helper};
 use plimsoll_run::{Components, Job};
-use plimsoll_spec::options::{Key, Overrides};
+use plimsoll_spec::options::{Key, Overrides, Setting};
+use plimsoll_workloads::WorkloadChoice;
 
 use super::args::OptionArgs;
 use super::command::{Cli, Command};
@@ -26,6 +27,10 @@ impl Cli {
         match self.command {
             Command::Test => test(&options.overrides()?, components),
             Command::Watch => watch(&options.overrides()?, components),
+            Command::Up => {
+                let workload = Setting::Workload(WorkloadChoice::External);
+                test(&options.overrides()?.with(workload), components)
+            }
             Command::Audit(args) => args.run(options),
             Command::RunJob { file } => run_job(&file, components),
             Command::Compare(args) => args.run(options),

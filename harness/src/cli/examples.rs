@@ -31,6 +31,11 @@ Examples:
   plimsoll watch --bootstrap-server kafka-1:9092
   plimsoll watch --bootstrap-server kafka-1:9093 --command-config client.properties";
 
+pub const UP: &str = "\
+Examples:
+  plimsoll up
+  plimsoll up --system kafka --faults kill,partition";
+
 pub const HEAL: &str = "\
 A run heals its own faults, even if it is killed. This command is for when its machine went down, or
 a heal command failed.

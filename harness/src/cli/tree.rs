@@ -4,6 +4,7 @@ use clap::{Command, CommandFactory};
 use plimsoll_campaign::audit::FAULT_OPTIONS;
 use plimsoll_clusters::{WATCH_OPTIONS, capabilities};
 use plimsoll_run::Components;
+use plimsoll_spec::UP_OPTIONS;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 use plimsoll_systems::SystemChoice;
 
@@ -14,7 +15,9 @@ use super::command::Cli;
 const GROUPS: [(&str, &[&str]); 5] = [
     (
         "Test a cluster or an application",
-        &["audit", "watch", "test", "compare", "soak", "scenario"],
+        &[
+            "audit", "watch", "test", "compare", "soak", "scenario", "up",
+        ],
     ),
     (
         "Work with results",
@@ -28,7 +31,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("Shell integration", &["completions", "man"]),
 ];
 /// The subcommands that would ignore a program's own system, workload, checkers or faults.
-const BUNDLED_ONLY: [&str; 5] = ["audit", "watch", "shrink", "cap", "zoo"];
+const BUNDLED_ONLY: [&str; 6] = ["audit", "watch", "up", "shrink", "cap", "zoo"];
 const WATCH_ONLY: [Key; 4] = [
     Key::BootstrapServer,
     Key::KeepTopic,
@@ -55,6 +58,8 @@ impl Program {
     pub(super) fn options_of(&self, command: &str) -> Vec<Key> {
         let takes = |key: &Key| match command {
             "watch" => WATCH_OPTIONS.contains(key),
+            "up" => UP_OPTIONS.contains(key),
+            _ if *key == Key::EnableFaults => false,
             "audit" if *key == Key::BootstrapServer => true,
             _ if WATCH_ONLY.contains(key) => false,
             "test" | "scenario" if *key == Key::RunTimeout => false,
@@ -116,6 +121,7 @@ impl Program {
         match self.options_of(&name) {
             keys if keys.is_empty() => command,
             keys if name == "watch" => describe_watch(add_options(command, &keys, &defaults)),
+            keys if name == "up" => describe_up(add_options(command, &keys, &defaults)),
             keys => add_options(command, &keys, &defaults),
         }
     }
@@ -142,6 +148,28 @@ fn describe_watch(command: Command) -> Command {
             "Duration of the workload [default: until Ctrl-C]",
         ),
     ];
+    replace_help(command, &helps)
+}
+
+fn describe_up(command: Command) -> Command {
+    let helps = [
+        (
+            Key::Faults,
+            "Keep injecting these faults at random, instead of taking steps. See `plimsoll test --help`",
+        ),
+        (
+            Key::Partitions,
+            "Number of partitions of a topic that a `topic` request creates [default: 1]",
+        ),
+        (
+            Key::TopicConfig,
+            "Settings of a topic that a `topic` request creates",
+        ),
+    ];
+    replace_help(command, &helps)
+}
+
+fn replace_help(command: Command, helps: &[(Key, &'static str)]) -> Command {
     command.mut_args(
         |arg| match helps.iter().find(|(key, _)| arg.get_id() == key.name()) {
             Some((_, help)) => arg.help(help).long_help(None),

@@ -35,6 +35,8 @@ pub enum WorkloadChoice {
     Pipeline(PipelineKind),
     /// The workload that a program built on the public API supplies.
     Custom,
+    /// The traffic of the user's own clients, under `plimsoll up`.
+    External,
 }
 
 impl WorkloadChoice {
@@ -48,15 +50,21 @@ impl WorkloadChoice {
         ("counter", WorkloadChoice::KeyValue(DataType::Counter)),
     ];
 
+    /// The workloads that a program or a command selects, and `--workload` does not.
+    const UNLISTED: [(&'static str, WorkloadChoice); 2] = [
+        ("custom", WorkloadChoice::Custom),
+        ("up", WorkloadChoice::External),
+    ];
+
     /// Parses a workload name.
     ///
     /// # Errors
     /// If the name is unknown.
     pub fn parse(text: &str) -> Result<WorkloadChoice, String> {
-        if text == "custom" {
-            return Ok(WorkloadChoice::Custom);
-        }
-        let known = WorkloadChoice::ALL.iter().find(|(name, _)| *name == text);
+        let known = Self::ALL
+            .iter()
+            .chain(&Self::UNLISTED)
+            .find(|(name, _)| *name == text);
         known.map(|(_, choice)| *choice).ok_or_else(|| {
             let names = WorkloadChoice::ALL.map(|(name, _)| name).join(", ");
             format!("unknown workload \"{text}\"; use one of {names}")
@@ -75,7 +83,12 @@ impl WorkloadChoice {
 
     /// Returns whether the workload produces records to a Kafka topic.
     pub fn uses_topics(self) -> bool {
-        self.is_log() || self.is_pipeline()
+        self.is_log() || self.is_pipeline() || self.is_external()
+    }
+
+    /// Returns whether the clients are the user's own.
+    pub fn is_external(self) -> bool {
+        self == WorkloadChoice::External
     }
 
     /// Returns the subject of a pipeline workload.
@@ -88,7 +101,7 @@ impl WorkloadChoice {
 
     /// Returns the name used on the command line.
     pub fn name(self) -> &'static str {
-        let mut all = WorkloadChoice::ALL.iter();
+        let mut all = Self::ALL.iter().chain(&Self::UNLISTED);
         let known = all.find(|(_, choice)| *choice == self);
         known.map_or("custom", |(name, _)| name)
     }
@@ -96,8 +109,8 @@ impl WorkloadChoice {
     /// Returns the data type of a key-value workload, or `None` for any other.
     pub fn data_type(self) -> Option<DataType> {
         match self {
-            WorkloadChoice::Log | WorkloadChoice::Pipeline(_) | WorkloadChoice::Custom => None,
             WorkloadChoice::KeyValue(kind) => Some(kind),
+            _ => None,
         }
     }
 }

@@ -6,6 +6,7 @@
 pub mod app;
 mod choice;
 pub mod clients;
+pub mod external;
 pub mod generated;
 pub mod group;
 pub mod key_value;

@@ -42,7 +42,7 @@ pub enum Feed {
 /// Steps, with the cluster settings that their durations depend on.
 #[derive(Clone, Debug)]
 pub struct Script {
-    /// The steps in execution order.
+    /// The steps in execution order. Without any, the script takes steps one at a time until the run stops.
     pub steps: Vec<Step>,
     /// The timeouts that relative durations refer to.
     pub timers: Timers,

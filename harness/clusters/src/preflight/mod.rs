@@ -100,7 +100,10 @@ fn adopt_nodes(info: &ClusterInfo, effective: &mut Effective<'_>) -> Result<(), 
 /// Prints the cluster's settings, since they determine how long the run takes.
 fn announce(effective: &Effective<'_>) {
     let options = &effective.options;
-    if options.format != Format::Human || options.system == SystemChoice::Builtin {
+    if options.format != Format::Human
+        || options.system == SystemChoice::Builtin
+        || options.workload.is_external()
+    {
         return;
     }
     say!(

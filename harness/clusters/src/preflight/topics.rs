@@ -17,6 +17,10 @@ pub(super) fn create_all(
     brokers: usize,
     is_shared: bool,
 ) -> Result<()> {
+    // All runs of `plimsoll up` share one topic.
+    if effective.options.workload.is_external() && !admin.partitions()?.is_empty() {
+        return Ok(());
+    }
     if !effective.options.workload.is_pipeline() {
         let mut topic = effective.topic();
         if is_shared && !effective.spec.is_set(Key::ReplicationFactor) {

@@ -105,7 +105,10 @@ fn fall_back(
     cluster: &mut Capabilities,
     error: anyhow::Error,
 ) -> anyhow::Result<()> {
-    refuse_without_lab(cluster, "they require the lab");
+    refuse_without_lab(
+        cluster,
+        "they require the lab, which needs user namespaces; run `plimsoll doctor`",
+    );
     let is_configured = LAB_OPTIONS
         .iter()
         .chain([&Key::Isolation])
@@ -209,7 +212,12 @@ impl Cluster for Processes {
         let (options, nodes) = (&effective.options, &self.info.layout.nodes);
         let read =
             |system| evidence::read(system, nodes, &options.topic, options.partitions.into());
-        let disks = self.system.as_deref().and_then(read);
+        // The disk evidence covers only the run's own topic.
+        let system = self
+            .system
+            .as_deref()
+            .filter(|_| !options.workload.is_external());
+        let disks = system.and_then(read);
         disks.map_or(Ok(()), |it| {
             it.store(dir.path()).context("saving the disk evidence")
         })
@@ -233,7 +241,7 @@ fn cluster_settings(effective: &Effective<'_>, version: &str) -> ClusterSettings
         .iter()
         .filter(|_| options.keeps_kafka_timers());
     let mut defaults = String::from_iter(defaults.map(|(name, ms)| format!("{name}={ms}\n")));
-    if options.is_app()
+    if options.has_own_clients()
         && matches!(
             options.system,
             SystemChoice::Kafka(_) | SystemChoice::KafkaZookeeper(_)

@@ -5,7 +5,9 @@
 //! broker connections, and brokers see the client's address.
 
 pub(crate) mod frame;
+mod host;
 mod nemesis;
+mod recorder;
 pub(crate) mod relay;
 mod request;
 mod response;
@@ -27,6 +29,7 @@ use plimsoll_nemesis::lab::Netns;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 
+pub use self::host::{HostPorts, HostProxy};
 use self::nemesis::RequestNemesis;
 use self::rewrite::Endpoints;
 use self::rules::{Route, Rules};
@@ -102,6 +105,7 @@ impl Proxy {
         for (node, listener) in brokers.nodes.iter().zip(listeners) {
             let tap = Tap {
                 rules: self.rules.clone(),
+                recorder: None,
                 route: Route {
                     client: client.to_owned(),
                     broker: node.name.clone(),
@@ -114,13 +118,17 @@ impl Proxy {
                 tap,
             ));
         }
-        let (running, stopped) = oneshot::channel();
-        std::thread::Builder::new()
-            .name("proxy".to_owned())
-            .spawn(move || runtime.block_on(stopped))?;
-        self.threads.push(running);
+        self.threads.push(spawn(runtime)?);
         Ok(())
     }
+}
+
+/// Drives `runtime` on a new thread in the caller's namespace, until the result is dropped.
+fn spawn(runtime: tokio::runtime::Runtime) -> io::Result<oneshot::Sender<()>> {
+    let (running, stopped) = oneshot::channel();
+    let thread = std::thread::Builder::new().name("proxy".to_owned());
+    thread.spawn(move || runtime.block_on(stopped))?;
+    Ok(running)
 }
 
 async fn serve(listener: TcpListener, broker: SocketAddr, endpoints: Endpoints, tap: Tap) {

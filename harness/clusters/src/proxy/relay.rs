@@ -9,6 +9,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 use super::frame::{FrameReader, write_frame};
+use super::recorder::OpenProduce;
 use super::request::Request;
 use super::rewrite::Endpoints;
 use super::tap::{Interruption, Tap};
@@ -39,6 +40,7 @@ pub async fn relay(
         end = connection.copy_responses(&mut from_broker, to_client) => end?,
     };
     // The client's later requests are discarded, so none can overtake a held request.
+    drop(connection);
     client.set_zero_linger()?;
     drop(client);
     if let Interruption::Hold(held) = interruption {
@@ -50,8 +52,14 @@ pub async fn relay(
 struct Connection<'a> {
     endpoints: &'a Endpoints,
     tap: Option<&'a Tap>,
-    /// Each request, with its response if a fault has rejected it.
-    pending: Mutex<VecDeque<(Request, Option<Bytes>)>>,
+    pending: Mutex<VecDeque<Pending>>,
+}
+
+struct Pending {
+    request: Request,
+    /// The response, if a fault has rejected the request.
+    rejection: Option<Bytes>,
+    recorded: Option<OpenProduce>,
 }
 
 impl Connection<'_> {
@@ -63,6 +71,12 @@ impl Connection<'_> {
         loop {
             let frame = from.read().await?;
             let mut request = Request::parse(&frame)?;
+            let record = |tap: &Tap| {
+                tap.recorder
+                    .as_ref()?
+                    .record(&tap.route.broker, &request, &frame)
+            };
+            let recorded = self.tap.and_then(record);
             if let Some(tap) = self.active_tap()
                 && let Some(interruption) = tap.on_request(&mut request, &frame).await
             {
@@ -72,7 +86,11 @@ impl Connection<'_> {
                 .active_tap()
                 .and_then(|tap| tap.reject(&request, &frame));
             let frame = rejection.as_ref().map_or(frame, |_| placeholder(&request));
-            self.remember(request, rejection);
+            self.remember(Pending {
+                request,
+                rejection,
+                recorded,
+            });
             write_frame(&mut to, &frame).await?;
         }
     }
@@ -92,29 +110,32 @@ impl Connection<'_> {
     async fn transform(&self, frame: Bytes) -> Option<Bytes> {
         let mut requests = std::iter::from_fn(|| lock(&self.pending).pop_front());
         // A malformed response is passed on, so that the client reports what the broker sent.
-        let Some((request, rejection)) = requests.find(|(it, _)| it.has_response(&frame)) else {
+        let Some(pending) = requests.find(|it| it.request.has_response(&frame)) else {
             return Some(frame);
         };
-        if rejection.is_some() {
-            return rejection;
+        let request = &pending.request;
+        let frame = self.endpoints.rewrite(request, &frame).unwrap_or(frame);
+        let response = match (pending.rejection, self.active_tap()) {
+            (Some(rejection), _) => rejection,
+            (None, Some(tap)) => tap.on_response(request, frame).await?,
+            (None, None) => frame,
+        };
+        if let Some(recorded) = pending.recorded {
+            recorded.complete(request, &response);
         }
-        let frame = self.endpoints.rewrite(&request, &frame).unwrap_or(frame);
-        match self.active_tap() {
-            Some(tap) => tap.on_response(&request, frame).await,
-            None => Some(frame),
-        }
+        Some(response)
     }
 
     fn active_tap(&self) -> Option<&Tap> {
         self.tap.filter(|tap| !tap.rules.lock().is_empty())
     }
 
-    fn remember(&self, request: Request, rejection: Option<Bytes>) {
+    fn remember(&self, request: Pending) {
         let mut pending = lock(&self.pending);
         if pending.len() == PENDING_MAX {
             pending.pop_front();
         }
-        pending.push_back((request, rejection));
+        pending.push_back(request);
     }
 }
 

@@ -36,6 +36,7 @@ pub struct Endpoints {
     by_id: BTreeMap<i32, SocketAddr>,
     /// Node ids by advertised address, for brokers that ignore their configured id.
     ids: BTreeMap<String, i32>,
+    produce_version_max: i16,
 }
 
 impl Endpoints {
@@ -44,6 +45,17 @@ impl Endpoints {
         Self {
             by_id: layout.at_port(port).collect(),
             ids: BTreeMap::new(),
+            produce_version_max: i16::MAX,
+        }
+    }
+
+    /// Directs clients to these addresses, and makes their Produce requests name the topics. From
+    /// version 13 on, they would have only the topics' ids (KIP-516).
+    pub fn recorded(by_id: BTreeMap<i32, SocketAddr>) -> Self {
+        Self {
+            by_id,
+            ids: BTreeMap::new(),
+            produce_version_max: 12,
         }
     }
 
@@ -72,7 +84,7 @@ impl Endpoints {
             (ApiKey::ApiVersions, _) if frame.get(4..6)? == [0, 0] => edit(
                 frame,
                 version.min(ApiVersionsResponse::VERSIONS.max),
-                limit_versions,
+                |response| limit_versions(response, self.produce_version_max),
             ),
             (ApiKey::Metadata, _) => edit(frame, version, |r: &mut MetadataResponse| {
                 redirect_all!(r.brokers, node_id)
@@ -113,8 +125,11 @@ impl Endpoints {
     }
 }
 
-fn limit_versions(response: &mut ApiVersionsResponse) -> bool {
+fn limit_versions(response: &mut ApiVersionsResponse, produce_max: i16) -> bool {
     for offered in &mut response.api_keys {
+        if offered.api_key == ApiKey::Produce as i16 {
+            offered.max_version = offered.max_version.min(produce_max);
+        }
         if let Some(api) = DECODED.iter().find(|api| **api as i16 == offered.api_key) {
             offered.max_version = offered.max_version.min(api.valid_versions().max);
         }

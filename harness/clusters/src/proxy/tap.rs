@@ -10,6 +10,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::oneshot;
 
 use super::frame::{FrameReader, write_frame};
+use super::recorder::Recorder;
 use super::request::Request;
 use super::response::{Outcome, rejection, with_error};
 use super::rules::{Delay, Release, Route, Rules};
@@ -21,6 +22,7 @@ const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct Tap {
     pub rules: Rules,
     pub route: Route,
+    pub recorder: Option<Recorder>,
 }
 
 /// The reason to reset the client's side of a connection.

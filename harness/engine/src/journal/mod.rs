@@ -4,7 +4,7 @@
 //! the operations every few milliseconds, so the history of a killed run can still be checked.
 
 use std::fs::File;
-use std::io::{self, Read, Write};
+use std::io::{self, BufRead, Read, Write};
 use std::path::Path;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -94,6 +94,19 @@ impl Recorder {
             Err(_) => Err(io::Error::other("the journal writer thread panicked")),
         }
     }
+}
+
+/// Replaces the header of a closed journal, for a run that learns its settings from its clients.
+///
+/// # Errors
+/// If I/O fails. The journal is then unchanged.
+pub fn replace_header(path: &Path, header: &Header) -> io::Result<()> {
+    let mut ops = io::BufReader::new(File::open(path)?);
+    ops.skip_until(b'\n')?;
+    crate::run_dir::replace_with(path, |file| {
+        writeln!(file, "{}", serde_json::to_string(header)?)?;
+        io::copy(&mut ops, file).map(drop)
+    })
 }
 
 /// Reads a journal, which is compressed if its name ends with `.zst`.

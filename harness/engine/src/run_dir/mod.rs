@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 pub use manifest::{CorruptionError, FILE as MANIFEST, parse as parse_manifest, verify};
 use plimsoll_report::escape::printable_json;
 pub use replace::replace;
+pub(crate) use replace::replace_with;
 
 /// The output directory of one run. The default has an empty path, for a run that writes no files.
 #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
@@ -77,7 +78,7 @@ impl RunDir {
     pub fn compress_journal(&self) -> io::Result<()> {
         let plain = self.journal();
         let mut source = File::open(&plain)?;
-        replace::replace_with(&self.path.join("history.jsonl.zst"), |packed| {
+        replace_with(&self.path.join("history.jsonl.zst"), |packed| {
             let mut encoder = compressor(packed)?;
             io::copy(&mut source, &mut encoder)?;
             encoder.finish().map(drop)

@@ -26,6 +26,8 @@ impl FaultContext<'_> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum FaultState {
     Injecting,
+    /// Waiting for a request, which a client sends only after the step has been answered.
+    Armed,
     Installed,
     Healing,
 }
@@ -42,6 +44,10 @@ pub(super) struct ActiveFault {
 }
 
 impl ActiveFault {
+    fn is_steady(&self) -> bool {
+        matches!(self.state, FaultState::Armed | FaultState::Installed)
+    }
+
     fn is_operation(&self) -> bool {
         self.planned.fault.kind().is_operation()
     }
@@ -71,7 +77,7 @@ impl ActiveFaults {
     /// can run in the background.
     pub fn is_changing(&self) -> bool {
         let mut faults = self.by_id.values();
-        faults.any(|fault| fault.state != FaultState::Installed && !fault.is_operation())
+        faults.any(|fault| !fault.is_steady() && !fault.is_operation())
     }
 
     /// Returns the name of an operation that has not finished, if there is one.
@@ -118,7 +124,7 @@ impl ActiveFaults {
     /// Heals fault `id` if it is installed and not permanent.
     pub fn heal_due(&mut self, id: u64, out: Out<'_>) {
         if let Some(active) = self.by_id.get_mut(&id)
-            && active.state == FaultState::Installed
+            && active.is_steady()
             && !active.planned.is_forever()
         {
             active.state = FaultState::Healing;

@@ -111,6 +111,8 @@ pub struct AgreedState {
 pub struct Cluster {
     topic: String,
     partitions: i32,
+    /// The partitions of other topics, if those are tracked. They are numbered after the run's own.
+    discovered: Option<Vec<(String, i32)>>,
     nodes: Vec<NodeState>,
     pub(super) group: GroupTracker,
     /// The time of the last acknowledged write, by partition number.
@@ -125,11 +127,73 @@ impl Cluster {
         Cluster {
             topic: topic.to_owned(),
             partitions,
+            discovered: None,
             nodes: nodes.into_iter().map(NodeState::new).collect(),
             group: GroupTracker::default(),
             last_ack_ns: BTreeMap::new(),
             deliveries: BTreeMap::new(),
         }
+    }
+
+    /// Tracks the topics that clients create. Once there is one, they replace the run's own topic.
+    pub fn track_all_topics(&mut self) {
+        self.discovered.get_or_insert_default();
+    }
+
+    /// Returns the number under which a partition is tracked.
+    pub fn number(&self, topic: &str, partition: i32) -> Option<i32> {
+        if topic == self.topic {
+            return Some(partition);
+        }
+        let mut numbered = self.discovered.iter().flatten().zip(self.partitions..);
+        numbered.find_map(|(it, number)| (it.1 == partition && it.0 == topic).then_some(number))
+    }
+
+    /// Returns the topic and the index of the partition with this `number`.
+    fn identify(&self, number: i32) -> (&str, i32) {
+        let index = usize::try_from(number - self.partitions).ok();
+        let found = index.and_then(|index| self.discovered.as_ref()?.get(index));
+        found.map_or((&self.topic, number), |(topic, index)| (topic, *index))
+    }
+
+    fn key(&self, number: i32) -> String {
+        let (topic, index) = self.identify(number);
+        key(topic, index)
+    }
+
+    /// Iterates over the numbers of the tracked partitions, except those of deleted topics.
+    fn numbers(&self) -> impl Iterator<Item = i32> + use<> {
+        let exists = |it: &i32| self.replicas_of(*it).next().is_some() || !self.are_all_serving();
+        let count = self.discovered.as_ref().map_or(0, Vec::len);
+        let others = Vec::from_iter((self.partitions..).take(count).filter(exists));
+        let own = if others.is_empty() {
+            self.partitions
+        } else {
+            0
+        };
+        (0..own).chain(others)
+    }
+
+    /// Returns the tracked replicas in `report` with their numbers.
+    fn track<'r>(&mut self, report: Option<&'r NodeReport>) -> Vec<(i32, &'r ReplicaReport)> {
+        let number = |replica: &'r ReplicaReport| {
+            let (topic, index) = (&replica.topic, replica.partition);
+            if self.number(topic, index).is_none() {
+                self.discovered.as_mut()?.push((topic.clone(), index));
+            }
+            Some((self.number(topic, index)?, replica))
+        };
+        report
+            .into_iter()
+            .flat_map(|it| &it.partitions)
+            .filter_map(number)
+            .collect()
+    }
+
+    /// Returns whether every broker that is not lost [serves](Self::is_serving).
+    pub fn are_all_serving(&self) -> bool {
+        self.survivors()
+            .all(|it| !it.info.is_broker || self.is_serving(&it.info.name))
     }
 
     /// Records that a consumer has read `partition` up to `next_offset`.
@@ -176,7 +240,7 @@ impl Cluster {
         }
         let agreed = self.agreement().into_iter();
         agreed
-            .map(|(partition, agreed)| (key(&self.topic, partition), agreed.replicas.len()))
+            .map(|(partition, agreed)| (self.key(partition), agreed.replicas.len()))
             .collect()
     }
 
@@ -225,7 +289,9 @@ impl Cluster {
     /// Returns whether the nodes report partitions, and one of them lacks a leader or a full ISR.
     pub fn is_under_replicated(&self) -> bool {
         self.nodes.iter().any(|observed| observed.had_replicas)
-            && (0..self.partitions).any(|partition| self.agreed(partition).is_none())
+            && self
+                .numbers()
+                .any(|partition| self.agreed(partition).is_none())
     }
 
     fn node_state(&self, name: &str) -> Option<&NodeState> {
@@ -281,7 +347,8 @@ impl Cluster {
 
     /// Iterates over the number and name of every partition.
     pub fn partitions(&self) -> impl Iterator<Item = (i32, String)> {
-        (0..self.partitions).map(|partition| (partition, key(&self.topic, partition)))
+        self.numbers()
+            .map(|partition| (partition, self.key(partition)))
     }
 
     /// Returns the partition's current state, or `None` if no running broker reports it.
@@ -299,7 +366,7 @@ impl Cluster {
         let name_of = |id: &i32| self.name_of(*id);
         Some(PartitionState {
             number: partition,
-            key: key(&self.topic, partition),
+            key: self.key(partition),
             leader: name_of(&newest.leader),
             leader_confirms: newest.role == "leader",
             isr: newest.isr.iter().filter_map(name_of).collect(),
@@ -316,37 +383,38 @@ impl Cluster {
         now_ns: u64,
     ) -> Option<Op> {
         let interval_ns = self.offset_interval_ns(now_ns);
+        let mut updates = self.track(report.as_ref());
+        let topic = self.discovered.is_none().then_some(self.topic.as_str());
         let observed = self.nodes.get_mut(index)?;
-        let changed = !observed.is_recorded
-            || has_changed(observed.report.as_ref(), report.as_ref(), &self.topic);
+        let changed =
+            !observed.is_recorded || has_changed(observed.report.as_ref(), report.as_ref(), topic);
         observed.is_recorded = true;
         observed.at_ns = now_ns;
         if report.is_some() {
             (observed.has_responded, observed.is_restarting) = (true, false);
         }
-        let replicas = report.as_ref().map(|report| report.partitions.iter());
-        let replicas = replicas.into_iter().flatten();
-        let mut updates: Vec<&ReplicaReport> = replicas.filter(|r| r.topic == self.topic).collect();
-        observed.had_replicas |= !updates.is_empty();
+        observed.had_replicas |= updates.iter().any(|(_, r)| r.topic == self.topic);
+        // Among the topics of clients, the run's own only shows that a node has loaded its replicas.
+        updates.retain(|(_, r)| topic.is_some() || r.topic != self.topic);
         if !changed {
             if now_ns < observed.offsets_recorded_ns.saturating_add(interval_ns) {
                 updates.clear();
             }
-            updates.retain(|r| observed.offsets.get(&r.partition) != Some(&(r.leo, r.hw)));
+            updates.retain(|(number, r)| observed.offsets.get(number) != Some(&(r.leo, r.hw)));
         }
         // A node that was down may have written its last records before it stopped.
-        for replica in updates.iter().filter(|_| observed.report.is_some()) {
-            let before = observed.offsets.get(&replica.partition);
+        for (number, replica) in updates.iter().filter(|_| observed.report.is_some()) {
+            let before = observed.offsets.get(number);
             if replica.role != "leader" && before.is_some_and(|it| (0..replica.leo).contains(&it.0))
             {
-                observed.copied_ns.insert(replica.partition, now_ns);
+                observed.copied_ns.insert(*number, now_ns);
             }
         }
         let line = (changed || !updates.is_empty()).then(|| {
             observed.offsets_recorded_ns = now_ns;
             observed
                 .offsets
-                .extend(updates.iter().map(|r| (r.partition, (r.leo, r.hw))));
+                .extend(updates.iter().map(|(number, r)| (*number, (r.leo, r.hw))));
             observation(&observed.info.name, report.as_ref(), &updates)
         });
         observed.report = report;
@@ -384,14 +452,14 @@ impl Cluster {
     }
 
     fn replicas_of(&self, partition: i32) -> impl Iterator<Item = (NodeIndex, &ReplicaReport)> {
+        let (topic, partition) = self.identify(partition);
         self.nodes
             .iter()
             .enumerate()
             .filter(|(_, observed)| !observed.is_unlisted)
             .filter_map(move |(index, observed)| {
                 let mut replicas = observed.report.as_ref()?.partitions.iter();
-                let replica =
-                    replicas.find(|r| r.partition == partition && r.topic == self.topic)?;
+                let replica = replicas.find(|r| r.partition == partition && r.topic == topic)?;
                 Some((index, replica))
             })
     }
@@ -479,7 +547,7 @@ impl Cluster {
 
     /// Returns the partitions whose replicas agree on the leader and report a full ISR.
     pub fn agreement(&self) -> Agreement {
-        (0..self.partitions)
+        self.numbers()
             .filter_map(|p| Some((p, self.agreed(p)?)))
             .collect()
     }
@@ -495,7 +563,7 @@ impl Cluster {
                 replicas: newest.isr.clone(),
             })
         };
-        (0..self.partitions)
+        self.numbers()
             .filter_map(|partition| Some((partition, state(partition)?)))
             .collect()
     }
@@ -509,7 +577,7 @@ impl Cluster {
 
     /// Returns the partition's state if all surviving replicas report the same leader, the same
     /// epoch and a full ISR, and the leader confirms its role.
-    fn agreed(&self, partition: i32) -> Option<AgreedState> {
+    pub fn agreed(&self, partition: i32) -> Option<AgreedState> {
         let all: Vec<_> = self.replicas_of(partition).collect();
         let (_, first) = all.first()?;
         let is_left = |id: &i32| self.with_id(*id).is_none_or(|node| !node.is_lost);
@@ -538,8 +606,8 @@ impl Cluster {
 
     /// Describes the first partition that has not settled, for an error message.
     pub fn first_not_in_sync(&self) -> Option<String> {
-        let partition = (0..self.partitions).find(|p| self.agreed(*p).is_none())?;
-        let key = key(&self.topic, partition);
+        let partition = self.numbers().find(|p| self.agreed(*p).is_none())?;
+        let key = self.key(partition);
         let name = |id: &i32| self.name_of(*id).unwrap_or_else(|| format!("broker {id}"));
         let names = |ids: &[i32]| ids.iter().map(name).collect::<Vec<_>>().join(", ");
         Some(match self.replicas_of(partition).next() {
@@ -561,13 +629,13 @@ impl Cluster {
     /// Returns the nodes that claim leadership in a stale epoch, as JSON for the history.
     pub fn older_leaders(&self) -> Vec<serde_json::Value> {
         let mut found = Vec::new();
-        for partition in 0..self.partitions {
+        for partition in self.numbers() {
             let epochs = self.replicas_of(partition).map(|(_, r)| r.leader_epoch);
             let newest = epochs.max().unwrap_or_default();
             for (index, replica) in self.replicas_of(partition) {
                 if replica.role == "leader" && replica.leader_epoch < newest {
                     found.push(json!({
-                        "key": key(&self.topic, partition),
+                        "key": self.key(partition),
                         "node": self.name(index),
                         "leader_epoch": replica.leader_epoch,
                         "newest_epoch": newest,
@@ -580,7 +648,7 @@ impl Cluster {
 }
 
 /// Returns whether two reports differ in more than their offsets.
-fn has_changed(before: Option<&NodeReport>, now: Option<&NodeReport>, topic: &str) -> bool {
+fn has_changed(before: Option<&NodeReport>, now: Option<&NodeReport>, topic: Option<&str>) -> bool {
     let (Some(before), Some(now)) = (before, now) else {
         return before.is_some() != now.is_some();
     };
@@ -592,19 +660,22 @@ fn has_changed(before: Option<&NodeReport>, now: Option<&NodeReport>, topic: &st
 /// Iterates over each partition's number, role, leader, epoch and ISR.
 fn roles<'r>(
     report: &'r NodeReport,
-    topic: &'r str,
+    topic: Option<&'r str>,
 ) -> impl Iterator<Item = (i32, &'r str, i32, i32, &'r [i32])> {
-    let replicas = report.partitions.iter().filter(move |r| r.topic == topic);
+    let replicas = report
+        .partitions
+        .iter()
+        .filter(move |r| topic.is_none_or(|it| r.topic == it));
     replicas.map(|r| (r.partition, &*r.role, r.leader, r.leader_epoch, &*r.isr))
 }
 
-fn observation(node: &str, report: Option<&NodeReport>, updates: &[&ReplicaReport]) -> Op {
+fn observation(node: &str, report: Option<&NodeReport>, updates: &[(i32, &ReplicaReport)]) -> Op {
     let Some(report) = report else {
         return record::nemesis("observe", json!({ "node": node, "up": false }));
     };
     let partitions: Vec<_> = updates
         .iter()
-        .map(|r| {
+        .map(|(_, r)| {
             let mut partition = json!({
                 "key": key(&r.topic, r.partition), "role": r.role, "leader": r.leader,
                 "leader_epoch": r.leader_epoch, "leo": r.leo, "hw": r.hw, "isr": r.isr,

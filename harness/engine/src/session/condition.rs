@@ -113,7 +113,14 @@ impl Observation<'_> {
         holds: &dyn Fn(&PartitionState) -> bool,
     ) -> Option<String> {
         let is_wanted = |key: &String| wait.partition.as_ref().is_none_or(|wanted| wanted == key);
-        let partitions = self.cluster.partitions().filter(|(_, key)| is_wanted(key));
+        let mut partitions = self
+            .cluster
+            .partitions()
+            .filter(|(_, key)| is_wanted(key))
+            .peekable();
+        if let (None, Some(key)) = (partitions.peek(), &wait.partition) {
+            return Some(format!("no partition is named {key}"));
+        }
         partitions.take(count).find_map(|(partition, key)| {
             match self.cluster.partition_state(partition) {
                 None => Some(format!("no running broker reports {key}")),

@@ -5,13 +5,14 @@
 
 use plimsoll_checkers::NODE_EXIT;
 use plimsoll_nemesis::faults::{Fault, FaultKind, GrudgeShape, OperationKind, Plane};
+use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_nemesis::schedule::{PlannedFault, Schedule, UNTIL_HEALED_MS};
 use serde_json::json;
 
 use super::active_faults::{ActiveFault, ActiveFaults, FaultContext, FaultState, Restarting};
 use super::cluster::Cluster;
 use super::instance_lane::InstanceLane;
-use super::messages::{AfterExit, Command, FaultStep, NodeExit};
+use super::messages::{AfterExit, Command, FaultStep, NodeExit, StepReply};
 use super::script::ScriptRunner;
 use super::timers::TimerKind;
 use super::{MS, Out, record};
@@ -131,6 +132,25 @@ impl Faults {
         self.plan_next(context);
     }
 
+    /// Runs a step that has arrived during the run.
+    pub fn submit(
+        &mut self,
+        step: Step,
+        reply: StepReply,
+        context: &mut FaultContext<'_>,
+        out: Out<'_>,
+    ) {
+        match self
+            .script
+            .as_mut()
+            .filter(|it| it.is_open() && !self.healing_all)
+        {
+            Some(script) => script.submit(step, reply),
+            None => _ = reply.send(Err("this run takes no more steps".to_owned())),
+        }
+        self.advance_script(context, out);
+    }
+
     fn advance_script(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {
         if let Some(script) = &mut self.script {
             script.advance(&mut self.active, context, out);
@@ -204,6 +224,12 @@ impl Faults {
                 active.effective_ns = (!fault.is_shutdown()).then_some(context.now_ns);
                 self.active.by_id.insert(id, active);
             }
+            FaultStep::Armed => {
+                if !self.healing_all && self.script.as_ref().is_some_and(ScriptRunner::is_open) {
+                    active.state = FaultState::Armed;
+                }
+                self.active.by_id.insert(id, active);
+            }
             FaultStep::Skipped { reason } => {
                 let value = json!({ "id": id, "phase": "skipped", "targets": [],
                     "plane": plane, "detail": detail(&fault), "reason": reason });
@@ -230,7 +256,9 @@ impl Faults {
                     value["bytes_lost"] = json!(verified.bytes_lost);
                 }
                 out.push(line(value));
-                active.state = FaultState::Installed;
+                if active.state != FaultState::Healing {
+                    active.state = FaultState::Installed;
+                }
                 active.targets = verified.targets;
                 self.installed(active, context, out);
             }

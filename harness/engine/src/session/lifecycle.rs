@@ -93,6 +93,9 @@ impl<W: Workload> Session<W> {
                 cx.cluster.group.observe_instance(event, cx.now_ns);
             }
             Event::Group(report) => cx.cluster.observe_group(report, cx.now_ns),
+            Event::Step(step, reply) => {
+                self.with_faults(|faults, context, out| faults.submit(*step, reply, context, out))
+            }
             Event::Timer => cx.timers.on_wakeup(),
             Event::Stop if self.stopping => {}
             Event::Stop => {

@@ -5,6 +5,7 @@ use plimsoll_checkers::history::Op;
 use plimsoll_nemesis::faults::ClusterView;
 use plimsoll_nemesis::inject::{ImpairedLink, VerifiedFault};
 use plimsoll_nemesis::schedule::PlannedFault;
+use plimsoll_nemesis::schedule::script::Step;
 use serde::{Deserialize, Serialize};
 
 use super::config::NodeIndex;
@@ -67,6 +68,8 @@ pub struct NodeReport {
 pub enum FaultStep {
     /// Applied but not verified yet. Sent for shutdowns, operations and for faults that start together.
     Started,
+    /// A request fault is waiting for its first request.
+    Armed,
     /// The fault is in effect and has been verified.
     Installed(VerifiedFault),
     /// The fault was not injected.
@@ -111,6 +114,9 @@ pub enum AfterExit {
     GaveUp,
 }
 
+/// Receives the history line of a verified step, or the reason that the step failed.
+pub type StepReply = tokio::sync::oneshot::Sender<Result<serde_json::Value, String>>;
+
 /// An input to a session.
 #[derive(Debug)]
 pub enum Event {
@@ -150,6 +156,8 @@ pub enum Event {
     Instance(InstanceEvent),
     /// The consumer group under test has been polled.
     Group(GroupReport),
+    /// The next step of a scenario that arrives while it runs.
+    Step(Box<Step>, StepReply),
     /// The time requested with [`Command::WakeAt`] has been reached.
     Timer,
     /// A request to stop early. The session still heals faults and performs the final read.

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use std::time::Instant;
 
 use plimsoll_checkers::history::{Op, Outcome};
+use plimsoll_nemesis::schedule::script::Step;
 use tokio::sync::{oneshot, watch};
 
 use super::{ClientProcess, LocalFuture};
@@ -160,6 +161,21 @@ impl TaskContext {
         });
     }
 
+    /// Runs one step of a script that has none of its own, and returns the step's history line.
+    ///
+    /// # Errors
+    /// The reason that the step could not be completed.
+    pub async fn step(&self, step: Step) -> Result<serde_json::Value, String> {
+        let (reply, result) = oneshot::channel();
+        self.notify(Event::Step(Box::new(step), reply));
+        result.await.map_err(|_| "the run has ended")?
+    }
+
+    /// Ends the fault phase.
+    pub fn stop(&self) {
+        self.notify(Event::Stop);
+    }
+
     /// Ends setup. The time limit and the fault schedule start now.
     pub fn ready(&self) {
         self.send(Action::Ready);
@@ -185,7 +201,10 @@ impl TaskContext {
     }
 
     pub(super) fn send(&self, action: Action) {
-        let event = Event::reply(0, Ok(action));
+        self.notify(Event::reply(0, Ok(action)));
+    }
+
+    fn notify(&self, event: Event) {
         // Sending fails only after the run has ended.
         let _ = self.messages.send(Message::Event(event));
     }

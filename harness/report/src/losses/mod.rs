@@ -82,7 +82,8 @@ impl LossReport {
         disks: Option<&DiskEvidence>,
     ) -> Self {
         let mut report = Self {
-            writes_measurable: verdict.measures.unacknowledged == 0,
+            writes_measurable: verdict.measures.unacknowledged == 0
+                && !verdict.measures.is_from_proxy,
 
             ..Self::default()
         };

@@ -24,7 +24,7 @@ pub fn bundled(run: Run<'_>) -> anyhow::Result<BoundWorkload> {
         WorkloadChoice::Log => Ok(kafka_log(run, codec)),
         WorkloadChoice::Pipeline(kind) => pipeline::workload(run, kind),
         WorkloadChoice::KeyValue(kind) => Ok(key_value::workload(run, kind, codec)),
-        WorkloadChoice::Custom => anyhow::bail!("a custom workload is not bundled"),
+        other => anyhow::bail!("the {other} workload is not bundled"),
     }
 }
 

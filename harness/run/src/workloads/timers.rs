@@ -53,6 +53,6 @@ fn raw_client_timers(run: Run<'_>) -> Vec<(&'static str, u64)> {
             vec![(PRODUCER, pipeline::REQUEST_TIMEOUT.as_millis() as u64)]
         }
         WorkloadChoice::KeyValue(_) => vec![("raw client timeout", REQUEST_TIMEOUT_MS)],
-        WorkloadChoice::Custom => Vec::new(),
+        WorkloadChoice::Custom | WorkloadChoice::External => Vec::new(),
     }
 }

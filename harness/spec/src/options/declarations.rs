@@ -245,6 +245,9 @@ declare_options! {
         /// reject-request fails a Produce request with an error that is not retriable
         Faults faults: FaultSet = "kill,pause,partition"
             => "faults", parse_faults, value("KIND,...").common().generic();
+        /// Further faults that the steps of `plimsoll up` may inject, such as power or clock. They
+        /// change how the nodes are started
+        EnableFaults enable_faults: FaultSet => "enable-faults", parse_faults, value("KIND,...").common();
         /// Mean time between faults. The default is raised to the failover time if that is longer
         FaultInterval fault_interval: Duration = "5s"
             => "fault-interval", parse_duration, value("TIME").generic();

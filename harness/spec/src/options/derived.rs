@@ -34,6 +34,11 @@ impl Options {
         }
     }
 
+    /// Returns whether the user wrote the clients, which then rely on Kafka's defaults.
+    pub fn has_own_clients(&self) -> bool {
+        self.is_app() || self.workload.is_external()
+    }
+
     /// Returns the number of client instances without the spare, if the workload has any.
     pub fn instance_count(&self) -> Option<usize> {
         self.workload

@@ -90,6 +90,8 @@ impl Overrides {
     pub fn subcommand(&self) -> &'static str {
         if self.contains(Key::BootstrapServer) {
             "watch"
+        } else if self.options().workload.is_external() {
+            "up"
         } else {
             "test"
         }
@@ -106,7 +108,8 @@ impl Setting {
     pub fn is_custom(&self) -> bool {
         matches!(
             self,
-            Self::System(SystemChoice::Custom) | Self::Workload(WorkloadChoice::Custom)
+            Self::System(SystemChoice::Custom)
+                | Self::Workload(WorkloadChoice::Custom | WorkloadChoice::External)
         )
     }
 }

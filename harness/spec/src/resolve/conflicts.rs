@@ -67,7 +67,7 @@ impl Options {
                 .or_else(|| self.member_conflict())
                 .or_else(|| self.txn_conflict());
         }
-        if self.workload == WorkloadChoice::Log {
+        if self.workload.uses_topics() {
             return (self.reads == ReadLevel::Local)
                 .then(|| "`reads` requires --workload register, set or counter".to_owned());
         }

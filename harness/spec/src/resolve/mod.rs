@@ -10,6 +10,7 @@ mod group;
 mod layers;
 mod pipeline;
 mod txn;
+mod up;
 
 use std::time::Duration;
 
@@ -22,6 +23,7 @@ use plimsoll_workloads::WorkloadChoice;
 pub use self::conflicts::STRICT_REQUIRES_ACKS;
 pub use self::faults::check_nodes;
 use self::layers::Layers;
+pub use self::up::UP_OPTIONS;
 use crate::capabilities::Capabilities;
 use crate::options::{Key, Options, Overrides, Setting};
 use crate::run_spec::RunSpec;
@@ -55,6 +57,7 @@ pub fn resolve(
     let mut cluster = capabilities(&layers.options);
     layers.refuse(cluster.name, &cluster.refused_options)?;
     layers.add_system(&description)?;
+    up::add_defaults(&mut layers, &description)?;
     if description.speaks != Protocol::Kafka {
         cluster.refuse_faults(
             |kind| kind.affects_requests() || kind == FaultKind::FORCE_ELECTION,
@@ -114,7 +117,10 @@ pub fn conflict(options: &Options) -> Result<(), UsageError> {
 fn validate(spec: &RunSpec, cluster: &Capabilities) -> anyhow::Result<()> {
     let options = spec.options();
     conflict(options)?;
-    if options.time_limit.ms == UNTIL_STOPPED_MS && !cluster.is_shared {
+    if options.time_limit.ms == UNTIL_STOPPED_MS
+        && !cluster.is_shared
+        && !options.workload.is_external()
+    {
         return Err(usage_error(
             "only `plimsoll watch` runs without a time limit; set --time-limit",
         )

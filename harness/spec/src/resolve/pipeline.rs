@@ -128,6 +128,7 @@ impl Options {
         let kind = self.workload.pipeline();
         match APPLIES_TO.iter().find(|(keys, _)| keys.contains(&key)) {
             Some((_, kinds)) => kind.is_some_and(|kind| kinds.contains(&kind)),
+            None if self.workload.is_external() => super::up::applies(key),
             None if NOT_FOR_PIPELINES.contains(&key) => kind.is_none(),
             None => kind != Some(App) || !NOT_FOR_APPLICATIONS.contains(&key),
         }

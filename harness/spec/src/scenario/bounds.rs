@@ -78,7 +78,7 @@ impl Scenario {
 }
 
 /// Returns the nodes and partitions that a step refers to.
-fn selectors(action: &Action) -> Vec<TargetSelector> {
+pub fn selectors(action: &Action) -> Vec<TargetSelector> {
     match action {
         Action::Inject { fault, .. } => vec![fault.selector().clone()],
         Action::Assign(roles) => roles.values().cloned().collect(),

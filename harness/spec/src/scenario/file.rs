@@ -143,7 +143,7 @@ impl Scenario {
         start_limit_ms: u64,
         dependencies: usize,
     ) -> Schedule {
-        if self.steps.is_empty() {
+        if self.steps.is_empty() && !options.workload.is_external() {
             return Schedule::fixed(self.faults.clone());
         }
         Schedule::scripted(Script {

@@ -13,7 +13,9 @@ mod steps;
 mod write;
 
 pub(crate) use bounds::RunBounds;
+pub use bounds::selectors;
 pub use file::Scenario;
+pub use steps::StepParser;
 
 use std::path::Path;
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_nemesis::faults::{Operation, OperationKind, TargetRole, TargetSelector};
 use plimsoll_nemesis::schedule::script::{Action, Condition, NodeGroup, Span, Step, Wait};
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer};
 use toml::{Table, Value};
 
 use super::fault::{fault, partition, target, time};
@@ -32,15 +33,33 @@ const ALL_FAULTS: &str = "all";
 /// # Errors
 /// A message that names the first invalid step.
 pub(super) fn parse(tables: Vec<Table>) -> Result<Vec<Step>, String> {
-    Parser::default().steps(tables, "")
+    StepParser::default().steps(tables, "")
 }
 
+/// Parses steps in order, and remembers the names of their faults.
 #[derive(Default)]
-struct Parser {
+pub struct StepParser {
     fault_names: BTreeSet<String>,
 }
 
-impl Parser {
+impl StepParser {
+    /// Parses one step, which may be in any format that has tables.
+    ///
+    /// # Errors
+    /// A message that says what is wrong with the step.
+    pub fn step<'de>(
+        &mut self,
+        fields: impl Deserializer<'de>,
+        number: u64,
+    ) -> Result<Step, String> {
+        let table = Table::deserialize(fields).map_err(|error| error.to_string())?;
+        let number = number.to_string();
+        Ok(Step {
+            action: self.action(Fields(table), &number)?,
+            number,
+        })
+    }
+
     fn steps(&mut self, tables: Vec<Table>, prefix: &str) -> Result<Vec<Step>, String> {
         let step = |(table, position)| {
             let number = format!("{prefix}{position}");

@@ -65,6 +65,8 @@ pub struct LogSlice {
     pub last_stable: i64,
     /// The entries and their offsets.
     pub entries: Vec<(i64, LogEntry)>,
+    /// The same range as it is encoded. It can begin below the requested offset.
+    pub batches: bytes::Bytes,
     /// The offset to request in the next fetch.
     pub next_offset: i64,
 }

@@ -102,7 +102,7 @@ impl Client for KafkaClient {
 }
 
 /// Returns a monitor that polls every broker of `client` through the Kafka protocol.
-pub fn kafka_monitor(client: KafkaClient) -> Monitor {
+pub fn kafka_monitor(client: KafkaClient, has_all_topics: bool) -> Monitor {
     Box::new(move |messages| {
         for (index, node) in client
             .nodes
@@ -111,7 +111,9 @@ pub fn kafka_monitor(client: KafkaClient) -> Monitor {
             .enumerate()
         {
             let shared = Arc::clone(&client.shared);
-            tokio::spawn(BrokerMonitor::new(shared, index, node.id, messages.clone()).watch());
+            let mut monitor = BrokerMonitor::new(shared, index, node.id, messages.clone());
+            monitor.has_all_topics = has_all_topics;
+            tokio::spawn(monitor.watch());
         }
     })
 }

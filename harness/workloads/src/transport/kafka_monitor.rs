@@ -57,6 +57,8 @@ pub(super) struct BrokerMonitor {
     /// The partitions that the broker hosted at the last poll.
     known: Vec<i32>,
     dirs: LogDirs,
+    /// Whether it also reports the leaders and ISRs of other topics.
+    pub has_all_topics: bool,
 }
 
 impl BrokerMonitor {
@@ -78,6 +80,7 @@ impl BrokerMonitor {
             last_slow_poll: None,
             known: Vec::new(),
             dirs: LogDirs::default(),
+            has_all_topics: false,
             shared,
             messages,
         }
@@ -111,21 +114,15 @@ impl BrokerMonitor {
         let (leo, hw) = self.offsets(&hosted).await.unwrap_or_default();
         let bytes: BTreeMap<i32, i64> = self.dirs.bytes.iter().copied().collect();
         let report = |partition: &PartitionMetadata| ReplicaReport {
-            topic: self.shared.topic.clone(),
-            role: match partition.leader == self.id {
-                true => "leader".to_owned(),
-                false => "follower".to_owned(),
-            },
-            partition: partition.partition,
-            leader: partition.leader,
-            leader_epoch: partition.leader_epoch,
             leo: leo.get(&partition.partition).copied().unwrap_or(-1),
             hw: hw.get(&partition.partition).copied().unwrap_or(-1),
             bytes: bytes.get(&partition.partition).copied(),
-            isr: partition.isr.clone(),
-            replicas: partition.replicas.clone(),
+            ..self.replica(&self.shared.topic, partition)
         };
-        let partitions = hosted.iter().map(report).collect();
+        let mut partitions = Vec::from_iter(hosted.iter().map(report));
+        if self.has_all_topics {
+            partitions.extend(self.other_replicas().await?);
+        }
         self.known = hosted.iter().map(|partition| partition.partition).collect();
         Some(NodeReport {
             node_id: self.id,
@@ -134,6 +131,47 @@ impl BrokerMonitor {
             failed_dirs: self.dirs.failed.clone(),
             took_ms: took_ms(started),
         })
+    }
+
+    /// Returns what the metadata says about a replica, which includes no offsets.
+    fn replica(&self, topic: &str, partition: &PartitionMetadata) -> ReplicaReport {
+        ReplicaReport {
+            topic: topic.to_owned(),
+            role: match partition.leader == self.id {
+                true => "leader".to_owned(),
+                false => "follower".to_owned(),
+            },
+            partition: partition.partition,
+            leader: partition.leader,
+            leader_epoch: partition.leader_epoch,
+            leo: -1,
+            hw: -1,
+            bytes: None,
+            isr: partition.isr.clone(),
+            replicas: partition.replicas.clone(),
+        }
+    }
+
+    /// Returns the broker's replicas of all topics except the run's own and Kafka's internal ones.
+    async fn other_replicas(&mut self) -> Option<Vec<ReplicaReport>> {
+        let Response::Cluster(mut cluster) = self.send(Request::Cluster { topics: true }).await?
+        else {
+            return None;
+        };
+        for name in [
+            &self.shared.topic,
+            "__consumer_offsets",
+            "__transaction_state",
+        ] {
+            cluster.topics.remove(name);
+        }
+        let mut replicas = Vec::new();
+        for (topic, partitions) in &mut cluster.topics {
+            partitions.retain(|it| it.replicas.contains(&self.id));
+            partitions.sort_by_key(|it| it.partition);
+            replicas.extend(partitions.iter().map(|it| self.replica(topic, it)));
+        }
+        Some(replicas)
     }
 
     /// Returns the partitions that list this broker as a replica in its metadata.

@@ -150,6 +150,9 @@ impl Worker {
                     Err(error) => return self.report(planned.id, Err(error)),
                 }
             }
+            if planned.fault.kind().affects_requests() {
+                self.report(planned.id, Ok(FaultStep::Armed));
+            }
             self.unverified.push((planned, view));
         }
         for id in started {

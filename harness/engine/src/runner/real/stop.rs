@@ -99,6 +99,17 @@ impl StopFlags {
     }
 }
 
+/// Calls `notify` at the first signal, also if no run is in progress.
+///
+/// # Errors
+/// If the handlers or their thread cannot be created.
+pub fn on_first_signal(notify: impl FnOnce() + Send + 'static) -> io::Result<()> {
+    on_signal_thread(async move |mut signals| {
+        signals.next().await;
+        notify();
+    })
+}
+
 fn on_signal_thread(listen: impl AsyncFnOnce(StopSignals) + Send + 'static) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()

@@ -55,6 +55,11 @@ pub(super) fn metrics(verdict: &Verdict) -> Vec<Fact> {
         Fact::new("faults", count(measures.faults)).note(format!("{acks} during faults")),
         Fact::new("stale reads", measured(totals.stale_reads)).note(format!("of {reads}")),
     ]);
+    if measures.is_from_proxy {
+        facts.retain(|it| {
+            !["write outage", "read outage", "stale reads"].contains(&it.name.as_str())
+        });
+    }
     facts
 }
 

@@ -32,17 +32,38 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
     if verdict.has_permitted_loss() {
         let options = durable_options(&verdict.guarantees, context.losses.causes.keys())?;
         let price = text_if(options.contains("--flush"), FLUSH_PRICE);
+        let options = match verdict.measures.is_from_proxy {
+            true => as_kafka_settings(&options),
+            false => options,
+        };
         return Some(format!("use {options} instead to prevent this loss{price}"));
     }
     // `shrink` does not run custom checkers.
     let is_violated = |anomaly| verdict.violations.contains(&anomaly);
     let can_shrink = !meta.minimized
+        && !verdict.measures.is_from_proxy
         && !is_external(context.history)
         && anomaly_names().into_iter().any(is_violated);
     let has_raw_client = matches!(meta.setting("client"), None | Some("raw"));
     let real = text_if(!(meta.is_built_in_broker() && has_raw_client), " --real 3");
     let advice = format!("`plimsoll shrink {run}{real}` finds a minimal fault schedule");
     can_shrink.then_some(advice)
+}
+
+/// The user's own producers and topics take settings, and not our options.
+fn as_kafka_settings(options: &str) -> String {
+    let settings = [
+        ("--acks", "acks=all"),
+        (
+            "--unclean-elections",
+            "unclean.leader.election.enable=false",
+        ),
+        ("--flush", "flush.messages=1"),
+    ];
+    let needed = settings
+        .into_iter()
+        .filter(|(option, _)| options.contains(option));
+    Vec::from_iter(needed.map(|it| it.1)).join(" and ")
 }
 
 /// Returns the options that would forbid a loss through the observed `causes`, if there are any.

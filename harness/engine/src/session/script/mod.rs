@@ -4,6 +4,8 @@
 //! begins after they are verified. If a step cannot complete, no later step runs and the history
 //! records the reason, so that the run cannot be VALID.
 
+mod open;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use plimsoll_checkers::SCENARIO_INCOMPLETE;
@@ -15,6 +17,7 @@ use plimsoll_nemesis::schedule::script::{
 use plimsoll_nemesis::schedule::{PlannedFault, Timers, UNTIL_HEALED_MS};
 use serde_json::{Value, json};
 
+use self::open::Caller;
 use super::active_faults::{ActiveFaults, FaultContext};
 use super::condition::Observation;
 use super::timers::TimerKind;
@@ -47,6 +50,8 @@ struct RunningStep {
 #[derive(Debug, Default)]
 pub(super) struct ScriptRunner {
     steps: VecDeque<Step>,
+    /// Present if the steps arrive one at a time.
+    caller: Option<Caller>,
     running: Option<RunningStep>,
     timers: Timers,
     client_delay_ms: u64,
@@ -73,6 +78,7 @@ pub(super) struct ScriptRunner {
 impl ScriptRunner {
     pub fn new(script: Script) -> Self {
         Self {
+            caller: script.steps.is_empty().then(Caller::default),
             steps: script.steps.into(),
             timers: script.timers,
             client_delay_ms: script.client_delay_ms,
@@ -83,7 +89,7 @@ impl ScriptRunner {
     }
 
     pub fn is_finished(&self) -> bool {
-        self.steps.is_empty()
+        self.steps.is_empty() && !self.is_open()
     }
 
     /// Runs steps until one has to wait.
@@ -115,6 +121,9 @@ impl ScriptRunner {
                         application.orders.feeds.push(*feed);
                     }
                     line["step"] = step.number.into();
+                    if let Some(caller) = &mut self.caller {
+                        caller.result.get_or_insert_with(|| Ok(line.clone()));
+                    }
                     out.push(record::command("step", line));
                     self.running = None;
                     previous = kind;
@@ -126,11 +135,12 @@ impl ScriptRunner {
                 Err(reason) => self.fail(&format!("step {} {reason}", step.number), out),
             }
         }
+        self.respond(faults, context);
     }
 
     /// Ends the scenario because one of its faults could not be injected.
     pub fn fault_skipped(&mut self, id: u64, is_operation: bool, reason: &str, out: Out<'_>) {
-        if let Some((_, step)) = self
+        if let Some((name, step)) = self
             .injected
             .get(&id)
             .filter(|_| !self.optional.contains(&id))
@@ -139,7 +149,11 @@ impl ScriptRunner {
                 true => "could not complete its operation",
                 false => "could not inject its fault",
             };
-            self.fail(&format!("step {step} {failure}: {reason}"), out);
+            let reason = format!("step {step} {failure}: {reason}");
+            match &mut self.caller {
+                Some(caller) => caller.fault_skipped(step, name.clone(), reason),
+                None => self.fail(&reason, out),
+            }
         }
     }
 
@@ -164,7 +178,10 @@ impl ScriptRunner {
 
     fn fail(&mut self, reason: &str, out: Out<'_>) {
         self.steps.clear();
-        if !std::mem::replace(&mut self.has_failed, true) {
+        self.running = None;
+        if let Some(caller) = &mut self.caller {
+            caller.result = Some(Err(reason.to_owned()));
+        } else if !std::mem::replace(&mut self.has_failed, true) {
             let line = json!({ "reason": reason, "is_unrecovered": self.is_unrecovered });
             out.push(record::command(SCENARIO_INCOMPLETE, line));
         }
@@ -222,6 +239,9 @@ impl ScriptRunner {
                 let line = json!({ "inject": planned });
                 faults.inject(planned, context, out);
                 line
+            }
+            Action::Heal(wanted) if self.awaits_hit(wanted.as_ref(), faults, context) => {
+                return Ok(Progress::CheckAgainInMs(CHECK_INTERVAL_MS));
             }
             Action::Heal(wanted) => {
                 let mut ids = Vec::new();

@@ -1,0 +1,152 @@
+//! A proxy for clients on the host, with one free port of 127.0.0.1 per broker.
+//!
+//! The lab has no route to the host, but a socket stays in the namespace in which it was created. The
+//! launcher therefore binds the ports, and the lab inherits them.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::os::fd::{AsRawFd, FromRawFd, RawFd};
+use std::sync::{Arc, Mutex, Once};
+
+use nix::fcntl::{FcntlArg, FdFlag, fcntl};
+use plimsoll_engine::system::Layout;
+use plimsoll_nemesis::inject::Nemesis;
+use plimsoll_nemesis::lab::{Netns, Stage, stage};
+use plimsoll_workloads::external::Traffic;
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+use tokio::sync::oneshot;
+
+use super::nemesis::RequestNemesis;
+use super::recorder::Recorder;
+use super::rewrite::Endpoints;
+use super::rules::{Route, Rules};
+use super::tap::Tap;
+use super::{LOCAL_CLIENTS, serve, spawn};
+use crate::mutex::lock;
+
+/// Lists the descriptors of the inherited sockets.
+const VARIABLE: &str = "PLIMSOLL_LAB_LISTENERS";
+
+static INHERITED: Mutex<Option<HostPorts>> = Mutex::new(None);
+
+/// Listening sockets on the host's loopback interface.
+pub struct HostPorts(Vec<TcpListener>);
+
+impl HostPorts {
+    /// Binds `count` free ports.
+    ///
+    /// # Errors
+    /// If a socket cannot be bound.
+    pub fn bind(count: usize) -> io::Result<Self> {
+        let listeners = (0..count).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)));
+        listeners.collect::<Result<_, _>>().map(Self)
+    }
+
+    /// Lets child processes inherit the sockets, and returns the variable by which a lab finds them.
+    ///
+    /// # Errors
+    /// If the flags of a descriptor cannot be set.
+    pub fn share(&self) -> io::Result<(OsString, OsString)> {
+        self.set_flags(FdFlag::empty())?;
+        let numbers = Vec::from_iter(self.0.iter().map(|it| it.as_raw_fd().to_string()));
+        Ok((VARIABLE.into(), numbers.join(",").into()))
+    }
+
+    /// In a lab, takes over the launcher's sockets for the proxy, so that no node inherits them.
+    ///
+    /// # Errors
+    /// If a descriptor is not open.
+    pub fn inherit() -> io::Result<()> {
+        static ONCE: Once = Once::new();
+        ONCE.call_once(|| {
+            let numbers = std::env::var(VARIABLE)
+                .ok()
+                .filter(|_| stage() == Stage::Runner);
+            *lock(&INHERITED) = numbers.map(|numbers| {
+                let numbers = numbers.split(',').filter_map(|it| it.parse::<RawFd>().ok());
+                // SAFETY: the launcher passed these descriptors to this process, which takes them once.
+                Self(
+                    numbers
+                        .map(|it| unsafe { TcpListener::from_raw_fd(it) })
+                        .collect(),
+                )
+            });
+        });
+        lock(&INHERITED)
+            .iter()
+            .try_for_each(|it| it.set_flags(FdFlag::FD_CLOEXEC))
+    }
+
+    fn set_flags(&self, flags: FdFlag) -> io::Result<()> {
+        let set = |it| fcntl(it, FcntlArg::F_SETFD(flags)).map(drop);
+        Ok(self.0.iter().try_for_each(set)?)
+    }
+}
+
+/// A running proxy that also reports what its clients write. Dropping it closes its connections.
+pub struct HostProxy {
+    /// The address of each broker, by node id.
+    pub addresses: BTreeMap<i32, SocketAddr>,
+    /// The clients' writes in order. They wait here between two runs.
+    pub traffic: Arc<tokio::sync::Mutex<UnboundedReceiver<Traffic>>>,
+    rules: Rules,
+    _thread: oneshot::Sender<()>,
+}
+
+impl HostProxy {
+    /// Starts a proxy that connects from `netns`, if any, to the brokers that listen on `port`.
+    pub(crate) fn start(layout: &Layout, port: u16, netns: Option<&Netns>) -> anyhow::Result<Self> {
+        let ports = lock(&INHERITED)
+            .take()
+            .map_or_else(|| HostPorts::bind(layout.nodes.len()), Ok)?;
+        let listen = || Self::listen(layout, port, ports);
+        Ok(match netns {
+            Some(netns) => netns.within(listen)?,
+            None => listen()?,
+        })
+    }
+
+    fn listen(layout: &Layout, port: u16, ports: HostPorts) -> io::Result<Self> {
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()?;
+        let brokers = Vec::from_iter(layout.nodes.iter().filter(|it| it.is_broker).zip(ports.0));
+        let addresses = brokers
+            .iter()
+            .map(|(node, it)| Ok((node.id, it.local_addr()?)));
+        let addresses = addresses.collect::<io::Result<BTreeMap<_, _>>>()?;
+        let endpoints = Endpoints::recorded(addresses.clone()).advertised_as(layout, port);
+        let (sender, traffic) = unbounded_channel();
+        let (rules, recorder) = (Rules::default(), Recorder::new(sender));
+        for (node, listener) in brokers {
+            let tap = Tap {
+                rules: rules.clone(),
+                route: Route {
+                    client: LOCAL_CLIENTS.to_owned(),
+                    broker: node.name.clone(),
+                },
+                recorder: Some(recorder.clone()),
+            };
+            let _context = runtime.enter();
+            listener.set_nonblocking(true)?;
+            runtime.spawn(serve(
+                listener.try_into()?,
+                node.socket(port),
+                endpoints.clone(),
+                tap,
+            ));
+        }
+        Ok(Self {
+            addresses,
+            traffic: Arc::new(traffic.into()),
+            rules,
+            _thread: spawn(runtime)?,
+        })
+    }
+
+    pub(crate) fn nemesis(&self) -> Box<dyn Nemesis> {
+        Box::new(RequestNemesis::new(self.rules.clone()))
+    }
+}

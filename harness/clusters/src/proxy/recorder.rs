@@ -1,0 +1,128 @@
+//! Reports the clients' Produce requests, and the responses that reach them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use bytes::Bytes;
+use kafka_protocol::messages::{ApiKey, DeleteTopicsRequest, ProduceRequest, ProduceResponse};
+use plimsoll_spec::options::config_names::UNCLEAN_ELECTIONS;
+use plimsoll_workloads::external::{Batch, Partition, Traffic};
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::frame::edit;
+use super::request::Request;
+
+#[derive(Clone)]
+pub struct Recorder {
+    traffic: UnboundedSender<Traffic>,
+    next_id: Arc<AtomicU64>,
+}
+
+/// A recorded request. Dropping it reports its results, of which there are none without a response.
+pub struct OpenProduce {
+    recorder: Recorder,
+    id: u64,
+    results: BTreeMap<Partition, (i16, i64)>,
+}
+
+impl Recorder {
+    pub fn new(traffic: UnboundedSender<Traffic>) -> Self {
+        Self {
+            traffic,
+            next_id: Arc::default(),
+        }
+    }
+
+    /// Reports a request to `broker` that writes or deletes. Returns it if its response matters.
+    pub fn record(&self, broker: &str, request: &Request, frame: &Bytes) -> Option<OpenProduce> {
+        match request.api()? {
+            ApiKey::Produce => match request.body(frame).and_then(batches) {
+                Some((acks, batches)) => return self.produce(broker, acks, batches),
+                None => self.report(Traffic::Undecodable),
+            },
+            ApiKey::DeleteTopics => {
+                let body: DeleteTopicsRequest = request.body(frame)?;
+                let names = body.topics.into_iter().map(|it| it.name);
+                for name in names.chain(body.topic_names.into_iter().map(Some)) {
+                    self.report(Traffic::Deletion(name.map(|it| it.to_string())));
+                }
+            }
+            ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs
+                if String::from_utf8_lossy(frame).contains(UNCLEAN_ELECTIONS) =>
+            {
+                self.report(Traffic::ElectionSwitch)
+            }
+            _ => {}
+        }
+        None
+    }
+
+    fn produce(&self, broker: &str, acks: i16, batches: Vec<Batch>) -> Option<OpenProduce> {
+        let id = self.next_id.fetch_add(1, Ordering::Relaxed);
+        self.report(Traffic::Request {
+            id,
+            node: broker.to_owned(),
+            acks,
+            batches,
+        });
+        let open = OpenProduce {
+            recorder: self.clone(),
+            id,
+            results: BTreeMap::new(),
+        };
+        (acks != 0).then_some(open)
+    }
+
+    fn report(&self, traffic: Traffic) {
+        // The receiver is gone only while the cluster stops.
+        let _ = self.traffic.send(traffic);
+    }
+}
+
+fn batches(request: ProduceRequest) -> Option<(i16, Vec<Batch>)> {
+    let mut batches = Vec::new();
+    for topic in request.topic_data {
+        for data in topic.partition_data {
+            batches.push(Batch::new(
+                (topic.name.to_string(), data.index),
+                &data.records?,
+            )?);
+        }
+    }
+    Some((request.acks, batches))
+}
+
+impl OpenProduce {
+    /// Reports `response`. Call it before the client can see it, and ask for a check.
+    pub fn complete(mut self, request: &Request, response: &Bytes) {
+        edit(
+            response,
+            request.version,
+            |response: &mut ProduceResponse| {
+                for topic in &response.responses {
+                    for it in &topic.partition_responses {
+                        self.results.insert(
+                            (topic.name.to_string(), it.index),
+                            (it.error_code, it.base_offset),
+                        );
+                    }
+                }
+                false
+            },
+        );
+        if self.results.is_empty() {
+            self.recorder.report(Traffic::Undecodable);
+        }
+    }
+}
+
+impl Drop for OpenProduce {
+    fn drop(&mut self) {
+        let results = std::mem::take(&mut self.results);
+        self.recorder.report(Traffic::Response {
+            id: self.id,
+            results,
+        });
+    }
+}

@@ -1,0 +1,99 @@
+//! `plimsoll up`: serves a cluster to the user's own clients, and takes requests on standard input.
+//!
+//! The cluster and its proxy last until the input closes. Each `check` or `reset` ends one ordinary run
+//! on them and begins the next, so every test gets a history and a report of its own.
+
+mod console;
+mod protocol;
+mod workload;
+
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use plimsoll_clusters::{Effective, random_seed};
+use plimsoll_engine::exit::Exit;
+use plimsoll_engine::run_dir::point_latest;
+use plimsoll_engine::runner::RunOutcome;
+use plimsoll_spec::RunSpec;
+use serde_json::json;
+
+pub(crate) use self::console::exit_with_parent;
+use self::console::{Console, Ending};
+use crate::conclude::conclude;
+use crate::context::Run;
+use crate::execute::Executor;
+use crate::failure::report_failure;
+use crate::header::write_test_files;
+
+/// Serves requests until the input closes. Returns the exit code of the worst verdict.
+pub(crate) fn serve(executor: &mut Executor<'_>, spec: &RunSpec) -> anyhow::Result<Exit> {
+    let (console, mut worst, mut latest) = (Rc::new(Console::open()?), Exit::Valid, None);
+    loop {
+        if let Some((exit, dir)) = run(executor, spec, &console)? {
+            latest = Some(dir);
+            if worst == Exit::Valid || exit == Exit::Violation {
+                worst = exit;
+            }
+        }
+        match (console.run.take().ending, &latest) {
+            (Ending::Check, _) => continue,
+            (Ending::Reset { .. }, _) => {
+                console.ledger.take();
+                console.lost.take();
+                console.violation.take();
+                continue;
+            }
+            (Ending::Close, Some(dir)) => point_latest(dir),
+            (Ending::Close, None) => {
+                // It points to a run that was discarded.
+                let _ = std::fs::remove_file(spec.options().out.join("latest"));
+                say!("plimsoll: stopped before any record or fault, so there is no report");
+                worst = Exit::Unknown;
+            }
+        }
+        return Ok(worst);
+    }
+}
+
+/// Executes one run. Returns its exit code and directory, unless nothing happened in it.
+fn run(
+    executor: &mut Executor<'_>,
+    spec: &RunSpec,
+    console: &Rc<Console>,
+) -> anyhow::Result<Option<(Exit, PathBuf)>> {
+    let (info, seed) = (
+        executor.cluster.info(),
+        spec.options().seed.unwrap_or_else(random_seed),
+    );
+    let mut effective = Effective::new(spec, seed, &info.capabilities, info.system.elr)?;
+    executor.cluster.adapt(&mut effective)?;
+    let (record, shared) = (executor.create_record(spec, seed)?, Rc::clone(console));
+    let outcome = executor.record_history(
+        &mut effective,
+        &record,
+        Box::new(|run| workload::bind(run, shared)),
+    );
+    let is_complete = |it: &RunOutcome| it.failure.is_none() && !it.aborted;
+    if outcome.as_ref().is_ok_and(|it| it.stopped) {
+        console.close();
+    }
+    if console.run.borrow().is_idle && outcome.as_ref().is_ok_and(is_complete) {
+        outcome?.recorder.close()?;
+        std::fs::remove_dir_all(record.dir.path())?;
+        console.answer_ending(json!({}));
+        return Ok(None);
+    }
+    let saved = executor.cluster.save_evidence(&effective, &record.dir);
+    workload::adopt_observed(&mut effective, console);
+    let run = Run::new(&effective, executor.cluster.info(), &record);
+    let concluded = write_test_files(run).and(outcome).and_then(|outcome| {
+        if is_complete(&outcome) {
+            saved?;
+        }
+        conclude(run, outcome, Vec::new(), &|_, report| {
+            console.deliver(report, record.dir.path())
+        })
+    });
+    let exit = concluded.map_err(|error| report_failure(run, error))?;
+    Ok(Some((exit, record.dir.path().to_owned())))
+}

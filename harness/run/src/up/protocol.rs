@@ -1,0 +1,169 @@
+//! The requests and responses of `docs/reference/up.md`.
+
+use std::collections::BTreeMap;
+use std::num::{NonZeroU8, NonZeroU16};
+
+use plimsoll_checkers::LostRecord;
+use plimsoll_checkers::{Measures, Validity};
+use plimsoll_engine::session::PartitionState;
+use plimsoll_nemesis::faults::{ClusterView, TargetRole};
+use plimsoll_nemesis::schedule::script::{Action, Step};
+use plimsoll_spec::scenario::StepParser;
+use plimsoll_workloads::clients::NewTopic;
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+
+use super::console::Ending;
+
+#[rustfmt::skip]
+const STEPS: [&str; 7] = ["inject", "heal", "wait", "sleep", "assign", "for-each-broker", "for-each-node"];
+
+pub enum Request {
+    Step(Box<Step>),
+    Topic(TopicRequest),
+    End(Ending),
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct TopicRequest {
+    pub topic: String,
+    partitions: Option<NonZeroU16>,
+    replication_factor: Option<NonZeroU8>,
+    #[serde(default)]
+    config: BTreeMap<String, String>,
+}
+
+impl Request {
+    /// Parses the request with this `number`.
+    pub fn parse(line: &[u8], number: u64, steps: &mut StepParser) -> Result<Self, String> {
+        let mut fields: Map<String, Value> = serde_json::from_slice(line).map_err(|error| {
+            format!(r#"expected a JSON object such as {{"inject":"kill","target":"n1"}}: {error}"#)
+        })?;
+        let has_flag = fields.contains_key("reset")
+            && fields.get("delete-topics").is_some_and(Value::is_boolean);
+        let deletes_topics = has_flag && fields.remove("delete-topics") == Some(true.into());
+        for (name, ending) in [
+            ("check", Ending::Check),
+            ("reset", Ending::Reset { deletes_topics }),
+        ] {
+            match fields.get(name) {
+                Some(Value::Bool(true)) if fields.len() == 1 => return Ok(Self::End(ending)),
+                Some(_) => return Err(format!(r#"expected {{"{name}":true}}"#)),
+                None => {}
+            }
+        }
+        match fields.contains_key("topic") {
+            true => TopicRequest::deserialize(fields)
+                .map(Self::Topic)
+                .map_err(|it| it.to_string()),
+            false if !STEPS.iter().any(|it| fields.contains_key(*it)) => Err(format!(
+                "expected one of topic, check, reset, {}",
+                STEPS.join(", ")
+            )),
+            false => steps.step(fields, number).map(|it| Self::Step(it.into())),
+        }
+    }
+}
+
+impl TopicRequest {
+    /// Returns the topic to create, with the settings of `defaults` where the request has none.
+    pub fn with_defaults(&self, defaults: &NewTopic) -> NewTopic {
+        let mut configs = BTreeMap::from_iter(defaults.configs.clone());
+        configs.extend(self.config.clone());
+        NewTopic {
+            name: self.topic.clone(),
+            partitions: self
+                .partitions
+                .map_or(defaults.partitions, |it| it.get().into()),
+            replication_factor: self
+                .replication_factor
+                .map_or(defaults.replication_factor, |it| it.get().into()),
+            configs: configs.into_iter().collect(),
+        }
+    }
+
+    /// Describes the topic's partitions, unless they contradict the request.
+    pub fn respond(&self, states: Vec<Option<PartitionState>>) -> Result<Value, String> {
+        let replicas = states.iter().flatten().map(|it| it.replicas).max();
+        if self
+            .partitions
+            .is_some_and(|it| usize::from(it.get()) != states.len())
+            || self
+                .replication_factor
+                .zip(replicas)
+                .is_some_and(|(it, count)| usize::from(it.get()) != count)
+        {
+            return Err(format!(
+                "{} exists with another number of partitions or replicas; choose another name",
+                self.topic
+            ));
+        }
+        let describe = |state: Option<PartitionState>| {
+            let (leader, isr) = state.map(|it| (it.leader, it.isr)).unwrap_or_default();
+            json!({ "leader": leader, "isr": isr })
+        };
+        Ok(json!({ "partitions": Vec::from_iter(states.into_iter().map(describe)) }))
+    }
+}
+
+/// Refuses a step whose partition does not exist, or whose target only plimsoll's own clients have.
+pub fn check_targets(action: &Action, view: &ClusterView) -> Result<(), String> {
+    for it in plimsoll_spec::scenario::selectors(action) {
+        if let Some(name) = it
+            .partition
+            .filter(|name| !view.partitions.contains_key(name))
+        {
+            return Err(format!(
+                "no partition is named {name}; create its topic first, and write it as TOPIC-0"
+            ));
+        }
+        if matches!(it.role, TargetRole::App | TargetRole::Coordinator) {
+            return Err("`up` does not track groups; get the coordinator's id from an admin client, and target it as in n1".to_owned());
+        }
+    }
+    Ok(())
+}
+
+pub fn verdict_name(validity: Validity) -> &'static str {
+    match validity {
+        Validity::Valid => "valid",
+        Validity::Invalid => "invalid",
+        Validity::Unknown => "unknown",
+    }
+}
+
+pub fn lost_record(record: &LostRecord) -> Option<Value> {
+    let (topic, partition) = record.key.rsplit_once('-')?;
+    Some(
+        json!({ "topic": topic, "partition": partition.parse::<i32>().ok()?, "offset": record.offset }),
+    )
+}
+
+/// Returns one line per fault.
+pub fn timeline(measures: &Measures) -> Vec<String> {
+    let seconds = |ns| {
+        format!(
+            "{:6.2} s",
+            std::time::Duration::from_nanos(ns).as_secs_f64()
+        )
+    };
+    let windows = measures.fault_windows.iter().map(|it| &it.window);
+    let lines = windows.map(|it| {
+        let (from, to) = (
+            seconds(it.from_ns),
+            it.to_ns.map_or(" the end".to_owned(), seconds),
+        );
+        let detail = it
+            .detail
+            .rsplit_once(", target: ")
+            .map(|(it, _)| format!(" ({it})"));
+        format!(
+            "{from} to {to}  {} {}{}",
+            it.fault,
+            it.targets.join(", "),
+            detail.unwrap_or_default()
+        )
+    });
+    lines.collect()
+}

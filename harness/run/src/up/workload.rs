@@ -1,0 +1,297 @@
+//! One run of `plimsoll up`: records the clients' traffic and executes requests, until one ends the run.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use anyhow::{Context, ensure};
+use plimsoll_checkers::history::{Header, OpType, Outcome};
+use plimsoll_checkers::{Checker, LogChecker};
+use plimsoll_clusters::{BoundWorkload, Effective};
+use plimsoll_engine::session::{Cluster, Phase};
+use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
+use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_nemesis::schedule::script::{Action, Condition, Step, Wait, flatten};
+use plimsoll_spec::Capabilities;
+use plimsoll_spec::options::config_names::{MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS};
+use plimsoll_spec::options::{Acks, FlushPolicy};
+use plimsoll_workloads::clients::NewTopic;
+use plimsoll_workloads::external::{Topics, Traffic, final_read};
+use plimsoll_workloads::transport::KafkaClient;
+use serde_json::{Value, json};
+use tokio::sync::Mutex;
+use tokio::sync::mpsc::UnboundedReceiver;
+
+use super::console::{Console, Ending};
+use super::protocol::{self, Request, TopicRequest};
+use crate::context::Run;
+use crate::workloads::{bind_async, session_settings};
+
+struct Server {
+    console: Rc<Console>,
+    client: KafkaClient,
+    traffic: Arc<Mutex<UnboundedReceiver<Traffic>>>,
+    /// The first line of the output.
+    greeting: Value,
+    topic_defaults: NewTopic,
+    /// The faults that steps may inject, or `None` if the faults are random.
+    enabled: Option<Vec<FaultKind>>,
+    capabilities: Capabilities,
+    is_disposable: bool,
+}
+
+pub fn bind(run: Run<'_>, console: Rc<Console>) -> anyhow::Result<BoundWorkload> {
+    let (cluster, settings) = (run.cluster, session_settings(run));
+    let proxy = cluster
+        .host_proxy
+        .as_ref()
+        .context("the cluster has no proxy for clients")?;
+    let server = Server {
+        console,
+        client: cluster.kafka_client(&run.options.topic),
+        traffic: Arc::clone(&proxy.traffic),
+        greeting: json!({
+            "bootstrap_servers": Vec::from_iter(proxy.addresses.values().map(ToString::to_string)).join(","),
+            "brokers": Vec::from_iter(settings.brokers().map(|it| &it.name)),
+            "system": cluster.title,
+        }),
+        topic_defaults: run.effective.topic(),
+        enabled: run
+            .spec
+            .takes_steps()
+            .then(|| run.options.faults.kinds.clone()),
+        capabilities: cluster.capabilities.clone(),
+        is_disposable: cluster.is_disposable,
+    };
+    Ok(bind_async(run, Rc::new(server), settings))
+}
+
+/// Replaces the settings that the guarantees follow from with the weakest that the run observed.
+pub fn adopt_observed(effective: &mut Effective<'_>, console: &Console) {
+    let (options, run) = (&mut effective.options, console.run.borrow());
+    if effective.spec.takes_steps() {
+        options.faults.kinds.retain(|it| run.faults.contains(it));
+    }
+    if let Some(producer) = console.ledger.borrow().producer_settings() {
+        options.acks = match producer.acks {
+            0 => Acks::None,
+            1 => Acks::Leader,
+            _ => Acks::All,
+        };
+        options.idempotent = producer.is_idempotent;
+        options.retries = producer.retries.try_into().ok();
+    }
+    let values = |name| {
+        run.topics
+            .values()
+            .filter_map(move |it| it.configs.get::<str>(name))
+    };
+    let replicas = run
+        .topics
+        .values()
+        .filter_map(|it| it.replicas.try_into().ok())
+        .min();
+    options.replication_factor = replicas.unwrap_or(options.replication_factor);
+    options.min_insync = values(MIN_INSYNC)
+        .filter_map(|it| it.parse().ok())
+        .min()
+        .or(options.min_insync);
+    let is_unclean = values(UNCLEAN_ELECTIONS).map(|it| it == "true").max();
+    options.unclean_elections = is_unclean.unwrap_or(options.unclean_elections)
+        || console.ledger.borrow().has_switched_elections;
+    let flush = values(TOPIC_FLUSH).map(|it| FlushPolicy::from_interval(it));
+    options.flush = flush
+        .max_by_key(|it| *it == FlushPolicy::Never)
+        .unwrap_or(options.flush);
+}
+
+impl Server {
+    async fn run_phases(&self, topics: &Topics) -> anyhow::Result<()> {
+        let (cx, console) = (&topics.tasks, &self.console);
+        cx.with_cluster(Cluster::track_all_topics).await;
+        console
+            .ledger
+            .borrow()
+            .begin_run()
+            .into_iter()
+            .for_each(|op| cx.record(op));
+        let mut traffic = self.traffic.lock().await;
+        let mut serving = std::pin::pin!(self.serve(topics));
+        let is_healthy = loop {
+            tokio::select! {
+                result = &mut serving => break result?,
+                Some(event) = traffic.recv() => self.record(event, cx),
+            }
+        };
+        // Anything later belongs to the next run.
+        for event in (0..traffic.len()).map_while(|_| traffic.try_recv().ok()) {
+            self.record(event, cx);
+        }
+        let mut run = console.run.take();
+        run.is_idle =
+            is_healthy && run.ending != Ending::Check && !run.has_traffic && run.faults.is_empty();
+        if !run.is_idle {
+            let ledger = console.ledger.take();
+            ledger.end_run().into_iter().for_each(|op| cx.record(op));
+            run.topics = final_read(topics, &ledger, is_healthy).await;
+            console.ledger.replace(ledger);
+        }
+        // In a cluster that was already running, a new topic may be someone else's.
+        if self.is_disposable
+            && run.ending
+                == (Ending::Reset {
+                    deletes_topics: true,
+                })
+        {
+            let kept = console.initial_topics.borrow().clone();
+            topics.delete_except(&kept).await?;
+            // What a leftover producer wrote meanwhile was deleted, and not lost.
+            (0..traffic.len()).for_each(|_| _ = traffic.try_recv());
+        }
+        console.run.replace(run);
+        Ok(())
+    }
+
+    fn record(&self, event: Traffic, cx: &TaskContext) {
+        self.console.run.borrow_mut().has_traffic = true;
+        for op in self.console.ledger.borrow_mut().observe(event, cx.now_ns()) {
+            if op.kind == OpType::Ok {
+                cx.count_send(Outcome::Ok);
+            }
+            cx.record(op);
+        }
+    }
+
+    /// Executes requests until the run ends, and returns whether the cluster then recovered.
+    async fn serve(&self, topics: &Topics) -> anyhow::Result<bool> {
+        let cx = &topics.tasks;
+        ensure!(
+            topics.await_health().await,
+            "the cluster has a broker that is down, or an incomplete ISR"
+        );
+        cx.ready();
+        if self.console.responses.get() == 0 {
+            self.console.initial_topics.replace(topics.names().await);
+            self.console.respond(Ok(self.greeting.clone()));
+            say!("plimsoll: the cluster is up until standard input closes (Ctrl-D)");
+        }
+        let ending = tokio::select! {
+            ending = self.answer_requests(topics) => ending,
+            () = cx.reached(Phase::Heal) => Ending::Close,
+        };
+        self.console.run.borrow_mut().ending = ending;
+        cx.stop();
+        cx.reached(Phase::Settle).await;
+        Ok(topics.await_health().await)
+    }
+
+    async fn answer_requests(&self, topics: &Topics) -> Ending {
+        let console = &self.console;
+        while let Some(line) = console.next_line().await {
+            let request = Request::parse(
+                &line,
+                console.responses.get(),
+                &mut console.parser.borrow_mut(),
+            );
+            console.respond(match request {
+                Ok(Request::End(ending)) => return ending,
+                Ok(Request::Step(step)) => self.step(*step, topics).await,
+                Ok(Request::Topic(request)) => self.topic(&request, topics).await,
+                Err(reason) => Err(reason),
+            });
+        }
+        Ending::Close
+    }
+
+    async fn topic(&self, request: &TopicRequest, topics: &Topics) -> Result<Value, String> {
+        let mut states = topics.describe(&request.topic).await;
+        if states.is_empty() {
+            let created = topics
+                .create(request.with_defaults(&self.topic_defaults))
+                .await;
+            states =
+                created.map_err(|error| format!("cannot create {}: {error}", request.topic))?;
+        }
+        request.respond(states)
+    }
+
+    async fn step(&self, step: Step, topics: &Topics) -> Result<Value, String> {
+        let enabled = self
+            .enabled
+            .as_ref()
+            .ok_or("steps cannot be combined with random faults; remove --faults")?;
+        for inner in flatten(std::slice::from_ref(&step)) {
+            self.admit(&inner.action, enabled)?;
+        }
+        // The step may refer to a topic or a leader that is newer than the last poll.
+        if !matches!(step.action, Action::Heal(_) | Action::Sleep(_)) {
+            let view = topics.observe(|it| Some(it.view())).await;
+            protocol::check_targets(&step.action, &view.unwrap_or_default())?;
+        }
+        let prefix = format!("step {} ", step.number);
+        let mut line = topics.tasks.step(step).await.map_err(|reason| {
+            let reason = reason.replacen(&prefix, "the step ", 1);
+            match reason.contains("unknown node") {
+                true => format!("{reason}; the brokers are {}", self.greeting["brokers"]),
+                false => reason,
+            }
+        })?;
+        // The other fields are for the history.
+        if let Some(fields) = line.as_object_mut() {
+            fields.retain(|name, _| matches!(name.as_str(), "assign" | "timed_out" | "waited_ms"));
+        }
+        Ok(line)
+    }
+
+    fn admit(&self, action: &Action, enabled: &[FaultKind]) -> Result<(), String> {
+        use Condition::{Application, CatchingUp, Consumed, Writes};
+        match action {
+            Action::Inject { fault, .. } if enabled.contains(&fault.kind()) => {
+                self.console.run.borrow_mut().faults.push(fault.kind());
+                Ok(())
+            }
+            Action::Inject { fault, .. } => {
+                let (name, refusal) = (fault.name(), self.capabilities.refusal(fault.kind()));
+                let advice = format!("start the cluster with the option enable-faults={name}");
+                Err(format!(
+                    "cannot inject {name}: {}",
+                    refusal.unwrap_or(&advice)
+                ))
+            }
+            Action::Operate { .. }
+            | Action::Feed(_)
+            | Action::ForEachDependency(_)
+            | Action::Wait(Wait {
+                condition: Application(_) | CatchingUp(_) | Consumed | Writes,
+                ..
+            }) => Err(
+                "this step needs plimsoll's own topic and clients; use `plimsoll scenario`"
+                    .to_owned(),
+            ),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl AsyncWorkload for Server {
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![Box::<LogChecker>::default()]
+    }
+
+    fn describe(&self, header: &mut Header) {
+        header.extra.remove("model");
+        header.clients.clear();
+        header.topics.clear();
+        for (name, settings) in &self.console.run.borrow().topics {
+            let topic = header.topics.entry(name.clone()).or_default();
+            topic.replication_factor = settings.replicas.try_into().unwrap_or(u16::MAX);
+        }
+    }
+
+    fn run(self: Rc<Self>, tasks: TaskContext) -> LocalFuture<'static, anyhow::Result<()>> {
+        let topics = Topics {
+            client: self.client.clone(),
+            tasks,
+        };
+        Box::pin(async move { self.run_phases(&topics).await })
+    }
+}

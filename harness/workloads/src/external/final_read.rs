@@ -1,0 +1,256 @@
+//! Reads every replica of each partition that the clients wrote to.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context, Result, bail, ensure};
+use plimsoll_checkers::history::{Op, OpType, Process, ReadInfo, Value};
+use plimsoll_checkers::{LOG_END, UNCHECKED};
+use plimsoll_engine::session::record::nemesis;
+use plimsoll_engine::session::{Cluster, NodeIndex, NodeInfo, key};
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::topics::POLL_INTERVAL;
+use super::traffic::{Fingerprint, Partition, fingerprints};
+use super::{Ledger, Topics};
+use crate::clients::{ConfigResource, Fetch, Request, Response, outcome};
+
+const RECORDS_PER_POLL: usize = 1000;
+
+/// The settings of a partition's topic.
+pub struct TopicSettings {
+    /// The number of replicas that were read.
+    pub replicas: usize,
+    /// The values that the leader reported, by name.
+    pub configs: BTreeMap<String, String>,
+}
+
+struct ReplicaLog {
+    node: NodeInfo,
+    start: i64,
+    end: i64,
+    records: Vec<(i64, Fingerprint)>,
+}
+
+/// Records the final logs, or why they could not be read. Returns the settings by partition name.
+pub async fn final_read(
+    topics: &Topics,
+    ledger: &Ledger,
+    is_healthy: bool,
+) -> BTreeMap<String, TopicSettings> {
+    let (tasks, mut settings) = (&topics.tasks, BTreeMap::new());
+    let give_up = |reason: &str| tasks.record(nemesis(UNCHECKED, json!({ "reason": reason })));
+    let settled = move |cluster: &mut Cluster| {
+        let unsettled = cluster
+            .partitions()
+            .filter(|it| !is_healthy && cluster.agreed(it.0).is_none());
+        json!({ "settled": is_healthy, "unsettled": Vec::from_iter(unsettled.map(|it| it.1)) })
+    };
+    tasks.record(nemesis("settled", tasks.with_cluster(settled).await));
+    tasks.begin_final_read();
+    let partitions = ledger.partitions();
+    if ledger.has_undecodable {
+        give_up(
+            "a Produce request could not be decoded; clients must use the record format of Kafka 0.11 or later",
+        );
+    } else if partitions.is_empty() && ledger.last_number > 0 {
+        give_up("an earlier check has reported every record as lost");
+    } else if partitions.is_empty() {
+        give_up("no client sent a record; flush the producer, and check its bootstrap servers");
+    }
+    let deadline = if is_healthy {
+        topics.deadline()
+    } else {
+        Instant::now()
+    };
+    for partition in partitions {
+        let name = key(&partition.0, partition.1);
+        if ledger.deleted.contains(&partition.0) {
+            give_up(&format!(
+                "a client deleted {} before the check",
+                partition.0
+            ));
+            continue;
+        }
+        let mut read = read_partition(topics, ledger, &partition).await;
+        // A client with old metadata can try a partition that does not exist.
+        if read.is_err() && !ledger.expects_records(&partition) {
+            continue;
+        }
+        while read.is_err() && Instant::now() < deadline {
+            sleep(2 * POLL_INTERVAL).await;
+            read = read_partition(topics, ledger, &partition).await;
+        }
+        match read {
+            Ok(topic) => _ = settings.insert(name, topic),
+            Err(error) => give_up(&format!("{name} could not be read: {error}")),
+        }
+    }
+    settings
+}
+
+async fn read_partition(
+    topics: &Topics,
+    ledger: &Ledger,
+    partition: &Partition,
+) -> Result<TopicSettings> {
+    let (topic, index) = partition.clone();
+    let locate = move |cluster: &mut Cluster| {
+        let agreed = cluster.agreed(cluster.number(&topic, index)?)?;
+        let replicas = agreed
+            .replicas
+            .iter()
+            .filter_map(|id| cluster.node_index(*id));
+        Some((
+            cluster.node_index(agreed.leader)?,
+            Vec::from_iter(replicas),
+            agreed.leader_epoch,
+        ))
+    };
+    let located = topics.tasks.with_cluster(locate).await;
+    let (leader, replicas, leader_epoch) = located.context("it has no leader with a full ISR")?;
+    // With acks=1, acknowledged records can still be above the high watermark.
+    let end = offset(topics, partition, leader, Request::LogEnds(vec![index])).await?;
+    let start = offset(topics, partition, leader, Request::LogStart(index)).await?;
+    let mut logs = Vec::new();
+    for node in replicas {
+        let fetch = Fetch {
+            partition: index,
+            offset: start,
+            leader_epoch,
+            any_replica: node != leader,
+            exact_replica: true,
+            max_wait_ms: 50,
+            max_bytes: 1 << 20,
+        };
+        let records = read_replica(topics, &partition.0, node, fetch, end).await?;
+        let node = topics.tasks.settings().nodes[node].clone();
+        logs.push(ReplicaLog {
+            node,
+            start,
+            end,
+            records,
+        });
+    }
+    let name = key(&partition.0, index);
+    topics
+        .tasks
+        .record(nemesis(LOG_END, json!({ "key": name, "end": end })));
+    for log in &logs {
+        let polls = log.polls(&name, &ledger.identify(partition, &log.records));
+        polls.into_iter().for_each(|op| topics.tasks.record(op));
+    }
+    Ok(TopicSettings {
+        replicas: logs.len(),
+        configs: configs(topics, &partition.0, leader).await,
+    })
+}
+
+async fn configs(topics: &Topics, topic: &str, node: NodeIndex) -> BTreeMap<String, String> {
+    match topics
+        .call(topic, node, Request::DescribeConfigs(ConfigResource::Topic))
+        .await
+    {
+        Ok(Response::Configs { entries, .. }) => entries
+            .into_iter()
+            .filter_map(|it| Some((it.name, it.value?)))
+            .collect(),
+        _ => BTreeMap::new(),
+    }
+}
+
+async fn offset(
+    topics: &Topics,
+    partition: &Partition,
+    node: NodeIndex,
+    request: Request,
+) -> Result<i64> {
+    match topics.call(&partition.0, node, request).await? {
+        Response::Offsets(offsets) if !offsets.is_empty() => Ok(offsets[0].1),
+        _ => bail!("its leader reported no offsets"),
+    }
+}
+
+async fn read_replica(
+    topics: &Topics,
+    topic: &str,
+    node: NodeIndex,
+    mut fetch: Fetch,
+    end: i64,
+) -> Result<Vec<(i64, Fingerprint)>> {
+    let mut records = Vec::new();
+    while fetch.offset < end {
+        let Response::Log(slice) = topics
+            .call(topic, node, Request::FetchLog(fetch.clone()))
+            .await?
+        else {
+            bail!("unexpected response type");
+        };
+        ensure!(slice.code == 0, outcome::name(slice.code));
+        ensure!(
+            slice.high_watermark >= end && slice.next_offset > fetch.offset,
+            "a replica has not reached offset {end}"
+        );
+        let found = fingerprints(&slice.batches).context("a batch is malformed")?;
+        records.extend(
+            found
+                .into_iter()
+                .filter(|it| (fetch.offset..end).contains(&it.0)),
+        );
+        fetch.offset = slice.next_offset;
+    }
+    Ok(records)
+}
+
+impl ReplicaLog {
+    /// Returns polls of the `known` records. They do not cover offsets that compaction has emptied, and
+    /// the last one is empty.
+    fn polls(&self, name: &str, mut known: &[(i64, i64)]) -> Vec<Op> {
+        let (mut ops, mut from) = (Vec::new(), self.start);
+        for run in self.records.chunk_by(|a, b| a.0 + 1 == b.0) {
+            from = run[0].0;
+            let (inside, rest) =
+                known.split_at(known.partition_point(|it| it.0 <= run[run.len() - 1].0));
+            known = rest;
+            for records in inside.chunks(RECORDS_PER_POLL) {
+                ops.extend(self.poll(name, from, records));
+                from = records[records.len() - 1].0 + 1;
+            }
+        }
+        if self.records.last().is_none_or(|it| it.0 + 1 < self.end) {
+            from = self.end;
+        }
+        ops.extend(self.poll(name, from, &[]));
+        ops
+    }
+
+    fn poll(&self, name: &str, from: i64, records: &[(i64, i64)]) -> [Op; 2] {
+        let mut invoke = Op::new(
+            Process::Client(0),
+            OpType::Invoke,
+            "poll",
+            Value::Poll(None),
+        );
+        (invoke.client, invoke.node) = (Some("final".to_owned()), Some(self.node.name.clone()));
+        let info = ReadInfo {
+            from,
+            hw: self.end,
+            log_start: self.start,
+            replica: self.node.id,
+            is_final: true,
+            ..ReadInfo::default()
+        };
+        invoke.reads.insert(name.to_owned(), info);
+        let value = Value::Poll(Some(
+            [(name.to_owned(), records.to_vec())].into_iter().collect(),
+        ));
+        [
+            invoke.clone(),
+            Op {
+                kind: OpType::Ok,
+                value,
+                ..invoke
+            },
+        ]
+    }
+}

@@ -1,0 +1,295 @@
+//! Numbers the clients' records, and records one `send` for each.
+//!
+//! A send stays open across its retries, until it is acknowledged or the run ends. Its process and its
+//! value are the record's number.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+
+use plimsoll_checkers::history::{Attempt, Op, OpType, Outcome, Process, SendMop, Value};
+use plimsoll_engine::session::key;
+
+use super::traffic::{Batch, Fingerprint, Partition, Traffic};
+use crate::clients::outcome;
+
+/// Lower process numbers are for the final read.
+const FIRST_PROCESS: u64 = 1;
+const NO_RESPONSE: &str = "no response reached the client";
+
+struct Record {
+    partition: Partition,
+    fingerprint: Fingerprint,
+    is_idempotent: bool,
+    acks: i16,
+    attempts: Vec<Attempt>,
+    /// Whether it was acknowledged, or sent with `acks=0`.
+    is_done: bool,
+    offset: Option<i64>,
+}
+
+impl Record {
+    fn op(&self, number: i64, kind: OpType) -> Op {
+        let is_completion = kind != OpType::Invoke;
+        let send = SendMop {
+            key: key(&self.partition.0, self.partition.1),
+            offset: self.offset.filter(|_| is_completion),
+            value: number,
+        };
+        let process = Process::Client(FIRST_PROCESS + number.unsigned_abs());
+        let mut op = Op::new(process, kind, "send", Value::Send(vec![send]));
+        (op.client, op.acks) = (Some("producer".to_owned()), Some(self.acks));
+        let mut attempts = self.attempts.iter();
+        if let Some(last) = attempts
+            .find(|it| it.outcome == Outcome::Ok)
+            .or(self.attempts.last())
+        {
+            op.node = Some(last.node.clone());
+            op.error = last.error.clone().filter(|_| is_completion);
+        }
+        op.attempts = (is_completion && self.attempts.len() > 1).then(|| self.attempts.clone());
+        op
+    }
+
+    /// Returns how many copies the brokers can have appended.
+    fn copies_max(&self) -> usize {
+        self.attempts
+            .iter()
+            .filter(|it| it.outcome != Outcome::Fail)
+            .count()
+    }
+}
+
+/// A record in a request that has no response yet.
+struct InFlight {
+    number: i64,
+    attempt: usize,
+    index_in_batch: i64,
+}
+
+/// The weakest settings among the recorded sends.
+pub struct ProducerSettings {
+    /// The `acks` of the sends that can be acknowledged, or else 0.
+    pub acks: i16,
+    /// Whether every record had a sequence number.
+    pub is_idempotent: bool,
+    /// The most retries of one record.
+    pub retries: usize,
+}
+
+/// The records that clients have sent. It outlives a run, so that a later one can check them again.
+#[derive(Default)]
+pub struct Ledger {
+    records: BTreeMap<i64, Record>,
+    pub(super) last_number: i64,
+    requests: HashMap<u64, Vec<InFlight>>,
+    /// The records of which another copy would be a retry. Without a sequence number, those are the
+    /// ones whose last attempt has failed: two records can be equal in everything else.
+    retriable: HashMap<(Partition, Fingerprint, i16), VecDeque<i64>>,
+    /// The topics that a client deleted after writing to them.
+    pub(super) deleted: BTreeSet<String>,
+    pub(super) has_undecodable: bool,
+    /// Whether a client switched unclean elections, so that the final setting was not always in force.
+    pub has_switched_elections: bool,
+}
+
+impl Ledger {
+    /// Returns the history entries for `traffic`, which was seen at `now_ns`.
+    pub fn observe(&mut self, traffic: Traffic, now_ns: u64) -> Vec<Op> {
+        let mut ops = Vec::new();
+        match traffic {
+            Traffic::Request {
+                id,
+                node,
+                acks,
+                batches,
+            } => {
+                let attempt = Attempt {
+                    node,
+                    outcome: Outcome::Info,
+                    error: Some(NO_RESPONSE.to_owned()),
+                    time: now_ns,
+                };
+                let sent = batches
+                    .iter()
+                    .flat_map(|it| self.send(it, acks, &attempt, &mut ops));
+                let sent = sent.collect();
+                self.requests.insert(id, sent);
+            }
+            Traffic::Response { id, results } => {
+                let sent = self.requests.remove(&id).unwrap_or_default();
+                ops.extend(sent.iter().filter_map(|it| self.complete(it, &results)));
+            }
+            Traffic::Undecodable => self.has_undecodable = true,
+            Traffic::ElectionSwitch => self.has_switched_elections = true,
+            Traffic::Deletion(name) => {
+                let topics = self.partitions().into_iter().map(|it| it.0);
+                self.deleted
+                    .extend(topics.filter(|it| name.as_ref().is_none_or(|name| name == it)));
+            }
+        }
+        ops
+    }
+
+    fn send(
+        &mut self,
+        batch: &Batch,
+        acks: i16,
+        attempt: &Attempt,
+        ops: &mut Vec<Op>,
+    ) -> Vec<InFlight> {
+        let send = |(fingerprint, index_in_batch): (&Fingerprint, i64)| {
+            let number = self.number(batch, *fingerprint, acks);
+            let record = self.records.entry(number).or_insert_with(|| Record {
+                partition: batch.partition.clone(),
+                fingerprint: *fingerprint,
+                is_idempotent: batch.is_idempotent,
+                acks,
+                attempts: Vec::with_capacity(1),
+                is_done: false,
+                offset: None,
+            });
+            record.attempts.push(attempt.clone());
+            let attempt = record.attempts.len() - 1;
+            ops.extend((attempt == 0).then(|| record.op(number, OpType::Invoke)));
+            InFlight {
+                number,
+                attempt,
+                index_in_batch,
+            }
+        };
+        batch.records.iter().zip(0..).map(send).collect()
+    }
+
+    /// Returns the number of the record that this copy retries, or else a new one.
+    fn number(&mut self, batch: &Batch, fingerprint: Fingerprint, acks: i16) -> i64 {
+        let identity = (batch.partition.clone(), fingerprint, acks);
+        let retried = self
+            .retriable
+            .get_mut(&identity)
+            .and_then(VecDeque::pop_front);
+        self.last_number += i64::from(retried.is_none());
+        let number = retried.unwrap_or(self.last_number);
+        if batch.is_idempotent {
+            self.retriable.insert(identity, [number].into());
+        }
+        number
+    }
+
+    fn complete(
+        &mut self,
+        sent: &InFlight,
+        results: &BTreeMap<Partition, (i16, i64)>,
+    ) -> Option<Op> {
+        let record = self.records.get_mut(&sent.number)?;
+        let attempt = record.attempts.get_mut(sent.attempt)?;
+        let unconfirmed = (record.acks == 0).then_some(&(0, -1));
+        let result = results.get(&record.partition).or(unconfirmed);
+        if let Some((code, _)) = result {
+            attempt.outcome = outcome::produce_outcome(*code, record.acks);
+            attempt.error = (*code != 0).then(|| outcome::name(*code));
+        }
+        match result {
+            Some((0, base)) if !record.is_done => {
+                record.is_done = true;
+                record.offset = base.checked_add(sent.index_in_batch).filter(|_| *base >= 0);
+                return Some(record.op(sent.number, OpType::Ok));
+            }
+            _ if record.is_idempotent => {}
+            _ => {
+                let identity = (record.partition.clone(), record.fingerprint, record.acks);
+                self.retriable
+                    .entry(identity)
+                    .or_default()
+                    .push_back(sent.number);
+            }
+        }
+        None
+    }
+
+    /// Returns the entries with which a run takes over the records of earlier ones.
+    pub fn begin_run(&self) -> Vec<Op> {
+        let records = self.records.iter();
+        let invoked = records
+            .clone()
+            .map(|(number, it)| it.op(*number, OpType::Invoke));
+        let done = records.filter(|(_, it)| it.is_done).map(|(number, it)| Op {
+            // That broker may no longer lead.
+            node: None,
+            ..it.op(*number, OpType::Ok)
+        });
+        invoked.chain(done).collect()
+    }
+
+    /// Returns the completions of the sends that are still open.
+    pub fn end_run(&self) -> Vec<Op> {
+        let open = self.records.iter().filter(|(_, it)| !it.is_done);
+        let complete = |(number, record): (&i64, &Record)| match record.copies_max() {
+            0 => record.op(*number, OpType::Fail),
+            _ => record.op(*number, OpType::Info),
+        };
+        open.map(complete).collect()
+    }
+
+    /// Leaves the record with this `number` out of later runs.
+    pub fn forget(&mut self, number: i64) {
+        self.records.remove(&number);
+    }
+
+    /// Returns the settings that the guarantees follow from, unless nothing was sent.
+    pub fn producer_settings(&self) -> Option<ProducerSettings> {
+        let records = || self.records.values();
+        Some(ProducerSettings {
+            acks: records()
+                .map(|it| it.acks)
+                .filter(|it| *it != 0)
+                .max()
+                .unwrap_or(0),
+            is_idempotent: records().all(|it| it.is_idempotent),
+            retries: records().map(|it| it.attempts.len() - 1).max()?,
+        })
+    }
+
+    /// Returns whether a client takes any record of `partition` for written.
+    pub(super) fn expects_records(&self, partition: &Partition) -> bool {
+        self.records
+            .values()
+            .any(|it| it.is_done && it.partition == *partition)
+    }
+
+    pub(super) fn partitions(&self) -> BTreeSet<Partition> {
+        let partitions = BTreeSet::from_iter(self.records.values().map(|it| &it.partition));
+        partitions.into_iter().cloned().collect()
+    }
+
+    /// Returns the offset and number of each record of `log` that is in the ledger.
+    pub(super) fn identify(
+        &self,
+        partition: &Partition,
+        log: &[(i64, Fingerprint)],
+    ) -> Vec<(i64, i64)> {
+        let mut acknowledged = HashMap::new();
+        // The attempts whose offset no client learned. Every first copy comes before any second.
+        let mut unplaced: HashMap<Fingerprint, BTreeSet<(usize, i64)>> = HashMap::new();
+        for (number, record) in self
+            .records
+            .iter()
+            .filter(|(_, it)| it.partition == *partition)
+        {
+            acknowledged.extend(
+                record
+                    .offset
+                    .map(|offset| ((offset, record.fingerprint), *number)),
+            );
+            for copy in usize::from(record.offset.is_some())..record.copies_max() {
+                unplaced
+                    .entry(record.fingerprint)
+                    .or_default()
+                    .insert((copy, *number));
+            }
+        }
+        let identify = |entry: &(i64, Fingerprint)| match acknowledged.get(entry) {
+            Some(number) => Some((entry.0, *number)),
+            None => Some((entry.0, unplaced.get_mut(&entry.1)?.pop_first()?.1)),
+        };
+        log.iter().filter_map(identify).collect()
+    }
+}

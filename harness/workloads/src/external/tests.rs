@@ -1,0 +1,104 @@
+//! The ledger tells retries from equal records, and finds each in a log.
+
+use plimsoll_checkers::history::OpType;
+
+use super::*;
+
+fn partition() -> Partition {
+    ("orders".to_owned(), 0)
+}
+
+/// Sends records with these fingerprints, and returns the types of the history entries.
+fn produce(
+    ledger: &mut Ledger,
+    is_idempotent: bool,
+    records: &[u64],
+    result: Option<(i16, i64)>,
+) -> Vec<OpType> {
+    let batches = vec![Batch {
+        partition: partition(),
+        is_idempotent,
+        records: records.to_vec(),
+    }];
+    let mut ops = ledger.observe(
+        Traffic::Request {
+            id: 1,
+            node: "n1".into(),
+            acks: 1,
+            batches,
+        },
+        0,
+    );
+    let results = result.map(|it| (partition(), it)).into_iter().collect();
+    ops.extend(ledger.observe(Traffic::Response { id: 1, results }, 0));
+    ops.iter().map(|op| op.kind).collect()
+}
+
+#[test]
+fn a_retry_is_the_same_record_and_its_first_copy_a_duplicate() {
+    let mut ledger = Ledger::default();
+    assert_eq!(produce(&mut ledger, false, &[7], None), [OpType::Invoke]);
+    assert_eq!(
+        produce(&mut ledger, false, &[7], Some((0, 1))),
+        [OpType::Ok]
+    );
+    assert_eq!(
+        ledger.identify(&partition(), &[(0, 7), (1, 7)]),
+        [(0, 1), (1, 1)]
+    );
+}
+
+#[test]
+fn an_equal_record_does_not_hide_a_loss() {
+    let mut ledger = Ledger::default();
+    produce(&mut ledger, false, &[7, 7], Some((0, 0)));
+    produce(&mut ledger, false, &[7], Some((0, 1)));
+    assert_eq!(
+        ledger.identify(&partition(), &[(0, 7), (1, 7)]),
+        [(0, 1), (1, 3)]
+    );
+}
+
+#[test]
+fn an_idempotent_batch_that_is_acknowledged_twice_is_one_send() {
+    let mut ledger = Ledger::default();
+    produce(&mut ledger, true, &[7], Some((0, 0)));
+    assert_eq!(produce(&mut ledger, true, &[7], Some((0, 0))), []);
+}
+
+#[test]
+fn other_contents_at_the_acknowledged_offset_are_not_the_record() {
+    let mut ledger = Ledger::default();
+    produce(&mut ledger, false, &[7], Some((0, 0)));
+    assert_eq!(ledger.identify(&partition(), &[(0, 8)]), []);
+}
+
+#[test]
+fn a_send_fails_only_if_every_attempt_did() {
+    let (mut ledger, not_enough_replicas) = (Ledger::default(), Some((19, -1)));
+    produce(&mut ledger, false, &[7], None);
+    produce(&mut ledger, false, &[7, 8], not_enough_replicas);
+    let kinds = Vec::from_iter(ledger.end_run().iter().map(|op| op.kind));
+    assert_eq!(kinds, [OpType::Info, OpType::Fail]);
+}
+
+#[test]
+fn an_equal_record_with_other_acks_is_no_retry() {
+    let mut ledger = Ledger::default();
+    produce(&mut ledger, false, &[7], None);
+    let batches = vec![Batch {
+        partition: partition(),
+        is_idempotent: false,
+        records: vec![7],
+    }];
+    let ops = ledger.observe(
+        Traffic::Request {
+            id: 2,
+            node: "n1".into(),
+            acks: -1,
+            batches,
+        },
+        0,
+    );
+    assert_eq!(ops[0].acks, Some(-1));
+}

@@ -1,0 +1,173 @@
+//! Creates and observes the topics of the user's clients.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Result, anyhow, bail, ensure};
+use plimsoll_engine::Client;
+use plimsoll_engine::session::{Cluster, NodeIndex, PartitionState};
+use plimsoll_engine::tasks::TaskContext;
+use tokio::time::{Instant, sleep};
+
+use crate::clients::{NewTopic, Request, Response, outcome};
+use crate::transport::KafkaClient;
+
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const TIMEOUT: Duration = Duration::from_secs(10);
+const DELETION_TIMEOUT: Duration = Duration::from_secs(5);
+const UNKNOWN_TOPIC: i16 = 3;
+const TOPIC_ALREADY_EXISTS: i16 = 36;
+const NOT_CONTROLLER: i16 = 41;
+
+/// Access to all topics of a cluster, over connections that faults do not affect.
+pub struct Topics {
+    /// A client for any one of the topics.
+    pub client: KafkaClient,
+    /// The run.
+    pub tasks: TaskContext,
+}
+
+impl Topics {
+    pub(super) async fn call(
+        &self,
+        topic: &str,
+        node: NodeIndex,
+        request: Request,
+    ) -> Result<Response> {
+        let client = self.client.with_topic(topic);
+        let response =
+            Box::pin(client.invoke(&mut client.connection(node), request, TIMEOUT)).await;
+        response.map_err(|error| anyhow!("{}", error.message()))
+    }
+
+    pub(super) fn deadline(&self) -> Instant {
+        Instant::now() + Duration::from_millis(self.tasks.settings().settle_limit_ms)
+    }
+
+    /// Waits until `find` returns something for observations that are newer than the call. Returns `None`
+    /// at the settle limit.
+    pub async fn observe<T: Send + 'static>(
+        &self,
+        find: impl Fn(&Cluster) -> Option<T> + Clone + Send + 'static,
+    ) -> Option<T> {
+        let (since_ns, deadline) = (self.tasks.now_ns(), self.deadline());
+        while Instant::now() < deadline {
+            sleep(POLL_INTERVAL).await;
+            let find = find.clone();
+            let fresh = move |it: &mut Cluster| it.was_polled_since(since_ns).then(|| find(it))?;
+            if let Some(found) = self.tasks.with_cluster(fresh).await {
+                return Some(found);
+            }
+        }
+        None
+    }
+
+    /// Waits until every broker serves and every ISR is full, and returns whether that happened.
+    pub async fn await_health(&self) -> bool {
+        let is_healthy = |it: &Cluster| it.are_all_serving() && it.first_not_in_sync().is_none();
+        self.observe(move |it| is_healthy(it).then_some(()))
+            .await
+            .is_some()
+    }
+
+    /// Returns the partitions of a topic in order, or none if no broker has reported it.
+    pub async fn describe(&self, name: &str) -> Vec<Option<PartitionState>> {
+        let name = name.to_owned();
+        self.observe(move |it| Some(states(it, &name)))
+            .await
+            .unwrap_or_default()
+    }
+
+    /// Creates a topic unless it exists, and waits for its leaders.
+    ///
+    /// # Errors
+    /// If the cluster rejects the topic, or has not created it by the settle limit.
+    pub async fn create(&self, topic: NewTopic) -> Result<Vec<Option<PartitionState>>> {
+        let count = match self
+            .ask_controller(&topic.name, Request::CreateTopic(topic.clone()))
+            .await?
+        {
+            (0, _) => usize::try_from(topic.partitions).unwrap_or(1),
+            (TOPIC_ALREADY_EXISTS, _) => 1,
+            (code, message) => bail!("{}: {message}", outcome::name(code)),
+        };
+        let led = move |cluster: &Cluster| {
+            let states = states(cluster, &topic.name);
+            let is_led =
+                |it: &Option<PartitionState>| it.as_ref().is_some_and(|it| it.leader_confirms);
+            (states.len() >= count && states.iter().all(is_led)).then_some(states)
+        };
+        self.observe(led)
+            .await
+            .ok_or_else(|| anyhow!("its partitions got no leaders"))
+    }
+
+    /// Returns the names of the topics, except internal ones and the run's own.
+    pub async fn names(&self) -> BTreeSet<String> {
+        let mut names = self.tasks.with_cluster(|it| names(it)).await;
+        names.remove(&self.tasks.settings().topic);
+        names
+    }
+
+    /// Deletes the topics that are not `kept`, and waits until no broker has them.
+    ///
+    /// # Errors
+    /// If the cluster refuses.
+    pub async fn delete_except(&self, kept: &BTreeSet<String>) -> Result<()> {
+        let doomed = &self.names().await - kept;
+        for name in &doomed {
+            let (code, _) = self.ask_controller(name, Request::DeleteTopic).await?;
+            ensure!(
+                matches!(code, 0 | UNKNOWN_TOPIC),
+                "cannot delete {name}: {}",
+                outcome::name(code)
+            );
+        }
+        let gone = self.observe(move |it| names(it).is_disjoint(&doomed).then_some(()));
+        // A client that was left open can create a topic again at once.
+        let _ = tokio::time::timeout(DELETION_TIMEOUT, gone).await;
+        Ok(())
+    }
+
+    /// Creates or deletes a topic, and returns the error code and message.
+    async fn ask_controller(&self, topic: &str, request: Request) -> Result<(i16, String)> {
+        let (brokers, deadline) = (self.tasks.settings().brokers().count(), self.deadline());
+        for node in (0..brokers)
+            .cycle()
+            .take_while(|_| Instant::now() < deadline)
+        {
+            sleep(POLL_INTERVAL).await;
+            if !self
+                .tasks
+                .with_cluster(move |it| it.is_serving(it.name(node)))
+                .await
+            {
+                continue;
+            }
+            match self.call(topic, node, request.clone()).await {
+                Ok(Response::TopicCreated { code, message }) if code != NOT_CONTROLLER => {
+                    return Ok((code, message));
+                }
+                Ok(Response::TopicDeleted { code }) if code != NOT_CONTROLLER => {
+                    return Ok((code, String::new()));
+                }
+                _ => {}
+            }
+        }
+        bail!("no controller responded")
+    }
+}
+
+/// A partition has no state while none of its brokers is running.
+fn states(cluster: &Cluster, topic: &str) -> Vec<Option<PartitionState>> {
+    let exists = |number: &i32| cluster.partitions().any(|it| it.0 == *number);
+    let numbers = (0..).map_while(|index| cluster.number(topic, index).filter(exists));
+    numbers.map(|it| cluster.partition_state(it)).collect()
+}
+
+fn names(cluster: &Cluster) -> BTreeSet<String> {
+    cluster
+        .partitions()
+        .filter_map(|(_, key)| Some(key.rsplit_once('-')?.0.to_owned()))
+        .collect()
+}
