@@ -1,4 +1,5 @@
-# Publishes a static binary and its checksum for each architecture when a v* tag is pushed.
+# When a v* tag is pushed, attaches a static binary and a wheel for each architecture to a GitHub release, and
+# a JUnit extension that contains both binaries. Nothing goes to a package registry.
 name: release
 
 on:
@@ -39,18 +40,32 @@ jobs:
           cp "target/$TARGET/release/plimsoll" README.md CHANGELOG.md LICENSE "$name"
           tar czf "$name.tar.gz" "$name"
           sha256sum "$name.tar.gz" > "$name.tar.gz.sha256"
+      - name: Build the wheel
+        # The binary is static, so it also runs with glibc.
+        run: pipx run maturin build --release --target "$TARGET" --compatibility manylinux2014 musllinux_1_1 --out .
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.target }}
-          path: plimsoll-*.tar.gz*
+          path: |
+            plimsoll-*.tar.gz*
+            plimsoll-*.whl
 
   release:
     needs: build
     runs-on: ubuntu-latest
     steps:
+      - uses: actions/checkout@v4
       - uses: actions/download-artifact@v4
         with:
           merge-multiple: true
+      - name: Build the JUnit extension
+        run: |
+          natives=integrations/junit/natives
+          mkdir "$natives"
+          tar xzOf plimsoll-*-x86_64-*.tar.gz --wildcards '*/plimsoll' > "$natives/linux-amd64"
+          tar xzOf plimsoll-*-aarch64-*.tar.gz --wildcards '*/plimsoll' > "$natives/linux-aarch64"
+          mvn --batch-mode --file integrations/junit package
+          cp integrations/junit/target/plimsoll-junit-*.jar .
       - name: Release
         env:
           GH_TOKEN: ${{ github.token }}

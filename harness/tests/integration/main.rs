@@ -44,3 +44,4 @@ mod third_party_brokers;
 mod timers;
 mod track_record;
 mod txn;
+mod up;

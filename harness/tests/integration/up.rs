@@ -1,0 +1,251 @@
+//! `plimsoll up`, and the pytest and JUnit integrations that speak its protocol.
+
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::{Child, ChildStdout, Command, Stdio};
+
+use serde_json::Value;
+
+use crate::binary::{PLIMSOLL, assert_exit_code, plimsoll, plimsoll_command, stderr};
+use crate::fixtures::fixture_path;
+use crate::prerequisites::{require_java, require_python};
+use crate::wait::eventually;
+
+struct Up {
+    child: Child,
+    responses: BufReader<ChildStdout>,
+    greeting: Value,
+}
+
+impl Up {
+    fn start(command: &mut Command) -> Self {
+        let mut child = command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap();
+        let responses = BufReader::new(child.stdout.take().unwrap());
+        let mut up = Self {
+            child,
+            responses,
+            greeting: Value::Null,
+        };
+        up.greeting = up.request("");
+        up
+    }
+
+    fn request(&mut self, line: &str) -> Value {
+        writeln!(self.child.stdin.as_ref().unwrap(), "{line}").unwrap();
+        let mut response = String::new();
+        self.responses.read_line(&mut response).unwrap();
+        serde_json::from_str(&response).expect(line)
+    }
+
+    #[track_caller]
+    fn ok(&mut self, line: &str) -> Value {
+        let response = self.request(line);
+        assert_eq!(response["ok"], true, "{line}: {response}");
+        response
+    }
+
+    fn is_listening(&self) -> bool {
+        let mut addresses = self.greeting["bootstrap_servers"]
+            .as_str()
+            .unwrap()
+            .split(',');
+        addresses.all(|it| TcpStream::connect(it).is_ok())
+    }
+}
+
+fn has_process_in(dir: &Path) -> bool {
+    let mut processes = std::fs::read_dir("/proc").unwrap().flatten();
+    processes.any(|it| {
+        it.path()
+            .join("cwd")
+            .read_link()
+            .is_ok_and(|cwd| cwd.starts_with(dir))
+    })
+}
+
+#[test]
+fn steps_act_on_the_users_topics_and_a_bad_one_ends_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut up = Up::start(&mut plimsoll_command(dir.path(), "up"));
+    let mut leader = up.ok(r#"{"topic":"a","partitions":2}"#);
+    let leader = leader["partitions"][1]["leader"].take();
+    for (line, hint) in [
+        ("kill n1", "expected a JSON object"),
+        (r#"{"inject":"kill","target":"n9"}"#, "n3"),
+        (
+            r#"{"inject":"kill","target":"coordinator"}"#,
+            "admin client",
+        ),
+        (
+            r#"{"inject":"kill","target":"leader","partition":"b-0"}"#,
+            "b-0",
+        ),
+        (r#"{"kill":1}"#, "topic, check"),
+        (r#"{"inject":"power"}"#, "enable-faults=power"),
+        (r#"{"heal":"nothing"}"#, "no earlier step"),
+        (
+            r#"{"wait":"isr-full","partition":"b-0","timeout":"10ms"}"#,
+            "b-0",
+        ),
+        (r#"{"topic":"a","partitions":3}"#, "exists"),
+        (
+            r#"{"topic":"b","replication-factor":9}"#,
+            "INVALID_REPLICATION_FACTOR",
+        ),
+    ] {
+        let response = up.request(line);
+        assert!(
+            response["error"].to_string().contains(hint),
+            "{line}: {response}"
+        );
+    }
+    up.ok(r#"{"inject":"kill","target":"leader","partition":"a-1"}"#);
+    up.ok(r#"{"wait":"leader-changes","partition":"a-1"}"#);
+    assert_ne!(up.ok(r#"{"topic":"a"}"#)["partitions"][1]["leader"], leader);
+    assert_eq!(
+        up.ok(r#"{"reset":true,"delete-topics":true}"#)["verdict"],
+        "unknown"
+    );
+    up.ok(r#"{"topic":"a","partitions":3}"#);
+    assert!(up.is_listening());
+    assert_eq!(up.child.wait().unwrap().code(), Some(2));
+    assert!(!up.is_listening() && !has_process_in(dir.path()));
+}
+
+#[test]
+fn everything_ends_with_the_parent_although_the_input_stays_open() {
+    for isolation in ["namespaces", "none"] {
+        let dir = tempfile::tempdir().unwrap();
+        let script = format!("$0 up --set isolation={isolation}; :");
+        let mut up = Up::start(
+            Command::new("sh")
+                .args(["-c", &script, PLIMSOLL])
+                .current_dir(&dir),
+        );
+        up.ok(r#"{"inject":"pause","target":"n1"}"#);
+        assert!(has_process_in(dir.path()));
+        up.child.kill().unwrap();
+        eventually("the cluster to end", || {
+            !has_process_in(dir.path()) && !up.is_listening()
+        });
+    }
+}
+
+#[test]
+fn random_faults_continue_without_steps() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut up = Up::start(&mut plimsoll_command(
+        dir.path(),
+        "up --faults kill --fault-interval 1",
+    ));
+    assert_eq!(up.request(r#"{"inject":"pause"}"#)["ok"], false);
+    let journal = dir.path().join("results/latest/history.jsonl");
+    eventually("two faults", || {
+        std::fs::read_to_string(&journal)
+            .unwrap()
+            .matches("installed")
+            .count()
+            > 1
+    });
+    assert!(up.ok(r#"{"check":true}"#)["timeline"][1].is_string());
+    up.child.wait().unwrap();
+}
+
+#[test]
+fn an_empty_input_is_not_a_success() {
+    let output = plimsoll(tempfile::tempdir().unwrap().path(), "up");
+    assert_exit_code(&output, 2);
+    assert!(stderr(&output).contains("until standard input closes"));
+}
+
+#[test]
+fn a_system_without_the_kafka_protocol_is_refused() {
+    let output = plimsoll(tempfile::tempdir().unwrap().path(), "up --system etcd");
+    assert_exit_code(&output, 64);
+    assert!(stderr(&output).contains("serves Kafka clients"));
+}
+
+/// Runs a test tool in the repository, and checks its exit code and output.
+#[track_caller]
+fn expect(command: &mut Command, code: i32, texts: &[&str]) {
+    let output = command
+        .env("PLIMSOLL_BINARY", PLIMSOLL)
+        .current_dir(fixture_path("../.."))
+        .output()
+        .unwrap();
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr(&output);
+    assert_eq!(output.status.code(), Some(code), "{printed}");
+    assert!(
+        texts.iter().all(|it| printed.contains(it)),
+        "{texts:?}: {printed}"
+    );
+}
+
+fn pytest(arguments: &str) -> Command {
+    let mut command = Command::new(require_python("confluent_kafka, pytest, xdist"));
+    command
+        .args(["-m", "pytest"])
+        .args(arguments.split(' '))
+        .env("PYTHONPATH", fixture_path("../../integrations/pytest"))
+        .env("PYTEST_PLUGINS", "plimsoll.plugin");
+    command
+}
+
+#[test]
+#[ignore = "requires pytest and confluent-kafka"]
+fn the_pytest_plugin_passes_its_tests() {
+    expect(&mut pytest("-n2 integrations/pytest/tests"), 0, &[]);
+}
+
+#[test]
+#[ignore = "requires pytest and confluent-kafka"]
+fn the_pytest_example_fails_only_for_the_buggy_service() {
+    let mut example = pytest("-n2 examples/pytest");
+    expect(&mut example, 0, &["3 passed"]);
+    expect(
+        example.env("ORDERS_BUGGY", "1"),
+        1,
+        &["2 failed", "was lost", "use acks=all"],
+    );
+}
+
+#[test]
+#[ignore = "requires pytest, confluent-kafka, Java and Maven"]
+fn nightly_the_pytest_plugin_works_on_kafka_with_default_timers() {
+    require_java();
+    let options = "--kafka=system=kafka --kafka=default-timers=true";
+    expect(
+        &mut pytest(&format!(
+            "{options} examples/pytest integrations/pytest/tests/test_losses.py"
+        )),
+        0,
+        &[],
+    );
+}
+
+#[test]
+#[ignore = "requires Java and Maven"]
+fn the_spring_example_fails_only_for_the_buggy_service() {
+    require_java();
+    expect(
+        Command::new("mvn").args(["-B", "-f", "integrations/junit", "install"]),
+        0,
+        &[],
+    );
+    let mut example = Command::new("mvn");
+    example.args(["-B", "-f", "examples/spring-boot", "test"]);
+    expect(&mut example, 0, &["Tests run: 2, Failures: 0"]);
+    let failure = [
+        "Failures: 2, Errors: 0",
+        "lost",
+        "Faults during",
+        "report.html",
+    ];
+    expect(example.arg("-Dspring.profiles.active=buggy"), 1, &failure);
+}

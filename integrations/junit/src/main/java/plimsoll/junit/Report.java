@@ -1,0 +1,35 @@
+package plimsoll.junit;
+
+import com.google.gson.annotations.SerializedName;
+import java.util.List;
+
+/**
+ * What became of the records that clients have sent during a test.
+ *
+ * @param verdict whether the cluster kept its guarantees
+ * @param acknowledged the number of records whose acknowledgment reached a client
+ * @param duplicated the number of records that a client library's retries wrote more than once
+ * @param lost the acknowledged records that no replica has
+ * @param summary the verdict and its evidence as text
+ * @param timeline one line for each fault since the previous check
+ * @param path the HTML report
+ */
+public record Report(
+        Verdict verdict,
+        long acknowledged,
+        long duplicated,
+        List<LostRecord> lost,
+        String summary,
+        List<String> timeline,
+        @SerializedName("report") String path) {
+
+    /** A loss that the settings permit, as with {@code acks=1}, is {@code VALID}. */
+    public enum Verdict {
+        @SerializedName("valid") VALID,
+        @SerializedName("invalid") INVALID,
+        @SerializedName("unknown") UNKNOWN
+    }
+
+    /** The position at which a broker acknowledged a record. */
+    public record LostRecord(String topic, int partition, long offset) {}
+}

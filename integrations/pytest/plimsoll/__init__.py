@@ -1,0 +1,6 @@
+"""A Kafka cluster that a test can break. In pytest, use the ``kafka`` fixture."""
+
+from .cluster import Cluster, Fault, LostRecord, Report
+from .process import PlimsollError
+
+__all__ = ["Cluster", "Fault", "LostRecord", "PlimsollError", "Report"]

@@ -1,0 +1,213 @@
+"""The cluster that a test controls."""
+
+from __future__ import annotations
+
+import itertools
+import warnings
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Literal, NamedTuple
+
+from .process import PlimsollError, Process, to_text
+
+
+class LostRecord(NamedTuple):
+    """The position at which a broker acknowledged a record that no replica has."""
+
+    topic: str
+    partition: int
+    offset: int
+
+
+@dataclass(frozen=True)
+class Report:
+    """What became of the records that clients have sent during the test."""
+
+    verdict: Literal["valid", "invalid", "unknown"]
+    """A loss that the settings permit, as with ``acks=1``, is ``valid``."""
+    acknowledged: int
+    duplicated: int
+    """The number of records that a client library's retries wrote more than once."""
+    lost: list[LostRecord]
+    summary: str = field(repr=False)
+    timeline: list[str] = field(repr=False)
+    """One line for each fault since the previous check."""
+    path: Path
+    """The HTML report."""
+
+
+class Fault:
+    """A fault that is in effect. It is healed at the end of a ``with`` block, or else of the test."""
+
+    def __init__(self, cluster: Cluster, name: str) -> None:
+        self._cluster, self._name = cluster, name
+
+    def heal(self) -> None:
+        """Heals the fault. If it was the last one, waits until every ISR is full.
+
+        Raises ``PlimsollError`` if a request fault has hit no request.
+        """
+        __tracebackhide__ = True
+        self._cluster.step(heal=self._name)
+
+    def __enter__(self) -> Fault:
+        return self
+
+    def __exit__(self, error_type: object, *_: object) -> None:
+        __tracebackhide__ = True
+        try:
+            self.heal()
+        except PlimsollError:
+            # The block's own failure explains more, such as why no request was sent.
+            if error_type is None:
+                raise
+
+
+class Cluster:
+    """A running cluster. ``options`` are those of ``plimsoll up``, such as ``system="kafka"`` or ``min_insync=2``.
+
+    A broker is a name such as ``"n1"``, or a role such as ``"controller"`` or ``"all"``. Every method returns
+    once its effect has been verified, and raises ``PlimsollError`` if it cannot be.
+    """
+
+    def __init__(self, **options: object) -> None:
+        self._process = Process(options)
+        self._numbers = itertools.count(1)
+        self._may_have_faults = False
+        self._looked_up: set[str] = set()
+        self.bootstrap_servers: str = self._process.greeting["bootstrap_servers"]
+        self.brokers: list[str] = self._process.greeting["brokers"]
+        self.system: str = self._process.greeting["system"]
+        self.reports: list[Report] = []
+        """The results of the checks since the last reset."""
+
+    def create_topic(
+        self,
+        name: str,
+        partitions: int | None = None,
+        replication_factor: int | None = None,
+        config: Mapping[str, object] | None = None,
+    ) -> None:
+        """Creates a topic unless it exists. By default it has one partition and three replicas."""
+        settings = {key: to_text(value) for key, value in (config or {}).items()}
+        self.step(topic=name, partitions=partitions, replication_factor=replication_factor, config=settings)
+
+    def leader(self, topic: str, partition: int = 0) -> str:
+        """Returns the broker that leads a partition. Creates the topic unless it exists."""
+        self._looked_up.add(f"{topic}-{partition}")
+        leader = self._partition(topic, partition)["leader"]
+        if leader is None:
+            raise PlimsollError(f"{topic}-{partition} has no leader")
+        return str(leader)
+
+    def isr(self, topic: str, partition: int = 0) -> list[str]:
+        """Returns the in-sync replicas of a partition. Creates the topic unless it exists."""
+        return list(self._partition(topic, partition)["isr"])
+
+    def _partition(self, topic: str, index: int) -> dict[str, Any]:
+        partitions = self.step(topic=topic)["partitions"]
+        if index not in range(len(partitions)):
+            raise PlimsollError(f"{topic} has no partition {index}; call create_topic with more partitions first")
+        return dict(partitions[index])
+
+    def kill(self, broker: str) -> Fault:
+        """Kills a broker with SIGKILL. Healing restarts it with its data."""
+        return self.inject("kill", target=broker)
+
+    def pause(self, broker: str) -> Fault:
+        """Freezes a broker with SIGSTOP, like a long garbage collection."""
+        return self.inject("pause", target=broker)
+
+    def isolate(self, broker: str) -> Fault:
+        """Partitions a broker from the other nodes. Clients still reach it."""
+        return self.inject("partition", target=broker, shape="isolate-each")
+
+    def drop_response(self, api: str, count: int | Literal["all"] = 1) -> Fault:
+        """Lets brokers apply the next requests of an API, and closes the connection instead of responding."""
+        return self.inject("drop-response", api=api, count=count)
+
+    def inject(self, kind: str, **fields: object) -> Fault:
+        """Injects any fault of a scenario, as in ``inject("delay", target="n1", strength="200ms")``."""
+        __tracebackhide__ = True
+        if not isinstance(fields.get("target", ""), str):
+            raise PlimsollError(f"{fields['target']!r} is not a broker; use one of {self.brokers}")
+        name = f"{kind}-{next(self._numbers)}"
+        self.step(inject=kind, name=name, **fields)
+        return Fault(self, name)
+
+    def wait_for_failover(self, broker: str) -> None:
+        """Waits until a broker leads no partition."""
+        self.step(wait="not-leader", target=broker)
+
+    def step(self, **fields: object) -> dict[str, Any]:
+        """Runs any scenario step, as in ``step(wait="isr-shrinks", partition="orders-0")``."""
+        __tracebackhide__ = True
+        self._may_have_faults |= "inject" in fields
+        return self._process.request(fields)
+
+    def heal(self) -> None:
+        """Heals all faults."""
+        __tracebackhide__ = True
+        if self._may_have_faults:
+            self._may_have_faults = False
+            self.step(heal="all")
+
+    def check(self) -> Report:
+        """Heals all faults, and compares what was acknowledged with every replica. Flush the producers first."""
+        __tracebackhide__ = True
+        self.heal()
+        response = self.step(check=True)
+        if response["partitions"] and self._looked_up and self._looked_up.isdisjoint(response["partitions"]):
+            names = ", ".join(sorted(self._looked_up))
+            warnings.warn(f"the test looked up the leader of {names}, but no client wrote there", stacklevel=2)
+        self.reports.append(_parse_report(response))
+        return self.reports[-1]
+
+    def assert_no_loss(self) -> Report:
+        """Like ``check``, but fails if a record was lost, even if the settings permit that, or a guarantee was violated.
+
+        Raises ``PlimsollError`` if the check is inconclusive, or nothing was acknowledged.
+        """
+        __tracebackhide__ = True
+        report = self.check()
+        for it in self.reports:
+            if it.lost or it.verdict == "invalid":
+                raise AssertionError(it.summary)
+        if report.verdict == "unknown":
+            raise PlimsollError(report.summary)
+        if report.acknowledged == 0:
+            raise PlimsollError(f"no record was acknowledged, as with acks=0; see {report.path}")
+        return report
+
+    def reset(self, delete_topics: bool = False) -> list[Report]:
+        """Ends a test: heals all faults and forgets its records. Returns all its reports."""
+        response = self.step(reset=True, delete_topics=delete_topics)
+        self._looked_up.clear()
+        reports, self.reports, self._may_have_faults = self.reports, [], False
+        return [*reports, _parse_report(response)] if response else reports
+
+    def is_running(self) -> bool:
+        """Returns whether the cluster still takes requests."""
+        return self._process.is_running()
+
+    def close(self) -> None:
+        """Stops the cluster and removes its data."""
+        self._process.close()
+
+    def __enter__(self) -> Cluster:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __repr__(self) -> str:
+        return f"<{self.system} at {self.bootstrap_servers}>"
+
+
+def _parse_report(response: Mapping[str, Any]) -> Report:
+    return Report(
+        lost=[LostRecord(**record) for record in response["lost"]],
+        path=Path(response["report"]),
+        **{name: response[name] for name in ("verdict", "acknowledged", "duplicated", "summary", "timeline")},
+    )
