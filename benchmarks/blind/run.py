@@ -25,7 +25,8 @@ BUGS = [
     ("KAFKA-7128", "--system kafka:1.1.0", r"lost-write\.log$", "--system kafka:2.8.2"),
     ("KIP-966", "--system kafka --elr=false", r"permitted-loss-one-node\.log\.power-loss", "--system kafka --elr=true"),
     ("Unsynced tail", "--system kafka-zookeeper:3.4.0", r"permitted-loss-one-node\.log\.power-loss", "--system kafka-zookeeper:3.4.0 --flush batch"),
-    ("KAFKA-17754", "--system kafka:3.8.0", r"torn-transaction\.txn", "--system kafka"),
+    # A late EndTxn tears the next transaction only if one commits and the other aborts.
+    ("KAFKA-17754", "--system kafka:3.8.0", r"(torn-transaction|precommitted-read)\.txn", "--system kafka"),
     ("KIP-890", "--system kafka:3.5.2", r"hanging-transaction\.txn", "--system kafka:3.6.2"),
     ("KAFKA-17582", "--system kafka:3.8.0", r"lost-input\.txn", None),
     ("KAFKA-14196", "--client java:3.2.1", r"redelivery\.group", "--client java:3.2.3"),
