@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::cluster::Cluster;
 use super::config::{NodeIndex, SessionSettings};
-use super::messages::{ClientId, Command};
+use super::messages::{ClientId, Command, StepResult};
 use super::phase::Phase;
 use super::record;
 use super::stats::Stats;
@@ -26,6 +26,8 @@ pub struct Context<R> {
     /// Counts for the progress line and for scenario steps. The workload counts its operations.
     pub stats: Stats,
     pub(super) commands: Vec<Command>,
+    /// The result of an `Event::Step`, during the event that completes it.
+    pub(crate) step_result: Option<StepResult>,
     phase: Phase,
     next_process: u64,
     request: PhantomData<R>,
@@ -39,6 +41,7 @@ impl<R: Send + 'static> Context<R> {
             cluster: Cluster::new(&settings.topic, settings.partitions, settings.nodes.clone()),
             stats: Stats::default(),
             commands: Vec::new(),
+            step_result: None,
             phase: Phase::Setup,
             next_process: settings.clients.len() as u64,
             request: PhantomData,

@@ -12,7 +12,7 @@ use serde_json::json;
 use super::active_faults::{ActiveFault, ActiveFaults, FaultContext, FaultState, Restarting};
 use super::cluster::Cluster;
 use super::instance_lane::InstanceLane;
-use super::messages::{AfterExit, Command, FaultStep, NodeExit, StepReply};
+use super::messages::{AfterExit, Command, FaultStep, NodeExit, StepResult};
 use super::script::ScriptRunner;
 use super::timers::TimerKind;
 use super::{MS, Out, record};
@@ -34,6 +34,7 @@ pub struct Faults {
     waits_since_ns: Option<u64>,
     acked_at_last_heal: u64,
     healing_all: bool,
+    has_refused_step: bool,
     /// Whether a node has failed to restart.
     has_lost_node: bool,
 }
@@ -49,6 +50,7 @@ impl Faults {
             waits_since_ns: None,
             acked_at_last_heal: 0,
             healing_all: false,
+            has_refused_step: false,
             has_lost_node: false,
         }
     }
@@ -133,22 +135,24 @@ impl Faults {
     }
 
     /// Runs a step that has arrived during the run.
-    pub fn submit(
-        &mut self,
-        step: Step,
-        reply: StepReply,
-        context: &mut FaultContext<'_>,
-        out: Out<'_>,
-    ) {
+    pub fn submit(&mut self, step: Step, context: &mut FaultContext<'_>, out: Out<'_>) {
         match self
             .script
             .as_mut()
             .filter(|it| it.is_open() && !self.healing_all)
         {
-            Some(script) => script.submit(step, reply),
-            None => _ = reply.send(Err("this run takes no more steps".to_owned())),
+            Some(script) => script.submit(step),
+            None => self.has_refused_step = true,
         }
         self.advance_script(context, out);
+    }
+
+    /// Returns the result of the submitted step, once it has one.
+    pub fn take_step_result(&mut self) -> Option<StepResult> {
+        match std::mem::take(&mut self.has_refused_step) {
+            true => Some(Err("this run takes no more steps".to_owned())),
+            false => self.script.as_mut()?.take_result(),
+        }
     }
 
     fn advance_script(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {

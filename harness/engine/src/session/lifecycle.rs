@@ -93,8 +93,8 @@ impl<W: Workload> Session<W> {
                 cx.cluster.group.observe_instance(event, cx.now_ns);
             }
             Event::Group(report) => cx.cluster.observe_group(report, cx.now_ns),
-            Event::Step(step, reply) => {
-                self.with_faults(|faults, context, out| faults.submit(*step, reply, context, out))
+            Event::Step(step) => {
+                self.with_faults(|faults, context, out| faults.submit(*step, context, out))
             }
             Event::Timer => cx.timers.on_wakeup(),
             Event::Stop if self.stopping => {}
@@ -190,6 +190,7 @@ impl<W: Workload> Driver for Session<W> {
         self.handle(event);
         self.fire_timers();
         self.advance_phase();
+        self.cx.step_result = self.faults.take_step_result();
         self.workload.advance(&mut self.cx);
         out.append(&mut self.cx.commands);
         out.extend(self.cx.timers.next_wakeup().map(Command::WakeAt));

@@ -114,8 +114,8 @@ pub enum AfterExit {
     GaveUp,
 }
 
-/// Receives the history line of a verified step, or the reason that the step failed.
-pub type StepReply = tokio::sync::oneshot::Sender<Result<serde_json::Value, String>>;
+/// The history line of a verified step, or the reason that the step failed.
+pub type StepResult = Result<serde_json::Value, String>;
 
 /// An input to a session.
 #[derive(Debug)]
@@ -157,7 +157,7 @@ pub enum Event {
     /// The consumer group under test has been polled.
     Group(GroupReport),
     /// The next step of a scenario that arrives while it runs.
-    Step(Box<Step>, StepReply),
+    Step(Box<Step>),
     /// The time requested with [`Command::WakeAt`] has been reached.
     Timer,
     /// A request to stop early. The session still heals faults and performs the final read.

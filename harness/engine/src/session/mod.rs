@@ -34,6 +34,7 @@ pub use lifecycle::Session;
 pub use membership::{MemberChange, MemberEvent};
 pub use messages::{
     AfterExit, ClientId, Command, Event, FaultStep, NodeExit, NodeReport, Payload, ReplicaReport,
+    StepResult,
 };
 pub use phase::Phase;
 pub use placement::{ClientPlan, Placement, Role, Side, plan_clients};

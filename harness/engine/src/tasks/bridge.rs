@@ -106,6 +106,12 @@ impl Workload for Bridge {
     fn advance(&mut self, cx: &mut Cx) {
         self.shared.start_clock(cx.now_ns);
         self.shared.enter(cx.phase());
+        if let Some(result) = cx.step_result.take()
+            && let Some(reply) = self.shared.step_reply.take()
+        {
+            // The task may have stopped waiting.
+            let _ = reply.send(result);
+        }
     }
 
     fn is_ready(&self, _: &Cx) -> bool {

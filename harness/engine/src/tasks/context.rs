@@ -11,7 +11,7 @@ use tokio::sync::{oneshot, watch};
 use super::{ClientProcess, LocalFuture};
 use crate::exit::error_chain;
 use crate::runner::real::{ClientNetwork, Message, Messages, spawn_supervised};
-use crate::session::{Cluster, Context, Event, Phase, SessionSettings};
+use crate::session::{Cluster, Context, Event, Phase, SessionSettings, StepResult};
 
 pub(super) type Cx = Context<()>;
 
@@ -31,6 +31,7 @@ pub(super) struct Shared {
     /// An instant and its time in the history.
     clock: OnceCell<(Instant, u64)>,
     next_process: Cell<u64>,
+    pub step_reply: Cell<Option<oneshot::Sender<StepResult>>>,
 }
 
 impl Shared {
@@ -40,6 +41,7 @@ impl Shared {
             phase: watch::Sender::new(None),
             clock: OnceCell::new(),
             next_process: Cell::new(0),
+            step_reply: Cell::new(None),
         }
     }
 
@@ -165,10 +167,13 @@ impl TaskContext {
     ///
     /// # Errors
     /// The reason that the step could not be completed.
-    pub async fn step(&self, step: Step) -> Result<serde_json::Value, String> {
+    pub async fn step(&self, step: Step) -> StepResult {
         let (reply, result) = oneshot::channel();
-        self.notify(Event::Step(Box::new(step), reply));
-        result.await.map_err(|_| "the run has ended")?
+        self.shared.step_reply.set(Some(reply));
+        self.notify(Event::Step(Box::new(step)));
+        result
+            .await
+            .map_err(|_| "another step has replaced this one")?
     }
 
     /// Ends the fault phase.

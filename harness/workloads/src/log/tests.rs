@@ -542,6 +542,7 @@ fn workloads_use_no_io_or_nondeterminism() {
     let sources = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     for dir in [
         "../../engine/src/session",
+        "../../engine/src/session/script",
         "log",
         "key_value",
         "clients",

@@ -5,11 +5,10 @@
 
 use plimsoll_nemesis::faults::TargetRole;
 use plimsoll_nemesis::schedule::script::{Action, Condition, Step, Wait};
-use serde_json::Value;
 
 use super::ScriptRunner;
 use crate::session::active_faults::{ActiveFaults, FaultContext, FaultState};
-use crate::session::messages::StepReply;
+use crate::session::messages::StepResult;
 use crate::session::timers::TimerKind;
 
 /// How long a heal waits for the first hit of a request fault. Clients send in the background.
@@ -17,8 +16,8 @@ const HIT_GRACE_MS: u64 = 5_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Caller {
-    pending: Option<(Step, StepReply)>,
-    pub result: Option<Result<Value, String>>,
+    pending: Option<Step>,
+    pub result: Option<StepResult>,
     has_awaited_recovery: bool,
     /// The name of each fault that was skipped after its step had been answered, and the reason.
     missed: Vec<(Option<String>, String)>,
@@ -28,7 +27,7 @@ impl Caller {
     pub fn fault_skipped(&mut self, number: &str, name: Option<String>, reason: String) {
         let outer = number.split('.').next();
         match &self.pending {
-            Some((step, _)) if outer == Some(&step.number) => self.result = Some(Err(reason)),
+            Some(step) if outer == Some(&step.number) => self.result = Some(Err(reason)),
             _ => self.missed.push((name, reason)),
         }
     }
@@ -39,10 +38,10 @@ impl ScriptRunner {
         self.caller.is_some()
     }
 
-    pub fn submit(&mut self, step: Step, reply: StepReply) {
+    pub fn submit(&mut self, step: Step) {
         if let Some(caller) = &mut self.caller {
             self.steps.push_back(step.clone());
-            caller.pending = Some((step, reply));
+            caller.pending = Some(step);
             caller.has_awaited_recovery = false;
         }
     }
@@ -71,13 +70,10 @@ impl ScriptRunner {
         let Some(caller) = self.caller.as_mut().filter(|_| !faults.is_changing()) else {
             return;
         };
-        if let Some((
-            Step {
-                number,
-                action: Action::Heal(wanted),
-            },
-            _,
-        )) = &caller.pending
+        if let Some(Step {
+            number,
+            action: Action::Heal(wanted),
+        }) = &caller.pending
         {
             let is_wanted = |it: &mut (Option<String>, String)| wanted.is_none() || it.0 == *wanted;
             if let Some((_, reason)) = caller.missed.extract_if(.., is_wanted).last() {
@@ -89,10 +85,15 @@ impl ScriptRunner {
                 return context.set_timer_in(TimerKind::Fault, 0);
             }
         }
-        if let (Some((_, reply)), Some(result)) = (caller.pending.take(), caller.result.take()) {
-            // The caller may have stopped waiting.
-            let _ = reply.send(result);
-        }
+        caller.pending = None;
+    }
+
+    pub fn take_result(&mut self) -> Option<StepResult> {
+        self.caller
+            .as_mut()
+            .filter(|it| it.pending.is_none())?
+            .result
+            .take()
     }
 }
 
