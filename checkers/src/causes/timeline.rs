@@ -16,9 +16,6 @@ pub(super) const MONITOR_LAG_NS: u64 = 3_000_000_000;
 /// Kafka's metadata can differ from the state of its replicas for about this long.
 pub(super) const METADATA_LAG_NS: u64 = 500_000_000;
 
-/// With ZooKeeper, a leader can change its ISR alone and tell the controller this much later (KIP-497).
-const ZOOKEEPER_ISR_LAG_NS: u64 = 60_000_000_000;
-
 /// The faults of a run, and the states that its partitions went through.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Timeline {
@@ -132,12 +129,10 @@ impl Timeline {
     pub(crate) fn finish(mut self, history: &History) -> Self {
         self.faults = Faults::new(nemesis_ops(history));
         self.is_shared = (history.header()).is_some_and(|it| it.extra.contains_key("external"));
-        if history
+        let lag_ms = history
             .header()
-            .is_some_and(|it| it.system.contains("ZooKeeper"))
-        {
-            self.isr_lag_ns = ZOOKEEPER_ISR_LAG_NS;
-        }
+            .and_then(|it| it.extra.get("isr_report_lag_ms")?.as_u64());
+        self.isr_lag_ns = lag_ms.unwrap_or(0).saturating_mul(1_000_000);
         for partition in self.partitions.values_mut() {
             partition.terms.sort_by_key(|it| (it.epoch, it.seen_ns));
         }

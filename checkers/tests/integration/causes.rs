@@ -148,13 +148,17 @@ fn acks_1_permits_a_leader_change_only_before_the_record_is_replicated() {
 }
 
 #[test]
-fn only_with_zookeeper_can_an_isr_report_be_seconds_late() {
-    for (system, valid, kind) in [
-        ("Kafka with ZooKeeper", Valid, UncleanElection),
-        ("Kafka", Invalid, LeaderChange),
+fn an_isr_report_is_seconds_late_only_if_the_header_says_so() {
+    for (extra, valid, kind) in [
+        (json!({"isr_report_lag_ms": 60_000}), Valid, UncleanElection),
+        (
+            json!({"system": "Kafka with ZooKeeper"}),
+            Invalid,
+            LeaderChange,
+        ),
     ] {
         let mut run = Run::new(json!({"unclean_elections": true}), ALL);
-        run.extra = json!({ "system": system });
+        run.extra = extra;
         run.has_record(14, 1, ALL)
             .has_record(16, 1, &[1])
             .fault(17, "kill", &["n1"])

@@ -58,10 +58,6 @@ impl LiveNodes {
     ) -> anyhow::Result<()> {
         if info.speaks_kafka() && effective.options.workload.uses_topics() {
             preflight(info, effective, self.nodes()?)?;
-            // The checkers allow for the late ISR reports of such a system.
-            if effective.uses_zookeeper() && !info.title.contains("ZooKeeper") {
-                info.title += " with ZooKeeper";
-            }
         }
         if effective.faults().contains(FaultKind::FORCE_ELECTION) {
             let client = info.kafka_client(&effective.options.topic);

@@ -111,6 +111,9 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
     if options.time_limit.ms != UNTIL_STOPPED_MS {
         extra.insert("time_limit_ms".to_owned(), json!(options.time_limit.ms));
     }
+    if let Some(ms) = run.effective.isr_report_lag_ms() {
+        extra.insert("isr_report_lag_ms".to_owned(), json!(ms));
+    }
     if let Some(identity) = run.cluster.identity() {
         extra.insert("external".to_owned(), identity);
     }

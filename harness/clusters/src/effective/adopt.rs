@@ -12,11 +12,29 @@ use plimsoll_spec::options::config_names::{
 };
 use plimsoll_spec::options::{Acks, FlushPolicy, KAFKA_REPLICA_LAG_MS, KAFKA_SESSION_MS, Key};
 
+/// The longest that Kafka collects ISR changes before it announces them through ZooKeeper.
+const ISR_PROPAGATION_MS_MAX: u64 = 60_000;
+
+/// Returns whether, in a protocol version such as `2.8-IV1`, only the controller changes an ISR (KIP-497).
+fn has_alter_isr(version: &str) -> bool {
+    let numbers = version
+        .split(['.', '-'])
+        .map_while(|it| it.parse::<u32>().ok());
+    numbers.ge([2, 7])
+}
+
 impl Effective<'_> {
     /// Returns whether ZooKeeper stores the cluster's metadata.
     pub fn uses_zookeeper(&self) -> bool {
         let is_set = |name| values::<String>(&self.brokers, name).next().is_some();
         is_set("zookeeper.connect") && !is_set("process.roles")
+    }
+
+    /// Returns how long a leader may keep a change of its ISR from the other brokers, if it can.
+    pub fn isr_report_lag_ms(&self) -> Option<u64> {
+        let versions = values::<String>(&self.brokers, "inter.broker.protocol.version");
+        let is_prompt = versions.map(|it| has_alter_isr(&it)).min() == Some(true);
+        (self.uses_zookeeper() && !is_prompt).then_some(ISR_PROPAGATION_MS_MAX)
     }
 
     /// Returns the settings of the nodes that fence brokers and elect leaders.
@@ -221,4 +239,14 @@ fn check_names(
         "{option}: the cluster does not recognize {}; for a plugin's setting, add --set allow-unknown-config=true",
         unknown.join(", ")
     ))
+}
+
+#[cfg(test)]
+#[test]
+fn the_controller_owns_the_isr_since_2_7() {
+    let versions = ["0.11.0-iv2", "2.6-iv0", "2.7", "3.4-iv0", "?"];
+    assert_eq!(
+        versions.map(has_alter_isr),
+        [false, false, true, true, false]
+    );
 }
