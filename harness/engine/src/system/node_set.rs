@@ -181,7 +181,8 @@ impl NodeSet {
     pub fn unexpected_exit(&self) -> Option<String> {
         // Damage spreads: an intact follower may exit rather than follow a leader that has lost data.
         if self.supervisors().any(|(_, it)| it.is_damaged()) {
-            self.supervisors().for_each(|(_, it)| it.mark_damaged());
+            self.supervisors()
+                .for_each(|(_, it)| it.mark_peer_damaged());
         }
         match &self.attached_exit {
             Some(exit) => exit.get().cloned(),

@@ -429,7 +429,11 @@ mod tests {
         nodes.supervisors().next().unwrap().1.mark_damaged();
         let _running = nodes.start_all().unwrap();
         let deadline = Instant::now() + Duration::from_secs(20);
-        while !nodes.take_exits().iter().any(|it| it.node == "n2") {
+        while !nodes
+            .take_exits()
+            .iter()
+            .any(|it| it.node == "n2" && it.cause.contains("only other nodes"))
+        {
             assert_eq!(nodes.unexpected_exit(), None);
             assert!(Instant::now() < deadline, "the exit was not detected");
             std::thread::sleep(Duration::from_millis(2));

@@ -29,6 +29,7 @@ struct State {
     started: Option<Instant>,
     is_expected_down: bool,
     is_damaged: bool,
+    has_damaged_peer: bool,
     /// The number of active faults that keep the node down if it exits.
     holds: u32,
     awaits_heal: bool,
@@ -78,6 +79,11 @@ impl Supervisor {
         self.lock().is_damaged = true;
     }
 
+    /// Makes later exits a result of the test, without attributing them to a fault.
+    pub(super) fn mark_peer_damaged(&self) {
+        self.lock().has_damaged_peer = true;
+    }
+
     pub(super) fn is_damaged(&self) -> bool {
         self.lock().is_damaged
     }
@@ -102,9 +108,11 @@ impl Supervisor {
             return Reaction::Restart;
         }
         state.is_damaged |= state.holds > 0;
-        if !state.is_damaged {
-            return Reaction::Fail;
-        }
+        let cause = match (state.is_damaged, state.has_damaged_peer) {
+            (true, _) => cause,
+            (false, true) => format!("{cause} (only other nodes had storage faults)"),
+            (false, false) => return Reaction::Fail,
+        };
         state.exits += 1;
         let next = match (state.holds, state.exits) {
             (1.., _) => AfterExit::AwaitsHeal,
