@@ -97,7 +97,8 @@ impl Generator {
             plan.episodes
                 .push(Builder::new(&stage, experience, rng).mutate(episode));
         }
-        while plan.episodes.len() < theme.episodes(self.subject.is_slow_to_start()) {
+        let count = theme.episodes(self.subject.is_slow_to_start(), experience.runs(theme.name));
+        while plan.episodes.len() < count {
             let episode = next_episode(theme, &plan, Builder::new(&stage, experience, rng));
             plan.episodes.push(episode?);
         }

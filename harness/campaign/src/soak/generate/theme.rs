@@ -13,6 +13,7 @@ use super::{Experience, clients, nodes};
 pub const ORDINARY_KINDS: [&str; 5] = ["kill", "kill", "shutdown", "pause", "partition"];
 /// The library for groups and transactions if the user names none. It is the one that Kafka's authors test.
 pub const DEFAULT_CLIENT: &str = "client=java";
+const SHORT_RUNS: u64 = 2;
 
 /// Alternatives, each a list of `NAME=VALUE` pairs. Those that do not apply to a system are skipped.
 /// The first run of a theme has the first one.
@@ -358,8 +359,11 @@ static THEMES: [Theme; 14] = [
 ];
 
 impl Theme {
-    pub fn episodes(&self, is_slow_to_start: bool) -> usize {
-        self.episodes[usize::from(is_slow_to_start)]
+    /// Returns the number of episodes after `runs` runs. The first runs are short, so that every theme
+    /// comes early. Later ones make more use of a cluster that is slow to start.
+    pub fn episodes(&self, is_slow_to_start: bool, runs: u64) -> usize {
+        let is_long = is_slow_to_start && runs >= SHORT_RUNS && self.workload != "app";
+        self.episodes[usize::from(is_slow_to_start)] * if is_long { 2 } else { 1 }
     }
 }
 
