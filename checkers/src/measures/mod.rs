@@ -139,7 +139,10 @@ pub(crate) fn measure(facts: &Facts<'_>, timeline: &Timeline) -> Measures {
     measures.faults = facts.windows.len() as u64;
     measures.settled = facts.settled.as_ref().map(|settled| settled.settled);
     measures.worst_realtime_lag = realtime_lag::worst(facts.history);
-    measures.latency_ms = latency(facts);
+    // A proxy sees neither the wait in a client's buffer, nor the times of an earlier run's records.
+    if !measures.is_from_proxy {
+        measures.latency_ms = latency(facts);
+    }
     measures.lost = lost::list(facts, timeline);
     measures.lost_acked = measures.lost.len() as u64;
     measures.unavailable_ms = availability.writes.worst_ms;

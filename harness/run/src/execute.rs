@@ -169,22 +169,17 @@ pub(crate) struct Executor<'a> {
 impl Executor<'_> {
     /// Runs the job's test with this `number`, which starts at 1.
     fn run_test(&mut self, spec: &RunSpec, number: usize) -> anyhow::Result<Exit> {
-        let (info, seed) = (
-            self.cluster.info(),
-            spec.options().seed.unwrap_or_else(random_seed),
-        );
+        let info = self.cluster.info();
         ensure!(
             self.job.follow_up.is_none() || info.is_disposable,
             "the cluster is running, and plimsoll does not reconfigure it; stop it, and plimsoll starts a disposable copy"
         );
-        let mut effective = Effective::new(spec, seed, &info.capabilities, info.system.elr)?;
-        library::adopt(&mut effective, &info.system)?;
-        self.cluster.adapt(&mut effective)?;
+        let mut effective = self.effective(spec)?;
         if number > 1 {
             effective.options.topic += &number.to_string();
         }
         let workload = self.components.take_workload(&effective, info)?;
-        let record = self.create_record(spec, seed)?;
+        let record = self.create_record(spec, effective.seed)?;
         write_test_files(Run::new(&effective, info, &record))?;
 
         let outcome = self.record_history(&mut effective, &record, workload);
@@ -195,7 +190,7 @@ impl Executor<'_> {
         let run = Run::new(&effective, self.cluster.info(), &record);
         let concluded = outcome.and_then(|outcome| {
             // The cause of a failed run matters more than its missing evidence.
-            if outcome.failure.is_none() && !outcome.aborted {
+            if outcome.is_complete() {
                 saved?;
             }
             let checkers = std::mem::take(&mut self.components.checkers);
@@ -213,6 +208,16 @@ impl Executor<'_> {
         });
         let exit = concluded.map_err(|error| report_failure(run, error))?;
         stopped.transpose().map(|_| exit)
+    }
+
+    /// Chooses the seed, and adapts the options to the cluster and the client library.
+    pub fn effective<'s>(&self, spec: &'s RunSpec) -> anyhow::Result<Effective<'s>> {
+        let info = self.cluster.info();
+        let seed = spec.options().seed.unwrap_or_else(random_seed);
+        let mut effective = Effective::new(spec, seed, &info.capabilities, info.system.elr)?;
+        library::adopt(&mut effective, &info.system)?;
+        self.cluster.adapt(&mut effective)?;
+        Ok(effective)
     }
 
     pub fn create_record(&self, spec: &RunSpec, seed: u64) -> anyhow::Result<RunRecord> {
@@ -264,8 +269,12 @@ impl Executor<'_> {
             watcher: &mut Progress::new(effective),
         };
         let outcome = self.cluster.execute(effective, execution)?;
-        let has_finished = outcome.failure.is_none() && !outcome.aborted;
-        if let Some(script) = self.job.follow_up.as_ref().filter(|_| has_finished) {
+        if let Some(script) = self
+            .job
+            .follow_up
+            .as_ref()
+            .filter(|_| outcome.is_complete())
+        {
             run_follow_up(script, Run::new(effective, self.cluster.info(), record))?;
         }
         Ok(outcome)

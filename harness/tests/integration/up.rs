@@ -153,13 +153,18 @@ fn random_faults_continue_without_steps() {
             .count()
             > 1
     });
-    assert!(up.ok(r#"{"check":true}"#)["timeline"][1].is_string());
+    assert!(up.ok(r#"{"reset":true}"#)["timeline"][1].is_string());
     up.child.wait().unwrap();
 }
 
 #[test]
-fn an_empty_input_is_not_a_success() {
-    let output = plimsoll(tempfile::tempdir().unwrap().path(), "up");
+fn an_empty_input_is_not_a_success_and_keeps_the_latest_result() {
+    let dir = tempfile::tempdir().unwrap();
+    let latest = dir.path().join("results/latest");
+    std::fs::create_dir_all(dir.path().join("results/earlier")).unwrap();
+    std::os::unix::fs::symlink("earlier", &latest).unwrap();
+    let output = plimsoll(dir.path(), "up");
+    assert_eq!(latest.read_link().unwrap(), Path::new("earlier"));
     assert_exit_code(&output, 2);
     assert!(stderr(&output).contains("until standard input closes"));
 }

@@ -27,8 +27,8 @@ class Report:
     verdict: Literal["valid", "invalid", "unknown"]
     """A loss that the settings permit, as with ``acks=1``, is ``valid``."""
     acknowledged: int
-    duplicated: int
-    """The number of records that a client library's retries wrote more than once."""
+    duplicated: int | None
+    """The number of records that were written more than once, or ``None`` if the logs could not be read."""
     lost: list[LostRecord]
     summary: str = field(repr=False)
     timeline: list[str] = field(repr=False)
@@ -154,13 +154,20 @@ class Cluster:
             self.step(heal="all")
 
     def check(self) -> Report:
-        """Heals all faults, and compares what was acknowledged with every replica. Flush the producers first."""
+        """Heals all faults, and compares what was acknowledged with every replica. Flush the producers first.
+
+        Raises ``PlimsollError`` if the check is inconclusive.
+        """
+        __tracebackhide__ = True
+        return _conclusive(self._check())
+
+    def _check(self) -> Report:
         __tracebackhide__ = True
         self.heal()
         response = self.step(check=True)
         if response["partitions"] and self._looked_up and self._looked_up.isdisjoint(response["partitions"]):
             names = ", ".join(sorted(self._looked_up))
-            warnings.warn(f"the test looked up the leader of {names}, but no client wrote there", stacklevel=2)
+            warnings.warn(f"the test looked up the leader of {names}, but no client wrote there", stacklevel=3)
         self.reports.append(_parse_report(response))
         return self.reports[-1]
 
@@ -170,13 +177,11 @@ class Cluster:
         Raises ``PlimsollError`` if the check is inconclusive, or nothing was acknowledged.
         """
         __tracebackhide__ = True
-        report = self.check()
+        report = self._check()
         for it in self.reports:
             if it.lost or it.verdict == "invalid":
                 raise AssertionError(it.summary)
-        if report.verdict == "unknown":
-            raise PlimsollError(report.summary)
-        if report.acknowledged == 0:
+        if _conclusive(report).acknowledged == 0:
             raise PlimsollError(f"no record was acknowledged, as with acks=0; see {report.path}")
         return report
 
@@ -203,6 +208,13 @@ class Cluster:
 
     def __repr__(self) -> str:
         return f"<{self.system} at {self.bootstrap_servers}>"
+
+
+def _conclusive(report: Report) -> Report:
+    __tracebackhide__ = True
+    if report.verdict == "unknown" or report.duplicated is None:
+        raise PlimsollError(report.summary)
+    return report
 
 
 def _parse_report(response: Mapping[str, Any]) -> Report:

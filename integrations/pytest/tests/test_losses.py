@@ -104,8 +104,10 @@ def test_a_deleted_topic_is_not_a_loss(kafka):
     Writer(kafka).write([1])
     admin = AdminClient({"bootstrap.servers": kafka.bootstrap_servers})
     admin.delete_topics(["orders"])["orders"].result()
-    with pytest.raises(PlimsollError, match="deleted orders"):
-        kafka.assert_no_loss()
+    for check in (kafka.assert_no_loss, kafka.check):
+        with pytest.raises(PlimsollError, match="deleted orders"):
+            check()
+    assert kafka.reports[0].duplicated is None
 
 
 @pytest.mark.kafka(system="builtin", bug="ack-all-on-local-append")

@@ -23,3 +23,10 @@ pub struct RunOutcome {
     /// The harness failure that ended the run, if any. The journal is still well-formed.
     pub failure: Option<HarnessError>,
 }
+
+impl RunOutcome {
+    /// Returns whether the run went through all its phases.
+    pub fn is_complete(&self) -> bool {
+        self.failure.is_none() && !self.aborted
+    }
+}

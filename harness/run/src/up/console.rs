@@ -43,7 +43,7 @@ pub enum Ending {
 pub struct RunLog {
     pub ending: Ending,
     pub has_traffic: bool,
-    /// Whether it has ended with nothing to report.
+    /// Whether it has ended without a record, a check or a step that injects a fault.
     pub is_idle: bool,
     pub faults: Vec<FaultKind>,
     /// By partition name.
@@ -149,7 +149,7 @@ impl Console {
             "partitions": partitions,
             "verdict": protocol::verdict_name(violation.as_ref().map_or(verdict.valid, |_| Validity::Invalid)),
             "acknowledged": acknowledged,
-            "duplicated": measures.duplicates,
+            "duplicated": report.verdict().totals().duplicates,
             "lost": *lost,
             "summary": violation.as_ref().unwrap_or(&summary),
             "timeline": protocol::timeline(measures),

@@ -10,7 +10,6 @@ mod workload;
 use std::path::PathBuf;
 use std::rc::Rc;
 
-use plimsoll_clusters::{Effective, random_seed};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::point_latest;
 use plimsoll_engine::runner::RunOutcome;
@@ -28,6 +27,8 @@ use crate::header::write_test_files;
 /// Serves requests until the input closes. Returns the exit code of the worst verdict.
 pub(crate) fn serve(executor: &mut Executor<'_>, spec: &RunSpec) -> anyhow::Result<Exit> {
     let (console, mut worst, mut latest) = (Rc::new(Console::open()?), Exit::Valid, None);
+    let link = spec.options().out.join("latest");
+    let earlier = link.canonicalize().ok();
     loop {
         if let Some((exit, dir)) = run(executor, spec, &console)? {
             latest = Some(dir);
@@ -46,7 +47,8 @@ pub(crate) fn serve(executor: &mut Executor<'_>, spec: &RunSpec) -> anyhow::Resu
             (Ending::Close, Some(dir)) => point_latest(dir),
             (Ending::Close, None) => {
                 // It points to a run that was discarded.
-                let _ = std::fs::remove_file(spec.options().out.join("latest"));
+                let _ = std::fs::remove_file(&link);
+                earlier.as_deref().into_iter().for_each(point_latest);
                 say!("plimsoll: stopped before any record or fault, so there is no report");
                 worst = Exit::Unknown;
             }
@@ -61,23 +63,21 @@ fn run(
     spec: &RunSpec,
     console: &Rc<Console>,
 ) -> anyhow::Result<Option<(Exit, PathBuf)>> {
-    let (info, seed) = (
-        executor.cluster.info(),
-        spec.options().seed.unwrap_or_else(random_seed),
+    let mut effective = executor.effective(spec)?;
+    let (record, shared) = (
+        executor.create_record(spec, effective.seed)?,
+        Rc::clone(console),
     );
-    let mut effective = Effective::new(spec, seed, &info.capabilities, info.system.elr)?;
-    executor.cluster.adapt(&mut effective)?;
-    let (record, shared) = (executor.create_record(spec, seed)?, Rc::clone(console));
     let outcome = executor.record_history(
         &mut effective,
         &record,
         Box::new(|run| workload::bind(run, shared)),
     );
-    let is_complete = |it: &RunOutcome| it.failure.is_none() && !it.aborted;
     if outcome.as_ref().is_ok_and(|it| it.stopped) {
         console.close();
     }
-    if console.run.borrow().is_idle && outcome.as_ref().is_ok_and(is_complete) {
+    let is_quiet = |it: &RunOutcome| it.is_complete() && it.session.stats().faults == 0;
+    if console.run.borrow().is_idle && outcome.as_ref().is_ok_and(is_quiet) {
         outcome?.recorder.close()?;
         std::fs::remove_dir_all(record.dir.path())?;
         console.answer_ending(json!({}));
@@ -87,7 +87,7 @@ fn run(
     workload::adopt_observed(&mut effective, console);
     let run = Run::new(&effective, executor.cluster.info(), &record);
     let concluded = write_test_files(run).and(outcome).and_then(|outcome| {
-        if is_complete(&outcome) {
+        if outcome.is_complete() {
             saved?;
         }
         conclude(run, outcome, Vec::new(), &|_, report| {

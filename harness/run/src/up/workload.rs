@@ -129,7 +129,8 @@ impl Server {
         let mut run = console.run.take();
         run.is_idle =
             is_healthy && run.ending != Ending::Check && !run.has_traffic && run.faults.is_empty();
-        if !run.is_idle {
+        // Only the session knows whether it injected a random fault.
+        if !run.is_idle || self.enabled.is_none() {
             let ledger = console.ledger.take();
             ledger.end_run().into_iter().for_each(|op| cx.record(op));
             run.topics = final_read(topics, &ledger, is_healthy).await;
@@ -251,7 +252,10 @@ impl Server {
             }
             Action::Inject { fault, .. } => {
                 let (name, refusal) = (fault.name(), self.capabilities.refusal(fault.kind()));
-                let advice = format!("start the cluster with the option enable-faults={name}");
+                let advice = match enabled {
+                    [] => "the option faults=none forbids it; remove that".to_owned(),
+                    _ => format!("start the cluster with the option enable-faults={name}"),
+                };
                 Err(format!(
                     "cannot inject {name}: {}",
                     refusal.unwrap_or(&advice)

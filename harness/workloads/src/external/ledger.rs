@@ -269,6 +269,8 @@ impl Ledger {
         let mut acknowledged = HashMap::new();
         // The attempts whose offset no client learned. Every first copy comes before any second.
         let mut unplaced: HashMap<Fingerprint, BTreeSet<(usize, i64)>> = HashMap::new();
+        // A sequence number makes a fingerprint unique, so even a copy that nobody sent is recognized.
+        let mut unique = HashMap::new();
         for (number, record) in self
             .records
             .iter()
@@ -279,6 +281,9 @@ impl Ledger {
                     .offset
                     .map(|offset| ((offset, record.fingerprint), *number)),
             );
+            if record.is_idempotent && record.is_done {
+                unique.insert(record.fingerprint, *number);
+            }
             for copy in usize::from(record.offset.is_some())..record.copies_max() {
                 unplaced
                     .entry(record.fingerprint)
@@ -286,10 +291,11 @@ impl Ledger {
                     .insert((copy, *number));
             }
         }
-        let identify = |entry: &(i64, Fingerprint)| match acknowledged.get(entry) {
-            Some(number) => Some((entry.0, *number)),
-            None => Some((entry.0, unplaced.get_mut(&entry.1)?.pop_first()?.1)),
-        };
+        let identify =
+            |entry: &(i64, Fingerprint)| match acknowledged.get(entry).or(unique.get(&entry.1)) {
+                Some(number) => Some((entry.0, *number)),
+                None => Some((entry.0, unplaced.get_mut(&entry.1)?.pop_first()?.1)),
+            };
         log.iter().filter_map(identify).collect()
     }
 }

@@ -102,3 +102,15 @@ fn an_equal_record_with_other_acks_is_no_retry() {
     );
     assert_eq!(ops[0].acks, Some(-1));
 }
+
+#[test]
+fn a_copy_that_no_client_sent_is_a_duplicate_only_with_a_sequence_number() {
+    for (is_idempotent, copies) in [(true, 2), (false, 1)] {
+        let mut ledger = Ledger::default();
+        produce(&mut ledger, is_idempotent, &[7], Some((0, 0)));
+        assert_eq!(
+            ledger.identify(&partition(), &[(0, 7), (1, 7)]).len(),
+            copies
+        );
+    }
+}

@@ -160,7 +160,8 @@ impl Topics {
 
 /// A partition has no state while none of its brokers is running.
 fn states(cluster: &Cluster, topic: &str) -> Vec<Option<PartitionState>> {
-    let exists = |number: &i32| cluster.partitions().any(|it| it.0 == *number);
+    let existing = BTreeSet::from_iter(cluster.partitions().map(|it| it.0));
+    let exists = |number: &i32| existing.contains(number);
     let numbers = (0..).map_while(|index| cluster.number(topic, index).filter(exists));
     numbers.map(|it| cluster.partition_state(it)).collect()
 }

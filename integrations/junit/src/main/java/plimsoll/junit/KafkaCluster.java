@@ -15,6 +15,9 @@ import java.util.Map;
  * once its effect has been verified, and throws {@link PlimsollException} if it cannot be.
  */
 public final class KafkaCluster {
+    // No test gets a report with this count.
+    private static final long UNMEASURED = -1;
+
     final UpProcess process;
     private final List<Report> reports = new ArrayList<>();
     private int faultCount;
@@ -121,11 +124,33 @@ public final class KafkaCluster {
         }
     }
 
-    /** Heals all faults, and compares what was acknowledged with every replica. Flush the producers first. */
+    /**
+     * Heals all faults, and compares what was acknowledged with every replica. Flush the producers first.
+     *
+     * @throws PlimsollException if the check is inconclusive
+     */
     public synchronized Report check() {
+        return conclusive(requestCheck());
+    }
+
+    private Report requestCheck() {
         heal();
-        Report report = GSON.fromJson(process.request(Map.of("check", true)), Report.class);
+        Report report = parse(process.request(Map.of("check", true)));
         reports.add(report);
+        return report;
+    }
+
+    private static Report parse(JsonObject response) {
+        if (response.get("duplicated").isJsonNull()) {
+            response.addProperty("duplicated", UNMEASURED);
+        }
+        return GSON.fromJson(response, Report.class);
+    }
+
+    private static Report conclusive(Report report) {
+        if (report.verdict() == Report.Verdict.UNKNOWN || report.duplicated() == UNMEASURED) {
+            throw new PlimsollException(report.summary());
+        }
         return report;
     }
 
@@ -135,16 +160,13 @@ public final class KafkaCluster {
      * @throws PlimsollException if the check is inconclusive, or nothing was acknowledged
      */
     public synchronized Report assertNoLoss() {
-        Report last = check();
+        Report last = requestCheck();
         for (Report report : reports) {
             if (!report.lost().isEmpty() || report.verdict() == Report.Verdict.INVALID) {
                 throw new AssertionError(report.summary());
             }
         }
-        if (last.verdict() == Report.Verdict.UNKNOWN) {
-            throw new PlimsollException(last.summary());
-        }
-        if (last.acknowledged() == 0) {
+        if (conclusive(last).acknowledged() == 0) {
             throw new PlimsollException("no record was acknowledged, as with acks=0; see " + last.path());
         }
         return last;
@@ -156,7 +178,7 @@ public final class KafkaCluster {
         reports.clear();
         JsonObject response = process.request(Map.of("reset", true, "delete-topics", deleteTopics));
         if (response.has("verdict")) {
-            all.add(GSON.fromJson(response, Report.class));
+            all.add(parse(response));
         }
         return all;
     }
