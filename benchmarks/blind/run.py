@@ -40,23 +40,26 @@ BUGS = [
 ]
 # A torn transaction also loses inputs, so only a finding that is named after the loss counts.
 MAIN_SIGNATURE_ONLY = {"KAFKA-17582"}
-# With acks=1, a loss is not this bug.
-ACKS_ALL_ONLY = {"KAFKA-7128"}
+# What else a run must show. A loss with acks=1, or with a full ISR, has another cause.
+CONDITIONS = {
+    "KAFKA-7128": lambda run: "acks=1" not in run.get("needs", []),
+    "KIP-966": lambda run: "last-replica-lost" in run.get("situations", []),
+}
 
 
-def findings(out, needs_acks_all=False):
+def findings(out, condition=bool):
     """Yields the time and the signatures of each run with a finding."""
     log = out / "latest" / "soak.jsonl"
     lines = log.read_text().splitlines(keepends=True) if log.exists() else []
     for record in (json.loads(line) for line in lines if line.endswith("\n")):
-        if record.get("signatures") and not (needs_acks_all and "acks=1" in record.get("needs", [])):
+        if record.get("signatures") and condition(record):
             yield record["at_ms"] / 1000, record["signatures"]
 
 
 def first_hit(out, name, pattern):
     count = 1 if name in MAIN_SIGNATURE_ONLY else None
-    hits = (at for at, signatures in findings(out, name in ACKS_ALL_ONLY) if any(re.match(pattern, it) for it in signatures[:count]))
-    return next(hits, None)
+    runs = findings(out, CONDITIONS.get(name, bool))
+    return next((at for at, signatures in runs if any(re.match(pattern, it) for it in signatures[:count])), None)
 
 
 def soak(command, out, bugs, limit):
