@@ -203,3 +203,54 @@ fn a_step_with_a_fixed_time_cannot_be_mixed_with_a_wait() {
         assert_exit_code(&output, code);
     }
 }
+
+#[test]
+fn a_violation_stands_if_its_report_cannot_be_written() {
+    let dir = tempfile::tempdir().unwrap();
+    let line = format!("{BUGGY} --faults kill,partition --runs 5 --set run-timeout=1ms");
+    soak(dir.path(), &line, 1);
+}
+
+#[test]
+fn a_violation_fails_the_soak_if_it_occurs_while_a_permitted_loss_is_shrunk() {
+    let dir = tempfile::tempdir().unwrap();
+    let first = soak(dir.path(), &format!("{BUGGY} --stop-on-violation"), 1);
+    let log = dir.path().join("results/latest/soak.jsonl");
+    let lines = std::fs::read_to_string(&log).unwrap();
+    let disguised = lines
+        .replace("\"invalid\"", "\"permitted-loss\"")
+        .replace("lost-write.log", "permitted-loss-one-node.log");
+    std::fs::write(&log, disguised).unwrap();
+    let line = format!("soak --resume results/latest --runs {}", first["runs"]);
+    let summary = soak(dir.path(), &line, 1);
+    let replay = text(&summary["violations"][0]["replay"]);
+    assert!(replay.contains("shrinking-"), "{replay}");
+    assert_exit_code(&plimsoll(dir.path(), replay.split_once(' ').unwrap().1), 1);
+}
+
+#[test]
+fn an_incomplete_merge_fails_in_junit_and_cannot_be_resumed() {
+    let dir = tempfile::tempdir().unwrap();
+    let has_error = |out: &str| {
+        let file = dir.path().join(out).join("latest/junit.xml");
+        std::fs::read_to_string(file).unwrap().contains("<error")
+    };
+    soak(
+        dir.path(),
+        "soak --simulate --faults kill --seed 1 --runs 2 --shard 1/2 --out one",
+        0,
+    );
+    soak(dir.path(), "merge one --out all", 2);
+    assert_eq!(["one", "all"].map(has_error), [false, true]);
+    assert_exit_code(&plimsoll(dir.path(), "soak --resume all/latest"), 64);
+}
+
+#[test]
+fn a_known_signature_has_no_wildcard() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("known"), "lost-write.*").unwrap();
+    assert_exit_code(
+        &plimsoll(dir.path(), &format!("{BUGGY} --runs 1 --known known")),
+        64,
+    );
+}

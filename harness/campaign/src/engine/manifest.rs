@@ -23,6 +23,9 @@ pub struct Header {
     pub shard: Shard,
     /// Whether the campaign ran to completion.
     pub finished: bool,
+    /// Whether `merge` wrote it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub merged: bool,
     /// After a merge, sentences that list the missing and unfinished shards.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub incomplete_shards: Vec<String>,
@@ -36,6 +39,7 @@ impl Header {
             started_utc: humantime::format_rfc3339_seconds(SystemTime::now()).to_string(),
             shard,
             finished: false,
+            merged: false,
             incomplete_shards: Vec::new(),
         }
     }

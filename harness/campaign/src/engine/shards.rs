@@ -83,7 +83,7 @@ impl<M: Manifest> Shards<M> {
     fn combine(mut parts: Vec<StoredShard<M>>) -> anyhow::Result<Self> {
         // Ignore the output of an earlier merge into the same directory.
         if parts.iter().any(|part| !part.header.shard.is_whole()) {
-            parts.retain(|part| !part.header.shard.is_whole());
+            parts.retain(|part| !part.header.merged);
         }
         parts.sort_by_key(|part| part.header.shard);
         let first = parts.first().context("there are no shards to merge")?;
@@ -140,6 +140,7 @@ fn merge_headers(merged: &mut Header, headers: &[&Header]) {
         .extend(describe(unfinished, "not finished"));
     merged.finished = merged.incomplete_shards.is_empty();
     merged.shard = Shard::WHOLE;
+    merged.merged = true;
     let start_times = headers.iter().map(|header| header.started_utc.clone());
     merged.started_utc = start_times.min().unwrap_or_default();
 }
@@ -192,6 +193,7 @@ mod tests {
             part("a", "1/5", "7"),
         ];
         parts[0].header.finished = false;
+        parts[1].header.merged = true;
         let shards = Shards::combine(parts).expect("matching shards");
         assert!(
             shards
@@ -211,6 +213,7 @@ mod tests {
     fn rejects_mismatched_and_duplicate_shards() {
         for (shard, seed, suffix) in [
             ("2/2", "8", "with a: it has a different seed (8, not 7)"),
+            ("1/1", "7", "number of shards (2, not 1)"),
             ("2/3", "7", "number of shards (3, not 2)"),
             ("1/2", "7", "shard 1/2 is in both a and b; omit one"),
             ("2/2", "x\ny", "a different seed"),

@@ -143,12 +143,15 @@ impl<'a> Job<'a> {
             let is_documented = it.signatures.iter().all(|it| self.documented.contains(it));
             is_documented && it.status.is_conclusive()
         };
-        let simulated = runner
-            .simulate(overrides, self.seed)
-            .filter(needs_no_report);
-        simulated.unwrap_or_else(|| {
-            runner.run(overrides, self.seed, &self.scratch_dir(runner.dir.path()))
-        })
+        let mut simulated = runner.simulate(overrides, self.seed);
+        if let Some(record) = simulated.take_if(|it| needs_no_report(it)) {
+            return record;
+        }
+        let repeated = runner.run(overrides, self.seed, &self.scratch_dir(runner.dir.path()));
+        // A violation stands even if its report cannot be written.
+        simulated
+            .filter(|it| it.status == RunStatus::Invalid && !repeated.status.is_conclusive())
+            .unwrap_or(repeated)
     }
 
     /// Evaluates a canary trial. Only an expected anomaly counts as catching the bug.

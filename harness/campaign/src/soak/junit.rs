@@ -11,8 +11,8 @@ use plimsoll_report::numbers::counted;
 use super::ledger::{CanaryTally, CellTally, Ledger};
 use super::record::{Record, RunStatus};
 
-/// Returns the content of `junit.xml`.
-pub fn render(ledger: &Ledger) -> std::io::Result<String> {
+/// Returns the content of `junit.xml`. `error` says why the soak as a whole is inconclusive.
+pub fn render(ledger: &Ledger, error: Option<String>) -> std::io::Result<String> {
     let cells = ledger.cells.iter().filter(|cell| cell.outcomes.runs > 0);
     let mut suites = Vec::from_iter(cells.map(|cell| cell_suite(cell, ledger)));
     let findings = ledger.findings.0.iter();
@@ -40,7 +40,22 @@ pub fn render(ledger: &Ledger) -> std::io::Result<String> {
             ..TestSuite::default()
         });
     }
+    suites.extend(error.map(error_suite));
     plimsoll_report::render::junit("plimsoll soak", &suites)
+}
+
+fn error_suite(error: String) -> TestSuite {
+    let case = TestCase {
+        class: "soak".into(),
+        name: "the soak is complete and conclusive".into(),
+        result: TestResult::Error(error),
+        ..TestCase::default()
+    };
+    TestSuite {
+        name: "soak".into(),
+        cases: vec![case],
+        ..TestSuite::default()
+    }
 }
 
 fn cell_suite(cell: &CellTally, ledger: &Ledger) -> TestSuite {
@@ -154,7 +169,7 @@ mod tests {
             canary,
             ..passed(0, "canary")
         });
-        let xml = render(&ledger).unwrap();
+        let xml = render(&ledger, None).unwrap();
         for part in [
             "<testsuites name=\"plimsoll soak\" tests=\"5\"",
             "failures=\"2\" errors=\"1\"",

@@ -69,14 +69,20 @@ impl Outcomes {
         self.runs >= UNTESTED_RUNS && self.are_inconclusive()
     }
 
+    /// Returns whether a run was conclusive, and the others were few or a minority.
+    fn are_mostly_conclusive(&self) -> bool {
+        let others = self.runs.saturating_sub(self.conclusive());
+        self.conclusive() > 0 && others < self.conclusive().max(UNTESTED_RUNS)
+    }
+
     /// Returns the exit code of a soak with these totals. Isolated harness failures do not fail it, but
-    /// it needs a conclusive run, and no cell that never has one.
+    /// most runs must be conclusive, and each cell needs such a run.
     pub fn exit(&self, mut cells: impl Iterator<Item = Outcomes>, missed_canary: bool) -> Exit {
         if self.invalid > 0 {
             Exit::Violation
         } else if missed_canary {
             Exit::MissedCanary
-        } else if self.conclusive() > 0 && !cells.any(|it| it.are_never_conclusive()) {
+        } else if self.are_mostly_conclusive() && !cells.any(|it| it.are_never_conclusive()) {
             Exit::Valid
         } else if self.only_failures() {
             Exit::HarnessFailure
@@ -97,7 +103,7 @@ pub struct CellTally {
     lost_acked: Option<u64>,
     /// The share of acknowledged writes that were lost, over the runs that measured loss.
     pub lost_share: Option<f64>,
-    faults: Option<u64>,
+    pub faults: Option<u64>,
     pub writes_unavailable_ms_max: Option<u64>,
     pub changed_timers: ChangedTimers,
     /// Acknowledged writes of the runs that measured loss.
@@ -411,6 +417,11 @@ mod tests {
             (&[Valid, Unknown], 2, Exit::MissedCanary),
             (&[HarnessFailure, HarnessFailure], 0, Exit::HarnessFailure),
             (&[Unknown, HarnessFailure], 0, Exit::Unknown),
+            (
+                &[Valid, Valid, Valid, Unknown, Unknown, HarnessFailure],
+                0,
+                Exit::Unknown,
+            ),
             (&[], 0, Exit::Unknown),
         ] {
             let mut ledger = Ledger::new(&suite(), Shard::WHOLE);

@@ -9,6 +9,7 @@ use super::generate::CORPUS_FILE;
 use super::manifest::{SUITE_FILE, SoakManifest, Source, read_suite};
 use super::retention::kept_and_thinned;
 use super::scheduler::SoakScheduler;
+use super::summary::Phase;
 use crate::engine::{Shards, print_json, read_text};
 
 /// Merges the shards at `paths` into a new directory in `out`.
@@ -40,8 +41,8 @@ pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Ex
             .experience
             .load(&file, &part.manifest.subject())?;
     }
-    state.save(false)?;
-    let mut summary = state.summary();
+    state.save(Phase::Finished)?;
+    let mut summary = state.summary(Phase::Finished);
     summary.elapsed_ms = state.ledger.at_ms;
     for (kept, thinned) in parts.iter().map(|part| kept_and_thinned(&part.path)) {
         summary.kept += kept;

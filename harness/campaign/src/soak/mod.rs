@@ -31,6 +31,7 @@ use std::sync::atomic::Ordering;
 
 use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
+use plimsoll_engine::usage::usage_error;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::text_if;
 
@@ -47,7 +48,8 @@ use self::scheduler::SoakScheduler;
 use self::search::Search;
 pub use self::simulate::{SimulatedTest, with_search_defaults};
 pub(crate) use self::suite::Suite;
-use crate::engine::{Pool, interrupt_flag, print_json};
+use self::summary::Phase;
+use crate::engine::{Manifest, Pool, interrupt_flag, print_json};
 
 /// Starts or resumes a soak, and writes its summaries.
 ///
@@ -64,15 +66,18 @@ pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
     let mut scheduler = SoakScheduler::load(&suite, &dir)?;
     scheduler.search = given.as_ref().map(|it| Search::new(&dir, it)).transpose()?;
     print_banner(&dir, &suite, &scheduler.ledger);
-    scheduler.save(false)?;
+    scheduler.save(Phase::Running)?;
     let runner = Runner::new(&dir, &interrupted);
     Pool::new(dir.manifest.jobs, &interrupted)
         .run(&mut scheduler, &|task| task.execute(&runner))?;
     retention::reset(dir.path())?;
     let interrupted = interrupted.load(Ordering::Relaxed);
-    scheduler.save(interrupted)?;
-    let mut summary = scheduler.summary();
-    summary.stopped = interrupted;
+    let phase = match interrupted {
+        true => Phase::Interrupted,
+        false => Phase::Finished,
+    };
+    scheduler.save(phase)?;
+    let summary = scheduler.summary(phase);
     say!("{}", summary.terminal().trim_end());
     let (json, exit) = (summary.json(), scheduler.ledger.exit());
     dir.finish(interrupted)?;
@@ -84,6 +89,13 @@ fn open(options: &SoakOptions) -> anyhow::Result<(Suite, SoakDir)> {
     if let Some(path) = &options.resume {
         // The runs of a soak get absolute paths.
         let path = path.canonicalize().unwrap_or_else(|_| path.clone());
+        // The other shards have spent the time budget, so the missing runs would never start.
+        anyhow::ensure!(
+            !SoakManifest::read(&path).is_ok_and(|it| !it.header.incomplete_shards.is_empty()),
+            usage_error(
+                "--resume: this merge is incomplete; run or resume its shards, and merge them again"
+            )
+        );
         let dir = SoakDir::resume(&path, |manifest| manifest.apply(options))?;
         return Ok((read_suite(&path)?, dir));
     }
@@ -105,7 +117,7 @@ fn open(options: &SoakOptions) -> anyhow::Result<(Suite, SoakDir)> {
 }
 
 fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
-    let (manifest, completed) = (&dir.manifest, ledger.lines);
+    let (manifest, completed) = (&dir.manifest, ledger.total.outcomes.runs);
     let title = text_if(!suite.title.is_empty(), format!(" ({})", suite.title));
     match (manifest.source, manifest.options.first_of(&FAULT_OPTIONS)) {
         (Source::Generated, _) => say!(
@@ -137,7 +149,7 @@ fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
         manifest.jobs,
         dir.path().display()
     );
-    if completed > 0 {
+    if ledger.lines > 0 {
         say!("soak: resuming after {}", counted(completed, "run"));
     }
 }

@@ -17,7 +17,7 @@ use super::run_order::RunOrder;
 use super::runner::Runner;
 use super::search::{Search, corpus_file};
 use super::suite::{CanaryInterval, Suite};
-use super::summary::{self, Summary};
+use super::summary::{self, Phase, Summary};
 use super::{memory, retention};
 use crate::engine::{Scheduler, millis};
 
@@ -104,7 +104,7 @@ impl<'a> SoakScheduler<'a> {
     }
 
     /// Returns a summary of the runs so far.
-    pub fn summary(&self) -> Summary<'_> {
+    pub fn summary(&self, phase: Phase) -> Summary<'_> {
         let (kept, thinned) = retention::kept_and_thinned(self.dir.path());
         Summary {
             title: &self.suite.title,
@@ -114,7 +114,7 @@ impl<'a> SoakScheduler<'a> {
             elapsed_ms: self.elapsed_ms(),
             kept,
             thinned,
-            stopped: false,
+            phase,
         }
     }
 
@@ -145,7 +145,7 @@ impl<'a> SoakScheduler<'a> {
     }
 
     /// Writes the pending lines of the log, the summaries, the pages of the findings and the corpus.
-    pub fn save(&mut self, is_stopped: bool) -> anyhow::Result<()> {
+    pub fn save(&mut self, phase: Phase) -> anyhow::Result<()> {
         self.dir.append(&self.batches.take())?;
         let size = self.ledger.experience.corpus_size();
         if std::mem::replace(&mut self.saved_entries, size) != size {
@@ -154,11 +154,7 @@ impl<'a> SoakScheduler<'a> {
                 .save(&corpus_file(self.dir), &self.dir.manifest.subject())?;
         }
         self.reported = Instant::now();
-        Summary {
-            stopped: is_stopped,
-            ..self.summary()
-        }
-        .write(self.dir)
+        self.summary(phase).write(self.dir)
     }
 
     fn next_run(&mut self) -> Option<Job<'a>> {
@@ -221,6 +217,24 @@ impl<'a> SoakScheduler<'a> {
         }
         record.soak_rss_kib = memory::rss_kib();
         record.disk_bytes = self.disk_bytes;
+        Ok(())
+    }
+
+    /// Adds a result to the log and the totals, and reports it.
+    fn log(&mut self, mut record: Record) -> anyhow::Result<()> {
+        record.at_ms = self.elapsed_ms();
+        if !(self.dir.manifest.is_simulated_search() && self.batches.add(&record)) {
+            self.dir.append(std::slice::from_ref(&record))?;
+        }
+        self.ledger.add(&record);
+        if self.is_report_due(&record) {
+            self.print_progress(&record);
+            self.save(Phase::Running)?;
+            memory::release_unused();
+        }
+        if record.triage.is_none() {
+            self.check_health(&record);
+        }
         Ok(())
     }
 
@@ -297,28 +311,21 @@ impl<'a> Scheduler for SoakScheduler<'a> {
 
     fn record(&mut self, task: Task<'a>, mut record: Record) -> anyhow::Result<()> {
         record.nth = self.ledger.lines + 1;
-        match (&task, &mut self.search) {
-            (Task::Triage(_), Some(search)) => search.is_triaging = false,
-            (Task::Triage(_), None) => {}
-            (Task::Run(job), _) => {
+        match task {
+            Task::Run(job) => {
                 self.classify(&mut record);
-                self.store(job, &mut record)?;
+                self.store(&job, &mut record)?;
+            }
+            Task::Triage(job) => {
+                self.search.iter_mut().for_each(|it| it.is_triaging = false);
+                if let Some(mut violation) = job.into_violation() {
+                    (violation.nth, record.nth) = (record.nth, record.nth + 1);
+                    self.classify(&mut violation);
+                    self.log(violation)?;
+                }
             }
         }
-        record.at_ms = self.elapsed_ms();
-        if !(self.dir.manifest.is_simulated_search() && self.batches.add(&record)) {
-            self.dir.append(std::slice::from_ref(&record))?;
-        }
-        self.ledger.add(&record);
-        if self.is_report_due(&record) {
-            self.print_progress(&record);
-            self.save(false)?;
-            memory::release_unused();
-        }
-        if record.triage.is_none() {
-            self.check_health(&record);
-        }
-        Ok(())
+        self.log(record)
     }
 }
 

@@ -61,7 +61,7 @@ impl<'a> Search<'a> {
             dir,
             given,
             order: RunOrder::new(dir.manifest.seed, std::iter::empty()),
-            generator: Generator::new(given)?,
+            generator: Generator::new(given, dir.manifest.header.shard)?,
             triaged: BTreeSet::new(),
             is_triaging: false,
         })
@@ -115,6 +115,12 @@ impl<'a> Search<'a> {
         say!("soak: shrinking {}", finding.signature);
         self.triaged.insert(finding.signature.clone());
         self.is_triaging = true;
-        TriageJob::new(finding, self.given, budget, remaining)
+        TriageJob::new(
+            finding,
+            self.given,
+            budget,
+            remaining,
+            ledger.violations_count > 0,
+        )
     }
 }

@@ -69,12 +69,13 @@ impl Replicas {
             self.by_node.insert(node.to_owned(), Replica::default());
         }
         let is_leader = report["role"] == "leader";
-        if let Some(replica) = self.by_node.get_mut(node) {
-            replica.id = id;
-            replica.observe_log_end(report["leo"].as_i64(), is_leader, reached);
-        }
         let (leader, epoch) = (report["leader"].as_i64(), report["leader_epoch"].as_i64());
         let leader = leader.unwrap_or(-1);
+        let is_follower = !is_leader && leader != -1 && Some(leader) != id;
+        if let Some(replica) = self.by_node.get_mut(node) {
+            replica.id = id;
+            replica.observe_log_end(report["leo"].as_i64(), is_follower, reached);
+        }
         if let Some(last) = &self.leader {
             // Brokers report an old leader until their metadata catches up.
             if epoch < last.epoch {
@@ -125,13 +126,13 @@ impl Replica {
     fn observe_log_end(
         &mut self,
         end: Option<i64>,
-        is_leader: bool,
+        is_follower: bool,
         reached: &mut BTreeSet<Situation>,
     ) {
         let Some(end) = end.filter(|it| *it >= 0) else {
             return;
         };
-        if self.log_end.replace(end) > Some(end) && !is_leader {
+        if self.log_end.replace(end) > Some(end) && is_follower {
             self.truncations += 1;
             reached.insert(Situation::Truncation);
             reached.extend((self.truncations > 1).then_some(Situation::RepeatedTruncation));

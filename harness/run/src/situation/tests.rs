@@ -132,3 +132,8 @@ fn a_recovery_in_between_is_not_a_second_failure() {
         Truncation
     ));
 }
+
+#[test]
+fn a_replica_without_a_leader_is_not_a_follower_that_truncates() {
+    assert!(!reaches(&[report(2, (-1, 1), &[], 7)], Truncation));
+}

@@ -139,7 +139,7 @@ pub fn read_known(file: &Path) -> Result<Vec<String>, UsageError> {
         .lines()
         .map(|it| it.split('#').next().unwrap_or_default().trim());
     let signature = |(line, number): (&str, u32)| match line.contains('.')
-        && !line.contains(char::is_whitespace)
+        && !line.contains(|c: char| c.is_whitespace() || c == '*')
     {
         true => Ok(line.to_owned()),
         false => Err(invalid(format!(

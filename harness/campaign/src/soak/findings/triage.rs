@@ -1,5 +1,7 @@
 //! Shrinks the generated scenario of a finding on the system itself, and measures how often it hits.
 
+use std::path::Path;
+use std::sync::OnceLock;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -12,13 +14,14 @@ use super::signature::{NO_RECOVERY, anomaly};
 use crate::engine::millis;
 use crate::shrink::reduce_steps;
 use crate::soak::generate::Plan;
-use crate::soak::record::Record;
-use crate::soak::retention::{self, RUNNING};
+use crate::soak::record::{Record, RunStatus};
+use crate::soak::retention::{self, RUNNING, SCENARIOS};
 use crate::soak::runner::Runner;
 
 /// The seeds that a candidate gets, and the runs that measure the hit rate.
 const REAL_RUNS: (u64, u64) = (1, 3);
 const SIMULATED_RUNS: (u64, u64) = (4, 20);
+const CANDIDATE: &str = "candidate.toml";
 
 /// The result of a [`TriageJob`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -48,6 +51,10 @@ pub struct TriageJob<'a> {
     given: &'a Overrides,
     /// When the last candidate, and the last trial, may start.
     deadlines: (Instant, Instant),
+    /// The index of the finding's first run.
+    run: u64,
+    /// The first new violation among this job's runs. Absent if the soak has already failed.
+    violation: Option<OnceLock<Box<Record>>>,
 }
 
 impl<'a> TriageJob<'a> {
@@ -57,6 +64,7 @@ impl<'a> TriageJob<'a> {
         given: &'a Overrides,
         budget: Duration,
         remaining: Duration,
+        has_soak_failed: bool,
     ) -> Option<Self> {
         let now = Instant::now();
         Some(Self {
@@ -65,7 +73,53 @@ impl<'a> TriageJob<'a> {
             seed: finding.first.seed,
             given,
             deadlines: (now + budget.min(remaining / 2), now + remaining),
+            run: finding.first.run,
+            violation: (!has_soak_failed).then(OnceLock::new),
         })
+    }
+
+    /// Returns a run that the soak must count, because it would otherwise pass despite a violation.
+    pub fn into_violation(self) -> Option<Record> {
+        self.violation?.into_inner().map(|it| *it)
+    }
+
+    /// Keeps the run in `scratch` if it has the first violation that is not known.
+    fn keep_violation(
+        &self,
+        record: &Record,
+        seed: u64,
+        scratch: &Path,
+        runner: &Runner<'_>,
+    ) -> anyhow::Result<()> {
+        let (dir, known) = (runner.dir.path(), &runner.dir.manifest.known);
+        let is_new = record.status == RunStatus::Invalid
+            && record.signatures.iter().any(|it| !known.contains(it));
+        let Some(slot) = self
+            .violation
+            .as_ref()
+            .filter(|it| is_new && it.get().is_none())
+        else {
+            return Ok(());
+        };
+        let label = format!("shrinking-{seed}");
+        let file = dir.join(SCENARIOS).join(format!("{label}.toml"));
+        std::fs::rename(scratch.join(CANDIDATE), &file)?;
+        let violation = Record {
+            run: self.run,
+            cell: self.plan.theme.clone(),
+            seed,
+            replay: self
+                .given
+                .clone()
+                .with(Setting::Scenario(file))
+                .replay_command(seed),
+            dir: retention::keep(dir, scratch, &label)?,
+            // Its time counts as triage.
+            scenario_ms: None,
+            ..record.clone()
+        };
+        slot.get_or_init(|| Box::new(violation));
+        Ok(())
     }
 
     pub fn execute(&self, runner: &Runner<'_>) -> Record {
@@ -145,7 +199,7 @@ impl<'a> TriageJob<'a> {
             source: steps.to_vec(),
             ..Scenario::default()
         };
-        let file = scratch.join("candidate.toml");
+        let file = scratch.join(CANDIDATE);
         std::fs::write(&file, scenario.to_toml())?;
         let overrides = self.given.clone().with(Setting::Scenario(file));
         let is_stall = |it: &Record| {
@@ -153,6 +207,7 @@ impl<'a> TriageJob<'a> {
         };
         let record = runner.simulate(&overrides, seed).filter(|it| !is_stall(it));
         let record = record.unwrap_or_else(|| runner.run(&overrides, seed, &scratch));
+        self.keep_violation(&record, seed, &scratch, runner)?;
         // A smaller scenario can do less damage to storage, which changes the rest of its signature.
         let is_hit = record
             .signatures

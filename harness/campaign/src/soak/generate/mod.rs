@@ -31,6 +31,7 @@ use self::plan::Episode;
 pub use self::plan::Plan;
 use self::subject::Subject;
 use self::theme::{Candidate, Theme};
+use crate::shard::Shard;
 
 /// The number of random alternatives of which the least tried is chosen.
 const ALTERNATIVES: usize = 5;
@@ -43,14 +44,22 @@ const FRESH_RUNS: u64 = 3;
 pub struct Generator {
     subject: Subject,
     themes: Vec<Candidate>,
+    /// The themes that this shard runs first, so that short shards together try them all.
+    own_themes: Vec<&'static str>,
 }
 
 impl Generator {
     /// Finds out what the system that the `given` options select supports.
-    pub fn new(given: &Overrides) -> anyhow::Result<Self> {
+    pub fn new(given: &Overrides, shard: Shard) -> anyhow::Result<Self> {
         let mut subject = Subject::new(given)?;
         let themes = theme::candidates(&mut subject);
-        Ok(Self { subject, themes })
+        let own = (0..).map_while(|nth| themes.get(usize::try_from(shard.run(nth)).ok()?));
+        let own_themes = own.map(|it| it.theme.name).collect();
+        Ok(Self {
+            subject,
+            themes,
+            own_themes,
+        })
     }
 
     /// Returns the theme that is furthest behind its share of the runs, so that each comes once before any
@@ -64,7 +73,12 @@ impl Generator {
         themes.shuffle(rng);
         let lag = |it: &&Candidate| {
             let runs = experience.runs(it.theme.name);
-            (1000 * runs / u64::from(it.weight), Reverse(it.weight))
+            let is_own = self.own_themes.contains(&it.theme.name);
+            (
+                1000 * runs / u64::from(it.weight),
+                !is_own,
+                Reverse(it.weight),
+            )
         };
         themes.into_iter().min_by_key(lag).map(|it| it.theme)
     }

@@ -11,7 +11,11 @@ use super::*;
 use crate::soak::record::{Record, RunStatus};
 
 fn plans(given: &str, experience: &Experience) -> Vec<Plan> {
-    let mut generator = Generator::new(&given.parse().unwrap()).unwrap();
+    shard_plans(given, experience, Shard::WHOLE)
+}
+
+fn shard_plans(given: &str, experience: &Experience, shard: Shard) -> Vec<Plan> {
+    let mut generator = Generator::new(&given.parse().unwrap(), shard).unwrap();
     let (mut experience, mut rng) = (experience.clone(), ChaCha8Rng::seed_from_u64(1));
     let plan = |_| {
         let plan = generator.plan(&experience, &mut rng).expect(given);
@@ -228,4 +232,26 @@ fn a_corpus_cannot_add_a_command() {
     let mut subject = Subject::new(&Overrides::default()).unwrap();
     assert!(subject.accepts(&"rate=100".parse().unwrap()));
     assert!(!subject.accepts(&"client=exec:sh".parse().unwrap()));
+}
+
+#[test]
+fn later_runs_make_more_use_of_a_cluster_that_starts_slowly() {
+    for (given, expected) in [("system=kafka", [3, 3, 6]), ("system=builtin", [2, 2, 2])] {
+        let plans = plans(given, &Experience::default());
+        let runs = plans.iter().filter(|it| it.theme == "replication");
+        let episodes = Vec::from_iter(runs.map(|it| it.episodes.len()));
+        assert_eq!(episodes[..3], expected, "{given}");
+    }
+}
+
+#[test]
+fn shards_begin_with_different_themes() {
+    let first_two = |number| {
+        let shard = Shard { number, count: 3 };
+        shard_plans("simulate", &Experience::default(), shard)
+            .into_iter()
+            .take(2)
+    };
+    let plans = Vec::from_iter((1..=3).flat_map(first_two));
+    assert_eq!(themes(&plans).split(',').count(), 6);
 }

@@ -32,8 +32,8 @@ pub struct Theme {
     pub mechanisms: &'static [Mechanism],
     /// The mechanism of the first episode, if it is always the same.
     pub opening: Option<Mechanism>,
-    /// The episodes per run on a system that starts quickly, and on a slow one.
-    episodes: [usize; 2],
+    /// The episodes per run on a system that starts quickly, in the first runs on a slow one, and in its later runs.
+    episodes: [usize; 3],
     /// The relative frequency in a soak of a system, and in one of a client library.
     weights: [u32; 2],
 }
@@ -93,7 +93,7 @@ const NODE_FAULTS: Theme = Theme {
         nodes::walk,
     ],
     opening: None,
-    episodes: [2, 3],
+    episodes: [2, 3, 6],
     weights: [3, 1],
 };
 
@@ -125,7 +125,7 @@ const BLACKOUT: Theme = Theme {
     ],
     mechanisms: &[nodes::outage, nodes::walk],
     opening: Some(nodes::blackout),
-    episodes: [2, 2],
+    episodes: [2, 2, 4],
     weights: [1, 0],
     ..POWER
 };
@@ -155,7 +155,7 @@ const TRANSACTIONS: Theme = Theme {
         nodes::outage,
     ],
     opening: None,
-    episodes: [5, 6],
+    episodes: [5, 6, 12],
     weights: [3, 3],
 };
 
@@ -179,7 +179,7 @@ static THEMES: [Theme; 14] = [
             LAG_TIME,
         ],
         opening: Some(nodes::comeback),
-        episodes: [2, 2],
+        episodes: [2, 2, 4],
         weights: [2, 0],
         ..NODE_FAULTS
     },
@@ -204,7 +204,7 @@ static THEMES: [Theme; 14] = [
         ],
         own_kinds: &["wipe", "bit-flip", "io-error", "disk-full", "slow-disk"],
         mechanisms: &[nodes::damage],
-        episodes: [4, 3],
+        episodes: [4, 3, 6],
         weights: [2, 0],
         ..NODE_FAULTS
     },
@@ -234,7 +234,7 @@ static THEMES: [Theme; 14] = [
         ],
         own_kinds: &["operation"],
         mechanisms: &[nodes::maintenance],
-        episodes: [2, 2],
+        episodes: [2, 2, 4],
         weights: [1, 0],
         ..NODE_FAULTS
     },
@@ -296,7 +296,7 @@ static THEMES: [Theme; 14] = [
         ],
         // A fault excuses a redelivery for a long time afterward.
         opening: Some(clients::calm),
-        episodes: [3, 3],
+        episodes: [3, 3, 6],
         weights: [1, 3],
         ..TRANSACTIONS
     },
@@ -322,7 +322,7 @@ static THEMES: [Theme; 14] = [
             clients::lost_response,
         ],
         opening: Some(clients::abandoned_request),
-        episodes: [2, 2],
+        episodes: [2, 2, 4],
         weights: [2, 1],
         ..TRANSACTIONS
     },
@@ -336,7 +336,7 @@ static THEMES: [Theme; 14] = [
             &["txn-faults=none"],
         ],
         mechanisms: &[nodes::absence],
-        episodes: [2, 2],
+        episodes: [2, 2, 4],
         weights: [1, 0],
         ..TRANSACTIONS
     },
@@ -352,7 +352,7 @@ static THEMES: [Theme; 14] = [
             clients::dependency_fails,
         ],
         // Its input may be limited to that of the reference.
-        episodes: [2, 2],
+        episodes: [2, 2, 2],
         weights: [8, 8],
         ..TRANSACTIONS
     },
@@ -362,8 +362,12 @@ impl Theme {
     /// Returns the number of episodes after `runs` runs. The first runs are short, so that every theme
     /// comes early. Later ones make more use of a cluster that is slow to start.
     pub fn episodes(&self, is_slow_to_start: bool, runs: u64) -> usize {
-        let is_long = is_slow_to_start && runs >= SHORT_RUNS && self.workload != "app";
-        self.episodes[usize::from(is_slow_to_start)] * if is_long { 2 } else { 1 }
+        let [quick, first, later] = self.episodes;
+        match is_slow_to_start {
+            false => quick,
+            true if runs < SHORT_RUNS => first,
+            true => later,
+        }
     }
 }
 

@@ -12,7 +12,7 @@ use plimsoll_spec::Invocation;
 use plimsoll_spec::options::shell_quote;
 
 use super::format::{bytes, excerpt, kib_as_mib, seconds};
-use super::{Summary, headline, search};
+use super::{Phase, Summary, search};
 use crate::soak::ledger::{CanaryTally, Ledger};
 use crate::soak::manifest::Source;
 use crate::soak::record::Record;
@@ -30,7 +30,7 @@ impl Summary<'_> {
         };
         let mut document = Document::new(Headline {
             label: "Soak",
-            text: headline(ledger, self.manifest),
+            text: self.headline(),
             explanation: format!(
                 "{title}. Seed {}{}, started {}, ran for {} with {}.",
                 manifest.seed,
@@ -99,7 +99,7 @@ impl Summary<'_> {
             .then(|| format!("canaries caught: {scores}"));
         let lines = [counts, search::reached(ledger)].into_iter().chain(scores);
         let mut blocks = vec![
-            Block::Paragraph(headline(ledger, self.manifest)),
+            Block::Paragraph(self.headline()),
             Block::List(lines.map(Into::into).collect()),
         ];
         if self.manifest.source == Source::Generated {
@@ -118,7 +118,10 @@ impl Summary<'_> {
                 "Report".into(),
                 format!("{dir}/summary.md, junit.xml, soak.jsonl"),
             ),
-            Block::Command("Resume".into(), text_if(self.stopped, resume)),
+            Block::Command(
+                "Resume".into(),
+                text_if(self.phase == Phase::Interrupted, resume),
+            ),
         ]);
         format!(
             "\n{}",
@@ -293,7 +296,7 @@ mod tests {
             elapsed_ms: 3_723_000,
             kept: 2,
             thinned: 1,
-            stopped: false,
+            phase: Phase::Finished,
         };
         render::markdown(&summary.document())
     }

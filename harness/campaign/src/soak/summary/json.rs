@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{Summary, headline};
+use super::{Phase, Summary};
 
 impl Summary<'_> {
     pub fn json(&self) -> Value {
         let (ledger, outcomes) = (self.ledger, self.ledger.total.outcomes);
         json!({
-            "headline": headline(ledger, self.manifest),
+            "headline": self.headline(),
             "suite": self.manifest.suite,
             "seed": self.manifest.seed,
             "shard": self.manifest.header.shard,
@@ -24,7 +24,7 @@ impl Summary<'_> {
             "known": outcomes.known,
             "unknown": outcomes.unknown,
             "harness_failures": outcomes.harness_failures,
-            "interrupted": self.stopped,
+            "interrupted": self.phase == Phase::Interrupted,
             "missed_canary": ledger.missed_canary(),
             "cells": ledger.cells,
             "canaries": ledger.canaries,

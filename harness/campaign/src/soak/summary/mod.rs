@@ -8,6 +8,7 @@ mod search;
 use std::path::Path;
 
 use anyhow::Context;
+use plimsoll_engine::exit::Exit;
 use plimsoll_report::numbers::{count, counted, labeled};
 use plimsoll_report::render;
 use plimsoll_report::text::{join, text_if};
@@ -27,19 +28,42 @@ pub struct Summary<'a> {
     pub elapsed_ms: u64,
     pub kept: usize,
     pub thinned: usize,
-    /// Whether a signal interrupted the soak.
-    pub stopped: bool,
+    pub phase: Phase,
+}
+
+/// When a summary is written. A soak that is killed leaves one that says `Running`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Phase {
+    Running,
+    Interrupted,
+    Finished,
 }
 
 impl Summary<'_> {
+    fn headline(&self) -> String {
+        headline(self.ledger, self.manifest)
+            + match self.phase {
+                Phase::Running => " The soak has not finished.",
+                Phase::Interrupted => " The soak was interrupted.",
+                Phase::Finished => "",
+            }
+    }
+
+    fn is_inconclusive(&self) -> bool {
+        let shards = &self.manifest.header.incomplete_shards;
+        self.phase != Phase::Finished
+            || self.ledger.exit().unless_incomplete(shards) == Exit::Unknown
+    }
+
     /// Replaces each summary file in `dir` atomically.
     pub fn write(&self, dir: &SoakDir) -> anyhow::Result<()> {
         let document = self.document();
+        let error = self.is_inconclusive().then(|| self.headline());
         let files = [
             ("summary.md", render::markdown(&document)),
             ("summary.html", render::html(&document)),
             ("summary.json", format!("{:#}\n", self.json())),
-            ("junit.xml", junit::render(self.ledger)?),
+            ("junit.xml", junit::render(self.ledger, error)?),
         ];
         for (name, text) in files {
             let written = dir.write(name, &text);
@@ -78,12 +102,26 @@ pub fn headline(ledger: &Ledger, manifest: &SoakManifest) -> String {
         (_, 0) => format!("{none} in {runs}"),
         (_, invalid) => format!("VIOLATIONS in {} of {runs}", count(invalid)),
     };
-    let canary = text_if(
-        ledger.missed_canary(),
-        "CANARY MISSED: a known bug was not caught, so other bugs may have been missed too",
-    );
-    let shards = &manifest.header.incomplete_shards;
-    let cells = ledger.cells.iter().filter(|_| conclusive > 0);
+    let sentences = [result].into_iter().chain(caveats(ledger));
+    join(
+        sentences.chain(manifest.header.incomplete_shards.clone()),
+        ". ",
+    ) + "."
+}
+
+/// Returns the reasons to distrust a lack of violations. Those that do not apply are empty.
+fn caveats(ledger: &Ledger) -> [String; 3] {
+    let has_result = ledger.total.outcomes.conclusive() > 0;
+    let is_pending = ledger
+        .canaries
+        .iter()
+        .any(|it| it.trials > 0 && it.caught == 0);
+    let canary = match ledger.missed_canary() {
+        true => "CANARY MISSED: a known bug was not caught, so other bugs may have been missed too"
+            .into(),
+        false => text_if(has_result && is_pending, "A canary has not been caught yet"),
+    };
+    let cells = ledger.cells.iter().filter(|_| has_result);
     let untested = Vec::from_iter(cells.filter(|cell| cell.outcomes.are_inconclusive()));
     let untested = untested.first().map_or_else(String::new, |cell| {
         let others = counted(untested.len() as u64 - 1, "other configuration");
@@ -93,7 +131,11 @@ pub fn headline(ledger: &Ledger, manifest: &SoakManifest) -> String {
             cell.name
         )
     });
-    join([result, canary, untested].iter().chain(shards), ". ") + "."
+    let no_faults = text_if(
+        has_result && ledger.total.faults == Some(0),
+        "No fault was recorded, so fault tolerance was not tested",
+    );
+    [canary, untested, no_faults]
 }
 
 /// Formats the progress line of a completed run.
@@ -189,13 +231,32 @@ mod tests {
             status: RunStatus::Unknown,
             ..passed(0, "b")
         });
-        assert_eq!(ledger.exit(), plimsoll_engine::exit::Exit::Unknown);
+        assert_eq!(ledger.exit(), Exit::Unknown);
         ledger.add(&passed(1, "a"));
         let text = headline(&ledger, &manifest());
         assert!(
             text.ends_with("NOT TESTED: no run of \"b\" was conclusive."),
             "{text}"
         );
+    }
+
+    #[test]
+    fn the_headline_mentions_a_lack_of_faults_and_an_uncaught_canary() {
+        let text = "[[run]]\nname='a'\n[[canary]]\nbug='ignores-deposition'\nexpect='two-leaders'";
+        let suite = Suite::parse("mine", text, &Default::default()).expect("valid");
+        for count in [0, 1] {
+            let mut ledger = Ledger::new(&suite, Shard::WHOLE);
+            ledger.add(&Record {
+                faults: Some(count),
+                ..passed(0, "a")
+            });
+            (ledger.canaries[0].trials, ledger.canaries[0].caught) = (1, count);
+            let text = headline(&ledger, &manifest());
+            assert_eq!(
+                ["No fault", "canary"].map(|it| text.contains(it)),
+                [count == 0; 2]
+            );
+        }
     }
 
     #[test]
@@ -218,10 +279,12 @@ mod tests {
             elapsed_ms: 1,
             kept: 1,
             thinned: 0,
-            stopped: false,
+            phase: Phase::Finished,
         };
         assert!(!summary.terminal().contains("--resume"));
-        summary.stopped = true;
+        summary.phase = Phase::Interrupted;
+        assert!(summary.is_inconclusive());
+        assert!(render::markdown(&summary.document()).contains("The soak was interrupted."));
         let text = summary.terminal();
         assert!(
             text.contains("Resume:  plimsoll soak --resume results/x"),
