@@ -5,8 +5,7 @@ Usage: benchmarks/blind/run.py BINARY [--seed N] [--limit SECONDS] [--only REGEX
 
 The mode is `affected`, `fixed` (the version or setting without the bug, which must not have the
 finding) or `random` (the affected version under the random faults of `plimsoll test`). It needs Java 17,
-Maven, Go, pip, FUSE and a binary with the `nats` feature. Downloads count as search time, so run it
-once with `--limit 60` first.
+Maven, Go, pip, FUSE and a binary with the `nats` feature. Downloads do not count as search time.
 """
 
 import argparse
@@ -62,6 +61,14 @@ def first_hit(out, name, pattern):
     return next((at for at, signatures in runs if any(re.match(pattern, it) for it in signatures[:count])), None)
 
 
+def download(binary, options, out):
+    """Fills the cache with a short run. On Kafka, a soak also uses the Java client unless another is named."""
+    is_java = "kafka" in options and "--client" not in options and "kafka:1." not in options
+    short = "--nodes 1 --replication-factor 1 --faults none --time-limit 1" + " --client java" * is_java
+    with open(f"{out}-download.log", "w") as log:
+        subprocess.run([binary, "test", *options.split(), *short.split(), "--out", f"{out}-download"], stderr=log)
+
+
 def soak(command, out, bugs, limit):
     """Runs one soak until it has found all its bugs, or its time is up."""
     with open(f"{out}.log", "w") as log:
@@ -94,6 +101,7 @@ def main():
     for options, bugs in subjects.items():
         out = arguments.out / re.sub(r"[^\w.]+", "-", options).strip("-")
         extra = ["--time-limit", "60"] if arguments.mode == "random" else []
+        download(arguments.binary, options, out)
         soak([arguments.binary, "soak", *options.split(), *extra, "--seed", arguments.seed], out, bugs, arguments.limit)
         if not (out / "latest" / "soak.jsonl").exists():
             sys.exit(f"the soak did not start; see {out}.log")
