@@ -46,20 +46,19 @@ impl Observation<'_> {
             Condition::Writes if self.cluster.last_ack_ns.is_empty() => {
                 (self.acked == 0).then(|| "no write was acknowledged".to_owned())
             }
-            Condition::Writes => self.first_idle("acknowledged no write", &|partition, _| {
-                self.cluster.last_ack_ns.get(&partition).copied()
-            }),
-            Condition::Consumed if self.cluster.group.is_observed() => self
-                .first_idle("has no new commit", &|_, key| {
-                    self.cluster.group.last_commit_ns(key)
-                }),
-            Condition::Consumed if self.cluster.deliveries.is_empty() => None,
-            Condition::Consumed => self.first_idle("delivered no new record", &|partition, _| {
-                self.cluster
-                    .deliveries
-                    .get(&partition)
-                    .map(|(_, at_ns)| *at_ns)
-            }),
+            Condition::Writes => self
+                .idle(|partition, _| self.cluster.last_ack_ns.get(&partition).copied())
+                .next()
+                .map(|key| format!("{key} acknowledged no write")),
+            Condition::Consumed => {
+                let problem = match self.cluster.group.is_observed() {
+                    true => "has no new commit",
+                    false if self.cluster.deliveries.is_empty() => return None,
+                    false => "delivered no new record",
+                };
+                let key = self.unconsumed().next()?;
+                Some(format!("{key} {problem}"))
+            }
             Condition::OperationsDone => self
                 .operation
                 .map(|name| format!("{name} is still running")),
@@ -93,16 +92,24 @@ impl Observation<'_> {
         }
     }
 
-    /// Describes the first partition whose last event precedes the step.
-    fn first_idle(
+    /// Returns the partitions on which no consumer has advanced since the step began.
+    pub fn unconsumed(&self) -> impl Iterator<Item = String> {
+        let cluster = self.cluster;
+        self.idle(move |partition, key| match cluster.group.is_observed() {
+            true => cluster.group.last_commit_ns(key),
+            false => cluster.deliveries.get(&partition).map(|(_, at_ns)| *at_ns),
+        })
+    }
+
+    /// Returns the partitions whose last event precedes the step.
+    fn idle(
         &self,
-        problem: &str,
-        last_event_ns: &dyn Fn(i32, &str) -> Option<u64>,
-    ) -> Option<String> {
-        let mut partitions = self.cluster.partitions();
-        let (_, key) =
-            partitions.find(|(number, key)| last_event_ns(*number, key) <= Some(self.since_ns))?;
-        Some(format!("{key} {problem}"))
+        last_event_ns: impl Fn(i32, &str) -> Option<u64>,
+    ) -> impl Iterator<Item = String> {
+        self.cluster
+            .partitions()
+            .filter(move |(number, key)| last_event_ns(*number, key) <= Some(self.since_ns))
+            .map(|(_, key)| key)
     }
 
     /// Checks the partition that the step names, or else the first `count` partitions.

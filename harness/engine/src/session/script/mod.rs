@@ -5,6 +5,8 @@
 //! records the reason, so that the run cannot be VALID.
 
 mod open;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -44,6 +46,10 @@ struct RunningStep {
     acked_before: u64,
     /// The target of its condition.
     nodes: Vec<String>,
+    /// How many partitions the consumers have yet to reach.
+    unconsumed: Option<usize>,
+    /// How long the step had run when that number last fell.
+    progress_ms: u64,
 }
 
 /// The remaining steps of a scenario.
@@ -407,7 +413,7 @@ impl ScriptRunner {
         faults: &ActiveFaults,
         context: &FaultContext<'_>,
     ) -> Result<Progress, String> {
-        let running = match self.running.take() {
+        let mut running = match self.running.take() {
             Some(running) => running,
             None => RunningStep::new(context, self.target_nodes(wait, context)?),
         };
@@ -422,6 +428,14 @@ impl ScriptRunner {
         };
         let unmet = observation.unmet(wait);
         let waited_ms = running.elapsed_ms(context);
+        // A consumer works through a backlog one partition after another, which is not a stall.
+        if wait.condition == Condition::Consumed && wait.timeout.is_none() && !wait.is_optional {
+            let left = observation.unconsumed().count();
+            if running.unconsumed.replace(left) > Some(left) {
+                running.progress_ms = waited_ms;
+            }
+        }
+        let stalled_ms = waited_ms - running.progress_ms;
         // An ISR that was full before the step began says nothing about a node that was just
         // healed.
         let is_stale = wait.condition == Condition::IsrFull
@@ -431,7 +445,7 @@ impl ScriptRunner {
         let mut line = json!({ "waited_for": awaited, "waited_ms": waited_ms });
         match unmet {
             None if !is_stale => {}
-            Some(state) if waited_ms >= self.timeout_ms(wait, context) => {
+            Some(state) if stalled_ms >= self.timeout_ms(wait, context) => {
                 if !wait.is_optional {
                     self.is_unrecovered = faults.by_id.is_empty() && awaits_recovery(wait);
                     let seconds = std::time::Duration::from_millis(waited_ms).as_secs_f64();
@@ -522,6 +536,8 @@ impl RunningStep {
             since_ns: context.now_ns,
             acked_before: context.stats.acked,
             nodes,
+            unconsumed: None,
+            progress_ms: 0,
         }
     }
 

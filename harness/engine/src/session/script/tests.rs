@@ -1,0 +1,49 @@
+use super::*;
+use crate::session::{Cluster, Stats};
+
+/// Waits for consumers that reach partition `n` after `reached_s[n]` seconds. Returns the second at
+/// which the step ended, and whether it counts as a failure to recover.
+fn wait_for_consumers(reached_s: [u64; 3], timeout: Option<Span>) -> (u64, bool) {
+    let wait = Wait {
+        condition: Condition::Consumed,
+        partition: None,
+        timeout,
+        is_optional: false,
+    };
+    let mut runner = ScriptRunner::default();
+    let mut cluster = Cluster::new("t", 3, Vec::new());
+    cluster.delivered(0, 1, 0);
+    let has_ended = |second: &u64| {
+        let now_ns = second * 1_000 * MS;
+        for (partition, _) in (0..).zip(reached_s).filter(|(_, at)| at <= second) {
+            cluster.delivered(partition, *second as i64 + 1, now_ns);
+        }
+        let context = FaultContext {
+            now_ns,
+            timers: &mut Default::default(),
+            cluster: &mut cluster,
+            stats: &mut Stats::default(),
+        };
+        let progress = runner.wait(&wait, &ActiveFaults::default(), &context);
+        !matches!(progress, Ok(Progress::CheckAgainInMs(_)))
+    };
+    let second = (0..1_000).find(has_ended).unwrap();
+    (second, runner.is_unrecovered)
+}
+
+#[test]
+fn consumers_that_work_through_a_backlog_have_recovered() {
+    assert_eq!(wait_for_consumers([90, 50, 130], None), (130, false));
+}
+
+#[test]
+fn a_stuck_partition_times_out_although_the_others_keep_advancing() {
+    assert_eq!(wait_for_consumers([1, 5, u64::MAX], None), (65, true));
+    assert_eq!(wait_for_consumers([u64::MAX; 3], None), (60, true));
+}
+
+#[test]
+fn progress_does_not_extend_an_explicit_timeout() {
+    let timeout = Some(Span::Millis(20_000));
+    assert_eq!(wait_for_consumers([10, 15, 25], timeout), (20, false));
+}
