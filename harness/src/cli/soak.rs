@@ -25,7 +25,7 @@ pub struct SoakArgs {
     /// Maximum runs across all shards, excluding canaries
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     runs: Option<u64>,
-    /// Parallel runs [default: half of the cores, at least 2 for generated scenarios, and all with --simulate]
+    /// Parallel runs [default: half of the cores, or all with --simulate; for generated scenarios at least 2, or 4 on NATS or the built-in broker without --client java]
     #[arg(long, value_name = "N", value_parser = count_up_to(256))]
     jobs: Option<usize>,
 

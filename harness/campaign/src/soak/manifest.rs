@@ -7,7 +7,9 @@ use anyhow::Context;
 use plimsoll_clusters::capabilities;
 use plimsoll_engine::run_dir::{RunDir, replace};
 use plimsoll_spec::Invocation;
-use plimsoll_spec::options::{Key, Overrides, PER_RUN_OPTIONS, Setting};
+use plimsoll_spec::options::{Key, Options, Overrides, PER_RUN_OPTIONS, Setting};
+use plimsoll_systems::SystemChoice;
+use plimsoll_systems::client_library::Library;
 use serde::{Deserialize, Serialize};
 
 use super::record::Record;
@@ -114,18 +116,29 @@ impl SoakOptions {
         }
     }
 
-    /// Generated scenarios spend much of their time waiting, so two cores carry two of them. Those of
-    /// an application or a compose file would share its sink or its ports.
+    /// The generated scenarios of an application or a compose file would share its sink or its ports.
     fn default_jobs(&self) -> usize {
         let (source, test) = (self.source(), self.test.options());
         let is_shared = test.app.is_some() || capabilities(&test).is_discovered;
         match source {
             Source::Test | Source::Generated if test.simulate => default_jobs(true),
             Source::Generated if is_shared => 1,
-            Source::Generated => default_jobs(false).max(default_jobs(true).min(2)),
+            Source::Generated => {
+                default_jobs(false).max(default_jobs(true).min(2) * runs_per_core(&test))
+            }
             _ => default_jobs(false),
         }
     }
+}
+
+/// Generated scenarios spend most of their time waiting, unless they start JVMs or unknown programs.
+fn runs_per_core(test: &Options) -> usize {
+    let is_light = matches!(test.system, SystemChoice::Builtin | SystemChoice::Nats(_));
+    let has_light_client = match test.client.bundled() {
+        Some(library) => library != Library::Java,
+        None => !test.client.is_library(),
+    };
+    if is_light && has_light_client { 2 } else { 1 }
 }
 
 /// The contents of `soak.json`. See [`SoakOptions`] for the fields.
@@ -239,4 +252,12 @@ impl Resumable for SoakManifest {
     fn run_dir(record: &mut Record) -> &mut Option<String> {
         &mut record.dir
     }
+}
+
+#[cfg(test)]
+#[test]
+fn only_runs_without_a_jvm_share_a_core() {
+    let runs = |options: &str| runs_per_core(&options.parse::<Overrides>().unwrap().options());
+    assert_eq!(["system=nats", "client=franz-go"].map(runs), [2, 2]);
+    assert_eq!(["system=kafka", "client=java"].map(runs), [1, 1]);
 }
