@@ -53,7 +53,9 @@ def write(stop):
 
 
 def read(topic):
-    reader = Consumer({**bootstrap, "group.id": "unused", "enable.auto.commit": False})
+    # Retention can overtake the reader, which must then continue at the new start of the log.
+    config = {"group.id": "unused", "enable.auto.commit": False, "auto.offset.reset": "earliest"}
+    reader = Consumer({**bootstrap, **config})
     partition = TopicPartition(topic, 0)
     low, high = reader.get_watermark_offsets(partition, timeout=TIMEOUT_S)
     reader.assign([TopicPartition(topic, 0, low)])
@@ -66,6 +68,7 @@ def read(topic):
             found[message.offset()] = (message.key(), message.value())
         elif message is not None:
             assert message.error().code() == KafkaError._PARTITION_EOF, message.error()
+    low, _ = reader.get_watermark_offsets(partition, timeout=TIMEOUT_S)
     reader.close()
     return low, found
 
