@@ -73,16 +73,24 @@ def read(topic):
     return low, found
 
 
+def read_cleaned(topic):
+    """Waits for the cleanup, which a broker that has just restarted has not run yet."""
+    end = time.time() + TIMEOUT_S
+    while True:
+        low, found = read(topic)
+        if low > 0 or len(found) < len(acknowledged[topic]):
+            return low, found
+        assert time.time() < end, f"nothing was {topic}"
+
+
 def lost_with_retention():
-    low, found = read("removed")
-    assert low > 0, "nothing was removed"
+    low, found = read_cleaned("removed")
     acked = acknowledged["removed"].items()
     return sum(offset >= low and found.get(offset) != record for offset, record in acked)
 
 
 def lost_with_compaction():
-    _, found = read("compacted")
-    assert len(found) < len(acknowledged["compacted"]), "nothing was compacted"
+    _, found = read_cleaned("compacted")
     newest = {}
     for offset, (key, _) in sorted({**acknowledged["compacted"], **found}.items()):
         newest[key] = offset
