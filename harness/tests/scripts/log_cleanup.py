@@ -73,24 +73,24 @@ def read(topic):
     return low, found
 
 
-def read_cleaned(topic):
+def read_cleaned(topic, is_cleaned):
     """Waits for the cleanup, which a broker that has just restarted has not run yet."""
     end = time.time() + TIMEOUT_S
     while True:
         low, found = read(topic)
-        if low > 0 or len(found) < len(acknowledged[topic]):
+        if is_cleaned(low, found):
             return low, found
         assert time.time() < end, f"nothing was {topic}"
 
 
 def lost_with_retention():
-    low, found = read_cleaned("removed")
+    low, found = read_cleaned("removed", lambda low, _: low > 0)
     acked = acknowledged["removed"].items()
     return sum(offset >= low and found.get(offset) != record for offset, record in acked)
 
 
 def lost_with_compaction():
-    _, found = read_cleaned("compacted")
+    _, found = read_cleaned("compacted", lambda _, found: len(found) < len(acknowledged["compacted"]))
     newest = {}
     for offset, (key, _) in sorted({**acknowledged["compacted"], **found}.items()):
         newest[key] = offset
