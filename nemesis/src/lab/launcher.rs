@@ -19,7 +19,8 @@ use super::steps::{LabError, Step};
 /// returns the runner's exit code.
 ///
 /// The executable must call [`run_init`](super::run_init) in the init stage.
-/// [`enter`](super::enter()) handles all stages in one call.
+/// [`enter`](super::enter()) handles all stages in one call. If a termination signal interrupts the lab,
+/// those signals stay blocked in the calling thread, so that it can exit with the runner's code.
 ///
 /// # Errors
 /// Returns [`LabError::Step`] if the lab cannot be created, and [`LabError::Environment`] if the

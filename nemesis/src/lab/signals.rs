@@ -1,5 +1,6 @@
 //! Signal forwarding and child reaping for the launcher and init.
 
+use std::cell::Cell;
 use std::io::{self, Write};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::process::CommandExt;
@@ -34,6 +35,7 @@ pub(super) struct Signals {
     before: SigSet,
     /// Signals that the terminal sends to the runner directly, and that must not arrive twice.
     not_forwarded_from_kernel: SigSet,
+    was_interrupted: Cell<bool>,
 }
 
 impl Signals {
@@ -60,6 +62,7 @@ impl Signals {
             fd,
             before,
             not_forwarded_from_kernel,
+            was_interrupted: Cell::new(false),
         })
     }
 
@@ -77,6 +80,9 @@ impl Signals {
             return Ok(Wakeup::Other);
         };
         let signal = Signal::try_from(info.ssi_signo.cast_signed())?;
+        if signal != Signal::SIGCHLD {
+            self.was_interrupted.set(true);
+        }
         let already_delivered =
             info.ssi_code == libc::SI_KERNEL && self.not_forwarded_from_kernel.contains(signal);
         if signal == Signal::SIGCHLD || already_delivered {
@@ -95,13 +101,16 @@ pub fn sighup_enabled() -> bool {
     result != 0 || current.sa_sigaction != libc::SIG_IGN
 }
 
-/// Restores the signal mask, because the caller may continue without a lab.
+/// Restores the signal mask unless the lab was interrupted, because the caller may continue without a lab.
 impl Drop for Signals {
     fn drop(&mut self) {
         // A signal that arrived during teardown was meant for the lab. Left pending, it would kill
         // this process before it returns the lab's exit code.
         while let Ok(Some(_)) = self.fd.read_signal() {}
-        let _ = self.before.thread_set_mask();
+        // After one Ctrl-C, another can follow at any time before this process exits.
+        if !self.was_interrupted.get() {
+            let _ = self.before.thread_set_mask();
+        }
     }
 }
 

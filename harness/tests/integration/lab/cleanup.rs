@@ -223,10 +223,11 @@ fn sighup_is_ignored_under_nohup() {
 fn second_sigint_exits_immediately_and_keeps_the_journal() {
     let sandbox = Sandbox::new();
     let mut run = start_until_fault(&sandbox);
-    // Signals in quick succession count as one, so keep sending until the run exits.
+    // Signals in quick succession count as one, so keep sending until the run exits. At this rate, one
+    // also arrives between the end of the lab and the launcher's exit.
     while run.try_wait().unwrap().is_none() {
         send_signal(&run, Signal::SIGINT);
-        std::thread::sleep(Duration::from_millis(20));
+        std::thread::sleep(Duration::from_micros(50));
     }
     let output = run.wait_with_output().unwrap();
     let message = stderr(&output);
