@@ -42,8 +42,14 @@ MAIN_SIGNATURE_ONLY = {"KAFKA-17582"}
 # What else a run must show. A loss with acks=1, or with a full ISR, has another cause.
 CONDITIONS = {
     "KAFKA-7128": lambda run: "acks=1" not in run.get("needs", []),
-    "KIP-966": lambda run: "last-replica-lost" in run.get("situations", []),
+    "KIP-966": lambda run: "last-replica-lost" in run.get("situations", []) and spares_the_followers(run),
 }
+
+
+def spares_the_followers(run):
+    """Whether the last replica lost power after the others had left without a crash, which keeps them eligible."""
+    episodes = run.get("plan", {}).get("episodes", [])
+    return any(it["label"].startswith("last-replica power") and "kill" not in it["needs"] for it in episodes)
 
 
 def findings(out, condition=bool):
@@ -66,7 +72,10 @@ def download(binary, options, out):
     is_java = "kafka" in options and "--client" not in options and "kafka:1." not in options
     short = "--nodes 1 --replication-factor 1 --faults none --time-limit 1" + " --client java" * is_java
     with open(f"{out}-download.log", "w") as log:
-        subprocess.run([binary, "test", *options.split(), *short.split(), "--out", f"{out}-download"], stderr=log)
+        run = subprocess.run([binary, "test", *options.split(), *short.split(), "--out", f"{out}-download"], stderr=log)
+    # Any verdict shows that the subject started.
+    if run.returncode not in (0, 1, 2):
+        sys.exit(f"the subject did not start; see {out}-download.log")
 
 
 def soak(command, out, bugs, limit):
