@@ -78,6 +78,12 @@ def download(binary, options, out):
         sys.exit(f"the subject did not start; see {out}-download.log")
 
 
+def random_faults(pattern):
+    """Returns the options of a plain test. It is told the bug's workload, because the default one could not show it."""
+    workload = re.search(r"\\\.(log|group|txn)", pattern)[1]
+    return ["--time-limit", "60", "--workload", workload]
+
+
 def soak(command, out, bugs, limit):
     """Runs one soak until it has found all its bugs, or its time is up."""
     with open(f"{out}.log", "w") as log:
@@ -109,7 +115,7 @@ def main():
     times = []
     for options, bugs in subjects.items():
         out = arguments.out / re.sub(r"[^\w.]+", "-", options).strip("-")
-        extra = ["--time-limit", "60"] if arguments.mode == "random" else []
+        extra = random_faults(bugs[0][1]) if arguments.mode == "random" else []
         download(arguments.binary, options, out)
         soak([arguments.binary, "soak", *options.split(), *extra, "--seed", arguments.seed], out, bugs, arguments.limit)
         if not (out / "latest" / "soak.jsonl").exists():
