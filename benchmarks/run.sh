@@ -37,8 +37,9 @@ for processes in 4 8 16; do
   row "same, 20,000 ops, one corrupted read" register register 100 "$work/rmw-corrupted-$processes.log"
 done
 
-python3 - "$work/rows" <<'PY'
+PYTHONPATH=benchmarks python3 - "$work/rows" <<'PY'
 import json, sys
+from record import record
 lines = open(sys.argv[1]).read().splitlines()
 print(f"| {'history':45} | Porcupine | plimsoll | ratio | memory | verdicts |")
 print(f"|{'-' * 47}|---|---|---|---|---|")
@@ -52,4 +53,5 @@ for name, a, b in zip(lines[::3], lines[1::3], lines[2::3]):
     else:
         same, theirs, ratio, memory = b["verdicts"][0], "timed out", "-", "-"
     print(f"| {name:45} | {theirs} | {b['seconds'] * 1e3:.3f} ms, {b['peak_mb']:.0f} MB | {ratio} | {memory} | {same} |")
+    record("porcupine", history=name, porcupine_ms=a["seconds"] * 1e3 if a else None, plimsoll_ms=b["seconds"] * 1e3, verdicts=same)
 PY

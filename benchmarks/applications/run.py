@@ -22,6 +22,9 @@ import tempfile
 import time
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from record import record
+
 SERVICES = Path(__file__).resolve().parent / "services"
 BUILD = SERVICES.parents[2] / "target" / "applications"
 ORDER = '{"order":{id},"quantity":2}'
@@ -167,7 +170,8 @@ def trial(arguments, extra, index, seed):
     with environment():
         line, start = [*options(), "--seed", seed, *extra], time.monotonic()
         is_right, result = audit(arguments.binary, line, expected, f"{arguments.out}/{re.sub('[ ,]+', '-', name)}-{seed}")
-        return is_right, [name, seed, expected or "passes", result, "yes" if is_right else "NO", f"{time.monotonic() - start:.0f} s"]
+        right, seconds = "yes" if is_right else "NO", f"{time.monotonic() - start:.0f}"
+        return is_right, dict(service=name, seed=seed, expected=expected or "passes", result=result, right=right, seconds=seconds)
 
 
 def main():
@@ -185,14 +189,15 @@ def main():
     with environment():
         for index in selected:
             CASES[index][2]()
-    print("| Service | Seed | Expected | Result | Right | Time |\n|---|--:|---|---|---|--:|")
+    print("| Service | Seed | Expected | Result | Right | Seconds |\n|---|--:|---|---|---|--:|")
     scores = []
     with concurrent.futures.ProcessPoolExecutor(arguments.jobs) as pool:
         trials = [pool.submit(trial, arguments, extra, index, seed) for seed in arguments.seeds.split(",") for index in selected]
         for finished in concurrent.futures.as_completed(trials):
             is_right, row = finished.result()
             scores.append(is_right)
-            print(f"| {' | '.join(row)} |", flush=True)
+            print(f"| {' | '.join(row.values())} |", flush=True)
+            record("applications", **row)
     print(f"\n{sum(scores)} of {len(scores)} right")
     return 0 if scores and all(scores) else 1
 

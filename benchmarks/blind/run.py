@@ -18,6 +18,9 @@ import sys
 import time
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from record import record
+
 # The name, the affected options, the signature of the finding, and the options without the bug.
 BUGS = [
     ("KAFKA-6361", "--system kafka:1.1.0", r"divergent-replicas\.log$", "--system kafka:2.8.2"),
@@ -56,9 +59,9 @@ def findings(out, condition=bool):
     """Yields the time and the signatures of each run with a finding."""
     log = out / "latest" / "soak.jsonl"
     lines = log.read_text().splitlines(keepends=True) if log.exists() else []
-    for record in (json.loads(line) for line in lines if line.endswith("\n")):
-        if record.get("signatures") and condition(record):
-            yield record["at_ms"] / 1000, record["signatures"]
+    for run in (json.loads(line) for line in lines if line.endswith("\n")):
+        if run.get("signatures") and condition(run):
+            yield run["at_ms"] / 1000, run["signatures"]
 
 
 def first_hit(out, name, pattern):
@@ -125,6 +128,10 @@ def main():
             times.append(first_hit(out, *bug))
             found = "not found" if times[-1] is None else f"{times[-1]:.0f} s"
             print(f"| {bug[0]} | `{options}` | {found} | {', '.join(sorted(others))} |", flush=True)
+            record(
+                "blind", bug=bug[0], options=options, mode=arguments.mode, seed=arguments.seed, limit_s=arguments.limit,
+                found=json.dumps(times[-1] is not None), found_after_s=times[-1], other_findings=" ".join(sorted(others)),
+            )  # fmt: skip
     hits = [it for it in times if it is not None]
     median = statistics.median(float("inf") if it is None else it for it in times or [None])
     print(f"\n{len(hits)} of {len(times)} found; median {'over the limit' if median == float('inf') else f'{median:.0f} s'}")

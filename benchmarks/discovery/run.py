@@ -20,6 +20,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from record import record
+
 FILE = Path(__file__).resolve().parents[2] / "harness/tests/real-world/orders-cluster.yml"
 PORTS = [17011, 17012, 17013]
 METADATA_V1 = struct.pack(">ihhihi", 14, 3, 1, 1, 0, 0)
@@ -88,7 +91,9 @@ def main(plimsoll, rounds="5"):
         with tempfile.TemporaryDirectory() as work:
             rows.append((bring_up_seconds(), *added_seconds(plimsoll, Path(work))))
         print_row(number + 1, *rows[-1])
-    print_row("median", *map(statistics.median, zip(*rows)))
+    bring_up, before, discovery, reads = map(statistics.median, zip(*rows))
+    print_row("median", bring_up, before, discovery, reads)
+    record("discovery", rounds=rounds, bring_up_s=bring_up, isolation_s=before, discovery_s=discovery, config_reads_s=reads)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,7 @@
-"""Prints how long a results index takes to load, filter and sort in headless Chromium."""
+"""Prints how long a results index takes to load, filter and sort in headless Chromium.
+
+Usage: page_speed.py INDEX_HTML RUNS
+"""
 
 import shutil
 import statistics
@@ -6,6 +9,9 @@ import sys
 from pathlib import Path
 
 from playwright.sync_api import sync_playwright
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from record import record
 
 ROUNDS = 5
 # Evaluates to the page's clock once the next frame has been painted.
@@ -29,3 +35,4 @@ with sync_playwright() as playwright:
                 assert page.inner_text("tbody") != before, f"{name} had no effect"
 for name, values in times.items():
     print(f"{name} in Chromium: {statistics.median(values):.0f} ms")
+    record("index", runs=sys.argv[2], measurement=f"{name} in Chromium", ms=statistics.median(values), kb_read=None)

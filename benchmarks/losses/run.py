@@ -12,6 +12,10 @@ import os
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from record import record
 
 # The ops that the default workload records in one simulated second.
 OPS_PER_SECOND = 917
@@ -47,6 +51,7 @@ def main(binary, sizes):
                 f"| {seconds / baseline:.1f} | {run_seconds:.0f} s, {run_mb} MB |",
                 flush=True,
             )
+            record("losses", ops=ops, acks=acks, acked=acked, lost=lost, check_cpu_s=seconds, check_mb=mb, test_cpu_s=run_seconds, test_mb=run_mb)
 
 
 if __name__ == "__main__":

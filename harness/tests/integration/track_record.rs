@@ -1,4 +1,4 @@
-//! Reproduces the published bugs in `docs/reference/track-record.md`, which explains each one.
+//! Reproduces the published bugs in `docs/reference/track-record.md`.
 //!
 //! A bug must appear within three runs, and its fix must pass. `PLIMSOLL_TRIALS=5` runs every
 //! reproduction five times instead, and prints its hit rate.
