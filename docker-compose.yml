@@ -4,7 +4,7 @@
 #   COMPOSE_PROFILES=kafka plimsoll test --system compose:docker-compose.yml   Apache Kafka
 #
 # To connect your own client, run docker compose --profile builtin up --build, and then for example
-# kcat -b localhost:19092 -L. Labels and fixed addresses are optional; see docs/how-to/compose.md.
+# kcat -b localhost:19092 -L. Labels and fixed addresses are optional; see docs/reference/compose.md.
 x-builtin: &builtin
   image: "${PLIMSOLL_IMAGE:-plimsoll}"
   build: .

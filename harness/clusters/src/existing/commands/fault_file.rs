@@ -1,4 +1,4 @@
-//! The TOML file of `--fault-commands`. `docs/how-to/existing-cluster.md` describes its format.
+//! The TOML file of `--fault-commands`. `docs/reference/existing-cluster.md` describes its format.
 
 use std::collections::BTreeMap;
 use std::path::Path;
