@@ -11,7 +11,7 @@ data=${1:-../shared/data}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 target=${CARGO_TARGET_DIR:-target}
-cargo build --quiet --release -p plimsoll-checkers --example linearize
+cargo build --quiet --release -p plimsoll-checkers -F benchmarks --example linearize
 (cd benchmarks/porcupine && go build -o "$work/porcupine" .)
 ours=$target/release/examples/linearize
 theirs=$work/porcupine

@@ -1,6 +1,6 @@
 //! Measures what the `producer-order` check adds to the time of checking a history.
 //!
-//! `cargo run --release -p plimsoll-checkers --example order_speed -- [OPERATIONS]`
+//! `cargo run --release -p plimsoll-checkers -F benchmarks --example order_speed -- [OPERATIONS]`
 //!
 //! The same valid history (by default a million operations) is checked with and without producer
 //! instances in its header, which turns the check on and off. Rounds alternate, and the fastest of

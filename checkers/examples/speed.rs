@@ -1,6 +1,6 @@
 //! Measures the time to parse, validate and check a log history.
 //!
-//! `cargo run --release -p plimsoll-checkers --example speed -- [SENDS]`
+//! `cargo run --release -p plimsoll-checkers -F benchmarks --example speed -- [SENDS]`
 //!
 //! The history is valid. It has one consumer read per two sends, and final reads of three replicas.
 

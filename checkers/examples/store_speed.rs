@@ -1,5 +1,6 @@
-//! Benchmarks the key-value checker: `cargo run --release -p plimsoll-checkers --example
-//! store_speed -- 60`.
+//! Benchmarks the key-value checker.
+//!
+//! `cargo run --release -p plimsoll-checkers -F benchmarks --example store_speed -- 60`
 //!
 //! The argument is the length of the generated run in seconds, at 10,000 operations/s on 100 keys.
 //! A network partition isolates one of three nodes for a third of the run. Half of the reads are

@@ -1,6 +1,6 @@
 //! Measures the throughput and memory use of the streaming checker.
 //!
-//! `cargo run --release -p plimsoll-checkers --example stream_speed -- [OPERATIONS] [FILE]`
+//! `cargo run --release -p plimsoll-checkers -F benchmarks --example stream_speed -- [OPERATIONS] [FILE]`
 //!
 //! The generated history is valid: 60% sends and 40% reads by 24 clients on four partitions, then
 //! final reads of three replicas. With `FILE`, it is written as JSON lines for `plimsoll check`

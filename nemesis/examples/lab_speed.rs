@@ -1,7 +1,7 @@
 //! Measures both fabrics with five nodes: setup time, round-trip latency, throughput, and the time
 //! to block all links.
 //!
-//! `cargo run --release -p plimsoll-nemesis --example lab_speed`
+//! `cargo run --release -p plimsoll-nemesis -F benchmarks --example lab_speed`
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
