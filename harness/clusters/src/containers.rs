@@ -12,7 +12,6 @@ use plimsoll_engine::usage::UsageError;
 use plimsoll_nemesis::faults::{FaultKind, Plane, RequestAction, TargetRole};
 use plimsoll_spec::options::{Key, Options, Setting};
 use plimsoll_spec::{Capabilities, RunSpec};
-use plimsoll_systems::SystemChoice;
 use plimsoll_workloads::PipelineKind;
 
 use crate::cluster::{Cluster, Execution, OpenRequest, Opened};
@@ -104,7 +103,7 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
         spec, mut system, ..
     } = request;
     let options = spec.options();
-    let SystemChoice::Compose(file) = &options.system else {
+    let Some(file) = options.system.compose_file() else {
         bail!("the system is not a compose file");
     };
     let overrides = options.compose_override.iter();

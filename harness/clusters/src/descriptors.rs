@@ -3,7 +3,6 @@
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use plimsoll_report::numbers::count;
-use plimsoll_systems::SystemChoice;
 
 use plimsoll_spec::options::Options;
 
@@ -49,10 +48,9 @@ fn needed(args: &Options) -> u64 {
     // The final read uses one client per replica.
     let harness =
         clients * nodes + partitions * nodes + BASE_DESCRIPTORS + DESCRIPTORS_PER_NODE * nodes;
-    let broker = match args.system {
-        // Containers and other machines have separate limits.
-        SystemChoice::Compose(_) | SystemChoice::External => 0,
-        _ => BROKER_DESCRIPTOR_FACTOR * (clients + partitions + DESCRIPTORS_PER_NODE * nodes),
+    let broker = match args.system.properties.inherits_limits {
+        true => BROKER_DESCRIPTOR_FACTOR * (clients + partitions + DESCRIPTORS_PER_NODE * nodes),
+        false => 0,
     };
     harness.max(broker)
 }

@@ -56,7 +56,7 @@ impl LiveNodes {
         effective: &mut Effective<'_>,
         lab: Option<&Lab>,
     ) -> anyhow::Result<()> {
-        if info.speaks_kafka() && effective.options.workload.uses_topics() {
+        if info.speaks_kafka() && effective.options.workload.properties().uses_topics {
             preflight(info, effective, self.nodes()?)?;
         }
         if effective.faults().contains(FaultKind::FORCE_ELECTION) {

@@ -45,12 +45,12 @@ const EXCLUSIVE: [(&[Key], &[Kind], &str); 4] = [
 
 impl Kind {
     fn of(options: &Options) -> Kind {
-        match options.system {
+        match options.system.compose_file() {
             _ if options.bootstrap_server.is_some() => Kind::Existing,
             _ if options.simulate => Kind::Simulator,
-            SystemChoice::External => Kind::Existing,
-            SystemChoice::Compose(_) => Kind::Containers,
-            _ => Kind::Processes,
+            _ if options.system == SystemChoice::EXISTING => Kind::Existing,
+            Some(_) => Kind::Containers,
+            None => Kind::Processes,
         }
     }
 }
@@ -76,7 +76,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
             "it replaces a container, so it requires --system compose:FILE; for other systems use wipe",
         );
     }
-    if !matches!(options.system, SystemChoice::Kafka(_)) {
+    if !options.system.properties.has_operations() {
         cluster.refuse_faults(
             FaultKind::needs_kafka,
             "operations require Apache Kafka in KRaft mode; use --system kafka",

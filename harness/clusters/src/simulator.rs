@@ -76,7 +76,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
         ],
         "it configures real processes; remove it or --simulate",
     );
-    if !options.workload.is_log() && options.workload.data_type().is_none() {
+    if !options.workload.properties().can_be_simulated {
         cluster.refuse_options(
             &[Key::App, Key::AppService, Key::Workload],
             "this workload runs real clients; remove --simulate",

@@ -48,11 +48,11 @@ pub struct ResolvedSystem {
 /// Verifies that the Kafka distribution supports the requested mode, KRaft or ZooKeeper.
 fn check_metadata_mode(system: &SystemChoice, kafka: &Kafka) -> anyhow::Result<()> {
     let version = &kafka.version;
-    match system {
-        SystemChoice::Kafka(_) if !has_kraft(kafka.minor()) => {
+    match system.properties.kafka {
+        Some(mode) if !mode.uses_zookeeper && !has_kraft(kafka.minor()) => {
             bail!("Kafka {version} requires ZooKeeper; use --system kafka-zookeeper")
         }
-        SystemChoice::KafkaZookeeper(_) if !has_zookeeper(kafka.minor()) => {
+        Some(mode) if mode.uses_zookeeper && !has_zookeeper(kafka.minor()) => {
             bail!("Kafka {version} does not support ZooKeeper; use --system kafka")
         }
         _ => Ok(()),
@@ -68,13 +68,14 @@ impl ResolvedSystem {
     /// the options.
     pub fn find(options: &Options, custom: Option<Arc<dyn System>>) -> anyhow::Result<Self> {
         let mut description = Description::load(&options.system)?;
-        let custom = custom.filter(|_| options.system == SystemChoice::Custom);
+        let is_custom = options.system == SystemChoice::CUSTOM;
+        let custom = custom.filter(|_| is_custom);
         if let Some(custom) = &custom {
             description.ports = custom.ports();
             // Saturate at 49 days, so that deadlines fit in nanoseconds.
             let limit_ms = u32::try_from(custom.start_limit().as_millis()).unwrap_or(u32::MAX);
             description.start_limit.ms = limit_ms.into();
-        } else if options.system == SystemChoice::Custom {
+        } else if is_custom {
             bail!(usage_error(
                 "this program has no system of its own; choose another --system"
             ));
@@ -92,15 +93,15 @@ impl ResolvedSystem {
         }
         let exe = own_exe()?.display().to_string();
         let mut values = BTreeMap::from([("plimsoll".to_owned(), exe)]);
-        if options.has_own_clients() {
+        if options.workload.properties().has_user_clients {
             values.insert(
                 "initial_rebalance_delay_ms".to_owned(),
                 APP_REBALANCE_DELAY_MS.to_string(),
             );
         }
-        let mut version = match options.system {
-            SystemChoice::Builtin => env!("CARGO_PKG_VERSION").to_owned(),
-            _ => String::new(),
+        let mut version = match options.system == SystemChoice::BUILTIN {
+            true => env!("CARGO_PKG_VERSION").to_owned(),
+            false => String::new(),
         };
         // Only Kafka has a default that depends on the version.
         let mut elr = options.elr.unwrap_or(false);

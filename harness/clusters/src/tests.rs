@@ -1,6 +1,5 @@
 //! Tests of how options resolve against each kind of cluster.
 
-use plimsoll_broker::core::metadata::Mode;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
 use plimsoll_engine::usage::{Unsupported, UsageError};
 use plimsoll_spec::RunSpec;
@@ -237,7 +236,8 @@ fn the_file_system_is_mounted_only_for_faults_that_need_it() {
 fn nats_commits_with_a_raft_majority_and_refuses_kafka_options() {
     let line = "system=nats nodes=5 replication-factor=5 acks=all idempotent flush=batch";
     let options: Options = parse(line).unwrap().options().clone();
-    assert_eq!((options.mode.mode, options.min_insync()), (Mode::Raft, 3));
+    assert_eq!(options.mode.to_string(), "raft");
+    assert_eq!(options.min_insync(), 3);
     parse("system=nats scenario=whole-cluster-restart").expect("a scenario for any log");
     let refused = "acks=1 min-insync=1 unclean-elections broker-session-timeout=2s client=java broker-config=a=b \
         topic-config=retention.ms=1 workload=group workload=register faults=drop-response";

@@ -40,7 +40,7 @@ pub struct LogTarget {
 pub struct Components {
     /// Names the run directory and a custom workload. The default is the bundled workload's name.
     pub name: Option<&'static str>,
-    /// The system of a spec with `SystemChoice::Custom`.
+    /// The system of a spec with `SystemChoice::CUSTOM`.
     pub system: Option<Arc<dyn System>>,
     /// Checkers that run after those of the workload.
     pub checkers: Vec<Box<dyn Checker>>,
@@ -87,7 +87,7 @@ impl Components {
         let system = self
             .system
             .as_ref()
-            .map(|_| Setting::System(SystemChoice::Custom));
+            .map(|_| Setting::System(SystemChoice::CUSTOM));
         let workload = self
             .workload
             .as_ref()

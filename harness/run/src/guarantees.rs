@@ -1,8 +1,7 @@
 //! Derives the guarantees of a log from the settings in force.
 
-use plimsoll_broker::core::metadata::Mode;
 use plimsoll_checkers::FORCE_ELECTION;
-use plimsoll_checkers::guarantees::{Acks, FaultClasses, Flush, Guarantees, Replication, Settings};
+use plimsoll_checkers::guarantees::{Acks, FaultClasses, Flush, Guarantees, Settings};
 use plimsoll_spec::options::{self, FlushPolicy};
 
 use crate::context::Run;
@@ -30,12 +29,7 @@ pub fn guarantees(run: Run<'_>) -> Guarantees {
             .effective
             .library_max_in_flight
             .or(options.client_config.max_in_flight()),
-        mode: match options.mode.mode {
-            Mode::PrimarySync => Replication::PrimarySync,
-            Mode::PrimaryAsync => Replication::PrimaryAsync,
-            Mode::Raft => Replication::Raft,
-            Mode::Isr | Mode::Quorum => Replication::Isr,
-        },
+        mode: options.mode.properties.log.unwrap_or_default(),
     };
     let destroys_data = |synced| {
         run.effective

@@ -101,9 +101,9 @@ pub fn settings_changed(run: Run<'_>) -> Vec<String> {
 }
 
 fn current(run: Run<'_>, key: Key) -> Option<String> {
-    let applies = match run.options.system {
-        _ if key == Key::Workload => true,
-        SystemChoice::Custom => key.info().is_generic,
+    let applies = match key {
+        Key::Workload => true,
+        _ if run.options.system == SystemChoice::CUSTOM => key.info().is_generic,
         _ if run.cluster.capabilities.is_shared => !UNKNOWN_IF_SHARED.contains(&key),
         _ => !run
             .cluster

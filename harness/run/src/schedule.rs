@@ -7,7 +7,6 @@ use plimsoll_nemesis::faults::{FaultKind, Plane, TargetRole};
 use plimsoll_nemesis::schedule::{InstanceSchedule, Schedule, ScheduleSettings};
 use plimsoll_spec::options::{Acks, Key, TIME_LIMIT_FACTOR};
 use plimsoll_spec::scenario::Scenario;
-use plimsoll_systems::SystemChoice;
 
 use crate::context::Run;
 
@@ -47,7 +46,7 @@ fn random_schedule(run: Run<'_>) -> Schedule {
         .with_min_acks(min_acks(run))
         .with_wait_for_full_isr(destroys_real_data(run));
     // A run on a third-party cluster fits only a few faults, so the first of each kind is long.
-    if options.system != SystemChoice::Builtin && options.replication_factor > 1 {
+    if !options.system.properties.is_fast && options.replication_factor > 1 {
         schedule.with_long_first_round()
     } else if options.fault_target == TargetRole::Leader {
         schedule.with_a_long_fault()

@@ -29,7 +29,10 @@ pub(super) fn check_if_large(run: Run<'_>) -> Option<(History, Verdict)> {
     };
     // The measurements of a scenario's steps need the client operations.
     let has_steps = run.spec.scenario().is_some_and(|it| !it.steps.is_empty());
-    if journal.metadata().ok()?.len() < large || has_steps || !run.options.workload.is_log() {
+    if journal.metadata().ok()?.len() < large
+        || has_steps
+        || !run.options.workload.properties().has_streaming_checker
+    {
         return None;
     }
     let (history, mut verdict) = check(|| File::open(&journal).ok())?;

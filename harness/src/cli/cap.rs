@@ -54,7 +54,7 @@ impl CapArgs {
 
 fn parse_system(text: &str) -> Result<SystemChoice, String> {
     match SystemChoice::parse(text)? {
-        system @ (SystemChoice::Store(..) | SystemChoice::File(_)) => Ok(system),
+        system if system.properties.may_be_store => Ok(system),
         _ => Err(format!(
             "{text} is not a key-value store; use one such as etcd, or omit --system"
         )),

@@ -109,7 +109,7 @@ impl Program {
         let defaults = match name.as_str() {
             "watch" => {
                 capabilities(
-                    &[Setting::System(SystemChoice::External)]
+                    &[Setting::System(SystemChoice::EXISTING)]
                         .into_iter()
                         .collect(),
                 )

@@ -1,42 +1,45 @@
 //! The system under test, as `--system` selects it.
 
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::broker_config::BrokerConfig;
-use super::bundled;
+use super::bundled::{self, SystemProperties};
 use super::go_module;
-use super::kafka_version::{
-    DEFAULT_VERSION, DEFAULT_WITH_ZOOKEEPER, check_version, has_kraft, has_zookeeper,
-};
+use super::kafka_version::{DEFAULT_VERSION, check_version, has_kraft, has_zookeeper};
 
 /// A bundled system, a description file or a compose file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SystemChoice {
-    /// The built-in broker.
-    Builtin,
-    /// Apache Kafka in KRaft mode, with an optional version.
-    Kafka(Option<String>),
-    /// Apache Kafka in ZooKeeper mode, with an optional version.
-    KafkaZookeeper(Option<String>),
-    /// NATS JetStream, with an optional version.
-    Nats(Option<String>),
-    /// A bundled key-value store, with overrides for the variables in its description.
-    Store(&'static str, BrokerConfig),
-    /// A system description in a TOML file.
-    File(PathBuf),
-    /// The containers of a compose file.
-    Compose(PathBuf),
-    /// The existing cluster that `--bootstrap-server` names.
-    External,
-    /// An implementation of `System` from the public API.
-    Custom,
+pub struct SystemChoice {
+    /// What the system can do.
+    pub properties: &'static SystemProperties,
+    pub(crate) argument: Argument,
+}
+
+/// What `--system` says besides a name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Argument {
+    None,
+    Version(String),
+    /// Overrides for the variables in the description.
+    Variables(BrokerConfig),
+    DescriptionFile(PathBuf),
+    ComposeFile(PathBuf),
 }
 
 impl SystemChoice {
-    /// Returns whether this is the bundled key-value store named `store`.
-    pub fn is_store(&self, store: &str) -> bool {
-        matches!(self, SystemChoice::Store(name, _) if *name == store)
+    /// The built-in broker.
+    pub const BUILTIN: Self = Self::new(&bundled::BUILTIN, Argument::None);
+    /// The existing cluster that `--bootstrap-server` names.
+    pub const EXISTING: Self = Self::new(&bundled::EXISTING, Argument::None);
+    /// An implementation of `System` from the public API.
+    pub const CUSTOM: Self = Self::new(&bundled::CUSTOM, Argument::None);
+
+    const fn new(properties: &'static SystemProperties, argument: Argument) -> Self {
+        Self {
+            properties,
+            argument,
+        }
     }
 
     /// Parses a value such as `builtin`, `kafka:4.1.0`, `redis:fsync=always` or `FILE.toml`.
@@ -45,83 +48,79 @@ impl SystemChoice {
     /// If the system is unknown, or its version or variables are invalid.
     pub fn parse(text: &str) -> Result<SystemChoice, String> {
         let (name, rest) = text.split_once(':').unwrap_or((text, ""));
-        if let Some(store) = bundled::store_names().find(|store| *store == name) {
-            return Ok(SystemChoice::Store(store, BrokerConfig::parse(rest)?));
-        }
-        match text.split_once(':') {
-            None if text == "builtin" => Ok(SystemChoice::Builtin),
-            None if text == "kafka" => Ok(SystemChoice::Kafka(None)),
-            None if text == "kafka-zookeeper" => Ok(SystemChoice::KafkaZookeeper(None)),
-            None if text == "existing" => Ok(SystemChoice::External),
-            None if text == "custom" => Ok(SystemChoice::Custom),
-            None if text == "nats" => Ok(SystemChoice::Nats(None)),
-            Some(("nats", version)) => {
-                Ok(SystemChoice::Nats(Some(go_module::parse_version(version)?)))
+        let (properties, argument) = match (name, bundled::find(name)) {
+            (_, Some(store)) if store.may_be_store => {
+                (store, Argument::Variables(BrokerConfig::parse(rest)?))
             }
-            // Versions without KRaft fall through to ZooKeeper mode.
-            Some(("kafka", version)) if has_kraft(check_version(version)?) => {
-                Ok(SystemChoice::Kafka(Some(version.to_owned())))
+            (_, Some(system)) if name == text => (system, Argument::None),
+            ("nats", Some(nats)) => (nats, Argument::Version(go_module::parse_version(rest)?)),
+            ("kafka" | "kafka-zookeeper", _) => {
+                (kafka(name, rest)?, Argument::Version(rest.to_owned()))
             }
-            Some(("kafka" | "kafka-zookeeper", version)) => {
-                if !has_zookeeper(check_version(version)?) {
-                    return Err(format!(
-                        "Kafka {version} does not support ZooKeeper; use kafka:{version}"
-                    ));
-                }
-                Ok(SystemChoice::KafkaZookeeper(Some(version.to_owned())))
+            ("compose", _) if !rest.is_empty() => {
+                (&bundled::COMPOSE, Argument::ComposeFile(rest.into()))
             }
-            Some(("compose", file)) if !file.is_empty() => {
-                Ok(SystemChoice::Compose(PathBuf::from(file)))
+            _ if Path::new(text).extension().is_some_and(|it| it == "toml") => {
+                (&bundled::FILE, Argument::DescriptionFile(text.into()))
             }
-            _ if std::path::Path::new(text)
-                .extension()
-                .is_some_and(|e| e == "toml") =>
-            {
-                Ok(SystemChoice::File(PathBuf::from(text)))
-            }
-            _ => Err(format!(
-                "unknown system \"{text}\"; use builtin, kafka, kafka:VERSION, kafka-zookeeper:VERSION, nats, nats:VERSION, {}, compose:FILE.yml, or a system description FILE.toml (see docs/reference/systems.md)",
-                Vec::from_iter(bundled::store_names()).join(", ")
-            )),
-        }
+            _ => return Err(unknown_system(text)),
+        };
+        Ok(Self::new(properties, argument))
     }
 
     /// Returns the requested Kafka version, or the default.
     pub fn kafka_version(&self) -> &str {
-        match self {
-            SystemChoice::Kafka(Some(version)) | SystemChoice::KafkaZookeeper(Some(version)) => {
-                version
-            }
-            SystemChoice::KafkaZookeeper(None) => DEFAULT_WITH_ZOOKEEPER,
-            _ => DEFAULT_VERSION,
+        match (self.properties.kafka, &self.argument) {
+            (Some(_), Argument::Version(version)) => version,
+            (Some(defaults), _) => defaults.version,
+            (None, _) => DEFAULT_VERSION,
         }
     }
 
-    /// Returns whether this is Kafka, or a description file that may start Kafka.
-    pub fn may_be_kafka(&self) -> bool {
-        matches!(
-            self,
-            SystemChoice::Kafka(_) | SystemChoice::KafkaZookeeper(_) | SystemChoice::File(_)
-        )
+    /// Returns the compose file whose containers are the nodes, if there is one.
+    pub fn compose_file(&self) -> Option<&Path> {
+        match &self.argument {
+            Argument::ComposeFile(path) => Some(path),
+            _ => None,
+        }
     }
+}
+
+/// Returns the system that runs `version`. A version without KRaft runs with ZooKeeper under either name.
+fn kafka(name: &str, version: &str) -> Result<&'static SystemProperties, String> {
+    let minor = check_version(version)?;
+    if name == bundled::KAFKA.name && has_kraft(minor) {
+        Ok(&bundled::KAFKA)
+    } else if has_zookeeper(minor) {
+        Ok(&bundled::KAFKA_ZOOKEEPER)
+    } else {
+        Err(format!(
+            "Kafka {version} does not support ZooKeeper; use kafka:{version}"
+        ))
+    }
+}
+
+fn unknown_system(text: &str) -> String {
+    let stores = bundled::NAMED.iter().filter(|system| system.may_be_store);
+    format!(
+        "unknown system \"{text}\"; use builtin, kafka, kafka:VERSION, kafka-zookeeper:VERSION, nats, nats:VERSION, {}, compose:FILE.yml, or a system description FILE.toml (see docs/reference/systems.md)",
+        Vec::from_iter(stores.map(|store| store.name)).join(", ")
+    )
 }
 
 /// Formats the choice in the syntax that [`SystemChoice::parse`] accepts.
 impl fmt::Display for SystemChoice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (name, argument) = match self {
-            Self::Builtin => ("builtin", None),
-            Self::Kafka(version) => ("kafka", version.clone()),
-            Self::KafkaZookeeper(version) => ("kafka-zookeeper", version.clone()),
-            Self::Nats(version) => ("nats", version.clone()),
-            Self::Store(name, vars) => (*name, (!vars.is_empty()).then(|| vars.to_pairs())),
-            Self::File(path) => return path.display().fmt(f),
-            Self::Compose(path) => ("compose", Some(path.display().to_string())),
-            Self::External => ("existing", None),
-            Self::Custom => ("custom", None),
-        };
-        f.write_str(name)?;
-        argument.map_or(Ok(()), |argument| write!(f, ":{argument}"))
+        let name = self.properties.name;
+        match &self.argument {
+            Argument::Version(version) => write!(f, "{name}:{version}"),
+            Argument::Variables(vars) if !vars.is_empty() => {
+                write!(f, "{name}:{}", vars.to_pairs())
+            }
+            Argument::ComposeFile(path) => write!(f, "{name}:{}", path.display()),
+            Argument::DescriptionFile(path) => path.display().fmt(f),
+            Argument::None | Argument::Variables(_) => f.write_str(name),
+        }
     }
 }
 
@@ -131,29 +130,26 @@ mod tests {
 
     #[test]
     fn parses_names_versions_and_files() {
-        assert_eq!(SystemChoice::parse("builtin"), Ok(SystemChoice::Builtin));
-        assert_eq!(
-            SystemChoice::parse("kafka:4.1.0"),
-            Ok(SystemChoice::Kafka(Some("4.1.0".into())))
-        );
-        assert_eq!(
-            SystemChoice::parse("mine.toml"),
-            Ok(SystemChoice::File("mine.toml".into()))
-        );
-        let with_zookeeper = |version: &str| SystemChoice::KafkaZookeeper(Some(version.into()));
-        for (text, expected) in [
-            ("etcd", SystemChoice::Store("etcd", BrokerConfig::default())),
+        assert_eq!(SystemChoice::parse("builtin"), Ok(SystemChoice::BUILTIN));
+        for (text, name, displayed) in [
+            ("existing", "existing", "existing"),
+            ("mine.toml", "file", "mine.toml"),
+            ("compose:a.yml", "compose", "compose:a.yml"),
+            ("etcd", "etcd", "etcd"),
+            ("redis:fsync=always", "redis", "redis:fsync=always"),
+            ("nats:2.10.22", "nats", "nats:2.10.22"),
+            ("kafka:3.3.2", "kafka", "kafka:3.3.2"),
+            ("kafka:3.2.3", "kafka-zookeeper", "kafka-zookeeper:3.2.3"),
+            ("kafka:1.1.0", "kafka-zookeeper", "kafka-zookeeper:1.1.0"),
             (
-                "redis:fsync=always",
-                SystemChoice::Store("redis", BrokerConfig::default().with("fsync", "always")),
+                "kafka-zookeeper:3.9.1",
+                "kafka-zookeeper",
+                "kafka-zookeeper:3.9.1",
             ),
-            ("nats:2.10.22", SystemChoice::Nats(Some("2.10.22".into()))),
-            ("kafka:3.3.2", SystemChoice::Kafka(Some("3.3.2".into()))),
-            ("kafka:3.2.3", with_zookeeper("3.2.3")),
-            ("kafka:1.1.0", with_zookeeper("1.1.0")),
-            ("kafka-zookeeper:3.9.1", with_zookeeper("3.9.1")),
         ] {
-            assert_eq!(SystemChoice::parse(text), Ok(expected), "{text}");
+            let system = SystemChoice::parse(text).expect(text);
+            assert_eq!(system.properties.name, name, "{text}");
+            assert_eq!(system.to_string(), displayed);
         }
         for invalid in [
             "",
@@ -164,6 +160,9 @@ mod tests {
             "nats:2.10",
             "nats:2.10.22-/../x",
             "postgres",
+            "file",
+            "compose",
+            "builtin:1",
             "redis:7.2.0",
             "kafka:4.0.0/../x",
         ] {

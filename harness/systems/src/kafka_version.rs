@@ -29,6 +29,12 @@ pub fn check_version(text: &str) -> Result<MinorVersion, String> {
     }
 }
 
+/// Returns the start of a version that a broker reports, such as `2.8-IV1`.
+pub fn minor_version(text: &str) -> Option<MinorVersion> {
+    let mut numbers = text.split(['.', '-']).map_while(|part| part.parse().ok());
+    numbers.next().zip(numbers.next())
+}
+
 /// Returns whether `version` supports KRaft mode.
 pub fn has_kraft(version: MinorVersion) -> bool {
     version >= KRAFT_FROM

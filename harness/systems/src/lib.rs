@@ -27,6 +27,7 @@ mod server_tests;
 mod toml_system;
 
 pub use broker_config::BrokerConfig;
+pub use bundled::{KafkaDefaults, SystemProperties};
 pub use cache::cache_dir;
 pub use choice::SystemChoice;
 
@@ -34,6 +35,6 @@ pub use dependencies::{Dependencies, ProgramSource};
 pub use description::{Description, Protocol, State, Template};
 pub use go_module::GoModule;
 pub use kafka::{Kafka, Maintenance, MaintenanceTool, kafka_tools};
-pub use kafka_version::{DEFAULT_VERSION, check_version, has_kraft, has_zookeeper};
+pub use kafka_version::{DEFAULT_VERSION, check_version, has_kraft, has_zookeeper, minor_version};
 
 pub use toml_system::{ClusterSettings, TomlSystem, admin_token};

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::{key_value, log, pipeline};
+
 /// The data type that a key-value workload stores under each key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DataType {
@@ -39,36 +41,126 @@ pub enum WorkloadChoice {
     External,
 }
 
+/// What a workload needs and can do.
+#[derive(Clone, Copy, Debug)]
+pub struct WorkloadProperties {
+    /// Whether a program or a command selects it, instead of `--workload`.
+    pub is_supplied: bool,
+    /// Whether it produces records to a Kafka topic.
+    pub uses_topics: bool,
+    /// Whether the user wrote its clients, which then rely on Kafka's defaults.
+    pub has_user_clients: bool,
+    /// Whether it runs the producer that `--client` selects.
+    pub runs_producer: bool,
+    /// Whether it runs a client library's consumer, as the members of a group.
+    pub runs_consumer: bool,
+    /// Whether the simulator can run it.
+    pub can_be_simulated: bool,
+    /// Whether its history can be checked one operation at a time.
+    pub has_streaming_checker: bool,
+    /// The fixed timeouts of its raw clients, in milliseconds.
+    pub raw_timeouts: &'static [(&'static str, u64)],
+}
+
+impl WorkloadProperties {
+    /// Returns whether the client's settings are those of a plain producer.
+    pub fn only_produces(self) -> bool {
+        self.runs_producer && !self.runs_consumer
+    }
+}
+
+const PIPELINE: WorkloadProperties = WorkloadProperties {
+    is_supplied: false,
+    uses_topics: true,
+    has_user_clients: false,
+    runs_producer: false,
+    runs_consumer: false,
+    can_be_simulated: false,
+    has_streaming_checker: false,
+    raw_timeouts: &[(
+        "raw producer timeout",
+        pipeline::REQUEST_TIMEOUT.as_millis() as u64,
+    )],
+};
+const LOG: WorkloadProperties = WorkloadProperties {
+    runs_producer: true,
+    can_be_simulated: true,
+    has_streaming_checker: true,
+    raw_timeouts: &[("raw consumer timeout", log::READ_TIMEOUT_MS)],
+    ..PIPELINE
+};
+const APP: WorkloadProperties = WorkloadProperties {
+    has_user_clients: true,
+    ..PIPELINE
+};
+const GROUP: WorkloadProperties = WorkloadProperties {
+    runs_consumer: true,
+    ..PIPELINE
+};
+const TXN: WorkloadProperties = WorkloadProperties {
+    runs_producer: true,
+    ..GROUP
+};
+const KEY_VALUE: WorkloadProperties = WorkloadProperties {
+    uses_topics: false,
+    can_be_simulated: true,
+    raw_timeouts: &[("raw client timeout", key_value::REQUEST_TIMEOUT_MS)],
+    ..PIPELINE
+};
+const CUSTOM: WorkloadProperties = WorkloadProperties {
+    is_supplied: true,
+    uses_topics: false,
+    raw_timeouts: &[],
+    ..PIPELINE
+};
+const UP: WorkloadProperties = WorkloadProperties {
+    uses_topics: true,
+    has_user_clients: true,
+    ..CUSTOM
+};
+
+const WORKLOADS: [(&str, WorkloadChoice, WorkloadProperties); 9] = [
+    ("log", WorkloadChoice::Log, LOG),
+    ("app", WorkloadChoice::Pipeline(PipelineKind::App), APP),
+    (
+        "group",
+        WorkloadChoice::Pipeline(PipelineKind::Group),
+        GROUP,
+    ),
+    ("txn", WorkloadChoice::Pipeline(PipelineKind::Txn), TXN),
+    (
+        "register",
+        WorkloadChoice::KeyValue(DataType::Register),
+        KEY_VALUE,
+    ),
+    ("set", WorkloadChoice::KeyValue(DataType::Set), KEY_VALUE),
+    (
+        "counter",
+        WorkloadChoice::KeyValue(DataType::Counter),
+        KEY_VALUE,
+    ),
+    ("custom", WorkloadChoice::Custom, CUSTOM),
+    ("up", WorkloadChoice::External, UP),
+];
+
 impl WorkloadChoice {
-    const ALL: [(&'static str, WorkloadChoice); 7] = [
-        ("log", WorkloadChoice::Log),
-        ("app", WorkloadChoice::Pipeline(PipelineKind::App)),
-        ("group", WorkloadChoice::Pipeline(PipelineKind::Group)),
-        ("txn", WorkloadChoice::Pipeline(PipelineKind::Txn)),
-        ("register", WorkloadChoice::KeyValue(DataType::Register)),
-        ("set", WorkloadChoice::KeyValue(DataType::Set)),
-        ("counter", WorkloadChoice::KeyValue(DataType::Counter)),
-    ];
-
-    /// The workloads that a program or a command selects, and `--workload` does not.
-    const UNLISTED: [(&'static str, WorkloadChoice); 2] = [
-        ("custom", WorkloadChoice::Custom),
-        ("up", WorkloadChoice::External),
-    ];
-
     /// Parses a workload name.
     ///
     /// # Errors
     /// If the name is unknown.
     pub fn parse(text: &str) -> Result<WorkloadChoice, String> {
-        let known = Self::ALL
-            .iter()
-            .chain(&Self::UNLISTED)
-            .find(|(name, _)| *name == text);
-        known.map(|(_, choice)| *choice).ok_or_else(|| {
-            let names = WorkloadChoice::ALL.map(|(name, _)| name).join(", ");
+        let known = WORKLOADS.iter().find(|(name, ..)| *name == text);
+        known.map(|(_, choice, _)| *choice).ok_or_else(|| {
+            let listed = WORKLOADS.iter().filter(|(.., it)| !it.is_supplied);
+            let names = Vec::from_iter(listed.map(|(name, ..)| *name)).join(", ");
             format!("unknown workload \"{text}\"; use one of {names}")
         })
+    }
+
+    /// Returns what the workload needs and can do.
+    pub fn properties(self) -> WorkloadProperties {
+        let known = WORKLOADS.iter().find(|(_, choice, _)| *choice == self);
+        known.map_or(CUSTOM, |(.., properties)| *properties)
     }
 
     /// Returns whether this is the log workload.
@@ -79,11 +171,6 @@ impl WorkloadChoice {
     /// Returns whether this is the `app`, `group` or `txn` workload.
     pub fn is_pipeline(self) -> bool {
         self.pipeline().is_some()
-    }
-
-    /// Returns whether the workload produces records to a Kafka topic.
-    pub fn uses_topics(self) -> bool {
-        self.is_log() || self.is_pipeline() || self.is_external()
     }
 
     /// Returns whether the clients are the user's own.
@@ -101,9 +188,8 @@ impl WorkloadChoice {
 
     /// Returns the name used on the command line.
     pub fn name(self) -> &'static str {
-        let mut all = Self::ALL.iter().chain(&Self::UNLISTED);
-        let known = all.find(|(_, choice)| *choice == self);
-        known.map_or("custom", |(name, _)| name)
+        let known = WORKLOADS.iter().find(|(_, choice, _)| *choice == self);
+        known.map_or("custom", |(name, ..)| name)
     }
 
     /// Returns the data type of a key-value workload, or `None` for any other.

@@ -18,4 +18,4 @@ pub mod simulated;
 pub mod transport;
 pub mod txn;
 
-pub use choice::{DataType, PipelineKind, WorkloadChoice};
+pub use choice::{DataType, PipelineKind, WorkloadChoice, WorkloadProperties};

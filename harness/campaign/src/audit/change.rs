@@ -211,7 +211,7 @@ pub fn apply(changes: &[Change], setup: &Overrides, facts: &ClusterFacts) -> Ove
         .any(|it| matches!(it, Change::ReplicationFactor(_)));
     let offsets = facts
         .offsets_replication_factor
-        .filter(|_| options.system.may_be_kafka());
+        .filter(|_| options.system.properties.may_be_kafka);
     let unchanged = [
         Some(Change::MinInsync(facts.min_insync)),
         offsets.map(Change::OffsetsReplicationFactor),

@@ -9,20 +9,22 @@ use plimsoll_report::{Screen, render};
 use plimsoll_spec::options::Format;
 use serde_json::json;
 
-use super::junit;
 use super::manifest::AuditDir;
 use super::report::{Medium, OVERRIDE_FILE, PROPERTIES_FILE, Report};
 use super::result::AuditResult;
 use super::stored::JSON_FILE;
+use super::{junit, subject};
 use crate::engine::print_json;
 
 /// Writes the report files and prints the summary.
 pub fn publish(dir: &AuditDir, result: &AuditResult, format: Format) -> anyhow::Result<()> {
     let manifest = &dir.manifest;
+    let options = &manifest.overrides.options();
     let report = Report {
         manifest,
         result,
-        options: &manifest.overrides.options(),
+        options,
+        names_kafka_settings: subject::speaks_kafka(options),
         dir: dir.path(),
     };
     let mut json = serde_json::to_value(result)?;

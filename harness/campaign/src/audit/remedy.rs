@@ -172,18 +172,16 @@ impl Problem<'_> {
     /// Returns whether plimsoll can make `change` in this setup.
     fn is_available(&self, change: Change) -> bool {
         let system = &self.options.system;
-        match (change, system) {
-            (Change::AcksAll | Change::Idempotence, _) if self.options.workload.is_pipeline() => {
-                false
-            }
-            (Change::SyncBatches, _) => true,
-            (_, SystemChoice::Store(..)) => false,
-            (Change::ReplicationFactor(_) | Change::Idempotence, _) => true,
+        match change {
+            Change::AcksAll | Change::Idempotence if self.options.workload.is_pipeline() => false,
+            Change::SyncBatches => true,
+            _ if !system.properties.has_log => false,
+            Change::ReplicationFactor(_) | Change::Idempotence => true,
             _ if !speaks_kafka(self.options) => false,
-            (Change::EligibleLeaderReplicas, SystemChoice::Kafka(_)) => {
+            Change::EligibleLeaderReplicas if system.properties.kafka.is_some() => {
                 check_version(system.kafka_version()).is_ok_and(|(major, _)| major >= 4)
             }
-            (Change::EligibleLeaderReplicas, _) => *system == SystemChoice::Builtin,
+            Change::EligibleLeaderReplicas => *system == SystemChoice::BUILTIN,
             _ => true,
         }
     }

@@ -2,9 +2,7 @@
 
 use std::path::Path;
 
-use plimsoll_broker::core::metadata::Mode;
 use plimsoll_clusters::{capabilities, resolve};
-use plimsoll_engine::duration::Duration;
 use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_run::ClusterFacts;
@@ -67,22 +65,13 @@ pub fn with_audit_defaults(given: &Overrides) -> anyhow::Result<Overrides> {
 /// Returns the defaults in which an incident differs from a test.
 pub fn defaults(options: &Options) -> Vec<Setting> {
     // The short timeouts of a test would understate the downtime.
-    let kafka_timers = |session_ms| {
-        vec![
-            Setting::BrokerSessionTimeout(Duration { ms: session_ms }),
-            Setting::ReplicaLagTimeMax(Duration { ms: 30_000 }),
-        ]
-    };
-    let mut defaults = match options.system {
-        SystemChoice::Kafka(_) => kafka_timers(9_000),
-        SystemChoice::KafkaZookeeper(_) => kafka_timers(18_000),
-        // The built-in broker does not spread replicas over racks, so each needs its own.
-        SystemChoice::Builtin if options.nodes == BUILTIN_RACKS => {
-            vec![Setting::Racks(BUILTIN_RACKS)]
-        }
-        _ if capabilities(options).is_discovered => vec![Setting::ClusterDefaults(true)],
-        _ => Vec::new(),
-    };
+    let mut defaults = Vec::from_iter(options.kafka_timers().iter().cloned());
+    // The built-in broker does not spread replicas over racks, so each needs its own.
+    if options.system == SystemChoice::BUILTIN && options.nodes == BUILTIN_RACKS {
+        defaults.push(Setting::Racks(BUILTIN_RACKS));
+    } else if defaults.is_empty() && capabilities(options).is_discovered {
+        defaults.push(Setting::ClusterDefaults(true));
+    }
     defaults.push(Setting::DefaultTimers(true));
     let is_configured = |key| {
         options
@@ -111,8 +100,8 @@ pub fn for_incident(
         .implied_workload(protocol)
         .filter(|_| !setup.contains(Key::Workload))
         .unwrap_or(options.workload);
-    let has_groups = protocol == Protocol::Kafka && workload.uses_topics();
-    let has_isr = has_groups && options.mode.mode == Mode::Isr;
+    let has_groups = protocol == Protocol::Kafka && workload.properties().uses_topics;
+    let has_isr = has_groups && options.mode.properties.has_isr;
     let has_followers = facts.map_or(options.replication_factor, |it| it.replication_factor) > 1;
     let name = catalog::scenario_name(incident);
     let faults = scenario::find(Path::new(&name))?.fault_kinds();

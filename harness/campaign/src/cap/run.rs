@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use anyhow::Context;
-use plimsoll_clusters::{ResolvedSystem, resolve};
+use plimsoll_clusters::{ResolvedSystem, capabilities, resolve};
 use plimsoll_engine::run_dir::replace;
 use plimsoll_run::simulated::Simulation;
 use plimsoll_spec::options::{Overrides, PER_RUN_OPTIONS, Setting};
@@ -34,7 +34,7 @@ pub fn run_partitions(
     replace(&scenario, include_bytes!("cuts.toml"))?;
     let started = AtomicUsize::new(0);
     Pool::new(options.jobs, interrupted).map(rows, &|row| {
-        if !options.test.simulate {
+        if !capabilities(&options.test).has_virtual_time {
             let number = started.fetch_add(1, Ordering::Relaxed) + 1;
             say!("cap: running {} ({number} of {})", row.label, rows.len());
         }
@@ -57,7 +57,7 @@ pub fn run_row(
     interrupted: &AtomicBool,
 ) -> anyhow::Result<RowVerdict> {
     let overrides = overrides(options, row, &std::path::absolute(scenario)?);
-    if !options.test.simulate {
+    if !capabilities(&options.test).has_virtual_time {
         let child = run_child(&overrides, &scenario.with_file_name("runs"), interrupted);
         return child.verdict.map_err(anyhow::Error::msg);
     }

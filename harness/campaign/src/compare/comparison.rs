@@ -2,13 +2,12 @@
 
 use std::fmt;
 
-use plimsoll_clusters::resolve;
+use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Acks, Key, Options, Overrides, Setting};
-use plimsoll_systems::SystemChoice;
 
 use super::manifest::CompareManifest;
 use crate::audit::catalog::{
@@ -163,8 +162,9 @@ impl Comparison {
     /// The built-in broker spends an incident waiting for its timers, so one core is enough for it.
     pub fn default_jobs(&self) -> usize {
         let is_light = |options: &Options| {
-            let is_builtin = options.system == SystemChoice::Builtin && options.workload.is_log();
-            options.simulate || self.has_incidents() && is_builtin && !options.client.is_library()
+            let is_fast = options.system.properties.is_fast && options.workload.is_log();
+            capabilities(options).has_virtual_time
+                || self.has_incidents() && is_fast && !options.client.is_library()
         };
         default_jobs(
             self.configurations

@@ -13,8 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use plimsoll_clusters::Observer;
-use plimsoll_clusters::resolve;
+use plimsoll_clusters::{Observer, capabilities, resolve};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::usage::UsageError;
@@ -165,7 +164,8 @@ fn save_and_run(
 /// Returns the scenario's title: for a simulated log, the events that lead to the anomaly.
 fn title(oracle: &Oracle<'_>, case: &Case) -> anyhow::Result<String> {
     let anomaly = &oracle.target.anomaly;
-    if !case.options.simulate || case.options.workload.data_type().is_some() {
+    if !capabilities(&case.options).has_virtual_time || case.options.workload.data_type().is_some()
+    {
         return Ok(format!("Smallest run found that shows {anomaly}"));
     }
     let spec = oracle.resolve(case)??;

@@ -8,7 +8,6 @@ use plimsoll_clusters::capabilities;
 use plimsoll_engine::run_dir::{RunDir, replace};
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Options, Overrides, PER_RUN_OPTIONS, Setting};
-use plimsoll_systems::SystemChoice;
 use plimsoll_systems::client_library::Library;
 use serde::{Deserialize, Serialize};
 
@@ -133,7 +132,7 @@ impl SoakOptions {
 
 /// Generated scenarios spend most of their time waiting, unless they start JVMs or unknown programs.
 fn runs_per_core(test: &Options) -> usize {
-    let is_light = matches!(test.system, SystemChoice::Builtin | SystemChoice::Nats(_));
+    let is_light = test.system.properties.is_light;
     let has_light_client = match test.client.bundled() {
         Some(library) => library != Library::Java,
         None => !test.client.is_library(),

@@ -74,7 +74,7 @@ impl<'a> Runner<'a> {
                 record.apply_verdict(&verdict);
                 record.situations.clone_from(&finished.situations);
                 // Virtual time is no share of the run's real time.
-                let is_real = !limited.options().simulate;
+                let is_real = !plimsoll_clusters::capabilities(&limited.options()).has_virtual_time;
                 record.scenario_ms = finished
                     .scenario
                     .as_ref()

@@ -11,16 +11,14 @@ use plimsoll_spec::options::config_names::{
     suggestion,
 };
 use plimsoll_spec::options::{Acks, FlushPolicy, KAFKA_REPLICA_LAG_MS, KAFKA_SESSION_MS, Key};
+use plimsoll_systems::minor_version;
 
 /// The longest that Kafka collects ISR changes before it announces them through ZooKeeper.
 const ISR_PROPAGATION_MS_MAX: u64 = 60_000;
 
 /// Returns whether, in a protocol version such as `2.8-IV1`, only the controller changes an ISR (KIP-497).
 fn has_alter_isr(version: &str) -> bool {
-    let numbers = version
-        .split(['.', '-'])
-        .map_while(|it| it.parse::<u32>().ok());
-    numbers.ge([2, 7])
+    minor_version(version).is_some_and(|version| version >= (2, 7))
 }
 
 impl Effective<'_> {

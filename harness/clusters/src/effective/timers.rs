@@ -39,7 +39,7 @@ impl Effective<'_> {
             }
             REPLICA_LAG => option(Key::ReplicaLagTimeMax, options.replica_lag_time_max.ms),
             // Its other timers have its own defaults.
-            _ if options.system == SystemChoice::Builtin => None,
+            _ if options.system == SystemChoice::BUILTIN => None,
             _ if name.starts_with("group.") || name.starts_with("transaction.") => {
                 values(&self.brokers, name)
                     .min()

@@ -62,7 +62,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
     let mut cluster = Capabilities::new("an existing cluster");
     (cluster.is_discovered, cluster.is_shared) = (true, true);
     cluster.defaults = Overrides::from_iter([
-        Setting::System(SystemChoice::External),
+        Setting::System(SystemChoice::EXISTING),
         Setting::Faults(FaultSet::default()),
         Setting::ClientPlacement(Placement::Everywhere),
         Setting::Rate(50.0),

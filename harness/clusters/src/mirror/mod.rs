@@ -58,7 +58,7 @@ pub fn read(given: &Overrides, topic: &str) -> anyhow::Result<Mirror> {
         );
     }
     let options = given.options();
-    if given.contains(Key::System) && !options.system.may_be_kafka() {
+    if given.contains(Key::System) && !options.system.properties.may_be_kafka {
         return Err(
             usage_error("the copy runs Kafka; use --system kafka:VERSION or omit it").into(),
         );

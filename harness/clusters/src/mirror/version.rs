@@ -1,6 +1,7 @@
 //! Infers the Kafka release, which the protocol does not report, and mirrors the feature levels.
 
 use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_systems::minor_version;
 
 use super::Mirror;
 use super::live::LiveCluster;
@@ -64,8 +65,8 @@ pub fn mirror(live: &LiveCluster, mirror: &mut Mirror) -> Result<(), UsageError>
 fn infer(live: &LiveCluster) -> Option<(String, String)> {
     if live.uses_zookeeper() {
         let protocol = live.values(PROTOCOL_VERSION).min()?;
-        let mut numbers = protocol.split(['.', '-']).map(str::parse::<u8>);
-        let series = format!("{}.{}.", numbers.next()?.ok()?, numbers.next()?.ok()?);
+        let (major, minor) = minor_version(protocol)?;
+        let series = format!("{major}.{minor}.");
         let known = RELEASES.iter().find(|(_, it)| it.starts_with(&series));
         // Every series from 1.1 to 3.2 has a first patch release.
         let release = known.map_or(series + "1", |(_, it)| (*it).to_owned());

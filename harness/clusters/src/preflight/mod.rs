@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use plimsoll_engine::system::NodeSet;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_spec::options::{Format, Key, Setting};
-use plimsoll_systems::SystemChoice;
 use plimsoll_workloads::clients::ConfigResource;
 use plimsoll_workloads::transport::{Admin, AdminError};
 
@@ -101,7 +100,7 @@ fn adopt_nodes(info: &ClusterInfo, effective: &mut Effective<'_>) -> Result<(), 
 fn announce(effective: &Effective<'_>) {
     let options = &effective.options;
     if options.format != Format::Human
-        || options.system == SystemChoice::Builtin
+        || options.system.properties.is_fast
         || options.workload.is_external()
     {
         return;

@@ -43,7 +43,7 @@ struct Processes {
 pub fn capabilities(options: &Options) -> Capabilities {
     let mut cluster = Capabilities::new("local processes");
     cluster.isolates_instances = matches!(options.fault_plane, Plane::All | Plane::Client);
-    if options.system == SystemChoice::Custom {
+    if options.system == SystemChoice::CUSTOM {
         cluster
             .defaults
             .set(Setting::ReplicationFactor(options.nodes));
@@ -241,12 +241,7 @@ fn cluster_settings(effective: &Effective<'_>, version: &str) -> ClusterSettings
         .iter()
         .filter(|_| options.keeps_kafka_timers());
     let mut defaults = String::from_iter(defaults.map(|(name, ms)| format!("{name}={ms}\n")));
-    if options.has_own_clients()
-        && matches!(
-            options.system,
-            SystemChoice::Kafka(_) | SystemChoice::KafkaZookeeper(_)
-        )
-    {
+    if options.workload.properties().has_user_clients && options.system.properties.kafka.is_some() {
         // Applications rely on Kafka's default for topics such as those of dead letters.
         let replicas = options.replication_factor;
         defaults +=

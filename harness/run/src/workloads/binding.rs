@@ -63,7 +63,7 @@ pub fn session_settings(run: Run<'_>) -> SessionSettings {
     SessionSettings {
         seed: run.effective.seed,
         topic: options.topic.clone(),
-        partitions: if options.workload.uses_topics() {
+        partitions: if options.workload.properties().uses_topics {
             i32::from(options.partitions)
         } else {
             1

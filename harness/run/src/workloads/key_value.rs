@@ -1,6 +1,5 @@
 //! Builds a key-value workload, and derives its guarantees.
 
-use plimsoll_broker::core::metadata::Mode;
 use plimsoll_checkers::DataLoss;
 use plimsoll_checkers::stores::{GuaranteedLevel, StoreGuarantees};
 use plimsoll_clusters::BoundWorkload;
@@ -8,13 +7,15 @@ use plimsoll_workloads::DataType;
 use plimsoll_workloads::clients::registers::{
     Consistency, ReadLevel, RegisterSettings, StoreProtocol,
 };
-use plimsoll_workloads::key_value::{GeneratorSettings, KeyValueConfig, KeyValueWorkload};
+use plimsoll_workloads::key_value::{
+    GeneratorSettings, KeyValueConfig, KeyValueWorkload, REQUEST_TIMEOUT_MS,
+};
 use plimsoll_workloads::simulated::{KafkaCodec, KeyValueCodec};
 use plimsoll_workloads::transport::KeyValueClient;
 
 use super::binding::{bind, session_settings};
 use crate::context::Run;
-use plimsoll_spec::options::{FlushPolicy, ModeChoice, REQUEST_TIMEOUT_MS};
+use plimsoll_spec::options::{FlushPolicy, ModeChoice, Options};
 
 /// Target number of keys per run. The final read fetches each of them from every replica.
 const TARGET_KEYS: f64 = 300.0;
@@ -47,7 +48,7 @@ fn key_value_protocol(run: Run<'_>) -> (StoreProtocol, RegisterSettings) {
         .store()
         .unwrap_or(StoreProtocol::Builtin);
     let mut settings = RegisterSettings::new(&options.topic);
-    if options.mode.mode == Mode::Quorum {
+    if options.mode.properties.is_leaderless() {
         settings.writes = consistency(options.mode.writes, options.replication_factor);
         settings.reads = consistency(options.mode.reads, options.replication_factor);
     }
@@ -64,7 +65,8 @@ fn key_value_config(run: Run<'_>, kind: DataType) -> KeyValueConfig {
         _ => run.cluster.system.description.guarantees(),
     };
     guarantees.keeps_acknowledged |= options.strict;
-    let is_leaderless = protocol == StoreProtocol::Builtin && options.mode.mode == Mode::Quorum;
+    let is_leaderless =
+        protocol == StoreProtocol::Builtin && options.mode.properties.is_leaderless();
     KeyValueConfig {
         replicas: options.replication_factor,
         workload: GeneratorSettings {
@@ -78,12 +80,19 @@ fn key_value_config(run: Run<'_>, kind: DataType) -> KeyValueConfig {
         mode: (protocol == StoreProtocol::Builtin).then(|| options.mode.to_string()),
         guarantees: for_reads(options.reads, guarantees),
         vulnerable_to: vulnerable_to(run, protocol),
-        copies: match (options.mode.mode, options.reads) {
-            (Mode::Quorum, ReadLevel::Local) | (Mode::PrimaryAsync, _) => 1,
-            (Mode::Quorum, _) => options.mode.writes.min(options.mode.reads),
-            _ => options.replication_factor / 2 + 1,
-        },
+        copies: copies(options),
         failure_detection_ms: options.session_timeout.ms,
+    }
+}
+
+/// Returns the fewest replicas that an operation must reach.
+fn copies(options: &Options) -> u16 {
+    let mode = options.mode;
+    match (mode.properties.is_leaderless(), options.reads) {
+        (true, ReadLevel::Local) => 1,
+        (true, ReadLevel::Newest) => mode.writes.min(mode.reads),
+        (false, _) if mode.properties.acknowledges_alone => 1,
+        (false, _) => options.replication_factor / 2 + 1,
     }
 }
 
@@ -131,14 +140,15 @@ fn for_reads(reads: ReadLevel, guarantees: StoreGuarantees) -> StoreGuarantees {
 
 /// Returns the guarantees of a replication mode of the built-in broker.
 fn mode_guarantees(mode: &ModeChoice, replicas: u16) -> StoreGuarantees {
-    let (level, keeps_acknowledged, fresh_reads) = match mode.mode {
-        Mode::Isr | Mode::PrimarySync | Mode::Raft => (GuaranteedLevel::Linearizable, true, true),
-        Mode::Quorum if !mode.last_write_wins => {
-            let overlaps = mode.writes + mode.reads > replicas && !mode.sloppy;
-            (GuaranteedLevel::Eventual, true, overlaps)
-        }
-        // Last-write-wins and asynchronous failover both discard acknowledged writes.
-        Mode::Quorum | Mode::PrimaryAsync => (GuaranteedLevel::Eventual, false, false),
+    // Last-write-wins and asynchronous failover both discard acknowledged writes.
+    let keeps_acknowledged = !mode.last_write_wins && !mode.properties.acknowledges_alone;
+    let (level, fresh_reads) = if !keeps_acknowledged {
+        (GuaranteedLevel::Eventual, false)
+    } else if mode.properties.is_leaderless() {
+        let overlaps = mode.writes + mode.reads > replicas && !mode.sloppy;
+        (GuaranteedLevel::Eventual, overlaps)
+    } else {
+        (GuaranteedLevel::Linearizable, true)
     };
     StoreGuarantees {
         level,

@@ -12,7 +12,6 @@ use plimsoll_systems::client_library::AdapterProgram;
 use plimsoll_workloads::clients::library::{Hello, PROTOCOL};
 use plimsoll_workloads::group::{Churn, GroupConfig};
 use plimsoll_workloads::transport::LibraryPlan;
-use plimsoll_workloads::{PipelineKind, WorkloadChoice};
 
 use crate::context::Run;
 
@@ -22,12 +21,10 @@ const NO_BROKER: &str = "127.0.0.1:1";
 /// Checks the options against a bundled library, and records the defaults that it reports.
 pub fn adopt(effective: &mut Effective<'_>, system: &ResolvedSystem) -> anyhow::Result<()> {
     let options = &effective.options;
-    match (
-        options.workload,
-        options.client.bundled().and(system.library.as_ref()),
-    ) {
-        (WorkloadChoice::Log, Some(program)) => adopt_defaults(effective, program),
-        (WorkloadChoice::Pipeline(PipelineKind::Group), Some(program)) => {
+    let workload = options.workload.properties();
+    match options.client.bundled().and(system.library.as_ref()) {
+        Some(program) if workload.only_produces() => adopt_defaults(effective, program),
+        Some(program) if workload.runs_consumer && !workload.runs_producer => {
             check_consumer(options, program)
         }
         _ => Ok(()),

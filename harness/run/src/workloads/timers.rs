@@ -2,8 +2,7 @@
 //! sent, so the list cannot miss one.
 
 use plimsoll_report::ChangedTimers;
-use plimsoll_spec::options::{REQUEST_TIMEOUT_MS, producer_config};
-use plimsoll_workloads::{PipelineKind, WorkloadChoice, log, pipeline};
+use plimsoll_spec::options::producer_config;
 
 use super::library::group_config;
 use super::pipeline::txn_config;
@@ -23,14 +22,13 @@ pub fn changed_timers(run: Run<'_>) -> ChangedTimers {
 
 fn library_timers(run: Run<'_>) -> impl Iterator<Item = (String, u64)> {
     let options = run.options;
-    let sent = match options.workload {
-        WorkloadChoice::Log if options.client.is_library() => {
+    let workload = options.workload.properties();
+    let sent = match (workload.runs_producer, workload.runs_consumer) {
+        (true, false) if options.client.is_library() => {
             Vec::from_iter(producer_config(options, ""))
         }
-        WorkloadChoice::Pipeline(PipelineKind::Group) => {
-            Vec::from_iter(group_config(options).consumer_defaults(""))
-        }
-        WorkloadChoice::Pipeline(PipelineKind::Txn) => txn_config(run).member_settings().collect(),
+        (false, true) => Vec::from_iter(group_config(options).consumer_defaults("")),
+        (true, true) => txn_config(run).member_settings().collect(),
         _ => Vec::new(),
     };
     let given = options.client_config.settings();
@@ -41,18 +39,14 @@ fn library_timers(run: Run<'_>) -> impl Iterator<Item = (String, u64)> {
 
 /// plimsoll's own clients give up on a silent node much sooner than a library does.
 fn raw_client_timers(run: Run<'_>) -> Vec<(&'static str, u64)> {
-    const PRODUCER: &str = "raw producer timeout";
-    let (options, consumer) = (run.options, ("raw consumer timeout", log::READ_TIMEOUT_MS));
-    match options.workload {
-        WorkloadChoice::Log if options.client.is_library() => vec![consumer],
-        WorkloadChoice::Log => vec![
-            (PRODUCER, options.client_config.request_timeout_ms()),
-            consumer,
-        ],
-        WorkloadChoice::Pipeline(_) => {
-            vec![(PRODUCER, pipeline::REQUEST_TIMEOUT.as_millis() as u64)]
-        }
-        WorkloadChoice::KeyValue(_) => vec![("raw client timeout", REQUEST_TIMEOUT_MS)],
-        WorkloadChoice::Custom | WorkloadChoice::External => Vec::new(),
+    let (options, workload) = (run.options, run.options.workload.properties());
+    let mut timers = Vec::new();
+    if workload.runs_producer && !options.client.is_library() {
+        timers.push((
+            "raw producer timeout",
+            options.client_config.request_timeout_ms(),
+        ));
     }
+    timers.extend(workload.raw_timeouts);
+    timers
 }

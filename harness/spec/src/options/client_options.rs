@@ -4,7 +4,6 @@ use std::cmp::Ordering;
 
 use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::{ClientChoice, Library};
-use plimsoll_workloads::WorkloadChoice;
 
 use super::choices::Acks;
 use super::client_config::ClientConfig;
@@ -96,8 +95,8 @@ impl Options {
         if self.allow_unknown_config && self.client.is_library() {
             return Ok(());
         }
-        let is_unused =
-            |name| self.workload == WorkloadChoice::Log && names::is_consumer_only(name);
+        let only_produces = self.workload.properties().only_produces();
+        let is_unused = |name| only_produces && names::is_consumer_only(name);
         let is_unknown = |name: &&String| names::known(&self.client).all(|known| known != *name);
         let mut used = config.settings.keys().filter(|name| !is_unused(name));
         let unknown = used.find(is_unknown);
@@ -105,17 +104,20 @@ impl Options {
     }
 
     fn check_applies_to_workload(&self, name: &str) -> Result<(), String> {
-        let is_log = self.workload == WorkloadChoice::Log;
+        let only_produces = self.workload.properties().only_produces();
         let reason = match name {
-            "transactional.id" if is_log => "the log workload does not use transactions",
+            "transactional.id" if only_produces => "the log workload does not use transactions",
             // One file often configures both kinds of client.
-            _ if is_log && names::is_consumer_only(name) && !self.client_config.is_from_file => {
+            _ if only_produces
+                && names::is_consumer_only(name)
+                && !self.client_config.is_from_file =>
+            {
                 "the log workload uses only the library's producer"
             }
             "transactional.id" | "group.id" | "group.instance.id" => {
                 "plimsoll chooses the IDs of its clients"
             }
-            names::CANCEL_AFTER if !is_log => "only the log workload cancels sends",
+            names::CANCEL_AFTER if !only_produces => "only the log workload cancels sends",
             _ => return Ok(()),
         };
         Err(format!("{reason}; remove {name}"))

@@ -1,8 +1,6 @@
 //! Values derived from the options, both during resolution and after the cluster reports its
 //! configuration.
 
-use plimsoll_broker::core::metadata::Mode;
-
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_nemesis::schedule::Timers;
 use plimsoll_systems::{Description, Protocol};
@@ -32,11 +30,6 @@ impl Options {
                 .store()
                 .map(|_| WorkloadChoice::KeyValue(DataType::Register)),
         }
-    }
-
-    /// Returns whether the user wrote the clients, which then rely on Kafka's defaults.
-    pub fn has_own_clients(&self) -> bool {
-        self.is_app() || self.workload.is_external()
     }
 
     /// Returns the number of client instances without the spare, if the workload has any.
@@ -81,7 +74,7 @@ impl Options {
     pub fn has_leaders(&self, description: &Description) -> bool {
         match description.speaks.store() {
             Some(protocol) => protocol != StoreProtocol::Cassandra,
-            None => self.mode.mode != Mode::Quorum,
+            None => !self.mode.properties.is_leaderless(),
         }
     }
 

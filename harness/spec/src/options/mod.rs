@@ -24,8 +24,8 @@ mod timers;
 mod value;
 
 pub use choices::{Acks, FabricChoice, Firewall, FlushPolicy, Format, Isolation};
+pub use client_config::ClientConfig;
 pub use client_config::names::{MAX_IN_FLIGHT, is_consumer_only, is_producer_only};
-pub use client_config::{ClientConfig, REQUEST_TIMEOUT_MS};
 pub use declarations::{Key, Options, Setting};
 pub use derived::TIME_LIMIT_FACTOR;
 pub use equivalents::equivalent_option;
@@ -33,7 +33,7 @@ pub use faults::FaultSet;
 pub use file::{CONFIG_FILE, OptionTable, line_at, option_text};
 pub use matrix::Matrix;
 pub use metadata::OptionInfo;
-pub use mode::ModeChoice;
+pub use mode::{ModeChoice, ModeProperties};
 pub use overrides::{Overrides, PER_RUN_OPTIONS, shell_quote};
 pub use producer::{producer_config, report_limit, security_settings};
 pub use timers::{KAFKA_OPTION_TIMERS, KAFKA_OTHER_TIMERS, KAFKA_REPLICA_LAG_MS, KAFKA_SESSION_MS};

@@ -3,12 +3,69 @@
 use std::fmt;
 
 use plimsoll_broker::core::metadata::Mode;
+use plimsoll_checkers::guarantees::Replication;
+
+/// How a replication mode treats a write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ModeProperties {
+    mode: Mode,
+    /// How a leader replicates its log. Without one, quorums of replicas serve each read and write.
+    pub log: Option<Replication>,
+    /// Whether the leader tracks in-sync replicas, as in Kafka.
+    pub has_isr: bool,
+    /// Whether the replicas elect the leader, and a majority of them commits a write.
+    pub uses_consensus: bool,
+    /// Whether the leader acknowledges a write that no other replica has.
+    pub acknowledges_alone: bool,
+}
+
+const ISR: ModeProperties = ModeProperties {
+    mode: Mode::Isr,
+    log: Some(Replication::Isr),
+    has_isr: true,
+    uses_consensus: false,
+    acknowledges_alone: false,
+};
+const PRIMARY_SYNC: ModeProperties = ModeProperties {
+    mode: Mode::PrimarySync,
+    log: Some(Replication::PrimarySync),
+    has_isr: false,
+    ..ISR
+};
+const MODES: [ModeProperties; 5] = [
+    ISR,
+    PRIMARY_SYNC,
+    ModeProperties {
+        mode: Mode::PrimaryAsync,
+        log: Some(Replication::PrimaryAsync),
+        acknowledges_alone: true,
+        ..PRIMARY_SYNC
+    },
+    ModeProperties {
+        mode: Mode::Raft,
+        log: Some(Replication::Raft),
+        uses_consensus: true,
+        ..PRIMARY_SYNC
+    },
+    ModeProperties {
+        mode: Mode::Quorum,
+        log: None,
+        ..PRIMARY_SYNC
+    },
+];
+
+impl ModeProperties {
+    /// Returns whether writes go to quorums, so that there is no log and no compare-and-set.
+    pub fn is_leaderless(self) -> bool {
+        self.log.is_none()
+    }
+}
 
 /// A replication mode with its parameters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ModeChoice {
     /// The replication protocol.
-    pub mode: Mode,
+    pub properties: ModeProperties,
     /// Write quorum size (W) in `quorum` mode.
     pub writes: u16,
     /// Read quorum size (R) in `quorum` mode.
@@ -21,18 +78,10 @@ pub struct ModeChoice {
     pub lease: bool,
 }
 
-const MODES: [Mode; 5] = [
-    Mode::Isr,
-    Mode::PrimarySync,
-    Mode::PrimaryAsync,
-    Mode::Raft,
-    Mode::Quorum,
-];
-
 impl Default for ModeChoice {
     fn default() -> ModeChoice {
         ModeChoice {
-            mode: Mode::Isr,
+            properties: ISR,
             writes: 2,
             reads: 2,
             sloppy: false,
@@ -49,13 +98,13 @@ impl ModeChoice {
     /// If the mode is unknown, or a parameter is invalid for it.
     pub fn parse(text: &str) -> Result<ModeChoice, String> {
         let (name, settings) = text.split_once(':').unwrap_or((text, ""));
-        let mode = MODES.into_iter().find(|mode| mode.name() == name);
-        let mode = mode.ok_or_else(|| {
+        let known = MODES.into_iter().find(|it| it.mode.name() == name);
+        let properties = known.ok_or_else(|| {
             let names = Mode::NAMES.join(", ");
             format!("unknown mode \"{name}\"; use one of {names}")
         })?;
         let mut choice = ModeChoice {
-            mode,
+            properties,
             ..ModeChoice::default()
         };
         for setting in settings.split(',').filter(|it| !it.is_empty()) {
@@ -69,17 +118,18 @@ impl ModeChoice {
             Ok(count) if (1..=100).contains(&count) => Ok(count),
             _ => Err(format!("{setting}: expected 1 to 100 replicas")),
         };
-        match (self.mode, setting.split_once('=').unwrap_or((setting, ""))) {
-            (Mode::Quorum, ("W" | "w", number)) => self.writes = count(number)?,
-            (Mode::Quorum, ("R" | "r", number)) => self.reads = count(number)?,
-            (Mode::Quorum, ("sloppy", "")) => self.sloppy = true,
-            (Mode::Quorum, ("last-write-wins", "")) => self.last_write_wins = true,
-            (Mode::Raft, ("lease", "")) => self.lease = true,
+        let has_quorums = self.properties.is_leaderless();
+        match setting.split_once('=').unwrap_or((setting, "")) {
+            ("W" | "w", number) if has_quorums => self.writes = count(number)?,
+            ("R" | "r", number) if has_quorums => self.reads = count(number)?,
+            ("sloppy", "") if has_quorums => self.sloppy = true,
+            ("last-write-wins", "") if has_quorums => self.last_write_wins = true,
+            ("lease", "") if self.properties.uses_consensus => self.lease = true,
             _ => {
                 return Err(format!(
                     "mode {} has no setting \"{setting}\"; quorum has W=N, R=N, sloppy and \
                      last-write-wins, raft has lease",
-                    self.mode.name()
+                    self.properties.mode.name()
                 ));
             }
         }
@@ -88,23 +138,24 @@ impl ModeChoice {
 
     /// Returns the topic settings that select this mode. `isr` is Kafka's protocol and needs none.
     pub fn topic_settings(&self) -> Vec<(String, String)> {
-        let mut pairs = vec![("replication.mode", self.mode.name().to_owned())];
-        match self.mode {
-            Mode::Isr => return Vec::new(),
-            Mode::Quorum => pairs.extend([
+        if self.properties.has_isr {
+            return Vec::new();
+        }
+        let mut pairs = vec![("replication.mode", self.properties.mode.name().to_owned())];
+        if self.properties.is_leaderless() {
+            let versions = match self.last_write_wins {
+                true => "last-write-wins",
+                false => "vector-clock",
+            };
+            pairs.extend([
                 ("quorum.writes", self.writes.to_string()),
                 ("quorum.reads", self.reads.to_string()),
                 ("quorum.sloppy", self.sloppy.to_string()),
-                (
-                    "quorum.versions",
-                    match self.last_write_wins {
-                        true => "last-write-wins".to_owned(),
-                        false => "vector-clock".to_owned(),
-                    },
-                ),
-            ]),
-            Mode::Raft if self.lease => pairs.push(("raft.reads", "lease".to_owned())),
-            Mode::Raft | Mode::PrimarySync | Mode::PrimaryAsync => {}
+                ("quorum.versions", versions.to_owned()),
+            ]);
+        }
+        if self.lease {
+            pairs.push(("raft.reads", "lease".to_owned()));
         }
         let owned = |(name, value): (&str, String)| (name.to_owned(), value);
         pairs.into_iter().map(owned).collect()
@@ -113,9 +164,9 @@ impl ModeChoice {
 
 impl fmt::Display for ModeChoice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.mode.name())?;
+        f.write_str(self.properties.mode.name())?;
         let mut settings = Vec::new();
-        if self.mode == Mode::Quorum {
+        if self.properties.is_leaderless() {
             settings.extend([format!("W={}", self.writes), format!("R={}", self.reads)]);
         }
         let flags = [

@@ -4,7 +4,6 @@ use std::str::FromStr;
 
 use plimsoll_engine::usage::UsageError;
 use plimsoll_systems::SystemChoice;
-use plimsoll_workloads::WorkloadChoice;
 use serde::{Deserialize, Serialize};
 
 use super::declarations::{Key, Options, Setting};
@@ -106,11 +105,11 @@ impl Overrides {
 impl Setting {
     /// Returns whether the setting selects a part that the running program supplies itself.
     pub fn is_custom(&self) -> bool {
-        matches!(
-            self,
-            Self::System(SystemChoice::Custom)
-                | Self::Workload(WorkloadChoice::Custom | WorkloadChoice::External)
-        )
+        match self {
+            Self::System(system) => *system == SystemChoice::CUSTOM,
+            Self::Workload(workload) => workload.properties().is_supplied,
+            _ => false,
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use plimsoll_engine::duration::Duration;
 use plimsoll_nemesis::schedule::Timers;
-use plimsoll_systems::{Description, SystemChoice};
+use plimsoll_systems::Description;
 
 use super::config_names::{BROKER_SESSION, REPLICA_LAG, ZOOKEEPER_SESSION};
 use super::declarations::{Options, Setting};
@@ -52,19 +52,17 @@ impl Options {
 
     /// Returns whether plimsoll starts Apache Kafka with its default timers.
     pub fn keeps_kafka_timers(&self) -> bool {
-        self.default_timers
-            && matches!(
-                self.system,
-                SystemChoice::Kafka(_) | SystemChoice::KafkaZookeeper(_)
-            )
+        self.default_timers && self.system.properties.kafka.is_some()
     }
 
-    /// Returns the defaults of other options that `default-timers` replaces.
-    pub(crate) fn timer_defaults(&self) -> Overrides {
-        let ms = match self.system {
-            _ if !self.keeps_kafka_timers() => return Overrides::default(),
-            SystemChoice::KafkaZookeeper(_) => ZOOKEEPER_SESSION_MS,
-            _ => KAFKA_SESSION_MS,
+    /// Returns the options that give Apache Kafka its default timers, if plimsoll starts it.
+    pub fn kafka_timers(&self) -> Overrides {
+        let Some(kafka) = self.system.properties.kafka else {
+            return Overrides::default();
+        };
+        let ms = match kafka.uses_zookeeper {
+            true => ZOOKEEPER_SESSION_MS,
+            false => KAFKA_SESSION_MS,
         };
         Overrides::from_iter([
             Setting::BrokerSessionTimeout(Duration { ms }),
@@ -72,6 +70,14 @@ impl Options {
                 ms: KAFKA_REPLICA_LAG_MS,
             }),
         ])
+    }
+
+    /// Returns the defaults of other options that `default-timers` replaces.
+    pub(crate) fn timer_defaults(&self) -> Overrides {
+        match self.default_timers {
+            true => self.kafka_timers(),
+            false => Overrides::default(),
+        }
     }
 
     /// Returns how much longer than with the short timers a client may wait for a failed broker.

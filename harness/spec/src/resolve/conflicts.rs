@@ -1,15 +1,12 @@
 //! Detects invalid combinations of options. Each message says how to fix the conflict.
 
-use plimsoll_broker::core::metadata::Mode;
 use plimsoll_engine::duration::Duration;
 use plimsoll_report::secret::{is_secret, redact};
-use plimsoll_systems::SystemChoice;
 use plimsoll_systems::client_library::Library;
+use plimsoll_workloads::DataType;
 use plimsoll_workloads::clients::Compression;
 use plimsoll_workloads::clients::registers::ReadLevel;
-use plimsoll_workloads::{DataType, WorkloadChoice};
 
-use crate::options::ModeChoice;
 use crate::options::Options;
 use crate::options::client_config::DELIVERY_TIMEOUT_MS;
 use crate::options::{Acks, FabricChoice, Firewall, Key};
@@ -17,6 +14,15 @@ use crate::options::{Acks, FabricChoice, Firewall, Key};
 /// The error message for `--strict` with `acks=0`.
 pub const STRICT_REQUIRES_ACKS: &str = "--strict checks for lost acknowledged records, but acks=0 \
     acknowledges none; use acks=1 or all, or remove --strict (the report still counts missing records)";
+
+const BUILT_IN_ONLY: &str = "applies only to the built-in broker; remove --system";
+/// The options that a system refuses unless they are among its own, each with the reason.
+const SYSTEM_OPTIONS: [(Key, &str); 4] = [
+    (Key::Bug, BUILT_IN_ONLY),
+    (Key::ReplicaLagMaxMessages, BUILT_IN_ONLY),
+    (Key::Mode, BUILT_IN_ONLY),
+    (Key::Elr, "applies only to the built-in broker and Kafka"),
+];
 
 /// Numbers such as `delegation.token.max.lifetime.ms` and provider references (KIP-297) reveal nothing.
 fn is_literal_secret(name: &str, value: &str) -> bool {
@@ -67,7 +73,7 @@ impl Options {
                 .or_else(|| self.member_conflict())
                 .or_else(|| self.txn_conflict());
         }
-        if self.workload.uses_topics() {
+        if self.workload.properties().uses_topics {
             return (self.reads == ReadLevel::Local)
                 .then(|| "`reads` requires --workload register, set or counter".to_owned());
         }
@@ -96,7 +102,7 @@ impl Options {
                     .to_owned(),
             );
         }
-        let has_cas = self.mode.mode != Mode::Quorum && !self.system.is_store("cassandra");
+        let has_cas = !self.mode.properties.is_leaderless() && self.system.properties.has_cas;
         (self.workload.data_type() == Some(DataType::Counter) && !has_cas).then(|| {
             "--workload counter requires compare-and-set, which this store does not support; \
              use --workload set"
@@ -105,14 +111,15 @@ impl Options {
     }
 
     fn mode_conflict(&self) -> Option<String> {
-        if self.stop_on_violation && self.workload != WorkloadChoice::Log {
+        let workload = self.workload.properties();
+        if self.stop_on_violation && !workload.has_streaming_checker {
             return Some("--stop-on-violation applies only to --workload log".to_owned());
         }
         let (mode, factor) = (&self.mode, self.replication_factor);
-        if mode.mode != Mode::Quorum {
+        if !mode.properties.is_leaderless() {
             return None;
         }
-        if self.workload == WorkloadChoice::Log {
+        if workload.runs_producer {
             return Some(
                 "--mode quorum does not order writes into a log; add --workload register, set or counter"
                     .to_owned(),
@@ -126,39 +133,21 @@ impl Options {
     }
 
     fn system_conflict(&self) -> Option<String> {
-        let may_be_builtin = matches!(self.system, SystemChoice::Builtin | SystemChoice::File(_));
-        for key in [Key::Bug, Key::ReplicaLagMaxMessages] {
-            if self.get(key).is_some() && !may_be_builtin {
-                return Some(format!(
-                    "{key} applies only to the built-in broker; remove --system"
-                ));
+        let (system, defaults) = (self.system.properties, Options::default());
+        for (key, reason) in SYSTEM_OPTIONS {
+            if self.get(key) != defaults.get(key) && !system.own_options.contains(&key.name()) {
+                return Some(format!("{key} {reason}"));
             }
         }
-        let is_store = matches!(self.system, SystemChoice::Store(..));
-        if is_store && self.workload == WorkloadChoice::Log {
+        if !system.has_log && self.workload.properties().runs_producer {
             return Some(
                 "this system is a key-value store; add --workload register, set or counter"
                     .to_owned(),
             );
         }
-        if self.mode != ModeChoice::default()
-            && !is_store
-            && !matches!(
-                self.system,
-                SystemChoice::Builtin | SystemChoice::Nats(_) | SystemChoice::File(_)
-            )
-        {
-            return Some("--mode applies only to the built-in broker; remove --system".to_owned());
-        }
-        let may_be_kafka = self.system.may_be_kafka();
         let needs_libs = self.client.bundled() == Some(Library::Java);
-        if self.kafka_home.is_some() && !needs_libs && !may_be_kafka {
-            return Some("`kafka-home` requires --system kafka or --client java".to_owned());
-        }
-        if self.elr.is_some() && !may_be_kafka && self.system != SystemChoice::Builtin {
-            return Some("--elr applies only to the built-in broker and Kafka".to_owned());
-        }
-        None
+        (self.kafka_home.is_some() && !needs_libs && !system.may_be_kafka)
+            .then(|| "`kafka-home` requires --system kafka or --client java".to_owned())
     }
 
     fn client_conflict(&self) -> Option<String> {

@@ -54,16 +54,18 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
     }
     let is_internal = matches!(options.fault_plane, Plane::Replication | Plane::Controller);
     let upgrades = faults.contains(FaultKind::Operation(OperationKind::Upgrade));
-    let problem =
-        if options.fault_target == TargetRole::App && (is_internal || options.lost_nodes > 0) {
-            "--fault-target app leaves the nodes alone; remove `fault-plane` and `lost-nodes`"
-        } else if faults.any(FaultKind::affects_requests) && !options.workload.uses_topics() {
-            "request faults require --workload log, app, group or txn"
-        } else if options.upgrade_to.is_some() && !upgrades {
-            "`upgrade-to` requires a scenario with an upgrade step, such as rolling-upgrade"
-        } else {
-            return None;
-        };
+    let problem = if options.fault_target == TargetRole::App
+        && (is_internal || options.lost_nodes > 0)
+    {
+        "--fault-target app leaves the nodes alone; remove `fault-plane` and `lost-nodes`"
+    } else if faults.any(FaultKind::affects_requests) && !options.workload.properties().uses_topics
+    {
+        "request faults require --workload log, app, group or txn"
+    } else if options.upgrade_to.is_some() && !upgrades {
+        "`upgrade-to` requires a scenario with an upgrade step, such as rolling-upgrade"
+    } else {
+        return None;
+    };
     Some(problem.to_owned())
 }
 

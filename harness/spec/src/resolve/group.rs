@@ -1,7 +1,6 @@
 //! The defaults and conflicts of the workloads whose members the harness drives.
 
 use plimsoll_checkers::history::member::RebalanceProtocol;
-use plimsoll_systems::SystemChoice;
 use plimsoll_systems::client_library::{ClientChoice, Library};
 use plimsoll_workloads::PipelineKind;
 use plimsoll_workloads::group::Churn;
@@ -10,19 +9,12 @@ use crate::options::is_producer_only;
 use crate::options::{Key, Options, Overrides};
 
 impl Options {
-    fn has_members(&self) -> bool {
-        matches!(
-            self.workload.pipeline(),
-            Some(PipelineKind::Group | PipelineKind::Txn)
-        )
-    }
-
     /// Chooses a client library, which is Java only if the brokers already need a JVM.
     pub(super) fn apply_member_defaults(&mut self, explicit: &Overrides) {
-        if self.has_members() && !explicit.contains(Key::Client) {
-            let library = match self.system {
-                SystemChoice::Kafka(_) | SystemChoice::KafkaZookeeper(_) => Library::Java,
-                _ => Library::ConfluentKafka,
+        if self.workload.properties().runs_consumer && !explicit.contains(Key::Client) {
+            let library = match self.system.properties.kafka {
+                Some(_) => Library::Java,
+                None => Library::ConfluentKafka,
             };
             self.client = ClientChoice::Library(library, None);
         }
@@ -32,7 +24,7 @@ impl Options {
     }
 
     pub(super) fn member_conflict(&self) -> Option<String> {
-        if self.has_members() && !self.client.is_library() {
+        if self.workload.properties().runs_consumer && !self.client.is_library() {
             return Some(format!(
                 "--workload {} requires a client library; remove --client raw",
                 self.workload
@@ -41,10 +33,7 @@ impl Options {
         if self.workload.pipeline() != Some(PipelineKind::Group) {
             return None;
         }
-        let is_classic_only = matches!(
-            self.system,
-            SystemChoice::Builtin | SystemChoice::KafkaZookeeper(_)
-        );
+        let is_classic_only = !self.system.properties.has_consumer_protocol;
         if self.rebalance == RebalanceProtocol::Consumer && is_classic_only {
             return Some(
                 "rebalance=consumer (KIP-848) requires Kafka 4.0 or later; use --system kafka"

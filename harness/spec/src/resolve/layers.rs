@@ -1,6 +1,5 @@
 //! Merges the sources of option values, from the highest precedence to the lowest.
 
-use plimsoll_broker::core::metadata::Mode;
 use plimsoll_broker::core::metadata::configs::KEYS;
 use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
 use plimsoll_systems::{Description, Protocol, SystemChoice};
@@ -58,7 +57,7 @@ impl<'a> Layers<'a> {
             scenario.options = scenario.options.without(&DISCOVERED);
         }
         // A scenario's `simulate` is the default only for the built-in broker and workloads.
-        if self.options.system != SystemChoice::Builtin
+        if !self.options.system.properties.can_be_simulated
             || self.options.workload == WorkloadChoice::Custom
         {
             scenario.options = scenario.options.without(&[Key::Simulate]);
@@ -112,7 +111,7 @@ impl<'a> Layers<'a> {
         let restored = Vec::from_iter(self.options.timer_defaults().iter().map(Setting::key));
         self.add(&options.without(&restored));
         // Only the built-in broker has a Raft mode with a minimum of its own.
-        if self.options.mode.mode == Mode::Raft && description.speaks != Protocol::Kafka {
+        if self.options.mode.properties.uses_consensus && description.speaks != Protocol::Kafka {
             self.options.min_insync = Some(self.options.replication_factor / 2 + 1);
         }
         Ok(())
@@ -201,7 +200,7 @@ fn check_topic_config(options: &Options) -> Result<(), UsageError> {
     let known = || KEYS.iter().map(|key| key.name);
     let mut names = options.topic_config.iter().map(|(name, _)| name);
     match names.find(|name| !known().any(|known| known == *name)) {
-        Some(name) if options.system == SystemChoice::Builtin => Err(UsageError(format!(
+        Some(name) if options.system == SystemChoice::BUILTIN => Err(UsageError(format!(
             "--topic-config: the built-in broker does not support {name}{}; docs/reference/broker.md lists its settings",
             suggestion(name, known())
         ))),
@@ -213,10 +212,8 @@ fn check_broker_config(options: &Options, description: &Description) -> Result<(
     if options.broker_config.is_empty() || description.uses("broker_config") {
         return Ok(());
     }
-    Err(usage_error(match options.system {
-        SystemChoice::Builtin => {
-            "--broker-config applies only to third-party brokers; see docs/reference/broker.md"
-        }
-        _ => "--broker-config requires a {broker_config} placeholder in the system description",
+    Err(usage_error(match options.system == SystemChoice::BUILTIN {
+        true => "--broker-config applies only to third-party brokers; see docs/reference/broker.md",
+        false => "--broker-config requires a {broker_config} placeholder in the system description",
     }))
 }

@@ -17,7 +17,7 @@ use std::time::Duration;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_nemesis::faults::FaultKind;
-use plimsoll_systems::{Description, Protocol, SystemChoice};
+use plimsoll_systems::{Description, Protocol};
 use plimsoll_workloads::WorkloadChoice;
 
 pub use self::conflicts::STRICT_REQUIRES_ACKS;
@@ -143,7 +143,7 @@ fn timeout(options: &Options, description: &Description) -> Duration {
     }
     let limits =
         Duration::from_millis(options.time_limit.ms + settle_ms + description.start_limit.ms);
-    match options.system == SystemChoice::Builtin && !options.client.is_library() {
+    match options.system.properties.is_fast && !options.client.is_library() {
         true => limits + ALLOWANCE,
         false => limits + ALLOWANCE + THIRD_PARTY_ALLOWANCE,
     }

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use plimsoll_broker::core::metadata::Mode;
 use plimsoll_nemesis::faults::{FaultKind, TargetRole};
-use plimsoll_systems::SystemChoice;
 use plimsoll_workloads::PipelineKind::{self, App, Group, Txn};
 use plimsoll_workloads::WorkloadChoice;
 
@@ -162,11 +160,11 @@ impl Options {
         let (inputs, output) = (self.input_topics(), self.output_topic());
         let others = Vec::from_iter(inputs.iter().skip(1).copied().chain(output.as_deref()));
         let distinct = BTreeSet::from_iter(others.iter().copied().chain([self.topic.as_str()]));
-        let problem = if matches!(self.system, SystemChoice::Store(..)) {
+        let problem = if !self.system.properties.has_log {
             "requires a Kafka-compatible system; use --system builtin or kafka"
-        } else if self.mode.mode == Mode::Quorum {
+        } else if self.mode.properties.is_leaderless() {
             "requires a log; remove --mode quorum"
-        } else if kind == Txn && self.system == SystemChoice::Builtin {
+        } else if kind == Txn && !self.system.properties.has_transactions {
             "requires transactions, which the built-in broker does not support; add --system kafka"
         } else if kind != App && (self.endpoint().is_some() || inputs.len() > 1) {
             "requires a topic for --input, and only one"

@@ -24,7 +24,8 @@ use self::raw::RawDescription;
 pub use self::template::{Template, Values};
 use self::validator::Validator;
 use super::ProgramSource;
-use super::bundled::BUILT_IN;
+use super::bundled;
+use super::choice::Argument;
 use super::maven::Artifact;
 use crate::SystemChoice;
 
@@ -217,32 +218,22 @@ impl Description {
     /// # Errors
     /// If the description is unreadable or invalid, or an overridden variable does not exist.
     pub fn load(system: &SystemChoice) -> Result<Description, DescriptionError> {
-        match system {
-            // A placeholder for compose clusters, which are described only after discovery.
-            SystemChoice::Builtin | SystemChoice::Custom | SystemChoice::Compose(_) => {
-                Description::built_in("builtin")
+        let mut description = match &system.argument {
+            Argument::DescriptionFile(path) => Description::read(path)?,
+            _ => Description::parse(system.properties.name, system.properties.description)?,
+        };
+        if let Argument::Variables(vars) = &system.argument {
+            for (name, value) in vars.iter() {
+                description.set(name, value)?;
             }
-            SystemChoice::External => Description::parse("external", crate::bundled::EXISTING),
-            SystemChoice::Kafka(_) => Description::built_in("kafka"),
-            SystemChoice::KafkaZookeeper(_) => Description::built_in("kafka-zookeeper"),
-            SystemChoice::Nats(version) => {
-                let mut description = Description::built_in("nats")?;
-                let server = description.programs.first_mut();
-                let module = server.and_then(|(_, source)| source.go.as_mut());
-                if let Some((module, version)) = module.zip(version.clone()) {
-                    module.version = version;
-                }
-                Ok(description)
-            }
-            SystemChoice::Store(name, vars) => {
-                let mut description = Description::built_in(name)?;
-                for (name, value) in vars.iter() {
-                    description.set(name, value)?;
-                }
-                Ok(description)
-            }
-            SystemChoice::File(path) => Description::read(path),
         }
+        if let Argument::Version(version) = &system.argument
+            && let Some((_, server)) = description.programs.first_mut()
+            && let Some(module) = &mut server.go
+        {
+            module.version.clone_from(version);
+        }
+        Ok(description)
     }
 
     /// Returns whether any file, command or variable refers to the variable `name`.
@@ -293,10 +284,9 @@ impl Description {
     /// # Errors
     /// If no bundled system is named `name`.
     pub fn built_in(name: &str) -> Result<Description, DescriptionError> {
-        let known = BUILT_IN.iter().find(|(known, _)| *known == name);
-        let (name, text) =
-            known.ok_or_else(|| DescriptionError(format!("unknown bundled system {name}")))?;
-        Description::parse(&format!("{name}.toml"), text)
+        let system = bundled::find(name)
+            .ok_or_else(|| DescriptionError(format!("unknown bundled system {name}")))?;
+        Description::parse(name, system.description)
     }
 
     /// Parses and validates `text`. `file` is used only in error messages.

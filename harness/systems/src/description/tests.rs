@@ -16,7 +16,7 @@ text = "addr {addr}"
 
 #[test]
 fn bundled_descriptions_are_valid() {
-    for (name, _) in BUILT_IN {
+    for name in bundled::NAMED.iter().map(|system| system.name) {
         Description::built_in(name).expect(name);
     }
 }
@@ -208,8 +208,8 @@ fn planes_may_share_a_port_except_in_the_built_in_broker() {
 #[test]
 fn store_variables_can_be_overridden() {
     let with = |name: &str| {
-        let vars = crate::BrokerConfig::default().with(name, "{1}");
-        Description::load(&SystemChoice::Store("redis", vars))
+        let system = SystemChoice::parse(&format!("redis:{name}={{1}}"));
+        Description::load(&system.expect("a system"))
     };
     let read = with("min_replicas").expect("a variable");
     let var = read.vars.iter().find(|(name, _)| name == "min_replicas");

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use plimsoll_systems::{Kafka, SystemChoice};
+use plimsoll_systems::{DEFAULT_VERSION, Kafka};
 use tempfile::TempDir;
 
 use crate::binary::{plimsoll_command, stderr};
@@ -22,7 +22,7 @@ impl SecureKafka {
         require_java();
         let cluster = SecureKafka {
             dir: TempDir::new().unwrap(),
-            kafka: Kafka::find(None, SystemChoice::Kafka(None).kafka_version()).unwrap(),
+            kafka: Kafka::find(None, DEFAULT_VERSION).unwrap(),
         };
         cluster.script(&format!("start {arguments}"));
         cluster

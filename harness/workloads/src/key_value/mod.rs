@@ -35,6 +35,9 @@ type Reply = Result<RegisterResponse, ClientError>;
 const MS: u64 = 1_000_000;
 const STREAM_WORKLOAD: u64 = 0x006f_626a_6563_7473;
 
+/// How long a client waits for a response.
+pub const REQUEST_TIMEOUT_MS: u64 = 1500;
+
 /// The settings of a [`KeyValueWorkload`].
 pub struct KeyValueConfig {
     /// The replication factor of the keyspace.

@@ -8,7 +8,6 @@ mod verify;
 use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::Overrides;
 use plimsoll_spec::options::config_names::{MIN_INSYNC, UNCLEAN_ELECTIONS};
-use plimsoll_systems::SystemChoice;
 
 pub use self::verify::verify;
 use super::change::{Change, Scope};
@@ -55,10 +54,9 @@ impl Recipe {
     /// Returns the recipe of an audit, unless its system is not Apache Kafka.
     pub fn of(result: &AuditResult, setup: &Overrides) -> Option<Self> {
         let (run, system) = (result.setup.as_ref()?, setup.options().system);
-        let is_kafka = match system {
-            SystemChoice::Compose(_) => !run.services.is_empty() || run.system.starts_with("Kafka"),
-            SystemChoice::Kafka(_) | SystemChoice::KafkaZookeeper(_) => true,
-            _ => false,
+        let is_kafka = match system.compose_file() {
+            Some(_) => !run.services.is_empty() || run.system.starts_with("Kafka"),
+            None => system.properties.kafka.is_some(),
         };
         is_kafka.then(|| Self::new(&result.changes, setup, &run.facts))
     }

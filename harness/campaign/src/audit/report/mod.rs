@@ -13,7 +13,6 @@ use plimsoll_report::document::{
 use plimsoll_report::numbers::{count, counted, outage_ms};
 use plimsoll_report::text::capitalize;
 use plimsoll_spec::options::{Options, Setting, shell_quote};
-use plimsoll_systems::SystemChoice;
 
 use super::catalog;
 use super::gate::{Status, Summary};
@@ -92,6 +91,8 @@ pub struct Report<'a> {
     pub manifest: &'a AuditManifest,
     pub result: &'a AuditResult,
     pub options: &'a Options,
+    /// Whether a change is given as a Kafka setting, instead of an option.
+    pub names_kafka_settings: bool,
     pub dir: &'a Path,
 }
 
@@ -219,9 +220,9 @@ impl Report<'_> {
         };
         let row = |name: &&str| Some(Fact::new(name, setup.settings.get(*name)?));
         let mut facts = vec![Fact::new("system", &setup.system)];
-        let names = match self.options.system {
-            SystemChoice::Store(..) => &STORE_SETTINGS[..],
-            _ => &SETTINGS[..],
+        let names = match self.options.system.properties.has_log {
+            true => &SETTINGS[..],
+            false => &STORE_SETTINGS[..],
         };
         facts.extend(names.iter().filter_map(row));
         let offsets = setup.facts.offsets_replication_factor;

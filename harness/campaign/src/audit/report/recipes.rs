@@ -8,7 +8,6 @@ use super::{Medium, OVERRIDE_FILE, Report};
 use crate::audit::change::{self, Scope};
 use crate::audit::recipe::{Recipe, SCRIPT_FILE};
 use crate::audit::result::Verification;
-use crate::audit::subject::speaks_kafka;
 
 impl Report<'_> {
     /// Returns the recommended changes that a compose file can make.
@@ -22,7 +21,7 @@ impl Report<'_> {
     /// Returns the recommended changes as Kafka properties.
     pub fn properties(&self) -> Option<String> {
         let changes = &self.result.changes;
-        (speaks_kafka(self.options) && !changes.is_empty())
+        (self.names_kafka_settings && !changes.is_empty())
             .then(|| self.with_warnings(change::properties(changes, &self.manifest.overrides)))
     }
 

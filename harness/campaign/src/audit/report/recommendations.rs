@@ -11,7 +11,6 @@ use crate::audit::change::{self, Change};
 use crate::audit::cost::Cost;
 use crate::audit::gate::Status;
 use crate::audit::result::{IncidentResult, Recommendation};
-use crate::audit::subject::speaks_kafka;
 
 impl Report<'_> {
     pub(super) fn recommendations(&self, medium: Medium) -> Vec<Block> {
@@ -52,7 +51,7 @@ impl Report<'_> {
 
     /// Names changes as Kafka settings, or for other systems as options.
     fn describe(&self, changes: &[Change]) -> String {
-        if speaks_kafka(self.options) {
+        if self.names_kafka_settings {
             return change::describe(changes);
         }
         let options = changes.iter().filter_map(|change| change.option());
@@ -128,7 +127,7 @@ impl Report<'_> {
         let caveats = advice.changes.iter().filter_map(|change| change.caveat());
         notes.extend(
             caveats
-                .filter(|_| speaks_kafka(self.options))
+                .filter(|_| self.names_kafka_settings)
                 .map(str::to_owned),
         );
         let table = (rows.len() > 1).then(|| summary_table("", rows.into_iter(), medium).into());

@@ -300,7 +300,7 @@ impl<'a> Builder<'a> {
         } = self.stage;
         *can_partition
             && *has_leaders
-            && options.workload.uses_topics()
+            && options.workload.properties().uses_topics
             && !self.experience.is_refused(REPLICATION_PLANE)
     }
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_nemesis::registry::registered;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
+use plimsoll_systems::Description;
 use plimsoll_systems::client_library::Library;
-use plimsoll_systems::{Description, SystemChoice};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
@@ -71,17 +71,11 @@ impl Subject {
     }
 
     fn is_apache_kafka(&self) -> bool {
-        matches!(
-            self.options.system,
-            SystemChoice::Kafka(_) | SystemChoice::KafkaZookeeper(_)
-        )
+        self.options.system.properties.kafka.is_some()
     }
 
     pub fn is_bundled(&self) -> bool {
-        !matches!(
-            self.options.system,
-            SystemChoice::File(_) | SystemChoice::Custom
-        )
+        !self.options.system.properties.is_user_defined
     }
 
     pub fn names_client(&self) -> bool {
@@ -145,9 +139,7 @@ impl Subject {
             name if name == workload.name() => Some(none),
             _ if is_fixed => None,
             // The built-in broker needs no download, unless the user asks for a library.
-            _ if self.options.system == SystemChoice::Builtin
-                && !self.options.client.is_library() =>
-            {
+            _ if self.options.system.properties.is_fast && !self.options.client.is_library() => {
                 None
             }
             name => {
@@ -167,7 +159,7 @@ impl Subject {
     pub fn supports(&mut self, settings: &Overrides, kind: &str) -> bool {
         let faults = match kind {
             "shutdown" => "kill",
-            "operation" => return matches!(self.options.system, SystemChoice::Kafka(_)),
+            "operation" => return self.options.system.properties.has_operations(),
             kind => kind,
         };
         let workload = Overrides::from_iter(settings.get(Key::Workload).cloned());

@@ -14,7 +14,7 @@ use plimsoll_systems::{BrokerConfig, properties};
 /// Default `delivery.timeout.ms`. An operation stays open until the library gives up on its record.
 pub const DELIVERY_TIMEOUT_MS: u64 = 10_000;
 /// Default `request.timeout.ms`. It keeps an unresponsive broker from blocking a client for long.
-pub const REQUEST_TIMEOUT_MS: u64 = 1500;
+const REQUEST_TIMEOUT_MS: u64 = 1500;
 
 /// Client settings by their canonical names.
 #[derive(Clone, Default, PartialEq, Eq)]
