@@ -17,8 +17,8 @@ mod txn;
 mod verdict;
 
 pub use app::{
-    AppSettings, BROKEN_INVARIANT, Expected, MALFORMED_INPUTS, SINK, describe_reference,
-    is_reproduced, learn_reference,
+    AppSettings, BROKEN_INVARIANT, Expected, InputDescription, MALFORMED_INPUTS, SINK,
+    describe_reference, is_reproduced, learn_reference,
 };
 pub use end_to_end::{Delivery, Expectation};
 pub use facts::{BLOCKED_IN_LIBRARY, Facts, FinalRead, Input, Observed, StoredRecord};

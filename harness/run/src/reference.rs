@@ -76,7 +76,7 @@ pub fn needs_reference(options: &Options) -> bool {
     if !options.is_app() || options.reference.is_some() || capabilities(options).is_shared {
         return false;
     }
-    let can_start_afresh = options.output_command.is_none() || options.setup_command.is_some();
+    let can_start_afresh = options.can_start_afresh();
     if !can_start_afresh {
         say!(
             "plimsoll: assuming one output per input; a run without faults could show that if --setup-command emptied the sink"

@@ -154,7 +154,7 @@ fn value(run: Run<'_>, options: &Options, scenario: Option<&Scenario>, key: Key)
             "none".to_owned()
         }
         Key::Input => options.topic.clone(),
-        Key::Output => options.output_topic()?,
+        Key::Output => options.output_topic().or(text)?,
         _ => text?,
     })
 }

@@ -34,71 +34,43 @@ impl Expected {
         malformed: BTreeSet<i64>,
         delivered: &BTreeSet<i64>,
     ) -> Self {
-        let mut diverted: BTreeMap<_, BTreeSet<i64>> = BTreeMap::new();
-        let (mut retry_topics, mut unrecognized) = (BTreeSet::new(), BTreeMap::new());
-        for Diverted {
-            topic,
-            ids,
-            is_waiting,
-            unrecognized: count,
-        } in other_topics
-        {
-            retry_topics.extend(is_waiting.then(|| topic.clone()));
-            let total: &mut u64 = unrecognized.entry(topic.clone()).or_default();
-            *total = total.saturating_add(count);
-            diverted.entry(topic).or_default().extend(ids);
-        }
-        let shared = |ids: &BTreeSet<i64>| ids.intersection(delivered).count();
-        let passed = diverted
-            .iter()
-            .filter(|(_, ids)| 2 * shared(ids) > ids.len());
-        let passed_topics = passed.map(|(topic, _)| topic.clone()).collect();
-        // An audit log or an earlier stage would hide every loss of the inputs that pass through it.
-        diverted.retain(|topic, ids| {
-            let is_passed = reference.iter().any(|it| it.passed_topics.contains(topic));
-            retry_topics.contains(topic) || !is_passed && 2 * shared(ids) <= delivered.len()
-        });
-        let reached = diverted.values().flatten().copied().collect();
-        (diverted.values_mut()).for_each(|ids| ids.retain(|id| !delivered.contains(id)));
-        let mut counts = BTreeMap::new();
-        for id in reference
-            .iter()
-            .flat_map(|it| &it.outputs)
-            .filter_map(|it| it.id)
-        {
-            *counts.entry(id).or_insert(0) += 1;
-        }
-        Self {
+        let mut expected = Self {
+            counts: reference.as_ref().map(count_outputs).unwrap_or_default(),
             reference,
-            counts,
-            diverted,
-            reached,
-            passed_topics,
-            unrecognized,
             malformed,
+            ..Self::default()
+        };
+        for (name, topic) in by_topic(other_topics) {
+            expected.add_topic(name, topic, delivered);
         }
+        expected
+    }
+
+    fn add_topic(&mut self, name: String, topic: OtherTopic, delivered: &BTreeSet<i64>) {
+        let with_output = topic.ids.intersection(delivered).count();
+        if 2 * with_output > topic.ids.len() {
+            self.passed_topics.insert(name.clone());
+        }
+        // An audit log or an earlier stage would hide every loss of the inputs that pass through it.
+        let mut reference = self.reference.iter();
+        let is_passed = reference.any(|it| it.passed_topics.contains(&name))
+            || 2 * with_output > delivered.len();
+        if topic.is_waiting || !is_passed {
+            self.reached.extend(&topic.ids);
+            self.diverted.insert(name.clone(), &topic.ids - delivered);
+        }
+        self.unrecognized.insert(name, topic.unrecognized);
     }
 
     pub(in crate::pipeline) fn read(
         history: &History,
         delivered: &BTreeSet<i64>,
     ) -> Result<Self, CheckError> {
-        let mut reference = Observed::<Reference>::all(history)?
-            .pop()
-            .map(|it| it.value);
-        if let Some(reference) = &mut reference {
-            let chunks = Observed::<Outputs>::all(history)?
-                .into_iter()
-                .filter(|it| it.is_reference);
-            reference.outputs = chunks.flat_map(|it| it.value.records).collect();
-        }
-        let others = Observed::<Diverted>::all(history)?
-            .into_iter()
-            .map(|it| it.value);
-        let malformed = Observed::<Malformed>::all(history)?
-            .iter()
-            .map(|it| it.id)
-            .collect();
+        let reference = read_reference(history)?;
+        let others = Observed::<Diverted>::all(history)?;
+        let others = others.into_iter().map(|it| it.value);
+        let malformed = Observed::<Malformed>::all(history)?;
+        let malformed = malformed.iter().map(|it| it.id).collect();
         Ok(Self::new(reference, others, malformed, delivered))
     }
 
@@ -124,11 +96,13 @@ impl Expected {
     /// Returns how often `id` was delivered if it has this many `outputs`. Some of its outputs are
     /// not a delivery, unless it then became a dead letter.
     pub(in crate::pipeline) fn deliveries(&self, id: i64, outputs: u32) -> u32 {
-        match self.count(id).max(1) {
-            count if outputs < count => {
-                u32::from(outputs > 0 && self.has_reached_another_topic(id))
-            }
-            count => outputs.div_ceil(count),
+        let per_delivery = self.count(id).max(1);
+        if outputs >= per_delivery {
+            outputs.div_ceil(per_delivery)
+        } else if outputs > 0 && self.has_reached_another_topic(id) {
+            1
+        } else {
+            0
         }
     }
 
@@ -161,16 +135,15 @@ impl Expected {
     }
 
     pub(super) fn report(&self, facts: &Facts<'_>, verdict: &mut VerdictBuilder) {
-        if let count @ 1.. = self
-            .malformed
-            .iter()
-            .filter(|id| facts.input(**id).is_some())
-            .count() as u64
-        {
-            verdict.metric(MALFORMED_INPUTS, Some(count), Unit::Count);
+        let count_sent = |ids: &BTreeSet<i64>| {
+            ids.iter().filter(|id| facts.input(**id).is_some()).count() as u64
+        };
+        let malformed = count_sent(&self.malformed);
+        if malformed > 0 {
+            verdict.metric(MALFORMED_INPUTS, Some(malformed), Unit::Count);
         }
         for (topic, ids) in &self.diverted {
-            let count = ids.iter().filter(|id| facts.input(**id).is_some()).count() as u64;
+            let count = count_sent(ids);
             if count > 0 {
                 verdict.note(format!(
                     "{} inputs have no output but are in topic {topic}, so they do not count as lost",
@@ -178,11 +151,51 @@ impl Expected {
                 ));
             }
         }
-        match &self.reference {
-            Some(reference) if reference.shape != Shape::Unknown => {
-                verdict.note(describe_reference(reference))
-            }
-            _ => {}
+        if let Some(reference) = &self.reference
+            && reference.shape != Shape::Unknown
+        {
+            verdict.note(describe_reference(reference));
         }
     }
+}
+
+/// The sum of a topic's [`Diverted`] entries.
+#[derive(Default)]
+struct OtherTopic {
+    ids: BTreeSet<i64>,
+    is_waiting: bool,
+    unrecognized: u64,
+}
+
+fn by_topic(entries: impl IntoIterator<Item = Diverted>) -> BTreeMap<String, OtherTopic> {
+    let mut topics = BTreeMap::<_, OtherTopic>::new();
+    for entry in entries {
+        let topic = topics.entry(entry.topic).or_default();
+        topic.ids.extend(entry.ids);
+        topic.is_waiting |= entry.is_waiting;
+        topic.unrecognized = topic.unrecognized.saturating_add(entry.unrecognized);
+    }
+    topics
+}
+
+/// Returns the number of outputs of each input.
+fn count_outputs(reference: &Reference) -> BTreeMap<i64, u32> {
+    let mut counts = BTreeMap::new();
+    for id in reference.outputs.iter().filter_map(|output| output.id) {
+        *counts.entry(id).or_insert(0) += 1;
+    }
+    counts
+}
+
+/// Returns the reference with its outputs, which the history has in separate entries.
+fn read_reference(history: &History) -> Result<Option<Reference>, CheckError> {
+    let Some(observed) = Observed::<Reference>::all(history)?.pop() else {
+        return Ok(None);
+    };
+    let entries = Observed::<Outputs>::all(history)?.into_iter();
+    let entries = entries.filter(|it| it.is_reference);
+    Ok(Some(Reference {
+        outputs: entries.flat_map(|it| it.value.records).collect(),
+        ..observed.value
+    }))
 }

@@ -4,6 +4,7 @@ mod contents;
 mod difference;
 mod expected;
 mod idempotency;
+mod input_description;
 mod learn;
 mod stall;
 #[cfg(test)]
@@ -16,6 +17,7 @@ use serde_json::Value as Json;
 
 pub use self::contents::is_reproduced;
 pub use self::expected::Expected;
+pub use self::input_description::InputDescription;
 pub use self::learn::{describe_reference, learn_reference};
 use super::{Delivery, Expectation, Facts, Observed, Unit, VerdictBuilder, end_to_end};
 use crate::attribution::Component;
@@ -25,7 +27,7 @@ use crate::history::Op;
 use crate::history::pipeline::{Eviction, Invariant, Shape};
 use crate::models::Anomaly;
 
-/// The partition name under which the lines of `--output-command` are recorded. Offsets are line
+/// The partition name under which the lines of a text output are recorded. Offsets are line
 /// numbers.
 pub const SINK: &str = "sink";
 /// The anomaly of a failed `--check-command`.
@@ -41,9 +43,13 @@ pub struct AppSettings {
     pub expect: Delivery,
     /// Whether the outputs of each key must be in input order.
     pub ordered: bool,
-    /// Whether the inputs are HTTP requests. Offsets then count the accepted ones.
-    #[serde(default)]
-    pub has_http_input: bool,
+    /// What the inputs are, unless they are the records of a topic.
+    #[serde(
+        default,
+        alias = "has_http_input",
+        deserialize_with = "input_description::deserialize"
+    )]
+    pub input: Option<InputDescription>,
     /// The services that the application reaches through the harness, as `HOST:PORT`.
     #[serde(default)]
     pub dependencies: Vec<String>,

@@ -5,7 +5,7 @@ use super::timeline::{Commit, Disruption, Timeline};
 use super::{DUPLICATE, Expectation, LOST};
 use crate::attribution::Component;
 use crate::models::Anomaly;
-use crate::pipeline::{AppSettings, Facts, input, offsets_were, seconds};
+use crate::pipeline::{AppSettings, Facts, InputDescription, input, offsets_were, seconds};
 
 /// How long after a commit a disruption is still mentioned in the explanation of a loss.
 const AFTER_COMMIT_NS: u64 = 10_000_000_000;
@@ -17,7 +17,7 @@ pub(super) struct Explainer<'f> {
     timeline: Timeline<'f>,
     /// Whether the broker may have lost outputs and commits.
     is_broker_suspect: bool,
-    has_http_input: bool,
+    input: Option<InputDescription>,
 }
 
 impl<'f> Explainer<'f> {
@@ -30,9 +30,7 @@ impl<'f> Explainer<'f> {
         Self {
             facts,
             expectation,
-            has_http_input: facts
-                .settings()
-                .is_ok_and(|it: AppSettings| it.has_http_input),
+            input: facts.settings().ok().and_then(|it: AppSettings| it.input),
             // Inputs that were lost because of acks=1 were never visible to the subject.
             is_broker_suspect: (tally.lost_by_broker > 0 && !input::settings_permit_loss(facts))
                 || (may_truncate && timeline.has_broker_fault()),
@@ -61,7 +59,7 @@ impl<'f> Explainer<'f> {
             .disruptions(range, time_ns.saturating_add(AFTER_COMMIT_NS));
         let cause = nearby.min_by_key(|it| (!it.ends_instance, it.from_ns.abs_diff(time_ns)));
         let event = match commit {
-            None if self.has_http_input => format!("accepted by {}", seconds(time_ns)),
+            None if self.input.is_some() => format!("accepted by {}", seconds(time_ns)),
             None => format!("written by {}", seconds(time_ns)),
             // Commits are polled, so one can be observed after the crash that followed it.
             Some(commit) if cause.is_some_and(|cause| cause.from_ns < time_ns) => {
@@ -83,12 +81,8 @@ impl<'f> Explainer<'f> {
             self.facts.info.output.is_some() && cause.is_some_and(|cause| !cause.is_instance);
         let finding = if may_be_lost_output {
             finding.attributed_to(Component::Unknown, "A broker fault was near, so the output may have been written and then lost. Check the producer's acks and error handling.")
-        } else if self.has_http_input {
-            self.attribute(
-                finding,
-                range,
-                "The application responded to these requests with 2xx.",
-            )
+        } else if let Some(input) = &self.input {
+            self.attribute(finding, range, &input.acceptance)
         } else if !self.is_last_of_application(range) {
             self.attribute(
                 finding,
@@ -99,7 +93,7 @@ impl<'f> Explainer<'f> {
             self.attribute(finding, range, "No later input of the partition has an output, even after a wait and SIGTERM. The application stopped writing, or does not flush its buffer on shutdown.")
         } else {
             // A query with a row limit looks the same.
-            finding.attributed_to(Component::Unknown, "No later input of the partition has an output, even after a wait and SIGTERM. The application stopped writing or does not flush its buffer on shutdown, or --output-command prints only part of the sink.")
+            finding.attributed_to(Component::Unknown, "No later input of the partition has an output, even after a wait and SIGTERM. The application stopped writing or does not flush its buffer on shutdown, or only part of the sink was read, as by an --output-command with a row limit.")
         };
         finding.permitted_if(self.expectation.delivery.permits_loss())
     }
@@ -127,6 +121,27 @@ impl<'f> Explainer<'f> {
         .permitted_if(self.expectation.delivery.permits_duplicates())
     }
 
+    /// Returns the start of a sentence about `range`, with its verb.
+    fn name(&self, range: &InputRange<'_>) -> String {
+        let (partition, id) = (range.first.partition, range.first.id);
+        match (&self.input, range.first_offset) {
+            (Some(input), _) if range.count == 1 => {
+                let (initial, rest) = input.unit.split_at_checked(1).unwrap_or(("", &input.unit));
+                format!("{}{rest} {id} was", initial.to_uppercase())
+            }
+            (Some(input), _) => format!(
+                "{} {}s with ids from {id} to {} were",
+                range.count, input.unit, range.last.id
+            ),
+            (None, ..0) => format!("Input {id} of {partition} was"),
+            (None, first) if range.count <= range.last_offset.abs_diff(first) => format!(
+                "{} records at offsets {first} to {} of {partition} were",
+                range.count, range.last_offset
+            ),
+            (None, first) => offsets_were(partition, first, range.last_offset),
+        }
+    }
+
     fn finding(
         &self,
         kind: &'static str,
@@ -136,21 +151,7 @@ impl<'f> Explainer<'f> {
         cause: Option<&Disruption<'_>>,
     ) -> Anomaly {
         let partition = range.first.partition;
-        let subject = match range.first_offset {
-            _ if self.has_http_input && range.count == 1 => {
-                format!("Request {} was", range.first.id)
-            }
-            _ if self.has_http_input => format!(
-                "{} requests with ids from {} to {} were",
-                range.count, range.first.id, range.last.id
-            ),
-            ..0 => format!("Input {} of {partition} was", range.first.id),
-            first if range.count <= range.last_offset.abs_diff(first) => format!(
-                "{} records at offsets {first} to {} of {partition} were",
-                range.count, range.last_offset
-            ),
-            first => offsets_were(partition, first, range.last_offset),
-        };
+        let subject = self.name(range);
         let cause = cause.map(|cause| format!("{} at {}; ", cause.text, seconds(cause.from_ns)));
         let message = format!("{subject} {event}; {}{result}.", cause.unwrap_or_default());
         let sends = [range.first.op, range.last.op].into_iter();

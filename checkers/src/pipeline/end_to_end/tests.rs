@@ -197,6 +197,24 @@ fn does_not_blame_the_application_if_the_sink_may_be_cut_off() {
 }
 
 #[test]
+fn a_lost_input_is_named_as_the_header_describes_it() {
+    let datagram = json!({"unit": "datagram", "acceptance": "It sent a receipt."});
+    for (field, value, start) in [
+        ("input", datagram, "Datagram 3 was accepted"),
+        ("input", json!(null), "Offset 3 of input-0"),
+        ("has_http_input", json!(true), "Request 3 was accepted"),
+        ("has_http_input", json!(false), "Offset 3 of input-0"),
+    ] {
+        let settings = json!({"expect": "at-least-once", "ordered": false, field: value});
+        let mut run = TestRun::new("app", settings);
+        run.feed(IDS);
+        let verdict = run.finish(IDS, &[0, 1, 2, 4]).check();
+        let message = &verdict.anomalies[0].message;
+        assert!(message.starts_with(start), "{message}");
+    }
+}
+
+#[test]
 fn an_indeterminate_input_needs_an_output_only_if_it_was_stored() {
     for (input, valid) in [(IDS, Valid), (&[0, 1, 2, 3, 4, 5], Invalid)] {
         let mut run = run("exactly-once");

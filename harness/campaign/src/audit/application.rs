@@ -72,8 +72,8 @@ impl Incident {
     pub fn is_relevant(&self, options: &Options) -> bool {
         match self.needs {
             Needs::Nothing => true,
-            Needs::Commits | Needs::Members => options.endpoint().is_none(),
-            Needs::OutputTopic => options.output_command.is_none(),
+            Needs::Commits | Needs::Members => options.input_choice().properties().is_consumed,
+            Needs::OutputTopic => options.output_choice().properties().is_in_cluster,
             Needs::Dependency => options.may_have_dependencies(),
         }
     }

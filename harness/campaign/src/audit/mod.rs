@@ -91,7 +91,7 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
         );
     }
     anyhow::ensure!(
-        given.output_command.is_none() || given.setup_command.is_some(),
+        given.can_start_afresh(),
         usage_error(
             "an audit runs the application many times; add a --setup-command that empties the sink"
         )

@@ -136,7 +136,7 @@ declare_options! {
         /// it can be several topics, or a URL that takes POST requests, such as `http://localhost:8080/orders`
         Input input: String => "input", parse::input, value("TOPIC,...|URL");
         /// Topic that the application or the transactions write. Defaults to `output`
-        Output output: String => "output", parse::topic, value("TOPIC");
+        Output output: String => "output", parse::output, value("TOPIC");
         /// Consistency of key-value reads. Local reads may be stale
         Reads reads: ReadLevel = "newest"
             => "reads", ReadLevel::from_str, value("LEVEL").one_of(ReadLevel::NAMES).tuning();

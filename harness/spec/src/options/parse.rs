@@ -9,7 +9,7 @@ use plimsoll_broker::core::bugs::Bug;
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::forward::Forwards;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
-use plimsoll_workloads::pipeline::Endpoint;
+use plimsoll_workloads::pipeline::{InputChoice, OutputChoice};
 
 /// The smallest record value, in bytes, that can hold the record's number.
 const SIZE_MIN: u32 = 10;
@@ -87,12 +87,25 @@ pub(super) fn topic(text: &str) -> Result<String, String> {
 
 /// Parses a topic name or an HTTP endpoint.
 pub(super) fn input(text: &str) -> Result<String, String> {
-    match text.contains("://") {
-        true => text.parse::<Endpoint>().map(|_| text.to_owned()),
-        false => {
-            let names = text.split(',').map(|name| topic(name.trim()));
-            Ok(names.collect::<Result<Vec<_>, _>>()?.join(","))
-        }
+    if !InputChoice(text.to_owned()).properties().is_consumed {
+        return Ok(text.to_owned());
+    }
+    if text.contains("://") {
+        return Err("expected a topic, or a URL such as http://localhost:8080/orders".to_owned());
+    }
+    let names = text.split(',').map(|name| topic(name.trim()));
+    Ok(names.collect::<Result<Vec<_>, _>>()?.join(","))
+}
+
+/// Parses a topic, or the address of another kind of output.
+pub(super) fn output(text: &str) -> Result<String, String> {
+    let choice = OutputChoice {
+        target: Some(text.to_owned()),
+        command: None,
+    };
+    match choice.properties().is_in_cluster {
+        true => topic(text),
+        false => Ok(text.to_owned()),
     }
 }
 

@@ -4,7 +4,7 @@ use plimsoll_checkers::pipeline::{AppSettings, Delivery};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_workloads::PipelineKind;
 use plimsoll_workloads::app::{AppConfig, OutputId, have_ids, read_samples};
-use plimsoll_workloads::pipeline::Endpoint;
+use plimsoll_workloads::pipeline::{InputChoice, OutputChoice};
 
 use crate::options::Options;
 
@@ -14,9 +14,22 @@ impl Options {
         self.workload.pipeline() == Some(PipelineKind::App)
     }
 
-    /// Returns the URL that takes the input, if the input is not a topic.
-    pub fn endpoint(&self) -> Option<Endpoint> {
-        self.input.as_ref()?.parse().ok()
+    /// Returns how the inputs reach the subject.
+    pub fn input_choice(&self) -> InputChoice {
+        InputChoice(self.input.clone().unwrap_or_default())
+    }
+
+    /// Returns where the subject writes its results, if its workload has any.
+    pub fn output_choice(&self) -> OutputChoice {
+        OutputChoice {
+            target: self.output.clone(),
+            command: self.output_command.clone(),
+        }
+    }
+
+    /// Returns whether each run starts with an empty output.
+    pub fn can_start_afresh(&self) -> bool {
+        self.output_choice().properties().is_in_cluster || self.setup_command.is_some()
     }
 
     /// Returns whether faults on dependencies may find a target. Only the cluster knows the services
@@ -32,21 +45,24 @@ impl Options {
     pub fn app_config(&self, dependencies: &[String]) -> Result<AppConfig, UsageError> {
         let samples = self.input_file.as_deref().map(read_samples).transpose();
         let samples = samples.map_err(UsageError)?.unwrap_or_default();
-        if self.output_command.is_some() && !have_ids(&samples) {
-            return Err(UsageError("with --output-command, every record of --input-file needs {id}; repeated records would refill the rows that were lost".to_owned()));
+        let output = self.output_choice().properties();
+        if output.may_overwrite && !have_ids(&samples) {
+            return Err(UsageError(format!(
+                "with {}, every record of --input-file needs {{id}}; repeated records would refill the rows that were lost",
+                output.option
+            )));
         }
         Ok(AppConfig {
             command: self.app.clone().unwrap_or_default(),
             settings: AppSettings {
                 expect: self.expect,
                 ordered: self.ordered,
-                has_http_input: self.endpoint().is_some(),
+                input: self.input_choice().properties().description,
                 dependencies: dependencies.to_vec(),
             },
             template: self.record_template.clone(),
             samples,
             output_id: self.output_id.clone(),
-            output_command: self.output_command.clone(),
             setup_command: self.setup_command.clone(),
             check_command: self.check_command.clone(),
         })
@@ -54,21 +70,24 @@ impl Options {
 
     /// Returns the rest of a sentence that starts with `--workload app`.
     pub(super) fn app_conflict(&self) -> Option<&'static str> {
-        let has_sink = self.output_command.is_some();
+        let input = self.input_choice().properties();
+        let holds_lines = self.output_choice().properties().holds_lines;
         Some(if self.app.is_none() && self.app_service.is_none() {
             "requires the command that starts the application, as in --app \"python app.py\""
         } else if self.app.is_some() && self.app_service.is_some() {
             "tests one application; remove --app or --app-service"
-        } else if has_sink && self.output.is_some() {
+        } else if self.output_command.is_some() && self.output.is_some() {
             "reads one output; remove --output or --output-command"
-        } else if has_sink && matches!(self.output_id, OutputId::Key | OutputId::Header(_)) {
-            "reads lines from --output-command, which have no key or header; use --output-id json:POINTER or regex:PATTERN"
+        } else if holds_lines && matches!(self.output_id, OutputId::Key | OutputId::Header(_)) {
+            "reads this output as lines, which have no key or header; use --output-id json:POINTER or regex:PATTERN"
         } else if self.input_file.is_some()
             && self.record_template != Options::default().record_template
         {
             "has one source of records; remove --input-file or --record-template"
-        } else if self.endpoint().is_some() && (self.ordered || self.app_service.is_some()) {
-            "posts requests to the processes of --app, in no particular order; remove --ordered and --app-service"
+        } else if self.ordered && !input.keeps_order {
+            "sends this --input in no particular order; remove --ordered"
+        } else if self.app_service.is_some() && !input.reaches_containers {
+            "sends this --input only to processes; use --app instead of --app-service"
         } else if self.ordered && self.keys == Some(0) {
             "checks order per key; remove --set keys=0 or --ordered"
         } else if self.strict && self.expect == Delivery::AtMostOnce {

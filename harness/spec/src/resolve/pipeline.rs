@@ -70,7 +70,7 @@ impl Options {
     pub fn output_topic(&self) -> Option<String> {
         let default = match self.workload.pipeline()? {
             Group => return None,
-            App if self.output_command.is_some() => return None,
+            _ if !self.output_choice().properties().is_in_cluster => return None,
             // A cluster that outlives the run needs new names for both topics.
             Txn if self.topic != DEFAULT_INPUT => format!("{}-output", self.topic),
             App | Txn => "output".to_owned(),
@@ -80,7 +80,8 @@ impl Options {
 
     /// Returns the topics that `--input` names. The first is the run's topic.
     pub fn input_topics(&self) -> Vec<&str> {
-        let topics = self.input.as_deref().filter(|_| self.endpoint().is_none());
+        let is_consumed = self.input_choice().properties().is_consumed;
+        let topics = self.input.as_deref().filter(|_| is_consumed);
         topics.map_or(Vec::new(), |it| it.split(',').collect())
     }
 
@@ -166,8 +167,10 @@ impl Options {
             "requires a log; remove --mode quorum"
         } else if kind == Txn && !self.system.properties.has_transactions {
             "requires transactions, which the built-in broker does not support; add --system kafka"
-        } else if kind != App && (self.endpoint().is_some() || inputs.len() > 1) {
+        } else if kind != App && self.input.is_some() && inputs.len() != 1 {
             "requires a topic for --input, and only one"
+        } else if kind == Txn && output.is_none() {
+            "requires a topic for --output"
         } else if inputs.first().is_some_and(|input| *input != self.topic) {
             "takes its topic from --input; remove `topic`"
         } else if distinct.len() <= others.len() {

@@ -9,8 +9,8 @@ use plimsoll_checkers::history::pipeline::TableRead;
 use plimsoll_engine::session::NodeIndex;
 use tokio::time::{Instant, sleep};
 
-use super::final_read::read_range;
 use super::topic::Topic;
+use super::topic_reader::read_range;
 use super::{PipelineContext, Record};
 use crate::clients::records::{Isolation, ProduceBatch};
 use crate::clients::{Compression, NewTopic, Request, Response, outcome, parse_number};

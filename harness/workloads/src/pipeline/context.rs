@@ -11,6 +11,8 @@ use plimsoll_engine::system::Instances;
 use plimsoll_engine::tasks::TaskContext;
 use plimsoll_nemesis::schedule::script::Feed;
 
+use super::input::PipelineInput;
+use super::output::OutputReader;
 use super::topic::Topic;
 use super::{PipelineConfig, PipelineWorkload, Subject};
 use crate::clients::groups::CoordinatorKey;
@@ -44,6 +46,8 @@ pub struct PipelineContext {
     /// The subject's processes.
     pub instances: Instances,
     pub(super) subject: Rc<dyn Subject>,
+    pub(super) writer: Rc<dyn PipelineInput>,
+    pub(super) output_reader: Rc<OutputReader>,
     /// The run's topic. Its connections also carry the requests that concern no topic.
     pub(super) input: Rc<Topic>,
     /// That topic, and then any other input.
@@ -64,6 +68,8 @@ impl PipelineContext {
             config: Rc::clone(&workload.config),
             instances: workload.instances.clone(),
             subject: Rc::clone(&workload.subject),
+            writer: workload.config.input_choice.open(),
+            output_reader: Rc::new(OutputReader::new(workload.config.output_choice.as_ref())),
             input: Rc::clone(&inputs[0]),
             inputs,
             output: workload.config.output.as_ref().map(topic),
@@ -96,7 +102,9 @@ impl PipelineContext {
     /// Reads the output, and returns the offset of the last record that `read_committed` can reach
     /// in each partition.
     pub(crate) async fn last_visible_outputs(&self) -> Offsets {
-        let logs = super::final_read::read_output(self).await.into_iter();
+        let logs = super::topic_reader::read_output_topic(self)
+            .await
+            .into_iter();
         logs.filter_map(|log| Some((log.summary.key, log.visible.last()?.0)))
             .collect()
     }

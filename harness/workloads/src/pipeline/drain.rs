@@ -86,7 +86,7 @@ async fn await_subject(cx: &PipelineContext, feeder: &Feeder) -> Result<Result<(
     loop {
         sleep(INTERVAL).await;
         let current = Position {
-            progress: cx.subject.progress(cx).await?,
+            progress: cx.output_reader.count(cx).await?,
             committed: cx.committed(),
             ends: cx.end_offsets(),
         };
@@ -119,9 +119,9 @@ async fn await_subject(cx: &PipelineContext, feeder: &Feeder) -> Result<Result<(
             waited: start.elapsed(),
             quiet: moved.elapsed(),
             stable: rebalanced.elapsed(),
-            lag: match cx.config.endpoint {
-                Some(_) => 0,
-                None => lag(&position.committed, &feeder.end_offsets()),
+            lag: match cx.writer.properties().is_consumed {
+                false => 0,
+                true => lag(&position.committed, &feeder.end_offsets()),
             },
             has_open_transactions: cx.has_open_transactions(),
             has_later_stages: state.iter().flat_map(owned).any(|key| !cx.is_input(key))

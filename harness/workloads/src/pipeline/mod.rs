@@ -7,17 +7,20 @@
 mod compacted;
 mod context;
 mod drain;
-mod endpoint;
 mod feeder;
 mod final_read;
 mod group_observer;
+mod input;
 mod other_topics;
+mod output;
 mod reference;
 mod routing;
+pub(crate) mod shell;
 mod startup;
 mod subject;
 mod supervision;
 mod topic;
+mod topic_reader;
 mod visibility;
 
 use std::rc::Rc;
@@ -33,11 +36,10 @@ use serde_json::json;
 
 pub(crate) use self::compacted::CompactedTopic;
 pub use self::context::PipelineContext;
-pub use self::endpoint::Endpoint;
 use self::feeder::Feeder;
-pub use self::feeder::REQUEST_TIMEOUT;
+pub use self::input::{InputChoice, InputProperties, REQUEST_TIMEOUT};
+pub use self::output::{OutputChoice, OutputProperties};
 pub use self::subject::Subject;
-pub(crate) use self::visibility::outputs;
 pub use crate::clients::records::Record;
 use crate::clients::{NewTopic, RecordFormat};
 use crate::transport::KafkaClient;
@@ -60,8 +62,10 @@ pub struct PipelineConfig {
     pub format: RecordFormat,
     /// How long the topics may take to get their leaders and replicas, in milliseconds.
     pub start_limit_ms: u64,
-    /// The URL that takes the inputs instead of the topic, if any.
-    pub endpoint: Option<Endpoint>,
+    /// How the inputs reach the subject.
+    pub input_choice: InputChoice,
+    /// Where the subject writes its results, if it has any.
+    pub output_choice: Option<OutputChoice>,
     /// What an application does without faults, if that is known or being recorded.
     pub reference: Option<Reference>,
     /// Whether the faults wait for the subject's first output, and not only for its group.

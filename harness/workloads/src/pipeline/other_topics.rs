@@ -7,9 +7,9 @@ use plimsoll_checkers::history::pipeline::{Diverted, Offsets};
 use tokio::time::{Instant, sleep};
 
 use super::PipelineContext;
-use super::final_read::read_topic;
 use super::group_observer::list_groups;
 use super::topic::Topic;
+use super::topic_reader::read_topic;
 use crate::PipelineKind;
 use crate::clients::records::Isolation;
 use crate::clients::{Request, Response};

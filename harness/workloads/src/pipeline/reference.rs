@@ -11,7 +11,7 @@ use plimsoll_checkers::pipeline::{Expected, is_reproduced};
 use tokio::time::{Instant, sleep};
 
 use super::feeder::{Feeder, Missing};
-use super::{PipelineContext, final_read, other_topics};
+use super::{PipelineContext, other_topics};
 
 /// The first run without faults sends bursts of these sizes, for as long as the application keeps up.
 const BURSTS: [usize; 6] = [100, 200, 400, 800, 1_600, 3_200];
@@ -62,7 +62,7 @@ fn record_chunks(cx: &PipelineContext, outputs: &[Output], is_reference: bool) {
 /// from that number.
 pub(super) async fn calibrate(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
     let (start, progress) = (Instant::now(), async || {
-        anyhow::Ok(cx.subject.progress(cx).await?.unwrap_or(0) + cx.output_count())
+        anyhow::Ok(cx.output_reader.count(cx).await?.unwrap_or(0))
     });
     for size in BURSTS
         .into_iter()
@@ -85,9 +85,8 @@ pub(super) async fn calibrate(cx: &PipelineContext, feeder: &mut Feeder) -> Resu
 
 /// Returns whether outputs that the application must write are still missing.
 pub(super) async fn missing_output(cx: &PipelineContext, feeder: &Feeder) -> Result<Missing> {
-    let logs = final_read::read_output(cx).await;
-    let mut outputs = Vec::from_iter(logs.into_iter().flat_map(|log| log.contents));
-    outputs.extend(cx.subject.sink_outputs(cx, false).await?);
+    let logs = cx.output_reader.read(cx).await?;
+    let outputs = Vec::from_iter(logs.into_iter().flat_map(|log| log.contents));
     let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|it| it.id));
     let diverted = other_topics::read(cx).await?;
     let is_complete = match &cx.config.reference {

@@ -80,12 +80,13 @@ async fn cluster_obstacle(cx: &PipelineContext) -> Option<String> {
 pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
     await_members(cx).await?;
     let start = Instant::now();
-    let baseline = cx.subject.progress(cx).await?;
+    // Results that precede all input would hide losses.
+    cx.output_reader.count(cx).await?;
     let (mut consuming_since, mut idleness) = (None, Idleness::new());
     let limit = cx.settle_limit() + start_allowance(cx);
     loop {
-        if cx.config.endpoint.is_some() {
-            // The server refuses requests until it has started.
+        if !cx.writer.properties().is_consumed {
+            // The subject refuses inputs until it has started.
             feeder.feed_burst(1).await;
         } else if cx.config.warms_up {
             let fed = timeout(cx.settle_limit(), feeder.feed_each_partition()).await;
@@ -99,7 +100,7 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
         }
         sleep(PROBE_INTERVAL).await;
         require_running(cx)?;
-        if consuming_since.is_none() && is_consuming(cx, baseline).await? {
+        if consuming_since.is_none() && is_consuming(cx).await? {
             consuming_since = Some(Instant::now());
         }
         match consuming_since {
@@ -115,7 +116,10 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
     if !cx.config.warms_up {
         sleep(POSITION_DELAY).await;
     }
-    final_read::require_ids(cx, &final_read::read_output(cx).await)
+    if cx.output_reader.has(|it| !it.holds_lines) {
+        final_read::require_ids(cx, &cx.output_reader.read(cx).await?)?;
+    }
+    Ok(())
 }
 
 /// Holds back the input of a reference until all instances have joined. A rebalance would lose state
@@ -209,16 +213,14 @@ fn require_running(cx: &PipelineContext) -> Result<()> {
 }
 
 /// Commits are not enough if there is an output: the subject might write to the wrong topic.
-async fn is_consuming(cx: &PipelineContext, baseline: Option<u64>) -> Result<bool> {
+async fn is_consuming(cx: &PipelineContext) -> Result<bool> {
     if !cx.config.warms_up {
         return Ok(cx
             .group_state()
             .is_some_and(|state| owned(&state).next().is_some()));
-    } else if cx.output.is_some() {
-        return Ok(cx.output_count() > 0);
     }
-    Ok(match cx.subject.progress(cx).await? {
-        Some(count) => count > baseline.unwrap_or(0),
+    Ok(match cx.output_reader.count(cx).await? {
+        Some(count) => count > 0,
         None => has_committed(cx),
     })
 }
@@ -252,15 +254,15 @@ fn explain_silence(
     let observed = cx.observed.borrow();
     let never =
         format!("did not consume topic {input} within {seconds} s (`settle-limit` extends that)");
+    let description = cx.writer.properties().description;
+    let unit = description.as_ref().map_or("record", |it| &it.unit);
     let problem = match (&observed.group, observed.listed_groups.first_key_value()) {
-        _ if cx.config.endpoint.is_some() => match feeder.acked_since_start() {
+        _ if !cx.writer.properties().is_consumed => match feeder.acked_since_start() {
             0 => format!(
-                "accepted no request within {seconds} s ({}); check --input",
+                "accepted no {unit} within {seconds} s ({}); check --input",
                 feeder.last_error()
             ),
-            _ => {
-                format!("accepted requests but wrote no output within {seconds} s; check --output")
-            }
+            _ => format!("accepted {unit}s but wrote no output within {seconds} s; check --output"),
         },
         _ if has_committed(cx) => {
             let (place, option) = match &cx.output {
@@ -268,7 +270,7 @@ fn explain_silence(
                     format!("topic {}", topic.name),
                     "--output, or use --output-command for another sink",
                 ),
-                None => ("its sink".to_owned(), "--output-command"),
+                None => ("its sink".to_owned(), cx.output_reader.option()),
             };
             format!(
                 "consumed topic {input} but wrote nothing to {place} within {seconds} s; check {option}, and clear any state from earlier runs with --setup-command"

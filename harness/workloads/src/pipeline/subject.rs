@@ -4,7 +4,6 @@ use std::rc::Rc;
 
 use anyhow::Result;
 use plimsoll_checkers::history::Header;
-use plimsoll_checkers::history::pipeline::Output;
 use plimsoll_engine::system::Launch;
 use plimsoll_engine::tasks::LocalFuture;
 
@@ -48,6 +47,11 @@ pub trait Subject: 'static {
         Vec::from_iter(record.value.as_deref().and_then(parse_number))
     }
 
+    /// Returns the input ids in a line of an output that is text.
+    fn line_ids(&self, line: &str) -> Vec<i64> {
+        Vec::from_iter(line.trim().parse().ok())
+    }
+
     /// Returns the ids of the inputs that a record of another topic stands for.
     fn diverted_ids(&self, record: &Record) -> Vec<i64> {
         self.output_ids(record)
@@ -56,20 +60,6 @@ pub trait Subject: 'static {
     /// Returns whether outputs without an id are an error even if a reference could replace the ids.
     fn requires_ids(&self) -> bool {
         true
-    }
-
-    /// Counts results outside the output topic. It is polled during setup and the drain.
-    fn progress<'a>(&'a self, _cx: &'a PipelineContext) -> LocalFuture<'a, Result<Option<u64>>> {
-        Box::pin(async { Ok(None) })
-    }
-
-    /// Returns the results outside the output topic. The final read also records them.
-    fn sink_outputs<'a>(
-        &'a self,
-        _cx: &'a PipelineContext,
-        _is_final: bool,
-    ) -> LocalFuture<'a, Result<Vec<Output>>> {
-        Box::pin(async { Ok(Vec::new()) })
     }
 
     /// Runs before the final read, even if the drain timed out. It must limit its own duration.

@@ -125,7 +125,7 @@ impl<'a> Classifier<'a> {
 }
 
 /// Returns one output per id in `pairs`. The contents of a batch depend on timing, so they are left out.
-pub(crate) fn outputs(pairs: &[(i64, i64)], record: &Record) -> Vec<Output> {
+pub(super) fn outputs(pairs: &[(i64, i64)], record: &Record) -> Vec<Output> {
     let value = record.value.as_deref().unwrap_or_default();
     match pairs {
         [] | [_] => {

@@ -16,6 +16,7 @@ use tokio::sync::mpsc::{Sender, channel};
 use tokio::time::sleep;
 
 use self::writer::{PartitionWriter, fingerprint};
+use super::input::BACKOFF;
 use super::topic::Topic;
 use super::visibility::PartitionLog;
 use super::{PipelineContext, Record};
@@ -25,9 +26,6 @@ use crate::pacing::next_due_ns;
 const QUEUE_MAX: usize = 256;
 /// How far the schedule catches up after a late wakeup, so that a busy machine keeps the rate.
 const CATCH_UP_NS: u64 = 250_000_000;
-/// How long the raw producer of the input waits for a response.
-pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
-const BACKOFF: Duration = Duration::from_millis(100);
 /// How soon the feeder notices that a scenario has asked for a backlog.
 const ORDER_INTERVAL_NS: u64 = 10_000_000;
 /// The size of a backlog without a reference.
@@ -51,8 +49,8 @@ struct Ledger {
     /// The id of every sent record, by the hash of its contents.
     ids: HashMap<u64, i64>,
     acked: HashSet<i64>,
-    /// The acknowledged ids of each partition in order, if the inputs are HTTP requests.
-    requests: HashMap<i32, Vec<i64>>,
+    /// The acknowledged ids of each partition in order, if the input gives them no offsets.
+    accepted: HashMap<i32, Vec<i64>>,
     malformed: BTreeSet<i64>,
     /// The end offset of each partition's latest acknowledged batch.
     ends: Offsets,
@@ -118,11 +116,11 @@ impl Feeder {
         self.ledger.borrow().malformed.clone()
     }
 
-    /// Returns the accepted HTTP requests, as if they had been stored in the input topic.
-    pub fn accepted_requests(&self) -> Vec<PartitionLog> {
+    /// Returns the accepted inputs without offsets, as if they had been stored in the input topic.
+    pub fn accepted(&self) -> Vec<PartitionLog> {
         let ledger = self.ledger.borrow();
         let log = |partition| {
-            let ids = ledger.requests.get(&partition).into_iter().flatten();
+            let ids = ledger.accepted.get(&partition).into_iter().flatten();
             let visible = Vec::from_iter((0..).zip(ids.copied()));
             let (key, hw) = (
                 self.cx.input.key(partition),
@@ -140,13 +138,7 @@ impl Feeder {
                 contents: Vec::new(),
             }
         };
-        let partitions = self
-            .cx
-            .config
-            .endpoint
-            .iter()
-            .flat_map(|_| 0..self.cx.input.partitions);
-        partitions.map(log).collect()
+        (0..self.cx.input.partitions).map(log).collect()
     }
 
     /// Returns the id of a record that was read back from the input.
@@ -252,10 +244,9 @@ impl Feeder {
     /// Feeds the remaining inputs of a reference that can be compared only as a whole. That includes a
     /// sink that looks like a filter, because later inputs may overwrite its rows.
     pub async fn feed_rest(&mut self) {
+        let may_overwrite = self.cx.output_reader.has(|it| it.may_overwrite);
         let mut reference = self.cx.config.reference.iter();
-        if reference
-            .any(|it| it.needs_all_inputs() || it.limits_inputs() && self.cx.output.is_none())
-        {
+        if reference.any(|it| it.needs_all_inputs() || it.limits_inputs() && may_overwrite) {
             self.feed_burst(usize::MAX).await;
         }
         self.flush().await;

@@ -1,4 +1,4 @@
-//! Sends the inputs of one partition, to its leader or as HTTP requests.
+//! Sends the inputs of one partition.
 
 use std::cell::RefCell;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -9,18 +9,13 @@ use plimsoll_checkers::history::{Outcome, SendMop, Value};
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::tasks::ClientProcess;
 use tokio::sync::mpsc::Receiver;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
-use super::{BACKOFF, Ledger, REQUEST_TIMEOUT};
-use crate::clients::records::ProduceBatch;
-use crate::clients::{Request, outcome};
+use super::Ledger;
+use crate::pipeline::input::{BACKOFF, Batch};
 use crate::pipeline::topic::Topic;
 use crate::pipeline::{PipelineContext, Record};
 
-/// A batch is closed at this size, well below the default `max.message.bytes`.
-const BATCH_BYTES: usize = 64 << 10;
-
-const REPLICATION_TIMEOUT_MS: i32 = 2000;
 /// Neither a number, JSON, UTF-8, nor a record of a schema registry.
 const MALFORMED_VALUE: &[u8] = b"\xff{\"malformed";
 
@@ -36,13 +31,7 @@ impl PartitionWriter {
     pub async fn run(mut self) -> anyhow::Result<()> {
         let mut process = self.cx.tasks.process(FEEDER);
         while let Some(first) = self.queue.recv().await {
-            let leader = loop {
-                match self.topic.leader(self.partition) {
-                    _ if self.cx.config.endpoint.is_some() => break None,
-                    Some(leader) => break Some(leader),
-                    None => sleep(BACKOFF).await,
-                }
-            };
+            let leader = self.cx.writer.broker(&self.topic, self.partition).await;
             let (ids, records) = self.take_batch(first);
             let outcome = self.send(&mut process, leader, &ids, records).await;
             ids.iter().for_each(|_| self.cx.tasks.count_send(outcome));
@@ -70,6 +59,7 @@ impl PartitionWriter {
                 value: Some(format.payload(id).into_bytes()),
                 headers: Vec::new(),
             };
+            self.cx.output_reader.expect_id(id);
             let mut record = self.cx.subject.encode(id, default);
             if self.ledger.borrow().malformed.contains(&id) {
                 record.value = Some(MALFORMED_VALUE.to_vec());
@@ -81,14 +71,14 @@ impl PartitionWriter {
             bytes += record.value.as_ref().map_or(0, Vec::len);
             ids.push(id);
             records.push(record);
-            if bytes >= BATCH_BYTES || self.cx.config.endpoint.is_some() {
+            if bytes >= self.cx.writer.batch_bytes() {
                 break;
             }
         }
         (ids, records)
     }
 
-    /// `node` is the leader of the partition, which an HTTP request does not need.
+    /// `node` is the leader of the partition, if the input goes to a broker.
     async fn send(
         &self,
         process: &mut ClientProcess,
@@ -109,12 +99,16 @@ impl PartitionWriter {
             op.node = node.map(|node| cx.node_name(node));
             op.acks = node.map(|_| -1);
         });
-        let result = match node {
-            Some(node) => self.produce(node, records).await,
-            None => self.post(ids, records).await,
+        let batch = Batch {
+            cx,
+            topic: &self.topic,
+            partition,
+            broker: node,
+            records,
         };
-        match result {
-            Ok(base) => {
+        match cx.writer.send(batch).await {
+            Ok(offset) => {
+                let base = offset.unwrap_or_else(|| self.accept(ids));
                 op.ok(value(Some(base)));
                 let end = base.saturating_add_unsigned(ids.len() as u64);
                 self.ledger
@@ -131,41 +125,13 @@ impl PartitionWriter {
         }
     }
 
-    async fn produce(
-        &self,
-        node: NodeIndex,
-        records: Vec<Record>,
-    ) -> Result<i64, (Outcome, String)> {
-        let request = Request::ProduceBatch(ProduceBatch {
-            partition: self.partition,
-            records,
-            compression: self.cx.config.format.compression,
-            timeout_ms: REPLICATION_TIMEOUT_MS,
-        });
-        outcome::base_offset(self.topic.call(node, request, REQUEST_TIMEOUT).await)
-    }
-
-    /// Posts one record, and returns how many requests of this partition were accepted before it.
-    async fn post(&self, ids: &[i64], mut records: Vec<Record>) -> Result<i64, (Outcome, String)> {
-        let running = Vec::from_iter(self.cx.instances.iter().filter(|it| it.status().is_running));
-        let instance = running
-            .iter()
-            .cycle()
-            .nth(self.partition.unsigned_abs() as usize);
-        let (Some(endpoint), Some(instance), Some(record)) =
-            (&self.cx.config.endpoint, instance, records.pop())
-        else {
-            return Err((Outcome::Fail, "no instance is running".to_owned()));
-        };
-        // Even an error status does not show that the request had no effect.
-        let posted = timeout(REQUEST_TIMEOUT, endpoint.post(instance, record)).await;
-        posted
-            .unwrap_or_else(|elapsed| Err(elapsed.into()))
-            .map_err(|error| (Outcome::Info, format!("{error:#}")))?;
+    /// Notes inputs that have no offset, and returns how many of this partition preceded them.
+    fn accept(&self, ids: &[i64]) -> i64 {
         let mut ledger = self.ledger.borrow_mut();
-        let accepted = ledger.requests.entry(self.partition).or_default();
+        let accepted = ledger.accepted.entry(self.partition).or_default();
+        let earlier = i64::try_from(accepted.len()).unwrap_or(i64::MAX);
         accepted.extend(ids);
-        Ok(i64::try_from(accepted.len()).unwrap_or(i64::MAX) - 1)
+        earlier
     }
 }
 

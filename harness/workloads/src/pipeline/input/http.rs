@@ -1,7 +1,7 @@
 //! Posts inputs to the HTTP server of an instance.
 
 use std::net::Ipv4Addr;
-use std::str::FromStr;
+use std::rc::Rc;
 
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
@@ -9,33 +9,56 @@ use http_body_util::Full;
 use hyper::client::conn::http1;
 use hyper::header::{CONTENT_TYPE, HOST};
 use hyper_util::rt::TokioIo;
+use plimsoll_checkers::history::Outcome;
+use plimsoll_checkers::pipeline::InputDescription;
 use plimsoll_engine::system::Instance;
+use plimsoll_engine::tasks::LocalFuture;
 use tokio::net::TcpSocket;
+use tokio::time::timeout;
 use url::{Position, Url};
 
-use super::Record;
+use super::{Batch, InputProperties, PipelineInput, REQUEST_TIMEOUT, SendError};
+use crate::pipeline::Record;
 
 /// A URL on the loopback interface of each instance.
-#[derive(Clone, Debug)]
-pub struct Endpoint(Url);
+struct HttpInput(Url);
 
-impl FromStr for Endpoint {
-    type Err = String;
+pub(super) fn select(text: &str) -> Option<Rc<dyn PipelineInput>> {
+    let is_local = |url: &Url| {
+        url.scheme() == "http" && matches!(url.host_str(), Some("localhost" | "127.0.0.1"))
+    };
+    let url = Url::parse(text).ok().filter(is_local)?;
+    Some(Rc::new(HttpInput(url)))
+}
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        let is_local = |url: &Url| {
-            url.scheme() == "http" && matches!(url.host_str(), Some("localhost" | "127.0.0.1"))
-        };
-        let url = Url::parse(text).ok().filter(is_local);
-        url.map(Self).ok_or_else(|| {
-            "expected a topic, or a URL such as http://localhost:8080/orders".to_owned()
+impl PipelineInput for HttpInput {
+    fn properties(&self) -> InputProperties {
+        InputProperties {
+            is_consumed: false,
+            keeps_order: false,
+            reaches_containers: false,
+            description: Some(InputDescription::http()),
+        }
+    }
+
+    fn send<'a>(&'a self, batch: Batch<'a>) -> LocalFuture<'a, Result<Option<i64>, SendError>> {
+        Box::pin(async move {
+            let instance = batch.instance()?;
+            for record in batch.records {
+                let posted = timeout(REQUEST_TIMEOUT, self.post(instance, record)).await;
+                // Even an error status does not show that the request had no effect.
+                posted
+                    .unwrap_or_else(|elapsed| Err(elapsed.into()))
+                    .map_err(|error| (Outcome::Info, format!("{error:#}")))?;
+            }
+            Ok(None)
         })
     }
 }
 
-impl Endpoint {
+impl HttpInput {
     /// Sends the value of `record` on a new connection, and fails unless the status is 2xx.
-    pub(super) async fn post(&self, instance: &Instance, record: Record) -> Result<()> {
+    async fn post(&self, instance: &Instance, record: Record) -> Result<()> {
         let socket = match instance.netns() {
             Some(netns) => netns.within(TcpSocket::new_v4)?,
             None => TcpSocket::new_v4()?,

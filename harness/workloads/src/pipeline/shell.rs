@@ -14,7 +14,7 @@ const MAX_OUTPUT_MIB: u64 = 256;
 pub(super) const MAX_QUOTED_CHARS: usize = 300;
 
 /// Returns the command that runs `script` with the brokers' addresses.
-pub(super) fn command(script: &str, bootstrap: &str) -> Command {
+pub(crate) fn command(script: &str, bootstrap: &str) -> Command {
     let mut command = Command::new("/bin/sh");
     command
         .args(["-c", &script.replace("{bootstrap}", bootstrap)])
@@ -23,7 +23,7 @@ pub(super) fn command(script: &str, bootstrap: &str) -> Command {
 }
 
 /// A command that has exited.
-pub(super) struct Exited {
+pub(crate) struct Exited {
     pub status: ExitStatus,
     pub stdout: String,
     stderr: String,
@@ -61,9 +61,9 @@ impl Drop for ShellGuard {
     }
 }
 
-/// Runs the `command` of `option` until it exits.
-pub(super) async fn run(option: &str, command: Command) -> Result<Exited> {
-    let mut command = tokio::process::Command::from(command);
+/// Runs the `script` of `option` until it exits.
+pub(crate) async fn run(option: &str, script: &str, bootstrap: &str) -> Result<Exited> {
+    let mut command = tokio::process::Command::from(command(script, bootstrap));
     command
         .stdin(Stdio::null())
         .stdout(Stdio::piped())

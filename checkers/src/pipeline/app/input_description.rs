@@ -1,0 +1,38 @@
+//! Describes inputs that are not records of a topic, so that findings can name them.
+
+use serde::{Deserialize, Deserializer, Serialize};
+
+/// The words for an input that the application accepts itself. Offsets count the accepted ones.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InputDescription {
+    /// What one input is, as a lowercase noun whose plural adds an `s`.
+    pub unit: String,
+    /// A sentence that says how the application accepted inputs that it then lost.
+    pub acceptance: String,
+}
+
+impl InputDescription {
+    /// Describes HTTP requests.
+    pub fn http() -> Self {
+        Self {
+            unit: "request".to_owned(),
+            acceptance: "The application responded to these requests with 2xx.".to_owned(),
+        }
+    }
+}
+
+/// Reads a description, or the flag for HTTP that older histories have instead.
+pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<InputDescription>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged)]
+    enum Stored {
+        IsHttp(bool),
+        Described(Option<InputDescription>),
+    }
+    Ok(match Stored::deserialize(deserializer)? {
+        Stored::IsHttp(is_http) => is_http.then(InputDescription::http),
+        Stored::Described(description) => description,
+    })
+}

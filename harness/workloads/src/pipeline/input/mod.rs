@@ -1,0 +1,106 @@
+//! The ways in which inputs reach the subject. A new kind is a module here and a line in [`KINDS`].
+
+mod http;
+mod topic;
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use plimsoll_checkers::history::Outcome;
+use plimsoll_checkers::pipeline::InputDescription;
+use plimsoll_engine::session::NodeIndex;
+use plimsoll_engine::system::Instance;
+use plimsoll_engine::tasks::LocalFuture;
+
+use super::topic::Topic;
+use super::visibility::{IdExtractor, PartitionLog};
+use super::{PipelineContext, Record};
+
+/// How long the sender of an input waits for a response.
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+pub(super) const BACKOFF: Duration = Duration::from_millis(100);
+
+/// Returns the input that a value of `--input` selects, if it is of this kind.
+type Selector = fn(&str) -> Option<Rc<dyn PipelineInput>>;
+
+/// The kinds of input besides topics.
+const KINDS: &[Selector] = &[http::select];
+
+/// Why a batch was not accepted. The outcome is `Fail` only if it certainly had no effect.
+pub(super) type SendError = (Outcome, String);
+
+/// A way to hand inputs to the subject. Each partition of the run's topics has one batch in flight.
+pub(super) trait PipelineInput {
+    fn properties(&self) -> InputProperties;
+
+    /// Sends a batch once, within [`REQUEST_TIMEOUT`]. Returns its first offset, if it has one.
+    fn send<'a>(&'a self, batch: Batch<'a>) -> LocalFuture<'a, Result<Option<i64>, SendError>>;
+
+    /// Returns the size at which a batch is closed. By default it has one record.
+    fn batch_bytes(&self) -> usize {
+        0
+    }
+
+    /// Waits for the broker that takes the next batch of a partition, if a broker does.
+    fn broker<'a>(&'a self, _: &'a Topic, _partition: i32) -> LocalFuture<'a, Option<NodeIndex>> {
+        Box::pin(async { None })
+    }
+
+    /// Reads the inputs back. Without that, the accepted ones count as stored.
+    fn read<'a>(
+        &'a self,
+        _: &'a PipelineContext,
+        _: IdExtractor<'a>,
+    ) -> LocalFuture<'a, Option<Vec<PartitionLog>>> {
+        Box::pin(async { None })
+    }
+}
+
+/// What a kind of input can do.
+#[derive(Clone, Debug)]
+pub struct InputProperties {
+    /// Whether the subject consumes it from the run's topics, so that it has commits and lag.
+    pub is_consumed: bool,
+    /// Whether the inputs of a key reach the subject in order.
+    pub keeps_order: bool,
+    /// Whether it reaches instances that are containers.
+    pub reaches_containers: bool,
+    /// How messages name the inputs, unless by their offsets.
+    pub description: Option<InputDescription>,
+}
+
+/// The next inputs of one partition.
+pub(super) struct Batch<'a> {
+    pub cx: &'a PipelineContext,
+    pub topic: &'a Topic,
+    pub partition: i32,
+    /// The result of [`PipelineInput::broker`].
+    pub broker: Option<NodeIndex>,
+    pub records: Vec<Record>,
+}
+
+impl<'a> Batch<'a> {
+    /// Returns an instance to send the batch to. The partitions are spread over the running ones.
+    fn instance(&self) -> Result<&'a Instance, SendError> {
+        let running = Vec::from_iter(self.cx.instances.iter().filter(|it| it.status().is_running));
+        let turn = self.partition.unsigned_abs() as usize;
+        let instance = running.into_iter().cycle().nth(turn);
+        instance.ok_or_else(|| (Outcome::Fail, "no instance is running".to_owned()))
+    }
+}
+
+/// The value of `--input`. It names topics, unless another kind of input recognizes it.
+#[derive(Clone, Debug)]
+pub struct InputChoice(pub String);
+
+impl InputChoice {
+    /// Returns what the input can do.
+    pub fn properties(&self) -> InputProperties {
+        self.open().properties()
+    }
+
+    pub(super) fn open(&self) -> Rc<dyn PipelineInput> {
+        let selected = KINDS.iter().find_map(|select| select(&self.0));
+        selected.unwrap_or_else(|| Rc::new(topic::TopicInput))
+    }
+}
