@@ -13,6 +13,7 @@ use plimsoll_campaign::index;
 use plimsoll_engine::exit::Exit;
 use plimsoll_spec::options::Overrides;
 
+use crate::results::Results;
 use crate::rounds::median;
 
 const ADDED_RUNS: u32 = 5;
@@ -47,19 +48,29 @@ pub fn run(args: &IndexArgs, dir: &Path) -> anyhow::Result<Exit> {
     }
     let kb = |bytes: u64| bytes / 1000;
     println!("{} runs; the page has {} kB", args.runs, kb(page_bytes));
-    println!(
-        "build from scratch: {build_ms:.0} ms, {} kB read",
-        kb(build_bytes)
-    );
-    println!(
-        "add one run: {:.0} ms, {} kB read",
-        median(times_ms),
-        kb(read_bytes)
-    );
+    let row = |name: &str, ms: f64, bytes| {
+        let runs = args.runs.to_string();
+        [
+            runs,
+            name.to_owned(),
+            format!("{ms:.0}"),
+            kb(bytes).to_string(),
+        ]
+    };
+    let results = Results {
+        name: "index",
+        columns: ["runs", "measurement", "ms", "kb_read"],
+        rows: vec![
+            row("build from scratch", build_ms, build_bytes),
+            row("add one run", median(times_ms), read_bytes),
+        ],
+    };
+    results.publish()?;
     if let Some(python) = &args.python {
         let status = Command::new(python)
             .arg(BROWSER_SCRIPT)
             .arg(out.join(index::FILE))
+            .arg(args.runs.to_string())
             .status();
         let status = status.with_context(|| format!("running {}", python.display()))?;
         ensure!(status.success(), "measuring the page failed ({status})");

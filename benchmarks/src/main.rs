@@ -17,6 +17,7 @@ mod java;
 mod null_server;
 mod produce;
 mod raw_producer;
+mod results;
 mod rounds;
 mod session;
 mod zoo;

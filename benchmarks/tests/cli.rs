@@ -1,5 +1,6 @@
 //! End-to-end tests of the `plimsoll-bench` binary.
 
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -19,6 +20,25 @@ fn stdout(args: &str) -> String {
     String::from_utf8(output.stdout).expect("UTF-8")
 }
 
+/// Runs a benchmark `times` times, and returns the rows that it appended to `file`.
+///
+/// Asserts that the file has the columns of the recorded results.
+fn data_rows(args: &str, file: &str, times: usize) -> Vec<String> {
+    let dir = tempfile::tempdir().expect("a directory");
+    for _ in 0..times {
+        let output = command(args)
+            .env("PLIMSOLL_BENCH_DATA", dir.path())
+            .output();
+        let output = output.expect("the binary starts");
+        assert!(output.status.success(), "{output:?}");
+    }
+    let read = |dir: &Path| std::fs::read_to_string(dir.join(file)).expect(file);
+    let recorded = read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("data"));
+    let written = read(dir.path());
+    assert_eq!(written.lines().next(), recorded.lines().next());
+    written.lines().skip(1).map(str::to_owned).collect()
+}
+
 #[test]
 fn the_harness_benchmark_completes_operations() {
     let output = stdout("harness --seconds 0.5 --concurrency 4");
@@ -34,10 +54,12 @@ fn child_process_commands_are_forwarded_to_plimsoll() {
 
 #[test]
 fn the_zoo_benchmark_finds_a_known_bug() {
-    let output = stdout("zoo --bug ack-before-fsync --searches 1 --search-limit 10m");
+    let args = "zoo --bug ack-before-fsync --searches 1 --search-limit 10m";
+    let rows = data_rows(args, "zoo.csv", 2);
+    assert_eq!(rows.len(), 2, "{rows:?}");
     assert!(
-        output.contains("| `ack-before-fsync` | 1 of 1 |"),
-        "{output}"
+        rows[1].contains(",ack-before-fsync,simulated,1,1,"),
+        "{rows:?}"
     );
 }
 
@@ -72,5 +94,6 @@ fn an_interrupted_zoo_benchmark_exits_as_unknown() {
 
 #[test]
 fn the_check_benchmark_generates_valid_histories() {
-    assert!(stdout("check --ops 12000").contains("| group "));
+    let rows = data_rows("check --ops 12000", "check.csv", 1);
+    assert!(rows[1].contains(",group,12000,"), "{rows:?}");
 }

@@ -13,19 +13,26 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_systems::Kafka;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tabled::builder::Builder;
-use tabled::settings::Style;
 
 use crate::args::ComparisonArgs;
 use crate::cluster::{Cluster, settings_note};
 use crate::java::JavaBench;
 use crate::raw_producer::{self, Load};
+use crate::results::Results;
 use crate::rounds::{alternate, median};
 
 const CLASS: &str = "BatchBench";
 const SOURCE: &str = include_str!("BatchBench.java");
 const RECORD_BYTES: usize = 100;
 const ACKS_ALL: i16 = -1;
+const COLUMNS: [&str; 6] = [
+    "measurement",
+    "subject",
+    "value",
+    "baseline",
+    "baseline_value",
+    "ratio",
+];
 
 /// Arguments of `plimsoll-bench brokers`, `proxy` and `storage`.
 #[derive(Debug, Args)]
@@ -118,11 +125,8 @@ fn compare(
         clusters,
         journal: dir.join("history.jsonl"),
     };
-    println!(
-        "{}\n\n{}",
-        bench.table(kafka)?,
-        settings_note(&args.comparison)
-    );
+    bench.measure(kafka)?.publish()?;
+    println!("\n{}", settings_note(&args.comparison));
     Ok(Exit::Valid)
 }
 
@@ -138,17 +142,18 @@ struct Bench<'a> {
 }
 
 impl Bench<'_> {
-    fn table(&self, kafka: &Kafka) -> anyhow::Result<String> {
+    fn measure(&self, kafka: &Kafka) -> anyhow::Result<Results<6>> {
         let names = self.clusters.each_ref().map(|cluster| cluster.name.clone());
-        let mut rows = Builder::new();
-        rows.push_record(["", &names[0], &names[1], "ratio"]);
+        let mut rows = Vec::new();
         let mut push = |label: String, ours: f64, theirs: f64| {
             let format_value = |value: f64| match value < 100.0 {
                 true => format!("{value:.2}"),
                 false => format!("{value:.0}"),
             };
             let ratio = format!("{:.2}", ours / theirs);
-            rows.push_record([label, format_value(ours), format_value(theirs), ratio]);
+            let [subject, baseline] = names.clone();
+            let (ours, theirs) = (format_value(ours), format_value(theirs));
+            rows.push([label, subject, ours, baseline, theirs, ratio]);
         };
         for connections in &self.args.connections {
             let load = Load {
@@ -172,7 +177,11 @@ impl Bench<'_> {
         let megabytes = |bytes: u64| bytes as f64 / 1e6;
         let (ours, theirs) = (megabytes(ours?), megabytes(theirs?));
         push("memory of all brokers, MB".to_owned(), ours, theirs);
-        Ok(rows.build().with(Style::markdown()).to_string())
+        Ok(Results {
+            name: "brokers",
+            columns: COLUMNS,
+            rows,
+        })
     }
 
     fn single_records(&self, load: Load) -> anyhow::Result<[f64; 2]> {

@@ -24,16 +24,14 @@ use plimsoll_checkers::{Checker, LogChecker, Validity, check_all};
 use plimsoll_engine::exit::Exit;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use tabled::builder::Builder;
-use tabled::settings::Style;
 
 use self::writer::HistoryWriter;
+use crate::results::Results;
 use crate::rounds::median;
 
 /// Writes a valid history with about this many ops.
 type Generator = fn(&mut HistoryWriter, u64) -> Result<()>;
 
-/// The first workload is the baseline.
 const WORKLOADS: &[(&str, Generator)] = &[
     ("log", log::generate),
     ("group", group::generate),
@@ -64,10 +62,8 @@ pub fn run(args: &CheckArgs, dir: &Path) -> Result<Exit> {
         return Ok(Exit::Valid);
     }
     let path = dir.join("history.jsonl");
-    let mut table = Builder::new();
-    table.push_record(["Workload", "Ops", "Seconds", "Relative to log", "Peak MB"]);
+    let mut rows = Vec::new();
     for &ops in &args.ops {
-        let mut baseline = None;
         for &(name, generate) in WORKLOADS {
             let mut writer = HistoryWriter::create(&path)?;
             generate(&mut writer, ops)?;
@@ -77,16 +73,20 @@ pub fn run(args: &CheckArgs, dir: &Path) -> Result<Exit> {
                 peak_bytes,
             } = measure_in_children(&path)
                 .with_context(|| format!("checking the {name} history"))?;
-            table.push_record([
+            rows.push([
                 name.to_owned(),
                 ops.to_string(),
                 format!("{seconds:.2}"),
-                format!("{:.2}", seconds / *baseline.get_or_insert(seconds)),
                 (peak_bytes / 1_000_000).to_string(),
             ]);
         }
     }
-    println!("{}", table.build().with(Style::markdown()));
+    let results = Results {
+        name: "check",
+        columns: ["workload", "ops", "seconds", "peak_mb"],
+        rows,
+    };
+    results.publish()?;
     Ok(Exit::Valid)
 }
 

@@ -8,13 +8,12 @@ use clap::Args;
 use plimsoll_engine::exit::Exit;
 use plimsoll_systems::Kafka;
 use serde_json::json;
-use tabled::builder::Builder;
-use tabled::settings::Style;
 
 use crate::args::ComparisonArgs;
 use crate::cluster::{Cluster, settings_note};
 use crate::java::JavaBench;
 use crate::raw_producer::{self, Load};
+use crate::results::Results;
 use crate::rounds::alternate;
 
 const CLASS: &str = "ProduceBench";
@@ -45,7 +44,8 @@ pub fn run(args: &ProduceArgs, dir: &Path) -> anyhow::Result<Exit> {
         cluster: &cluster,
         journal: dir.join("history.jsonl"),
     };
-    println!("{}\n\n{}", bench.table(&kafka)?, settings_note(comparison));
+    bench.measure(&kafka)?.publish()?;
+    println!("\n{}", settings_note(comparison));
     Ok(Exit::Valid)
 }
 
@@ -56,17 +56,10 @@ struct Bench<'a> {
 }
 
 impl Bench<'_> {
-    fn table(&self, kafka: &Kafka) -> anyhow::Result<String> {
+    fn measure(&self, kafka: &Kafka) -> anyhow::Result<Results<5>> {
         let bootstrap = self.cluster.bootstrap();
         let mut java = JavaBench::start(kafka, CLASS, SOURCE, &[&bootstrap])?;
-        let mut rows = Builder::new();
-        rows.push_record([
-            "acks",
-            "connections",
-            "plimsoll, req/s",
-            "kafka-clients, req/s",
-            "ratio",
-        ]);
+        let mut rows = Vec::new();
         for acks in [1, -1] {
             for connections in &self.args.connections {
                 let load = Load {
@@ -74,7 +67,7 @@ impl Bench<'_> {
                     connections: *connections,
                 };
                 let [ours, theirs] = self.compare(load, &mut java)?;
-                rows.push_record([
+                rows.push([
                     load.acks_name().to_owned(),
                     connections.to_string(),
                     format!("{ours:.0}"),
@@ -83,7 +76,17 @@ impl Bench<'_> {
                 ]);
             }
         }
-        Ok(rows.build().with(Style::markdown()).to_string())
+        Ok(Results {
+            name: "produce",
+            columns: [
+                "acks",
+                "connections",
+                "plimsoll_per_s",
+                "java_per_s",
+                "ratio",
+            ],
+            rows,
+        })
     }
 
     /// Returns the median requests/s of the harness and of the Java producer.

@@ -31,7 +31,6 @@ pub struct SearchResult {
 #[derive(Debug)]
 pub struct BugResults {
     pub name: &'static str,
-    pub options: &'static str,
     pub searches: Vec<SearchResult>,
 }
 
@@ -81,7 +80,7 @@ pub fn simulated(
     let first_seeds: Vec<u64> = (0..count).map(|index| 1 + index * SEED_STRIDE).collect();
     let mut all = Vec::new();
     for bug in bugs {
-        let Some((options, with_bug)) = bug.search_options.zip(bug.search()) else {
+        let Some(with_bug) = bug.search() else {
             continue;
         };
         let test = prepare_search(&with_bug)?;
@@ -89,7 +88,6 @@ pub fn simulated(
         let searches = runner.pool(true).map(&first_seeds, &search)?;
         let results = BugResults {
             name: bug.name,
-            options,
             searches,
         };
         results.print_progress();
@@ -131,7 +129,6 @@ pub fn real(runner: &Runner, bugs: &[BugInfo], count: u64) -> anyhow::Result<Vec
         })?;
         let results = BugResults {
             name: bug.name,
-            options,
             searches,
         };
         results.print_progress();
@@ -168,7 +165,6 @@ mod tests {
         };
         let results = BugResults {
             name: "truncate-to-hw",
-            options: "",
             searches: [(5, true), (1, true), (2, false), (3, true)]
                 .map(search)
                 .into(),

@@ -19,12 +19,10 @@ const REAL_OPTIONS: [&str; 2] = [
     "--faults process,network --time-limit 20 --fault-interval 3",
 ];
 
-/// The results of one command with the seeds from 1 to `last_seed`.
-#[derive(Clone)]
+/// The results of one command with consecutive seeds from 1.
 pub struct VerdictCounts {
     pub command: String,
-    pub last_seed: u64,
-    /// Completed runs. Fewer than `last_seed` after an interrupt.
+    /// Completed runs.
     pub runs: u64,
     pub invalid: u64,
     pub unknown: u64,
@@ -89,7 +87,6 @@ fn count(
     let results = pool.map(&seeds, &|seed| Ok((*seed, run(seed)?)))?;
     let mut counts = VerdictCounts {
         command: command.to_owned(),
-        last_seed,
         runs: results.len() as u64,
         invalid: 0,
         unknown: 0,
