@@ -23,6 +23,7 @@ mod clients;
 mod compare;
 mod config_file;
 mod containers;
+mod doc_samples;
 mod existing;
 mod group;
 mod index;
