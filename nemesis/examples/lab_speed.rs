@@ -8,7 +8,7 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
 use plimsoll_nemesis::faults::{GrudgeShape, Plane, PlanePorts};
-use plimsoll_nemesis::inject::{LinkMap, NetnsMap, Nftables, PartitionBackend};
+use plimsoll_nemesis::inject::{LinkMap, Nftables, PartitionBackend};
 use plimsoll_nemesis::lab::{self, Fabric, Lab, LabPlan, Netns};
 
 type Failure = Box<dyn std::error::Error>;
@@ -117,6 +117,6 @@ fn block_all(lab: &Lab, names: &[String]) -> Result<Duration, Failure> {
     let grudge = GrudgeShape::IsolateEach.grudge(names, names.len());
     let links = LinkMap::new(lab.namespaces(), ports).links(&grudge, Plane::All);
     let start = Instant::now();
-    backend.apply(&links, &NetnsMap::from_lab(lab).0)?;
+    backend.apply(&links)?;
     Ok(start.elapsed())
 }

@@ -33,10 +33,6 @@ impl Links {
         self.requests.iter().chain(&self.replies)
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
-        self.requests.is_empty() && self.replies.is_empty()
-    }
-
     /// Returns the links that satisfy `keep`.
     pub(crate) fn filter(&self, keep: impl Fn(&Link) -> bool) -> Links {
         Links {

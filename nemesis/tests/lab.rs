@@ -1,4 +1,4 @@
-//! Tests that create real labs. They fail without user namespaces, `ip`, `nft` or `iptables`.
+//! Tests that create real labs. They fail without user namespaces, `ip` or `nft`.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
@@ -12,8 +12,8 @@ use plimsoll_nemesis::faults::{
 };
 use plimsoll_nemesis::inject::{
     CompositeNemesis, FaultResult, ImpairedLink, ImpairmentNemesis, InjectError, Injection,
-    Iptables, KillNemesis, Nemesis, Nftables, NodeFault, PartitionBackend, PartitionNemesis,
-    PauseNemesis, PerNode, Target, TargetNode, Targets,
+    KillNemesis, Nemesis, Nftables, NodeFault, PartitionBackend, PartitionNemesis, PauseNemesis,
+    PerNode, Target, TargetNode, Targets,
 };
 use plimsoll_nemesis::lab::{self, Fabric, Lab, LabPlan, Netns};
 use plimsoll_nemesis::schedule::PlannedFault;
@@ -56,7 +56,7 @@ fn enter_fails_if_the_arguments_select_no_test() {
 }
 
 #[test]
-#[ignore = "requires iproute2, nftables and iptables"]
+#[ignore = "requires iproute2 and nftables"]
 fn all_other_tests_pass_in_parallel_without_root() {
     // The build directory may not be readable by other users.
     let dir = tempfile::tempdir().expect("a directory");
@@ -96,12 +96,6 @@ fn switch_blocks_one_direction_until_healed() {
 }
 
 #[test]
-#[ignore = "requires iptables"]
-fn iptables_blocks_one_direction_until_healed() {
-    in_lab(|| check_one_way_partition(Fabric::Bridge, iptables));
-}
-
-#[test]
 #[ignore = "requires nftables"]
 fn nftables_blocks_only_the_selected_plane() {
     in_lab(|| check_plane_partition(Fabric::Bridge, nft));
@@ -110,12 +104,6 @@ fn nftables_blocks_only_the_selected_plane() {
 #[test]
 fn switch_blocks_only_the_selected_plane() {
     in_lab(|| check_plane_partition(Fabric::Switch, switch));
-}
-
-#[test]
-#[ignore = "requires iptables"]
-fn iptables_blocks_only_the_selected_plane() {
-    in_lab(|| check_plane_partition(Fabric::Switch, iptables));
 }
 
 fn build() -> Lab {
@@ -212,10 +200,6 @@ fn switch(lab: &Lab) -> Box<dyn PartitionBackend> {
     Box::new(lab.switch().expect("a switch"))
 }
 
-fn iptables(_: &Lab) -> Box<dyn PartitionBackend> {
-    Box::<Iptables>::default()
-}
-
 /// Checks that packets from n1 are dropped on open and new connections, while packets to n1 arrive.
 fn check_one_way_partition(fabric: Fabric, backend: BackendFactory) {
     let lab = build_on(fabric);
@@ -302,8 +286,8 @@ fn impair(id: u64, shape: GrudgeShape, impairment: Impairment) -> PlannedFault {
 fn every_impairment_preset_is_verified_and_healed() {
     in_lab(|| {
         let lab = build_on(Fabric::Switch);
-        let backend = Box::new(lab.switch().expect("a switch"));
-        let mut nemesis = ImpairmentNemesis::new(backend, &lab, ports(), true);
+        let switch = lab.switch().expect("a switch");
+        let mut nemesis = ImpairmentNemesis::new(switch, &lab, ports(), true);
         let mut targets = Targets::new();
         let all = FaultKind::PROCESS_AND_NETWORK
             .into_iter()
@@ -327,8 +311,8 @@ fn tcp_delivers_intact_data_over_impaired_links() {
     in_lab(|| {
         let lab = build_on(Fabric::Switch);
         let (n1, n2) = (lab.netns("n1").expect("n1"), lab.netns("n2").expect("n2"));
-        let backend = Box::new(lab.switch().expect("a switch"));
-        let mut nemesis = ImpairmentNemesis::new(backend, &lab, ports(), true);
+        let switch = lab.switch().expect("a switch");
+        let mut nemesis = ImpairmentNemesis::new(switch, &lab, ports(), true);
         let mut targets = Targets::new();
         let listener = listen(n2, 9092);
         let sent: Vec<u8> = (0..400_000u32).map(|i| (i % 251) as u8).collect();

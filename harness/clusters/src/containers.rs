@@ -45,7 +45,6 @@ pub fn capabilities(options: &Options) -> Capabilities {
             Key::Controllers,
             Key::Racks,
             Key::Isolation,
-            Key::Firewall,
             Key::BrokerConfig,
         ],
         "the compose file defines the nodes, their settings and their network; edit it instead",

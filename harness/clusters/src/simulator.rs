@@ -67,13 +67,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
         "only the built-in broker and the raw client can be simulated; remove --simulate",
     );
     cluster.refuse_options(
-        &[
-            Key::Isolation,
-            Key::Fabric,
-            Key::Firewall,
-            Key::WritebackAge,
-            Key::TornWrites,
-        ],
+        &[Key::Isolation, Key::TornWrites],
         "it configures real processes; remove it or --simulate",
     );
     if !options.workload.properties().can_be_simulated {
@@ -89,7 +83,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
     {
         cluster.refuse_options(
             &[Key::TopicConfig],
-            "it does not recompress; use `compression` instead of compression.type",
+            "it does not recompress; set compression.type in --client-config instead",
         );
     }
     cluster.refuse_faults(

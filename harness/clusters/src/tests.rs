@@ -330,19 +330,15 @@ fn errors_suggest_a_fix() {
         ("scenario=nowhere.toml", "bundled scenarios"),
         ("system=nowhere.toml", "nowhere.toml"),
         ("system=kafka:0.10.2", "1.1.0 or later"),
-        ("lost-nodes=2", "raise --nodes"),
-        ("nodes=5 lost-nodes=2", "lower --min-insync"),
-        (
-            "isolation=none firewall=iptables",
-            "`firewall` does not apply",
-        ),
+        ("racks=4", "raise --nodes"),
+        ("simulate isolation=none", "`isolation` does not apply"),
         (
             "workload=set topic-config=retention.ms=300",
             "only to --workload log",
         ),
         (
             "simulate topic-config=compression.type=zstd",
-            "use `compression`",
+            "in --client-config instead",
         ),
         ("topic-config=retension.ms=1", "did you mean retention.ms?"),
         (

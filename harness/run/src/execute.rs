@@ -80,8 +80,8 @@ pub fn run_job_file(file: &Path, job: &Job, components: Components) -> anyhow::R
 
 /// The options that configure only a test's topic and clients.
 #[rustfmt::skip]
-const PER_TOPIC: [Key; 14] = [
-    Key::Scenario, Key::Seed, Key::Acks, Key::Idempotent, Key::Retries, Key::Compression,
+const PER_TOPIC: [Key; 13] = [
+    Key::Scenario, Key::Seed, Key::Acks, Key::Idempotent, Key::Retries,
     Key::ClientConfig, Key::RecordSize, Key::Keys, Key::MinInsync, Key::UncleanElections,
     Key::TopicConfig, Key::Partitions, Key::ReplicationFactor,
 ];

@@ -48,9 +48,7 @@ pub fn guarantees(run: Run<'_>) -> Guarantees {
         false => settings,
     };
     let classes = FaultClasses {
-        process: run.effective.faults().any(|_| true)
-            || options.lost_nodes > 0
-            || run.cluster.capabilities.is_shared,
+        process: run.effective.faults().any(|_| true) || run.cluster.capabilities.is_shared,
         disk,
         only_unsynced: disk && !destroys_data(true),
         forced_election: run.effective.faults().any(|it| it.name() == FORCE_ELECTION),

@@ -25,9 +25,9 @@ const FILE: &str = "reference.json";
 const NONE: &str = "none";
 /// The options that have no meaning without faults.
 #[rustfmt::skip]
-const UNUSED: [Key; 13] = [
-    Key::Scenario, Key::Faults, Key::FaultInterval, Key::FaultTarget, Key::FaultPlane, Key::LostNodes,
-    Key::WritebackAge, Key::TornWrites, Key::UpgradeTo, Key::StopOnViolation, Key::WarmUp, Key::Rate, Key::Bug,
+const UNUSED: [Key; 11] = [
+    Key::Scenario, Key::Faults, Key::FaultInterval, Key::FaultTarget, Key::FaultPlane,
+    Key::TornWrites, Key::UpgradeTo, Key::StopOnViolation, Key::WarmUp, Key::Rate, Key::Bug,
 ];
 /// The most inputs per second in a campaign. More would only lengthen each recovery.
 pub const APP_RATE_MAX: f64 = 100.0;

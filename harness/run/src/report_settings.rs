@@ -1,5 +1,6 @@
 //! Formats the settings of a run for its report.
 
+use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_nemesis::faults::Plane;
 use plimsoll_spec::options::{Key, Options, Setting};
 use plimsoll_spec::scenario::Scenario;
@@ -9,7 +10,7 @@ use plimsoll_workloads::WorkloadChoice;
 use crate::context::Run;
 
 /// The label of each option that a report may list, in display order.
-const ROWS: [(&str, Key); 49] = [
+const ROWS: [(&str, Key); 47] = [
     ("nodes", Key::Nodes),
     ("controllers", Key::Controllers),
     ("mode", Key::Mode),
@@ -30,7 +31,6 @@ const ROWS: [(&str, Key); 49] = [
     ("client config", Key::ClientConfig),
     ("record size", Key::RecordSize),
     ("keys", Key::Keys),
-    ("compression", Key::Compression),
     ("eligible leader replicas", Key::Elr),
     ("workload", Key::Workload),
     ("reads", Key::Reads),
@@ -39,7 +39,6 @@ const ROWS: [(&str, Key); 49] = [
     ("rate", Key::Rate),
     ("faults", Key::Faults),
     ("fault interval", Key::FaultInterval),
-    ("lost nodes", Key::LostNodes),
     ("time limit", Key::TimeLimit),
     ("bug", Key::Bug),
     ("input", Key::Input),
@@ -62,9 +61,9 @@ const ROWS: [(&str, Key); 49] = [
 ];
 /// The settings that a shared cluster does not report, or does not have.
 #[rustfmt::skip]
-const UNKNOWN_IF_SHARED: [Key; 8] = [
+const UNKNOWN_IF_SHARED: [Key; 7] = [
     Key::Controllers, Key::Mode, Key::ReplicaLagMaxMessages, Key::BrokerConfig, Key::Reads,
-    Key::ClientPlacement, Key::LostNodes, Key::Bug,
+    Key::ClientPlacement, Key::Bug,
 ];
 
 /// Returns the label and value of each setting, in display order.
@@ -189,7 +188,8 @@ fn machine_rows(run: Run<'_>) -> impl Iterator<Item = (&'static str, String)> {
     } else {
         ""
     };
-    let storage = format!("FUSE, writeback after {}{torn}", run.options.writeback_age);
+    let age = DiskConfig::default().writeback_age;
+    let storage = format!("FUSE, writeback after {age:?}{torn}");
     let uses_fuse = run.cluster.capabilities.uses_fuse(&run.effective.faults());
     let upgrade = run.cluster.system.upgrade.as_ref();
     let rows = [

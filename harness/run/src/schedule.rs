@@ -32,7 +32,6 @@ fn random_schedule(run: Run<'_>) -> Schedule {
     let settings = ScheduleSettings {
         kinds: options.faults.kinds.clone(),
         impairments: options.faults.impairments.clone(),
-        lost_nodes: options.lost_nodes,
         target: options.fault_target.clone(),
         plane: options.fault_plane,
         interval_ms: options.fault_interval.ms,

@@ -78,11 +78,6 @@ impl Capabilities {
         let (mut options, mut notes) = (spec.options().clone(), Vec::new());
         let is_requested = spec.scenario().is_some() || spec.is_set(Key::Faults);
         for (filter, reason) in &self.refused_faults {
-            if options.lost_nodes > 0 && filter(FaultKind::Kill) {
-                return Err(unsupported(format!(
-                    "cannot kill a node for good: {reason}"
-                )));
-            }
             match PlannedFaults::new(&options, spec.scenario()).find(filter) {
                 Some(name) if is_requested => {
                     return Err(unsupported(format!("cannot inject {name}: {reason}")));

@@ -274,7 +274,7 @@ pub(super) mod tests {
             ("--rate NaN", "from 0.1 to 1000000"),
             ("--acks 1 --set acks=all", "plimsoll compare"),
             ("--set concurrency", "write concurrency=VALUE"),
-            ("--set fabrik=switch", "did you mean fabric?"),
+            ("--set raks=2", "did you mean racks?"),
         ] {
             let error = parse(line).expect_err(line);
             assert!(error.contains(hint), "{error}");

@@ -66,7 +66,7 @@ impl Program {
             "test" | "compare" | "soak" => true,
             "scenario" => *key != Key::Scenario,
             "audit" => !FAULT_OPTIONS.contains(key),
-            "cap" if matches!(key, Key::Simulate | Key::Seed | Key::Fabric | Key::Firewall) => true,
+            "cap" if matches!(key, Key::Simulate | Key::Seed) => true,
             "cap" | "shrink" => matches!(key, Key::Out | Key::Format | Key::RunTimeout),
             _ => false,
         };

@@ -9,8 +9,8 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_engine::system::disk_server;
 use plimsoll_nemesis::disk::{self, Disk, DiskConfig};
 use plimsoll_nemesis::faults::FaultKind;
-use plimsoll_nemesis::inject::{Netem, usable_fabric};
-use plimsoll_nemesis::lab::{self, Fabric, Lab, LabPlan, Stage, Step, UNPINNED_NETNS};
+use plimsoll_nemesis::inject::usable_fabric;
+use plimsoll_nemesis::lab::{self, Fabric, Lab, LabPlan, Stage, Step};
 
 /// Prints the status of each prerequisite. Returns [`Exit::HarnessFailure`] if no lab can be built.
 pub fn check() -> anyhow::Result<Exit> {
@@ -39,14 +39,8 @@ pub fn check() -> anyhow::Result<Exit> {
 }
 
 /// Optional programs: name, version arguments, the feature that needs it, and its Debian package.
-const OPTIONAL_PROGRAMS: [(&str, &str, &str, &str); 5] = [
-    ("nft", "-v", "--set fabric=bridge", "nftables"),
-    (
-        "iptables",
-        "-V",
-        "--set firewall=iptables and containers",
-        "iptables",
-    ),
+const OPTIONAL_PROGRAMS: [(&str, &str, &str, &str); 4] = [
+    ("nft", "-v", "a faster lab network", "nftables"),
     (
         "java",
         "-version",
@@ -110,7 +104,7 @@ fn print_steps_through(failed: Step) {
 /// Checks the network setup. Runs inside the lab, so the namespace steps have already succeeded.
 fn check_network() -> anyhow::Result<Exit> {
     let plan = LabPlan::with_clients(vec!["n1".to_owned(), "n2".to_owned()]);
-    let lab = match Lab::build(&plan, Fabric::Switch) {
+    let _lab = match Lab::build(&plan, Fabric::Switch) {
         Ok(lab) => lab,
         Err(error) => {
             error
@@ -139,9 +133,6 @@ fn check_network() -> anyhow::Result<Exit> {
             reason.unwrap_or_default()
         ),
     }
-    let netem = Netem::detect(lab.netns(UNPINNED_NETNS)?);
-    let state = netem.map_or_else(|error| format!("no: {error}"), |_| "yes".to_owned());
-    outln!("  netem (link impairments for containers and --set fabric=bridge): {state}");
     Ok(Exit::Valid)
 }
 

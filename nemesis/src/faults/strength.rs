@@ -28,11 +28,6 @@ impl Percent {
         u64::from(random) * 10_000 < u64::from(self.0) << 32
     }
 
-    /// Returns 100% minus this value.
-    pub(crate) fn complement(self) -> Percent {
-        Percent(10_000 - self.0)
-    }
-
     /// Parses a value such as `2.5%`.
     pub fn parse(text: &str) -> Option<Percent> {
         let number: f64 = text.trim().strip_suffix('%')?.trim().parse().ok()?;

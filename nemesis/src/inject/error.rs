@@ -39,12 +39,6 @@ pub enum InjectError {
     /// `nft` failed with this message.
     #[error("nft rejected the partition rules: {0}")]
     Nft(String),
-    /// `iptables` failed with this message.
-    #[error("iptables rejected the partition rules: {0}")]
-    Iptables(String),
-    /// `tc` failed with this message.
-    #[error("tc rejected the impairment (is the sch_netem kernel module available?): {0}")]
-    Netem(String),
     /// An operation in a network namespace failed.
     #[error(transparent)]
     Lab(#[from] LabError),

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 
-use super::backend::ImpairmentBackend;
 use super::error::InjectError;
 use super::nemesis::{HealReport, ImpairedLink, Injection, Nemesis, VerifiedFault, wrong_kind};
 use super::probe::{ProbeLog, ProbePath, Probes};
@@ -15,7 +14,7 @@ use crate::faults::{ClusterView, Fault, FaultKind, Impairment, PlanePorts};
 use crate::lab::Lab;
 use crate::links::{Link, Links};
 use crate::schedule::PlannedFault;
-use crate::switch::LinkReport;
+use crate::switch::{LinkReport, SwitchControl};
 
 /// Long enough to observe the lowest impairment rate on a busy machine.
 const VERIFY_TIMEOUT: Duration = Duration::from_secs(15);
@@ -23,7 +22,7 @@ const ROUND: Duration = Duration::from_micros(500);
 
 /// The nemesis for link impairments.
 pub struct ImpairmentNemesis {
-    backend: Box<dyn ImpairmentBackend>,
+    switch: SwitchControl,
     installed: BTreeMap<u64, (Impairment, Links)>,
     topology: Topology,
 }
@@ -31,17 +30,17 @@ pub struct ImpairmentNemesis {
 impl ImpairmentNemesis {
     /// Creates a nemesis for the nodes and clients in `lab`.
     pub fn new(
-        backend: Box<dyn ImpairmentBackend>,
+        switch: SwitchControl,
         lab: &Lab,
         ports: PlanePorts,
         pinned_clients: bool,
     ) -> ImpairmentNemesis {
-        Self::with_topology(backend, Topology::from_lab(lab, ports, pinned_clients))
+        Self::with_topology(switch, Topology::from_lab(lab, ports, pinned_clients))
     }
 
-    pub(super) fn with_topology(backend: Box<dyn ImpairmentBackend>, topology: Topology) -> Self {
+    pub(super) fn with_topology(switch: SwitchControl, topology: Topology) -> Self {
         ImpairmentNemesis {
-            backend,
+            switch,
             installed: BTreeMap::new(),
             topology,
         }
@@ -85,13 +84,27 @@ impl ImpairmentNemesis {
         }
     }
 
+    /// Removes the impairment of fault `id`, and returns the statistics of its links.
+    fn restore(&self, id: u64) -> Result<Vec<LinkReport>, InjectError> {
+        let reports = self.switch.rules().map(|mut rules| rules.restore(id));
+        reports.map_err(|e| InjectError::io("restoring links", e))
+    }
+
+    /// Returns whether a partition blocks `link`, so that it cannot be probed.
+    fn is_blocked(&self, link: &Link) -> bool {
+        self.switch.rules().is_ok_and(|rules| {
+            let counts = rules.drop_counts();
+            counts.requests.contains_key(link) || counts.replies.contains_key(link)
+        })
+    }
+
     /// Returns the paths on which no other fault would distort the probes.
     fn verifiable_paths(&self, id: u64, links: &Links) -> Vec<ProbePath> {
         let others = self.installed.iter().filter(|(other, _)| **other != id);
         let busy = Vec::from_iter(others.flat_map(|(_, (_, links))| links.iter()));
         ProbePath::from_links(&links.filter(|link| {
             let overlaps = |other: &&Link| (other.from, other.to) == (link.from, link.to);
-            !self.backend.is_blocked(link) && !busy.iter().any(overlaps)
+            !self.is_blocked(link) && !busy.iter().any(overlaps)
         }))
     }
 
@@ -107,15 +120,14 @@ impl ImpairmentNemesis {
             return Ok(Err(wrong_kind(&planned.fault)));
         };
         let (id, impairment, seed) = (planned.id, impair.impairment, impair.selector.salt);
-        let selected = match self.backend.unsupported_reason(&impairment) {
-            Some(reason) => Err(reason),
-            None => self.topology.select(impair.shape, fault, view, targets),
-        };
+        let selected = self.topology.select(impair.shape, fault, view, targets);
         if let Ok(Selection { links, .. }) = &selected {
             let previous = self.installed.insert(id, (impairment, links.clone()));
             if previous.is_none() {
-                self.backend
-                    .impair(id, links, impairment, seed, &self.topology.namespaces)?;
+                self.switch
+                    .rules()
+                    .map(|mut rules| rules.impair(id, links, impairment, seed))
+                    .map_err(|e| InjectError::io("impairing links", e))?;
             }
         }
         Ok(selected.map(|selection| (impairment, selection)))
@@ -139,7 +151,7 @@ impl ImpairmentNemesis {
             }),
             Err(path) => {
                 self.installed.remove(&id);
-                self.backend.restore(id, &self.topology.namespaces)?;
+                self.restore(id)?;
                 let reason = format!(
                     "packets from {} to {} show no {} ({impairment})",
                     path.from.ip(),
@@ -191,7 +203,7 @@ impl Nemesis for ImpairmentNemesis {
         let Some((impairment, links)) = self.installed.remove(&id) else {
             return Ok(HealReport::default());
         };
-        let reports = self.backend.restore(id, &self.topology.namespaces)?;
+        let reports = self.restore(id)?;
         let paths = self.verifiable_paths(id, &links);
         let healthy = |log: &ProbeLog| is_healed(&impairment, log).then(String::new);
         let probes = |log: &ProbeLog| heal_probes_now(log, Instant::now());

@@ -6,13 +6,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
+use std::io::Write as _;
 use std::net::Ipv4Addr;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use super::backend::PartitionBackend;
 use super::error::InjectError;
-use super::subprocess::run;
-use crate::lab::Netns;
 use crate::links::{DropCounts, Link, Links};
 
 const TABLE: &str = "bridge plimsoll";
@@ -30,7 +29,7 @@ impl Nftables {
     /// Fails if `nft` is missing or the kernel cannot filter bridge traffic.
     pub fn create() -> Result<Nftables, InjectError> {
         let set = "{ type ipv4_addr . ipv4_addr . inet_service; counter; }";
-        nft(&format!(
+        load_script(&format!(
             "add table {TABLE}\ndelete table {TABLE}\nadd table {TABLE}\n\
              add set {TABLE} {REQUESTS} {set}\n\
              add set {TABLE} {REPLIES} {set}\n\
@@ -43,12 +42,7 @@ impl Nftables {
 }
 
 impl PartitionBackend for Nftables {
-    /// Ignores the namespaces, because all traffic passes through the bridge.
-    fn apply(
-        &mut self,
-        links: &Links,
-        _namespaces: &BTreeMap<Ipv4Addr, Netns>,
-    ) -> Result<(), InjectError> {
+    fn apply(&mut self, links: &Links) -> Result<(), InjectError> {
         let mut script = String::new();
         for (name, set) in [(REQUESTS, &links.requests), (REPLIES, &links.replies)] {
             let _ = writeln!(script, "flush set {TABLE} {name}");
@@ -56,7 +50,7 @@ impl PartitionBackend for Nftables {
                 let _ = writeln!(script, "add element {TABLE} {name} {{ {} }}", elements(set));
             }
         }
-        nft(&script)
+        load_script(&script)
     }
 
     fn read_back(&self) -> Result<DropCounts, InjectError> {
@@ -74,18 +68,37 @@ fn elements(set: &BTreeSet<Link>) -> String {
     each.collect::<Vec<_>>().join(", ")
 }
 
-fn nft(script: &str) -> Result<(), InjectError> {
-    let missing = |e| InjectError::io("running nft (Debian: apt-get install nftables)", e);
-    let output = run(Command::new("nft").args(["-f", "-"]), script).map_err(missing)?;
-    output.map(drop).map_err(InjectError::Nft)
+fn load_script(script: &str) -> Result<(), InjectError> {
+    nft(&["-f", "-"], script).map(drop)
+}
+
+/// Runs `nft` with `input`, and returns its standard output.
+fn nft(args: &[&str], input: &str) -> Result<Vec<u8>, InjectError> {
+    let failed = |e| InjectError::io("running nft (Debian: apt-get install nftables)", e);
+    let mut child = Command::new("nft")
+        .args(args)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .map_err(failed)?;
+    if let Some(mut stdin) = child.stdin.take() {
+        stdin.write_all(input.as_bytes()).map_err(failed)?;
+    }
+    let output = child.wait_with_output().map_err(failed)?;
+    if !output.status.success() {
+        let message = String::from_utf8_lossy(&output.stderr);
+        return Err(InjectError::Nft(message.trim().to_owned()));
+    }
+    Ok(output.stdout)
 }
 
 fn read_set(name: &str) -> Result<BTreeMap<Link, u64>, InjectError> {
-    let args = ["-j", "list", "set", "bridge", "plimsoll", name];
-    let output =
-        run(Command::new("nft").args(args), "").map_err(|e| InjectError::io("running nft", e))?;
-    parse_set(output.map_err(InjectError::Nft)?.as_bytes())
-        .ok_or_else(|| InjectError::Nft(format!("could not parse the set {name}")))
+    parse_set(&nft(
+        &["-j", "list", "set", "bridge", "plimsoll", name],
+        "",
+    )?)
+    .ok_or_else(|| InjectError::Nft(format!("could not parse the set {name}")))
 }
 
 fn parse_set(json: &[u8]) -> Option<BTreeMap<Link, u64>> {

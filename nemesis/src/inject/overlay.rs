@@ -28,10 +28,15 @@ impl OverlayFaults {
     pub fn new(overlay: Overlay, ports: Vec<PlanePorts>) -> OverlayFaults {
         let links = LinkMap::from_nodes(overlay.namespaces().zip(ports));
         let topology = || Topology::from_nodes(links.clone());
-        let switch = || Box::new(overlay.switch());
         let nemesis = CompositeNemesis::new(vec![
-            Box::new(PartitionNemesis::with_topology(switch(), topology())),
-            Box::new(ImpairmentNemesis::with_topology(switch(), topology())),
+            Box::new(PartitionNemesis::with_topology(
+                Box::new(overlay.switch()),
+                topology(),
+            )),
+            Box::new(ImpairmentNemesis::with_topology(
+                overlay.switch(),
+                topology(),
+            )),
         ]);
         OverlayFaults { overlay, nemesis }
     }

@@ -50,7 +50,7 @@ impl PartitionNemesis {
     /// Updates the backend to match the active faults, and returns the blocked links.
     fn apply(&mut self) -> Result<Links, InjectError> {
         let wanted = self.wanted();
-        self.backend.apply(&wanted, &self.topology.namespaces.0)?;
+        self.backend.apply(&wanted)?;
         Ok(wanted)
     }
 

@@ -1,4 +1,4 @@
-//! Sends probe packets over links, to observe an impairment independently of the backend.
+//! Sends probe packets over links, to observe an impairment independently of the switch.
 //!
 //! Probes are TCP segments with no flags and an invalid checksum. A raw socket receives them, and
 //! the kernel then discards them without responding.

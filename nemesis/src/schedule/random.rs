@@ -6,11 +6,11 @@
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 
-use super::planned::{FOREVER_MS, PlannedFault};
+use super::planned::PlannedFault;
 use super::timers::Timers;
 use crate::faults::{
-    Fault, FaultKind, GrudgeShape, Impairment, ImpairmentFault, Kill, KillMode, Partition, Plane,
-    RequestFault, TargetRole, TargetSelector, Trigger, TriggerEvent,
+    Fault, FaultKind, GrudgeShape, Impairment, ImpairmentFault, Partition, Plane, RequestFault,
+    TargetRole, TargetSelector, Trigger, TriggerEvent,
 };
 
 /// Fault durations as multiples of a timeout, chosen to fall on both sides of it.
@@ -34,8 +34,6 @@ pub struct ScheduleSettings {
     pub kinds: Vec<FaultKind>,
     /// Fixed strengths. Other impairments use a random preset for each fault.
     pub impairments: Vec<Impairment>,
-    /// The number of nodes to kill permanently.
-    pub lost_nodes: u16,
     /// The role that faults target.
     pub target: TargetRole,
     /// The traffic that network faults affect.
@@ -44,7 +42,7 @@ pub struct ScheduleSettings {
     pub interval_ms: u64,
     /// Whether faults may wait for a [`Trigger`] and overlap.
     pub triggered: bool,
-    /// The end of the schedule in milliseconds. Only permanent kills last beyond it.
+    /// The end of the schedule in milliseconds.
     pub end_ms: u64,
     /// The timeouts from which fault durations are derived.
     pub timers: Timers,
@@ -65,28 +63,19 @@ pub(super) struct RandomSchedule {
     next_id: u64,
     free_from_ms: u64,
     last_start_ms: u64,
-    /// The times of the remaining permanent kills, latest first.
-    losses: Vec<u64>,
     /// The end times of the active faults in a triggered schedule.
     active_until_ms: Vec<u64>,
 }
 
 impl RandomSchedule {
     pub fn new(seed: u64, settings: ScheduleSettings) -> Self {
-        let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        // Lose nodes early enough to test that the cluster continues without them.
-        let window = settings.end_ms / 5..=settings.end_ms / 5 * 3;
-        let lost = 0..settings.lost_nodes;
-        let mut losses: Vec<u64> = lost.map(|_| rng.random_range(window.clone())).collect();
-        losses.sort_unstable_by(|a, b| b.cmp(a));
         RandomSchedule {
-            losses,
             seed,
             long_faults: 0,
             min_duration_ms: 0,
             requests: Vec::new(),
             settings,
-            rng,
+            rng: ChaCha8Rng::seed_from_u64(seed),
             unused_kinds: Vec::new(),
             next_id: 1,
             free_from_ms: 0,
@@ -110,8 +99,7 @@ impl RandomSchedule {
 
     pub fn next_fault(&mut self) -> Option<PlannedFault> {
         if self.settings.kinds.is_empty() {
-            let at_ms = self.losses.pop()?;
-            return Some(self.permanent_kill(at_ms));
+            return None;
         }
         if self.settings.triggered {
             return self.next_triggered();
@@ -131,9 +119,6 @@ impl RandomSchedule {
         let fault = self.fault();
         let timer = self.settings.timers.detection_ms_for(&fault);
         let multiple = TIMER_MULTIPLES[self.rng.random_range(0..TIMER_MULTIPLES.len())];
-        if let Some(lost_ms) = self.losses.pop_if(|lost_ms| *lost_ms <= at_ms) {
-            return Some(self.permanent_kill(lost_ms.max(self.free_from_ms)));
-        }
         if at_ms >= self.settings.end_ms {
             return None;
         }
@@ -164,9 +149,6 @@ impl RandomSchedule {
             at_ms = self.active_until_ms.iter().copied().min().unwrap_or(at_ms);
             self.active_until_ms.retain(|until_ms| *until_ms > at_ms);
         }
-        if let Some(lost_ms) = self.losses.pop_if(|lost_ms| *lost_ms <= at_ms) {
-            return Some(self.permanent_kill(lost_ms.max(self.last_start_ms)));
-        }
         if at_ms >= self.settings.end_ms {
             return None;
         }
@@ -191,14 +173,6 @@ impl RandomSchedule {
         );
         self.active_until_ms.push(planned.ends_ms());
         Some(planned)
-    }
-
-    fn permanent_kill(&mut self, at_ms: u64) -> PlannedFault {
-        let selector = TargetSelector::new(self.settings.target.clone(), self.rng.random());
-        let mode = KillMode::Kill;
-        let planned = self.plan(at_ms, FOREVER_MS, Fault::Kill(Kill { selector, mode }));
-        self.free_from_ms = at_ms;
-        planned
     }
 
     fn plan(&mut self, at_ms: u64, lasts_ms: u64, fault: Fault) -> PlannedFault {

@@ -10,7 +10,6 @@ fn settings() -> ScheduleSettings {
     ScheduleSettings {
         kinds: FaultKind::PROCESS_AND_NETWORK.to_vec(),
         impairments: Vec::new(),
-        lost_nodes: 0,
         target: TargetRole::Random,
         plane: Plane::All,
         interval_ms: 5000,
@@ -112,23 +111,6 @@ fn faults_round_trip_through_json() {
             serde_json::from_str::<PlannedFault>(&text).expect("valid JSON"),
             planned
         );
-    }
-}
-
-#[test]
-fn each_lost_node_gets_one_permanent_kill() {
-    for kinds in [vec![], FaultKind::PROCESS_AND_NETWORK.to_vec()] {
-        let settings = ScheduleSettings {
-            kinds: kinds.clone(),
-            lost_nodes: 2,
-            ..settings()
-        };
-        let faults = all(3, settings);
-        let forever: Vec<_> = faults.iter().filter(|p| p.is_forever()).collect();
-        assert_eq!(forever.len(), 2, "{kinds:?}");
-        assert!(forever.iter().all(|p| p.fault.kind() == FaultKind::Kill));
-        assert!(faults.is_sorted_by_key(|p| p.at_ms));
-        assert_eq!(faults.len() > 2, !kinds.is_empty());
     }
 }
 

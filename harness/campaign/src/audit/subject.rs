@@ -20,13 +20,12 @@ use super::catalog::{
 };
 
 /// The options of `plimsoll test` that choose faults, which an audit takes from its catalog.
-pub const FAULT_OPTIONS: [Key; 10] = [
+pub const FAULT_OPTIONS: [Key; 9] = [
     Key::Faults,
     Key::FaultInterval,
     Key::FaultTarget,
     Key::FaultPlane,
     Key::TriggeredFaults,
-    Key::LostNodes,
     Key::Scenario,
     Key::TimeLimit,
     Key::StopOnViolation,
@@ -107,7 +106,7 @@ pub fn for_incident(
     let faults = scenario::find(Path::new(&name))?.fault_kinds();
     let mut test = setup.clone().with(Setting::Scenario(name.into()));
     if !faults.contains(&FaultKind::Power) {
-        test = test.without(&[Key::WritebackAge, Key::TornWrites]);
+        test = test.without(&[Key::TornWrites]);
     }
     if let Some(incident) = application::find(incident) {
         return incident.adapt(test);

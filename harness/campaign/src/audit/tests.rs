@@ -305,14 +305,14 @@ fn reruns_do_not_change_the_progress_total() {
 
 #[test]
 fn exactly_the_incidents_with_a_power_fault_keep_its_options() {
-    let setup = overrides("system=kafka writeback-age=5s");
+    let setup = overrides("system=kafka torn-writes");
     for (incident, keeps) in [
         ("lagging-followers", true),
         ("power-loss", true),
         ("full-disk", false),
     ] {
         let test = subject::for_incident(&setup, incident, None).unwrap();
-        assert_eq!(test.contains(Key::WritebackAge), keeps, "{incident}");
+        assert_eq!(test.contains(Key::TornWrites), keeps, "{incident}");
     }
 }
 

@@ -23,7 +23,7 @@ pub struct Case {
 }
 
 /// Options that configure random faults or apply only to the original run.
-const EXCLUDED_OPTIONS: [Key; 12] = [
+const EXCLUDED_OPTIONS: [Key; 11] = [
     Key::Seed,
     Key::Out,
     Key::Format,
@@ -34,7 +34,6 @@ const EXCLUDED_OPTIONS: [Key; 12] = [
     Key::FaultTarget,
     Key::FaultPlane,
     Key::TriggeredFaults,
-    Key::LostNodes,
     Key::StopOnViolation,
 ];
 

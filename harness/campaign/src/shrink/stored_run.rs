@@ -47,7 +47,7 @@ impl StoredRun {
         let mut spec = resolve(&overrides)?;
         if simulate {
             overrides = overrides
-                .without(&[Key::Isolation, Key::Fabric, Key::Firewall])
+                .without(&[Key::Isolation])
                 .with(Setting::Simulate(true));
             // The original error would refer to options that `shrink` does not take.
             spec = resolve(&overrides).map_err(|_| usage_error(CANNOT_SIMULATE))?;

@@ -56,18 +56,15 @@ pub struct SoakOptions {
 }
 
 /// The options that describe faults. With any of them, a soak repeats that test.
-pub const FAULT_OPTIONS: [Key; 8] = [
+pub const FAULT_OPTIONS: [Key; 7] = [
     Key::Scenario,
     Key::Faults,
     Key::FaultTarget,
     Key::FaultInterval,
     Key::FaultPlane,
-    Key::LostNodes,
     Key::TriggeredFaults,
     Key::TimeLimit,
 ];
-/// Options that adapt a test to the machine, and so do not describe a test by themselves.
-pub(super) const MACHINE_OPTIONS: [Key; 2] = [Key::Fabric, Key::Firewall];
 
 /// Where the runs of a soak come from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,7 +84,7 @@ const SOAK_OPTIONS: [Key; 2] = [Key::StopOnViolation, Key::RunTimeout];
 
 impl SoakOptions {
     pub(super) fn source(&self) -> Source {
-        let given = self.given().without(&MACHINE_OPTIONS);
+        let given = self.given();
         // A program that is built on `Test` has no nightly suite.
         if self.suite.is_some()
             || given.iter().next().is_none() && Invocation::current().is_plimsoll()
@@ -189,7 +186,7 @@ impl SoakManifest {
 
     /// Returns the name of the system in the corpus.
     pub fn subject(&self) -> String {
-        self.options.clone().without(&MACHINE_OPTIONS).flags()
+        self.options.flags()
     }
 
     /// Overrides the limits that are set in `options`.

@@ -127,7 +127,6 @@ impl<'a> Effective<'a> {
 /// Returns the settings of the fault-injecting file system, if the run uses it.
 pub(crate) fn disk_config(spec: &RunSpec, cluster: &Capabilities, seed: u64) -> Option<DiskConfig> {
     cluster.uses_fuse(&spec.faults()).then(|| DiskConfig {
-        writeback_age: Duration::from_millis(spec.options().writeback_age.ms),
         torn_writes: spec.options().torn_writes,
         seed,
         ..DiskConfig::default()

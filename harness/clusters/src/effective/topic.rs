@@ -59,7 +59,7 @@ impl Effective<'_> {
         RecordFormat {
             size: self.options.record_size,
             keys: self.options.keys.and_then(NonZeroU32::new),
-            compression: self.options.compression,
+            compression: self.options.client_config.compression(),
         }
     }
 

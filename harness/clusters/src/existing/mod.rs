@@ -38,7 +38,7 @@ pub const WATCH_OPTIONS: &[Key] = &[
     Key::Acks, Key::MinInsync, Key::ReplicationFactor, Key::Partitions, Key::Topic, Key::Flush,
     Key::UncleanElections, Key::ReplicaLagTimeMax, Key::BrokerSessionTimeout, Key::TopicConfig,
     Key::AllowUnknownConfig, Key::Rate, Key::Concurrency, Key::Client, Key::KafkaHome, Key::Retries,
-    Key::Idempotent, Key::ClientConfig, Key::RecordSize, Key::Keys, Key::Compression, Key::Faults,
+    Key::Idempotent, Key::ClientConfig, Key::RecordSize, Key::Keys, Key::Faults,
     Key::FaultInterval, Key::FaultTarget, Key::TimeLimit, Key::SettleLimit, Key::Seed, Key::Strict,
     Key::StopOnViolation, Key::Out, Key::Format, Key::DefaultTimers,
 ];

@@ -6,15 +6,13 @@ use plimsoll_engine::session::Placement;
 use plimsoll_engine::system::Instances;
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::inject::{
-    ImpairmentBackend, ImpairmentNemesis, Iptables, Nemesis, Netem, Nftables, PartitionBackend,
-    PartitionNemesis, usable_fabric,
+    ImpairmentNemesis, Nemesis, Nftables, PartitionBackend, PartitionNemesis, usable_fabric,
 };
-use plimsoll_nemesis::lab::{Fabric, Lab, LabError, LabPlan, Step, UNPINNED_NETNS};
+use plimsoll_nemesis::lab::{Fabric, Lab, LabError, LabPlan, Step};
 
 use crate::effective::Effective;
 use crate::info::ClusterInfo;
 use plimsoll_spec::RunSpec;
-use plimsoll_spec::options::{FabricChoice, Firewall, Options};
 
 /// Builds the network for the nodes and clients of `spec`.
 pub fn build(spec: &RunSpec) -> Result<Lab, LabError> {
@@ -26,26 +24,15 @@ pub fn build(spec: &RunSpec) -> Result<Lab, LabError> {
             .into_iter()
             .flat_map(Instances::names),
     );
-    match options.fabric {
-        FabricChoice::Switch => Lab::build(&plan, Fabric::Switch),
-        FabricChoice::Bridge => Lab::build(&plan, Fabric::Bridge),
-        FabricChoice::Auto if faults.any(FaultKind::is_impairment) => {
+    // Only the switch can impair links, and a bridge needs nftables to block them.
+    if faults.any(FaultKind::is_impairment) || usable_fabric().0 == Fabric::Switch {
+        return Lab::build(&plan, Fabric::Switch);
+    }
+    match Lab::build(&plan, Fabric::Bridge) {
+        // The kernel does not support bridges.
+        Err(error) if error.failed_step() == Some(Step::Bridge) => {
             Lab::build(&plan, Fabric::Switch)
         }
-        FabricChoice::Auto if options.firewall == Some(Firewall::Iptables) => {
-            build_with_fallback(&plan)
-        }
-        FabricChoice::Auto => match usable_fabric() {
-            (Fabric::Bridge, _) => build_with_fallback(&plan),
-            (Fabric::Switch, _) => Lab::build(&plan, Fabric::Switch),
-        },
-    }
-}
-
-/// Builds a bridge network, or a userspace switch if the kernel does not support bridges.
-fn build_with_fallback(plan: &LabPlan) -> Result<Lab, LabError> {
-    match Lab::build(plan, Fabric::Bridge) {
-        Err(error) if error.failed_step() == Some(Step::Bridge) => Lab::build(plan, Fabric::Switch),
         other => other,
     }
 }
@@ -65,7 +52,10 @@ pub fn nemeses(
     let planes = info.system.description.ports.planes();
     // Do not require nftables unless the run partitions the network.
     if faults.contains(FaultKind::Partition) {
-        let backend = partition_backend(options, lab)?;
+        let backend: Box<dyn PartitionBackend> = match lab.switch() {
+            Some(switch) => Box::new(switch),
+            None => Box::new(Nftables::create()?),
+        };
         members.push(Box::new(PartitionNemesis::new(
             backend,
             lab,
@@ -74,25 +64,14 @@ pub fn nemeses(
         )));
     }
     if faults.any(FaultKind::is_impairment) {
-        let backend: Box<dyn ImpairmentBackend> = match lab.switch() {
-            Some(switch) => Box::new(switch),
-            None => Box::new(Netem::detect(lab.netns(UNPINNED_NETNS)?).context(
-                "link impairments on the bridge require netem; remove the `fabric` option",
-            )?),
-        };
+        let switch = lab
+            .switch()
+            .context("link impairments require the lab's switch")?;
         members.push(Box::new(ImpairmentNemesis::new(
-            backend, lab, planes, pinned,
+            switch, lab, planes, pinned,
         )));
     }
     Ok(members)
-}
-
-fn partition_backend(options: &Options, lab: &Lab) -> anyhow::Result<Box<dyn PartitionBackend>> {
-    Ok(match (options.firewall, lab.switch()) {
-        (Some(Firewall::Iptables), _) => Box::<Iptables>::default(),
-        (_, Some(switch)) => Box::new(switch),
-        (_, None) => Box::new(Nftables::create()?),
-    })
 }
 
 /// Records a failure of the userspace switch as a harness failure, and warns about dropped packets.

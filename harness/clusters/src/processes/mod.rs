@@ -25,9 +25,6 @@ use crate::evidence;
 use crate::info::{ClusterInfo, INSTANCE_LOG_DIR};
 use crate::live::LiveNodes;
 
-/// The options that configure the lab.
-const LAB_OPTIONS: [Key; 3] = [Key::Fabric, Key::Firewall, Key::AppForward];
-
 /// Fields are dropped in this order, so the lab outlives everything inside it.
 struct Processes {
     live: LiveNodes,
@@ -58,7 +55,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
 }
 
 fn refuse_without_lab(cluster: &mut Capabilities, reason: &'static str) {
-    cluster.refuse_options(&LAB_OPTIONS, reason);
+    cluster.refuse_options(&[Key::AppForward], reason);
     // The proxy identifies the client to kill by its network namespace.
     let needs_lab = |kind: FaultKind| {
         kind.affects_links() || kind == FaultKind::Request(RequestAction::KillClient)
@@ -109,10 +106,7 @@ fn fall_back(
         cluster,
         "they require the lab, which needs user namespaces; run `plimsoll doctor`",
     );
-    let is_configured = LAB_OPTIONS
-        .iter()
-        .chain([&Key::Isolation])
-        .any(|key| spec.is_set(*key));
+    let is_configured = spec.is_set(Key::AppForward) || spec.is_set(Key::Isolation);
     match error
         .downcast_ref::<LabError>()
         .filter(|it| it.failed_step().is_some())

@@ -439,7 +439,6 @@ mod tests {
             let settings = ScheduleSettings {
                 kinds: vec![kind],
                 impairments: Vec::new(),
-                lost_nodes: 0,
                 target: TargetRole::Random,
                 plane: Plane::All,
                 interval_ms: 1_000,

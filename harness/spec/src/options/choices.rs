@@ -75,28 +75,6 @@ choice_enum! {
 }
 
 choice_enum! {
-    /// The network that connects the nodes of a lab.
-    FabricChoice {
-        /// The bridge if it supports the run's faults, otherwise the switch.
-        Auto = "auto",
-        /// A kernel bridge.
-        Bridge = "bridge",
-        /// A user-space switch, which needs no external program or kernel module.
-        Switch = "switch",
-    }
-}
-
-choice_enum! {
-    /// The firewall that implements network partitions.
-    Firewall {
-        /// One nftables table on the lab's bridge.
-        Nft = "nft",
-        /// iptables rules in each node's network namespace.
-        Iptables = "iptables",
-    }
-}
-
-choice_enum! {
     /// The output format of a command.
     Format {
         /// A summary on stderr.

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 
 use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::{ClientChoice, Library};
+use plimsoll_workloads::clients::Compression;
 
 use super::choices::Acks;
 use super::client_config::ClientConfig;
@@ -13,11 +14,10 @@ use super::declarations::{Key, Options};
 use super::overrides::Overrides;
 
 /// Settings that also have an option: (setting, option).
-pub(super) const OPTIONS: [(&str, Key); 4] = [
+pub(super) const OPTIONS: [(&str, Key); 3] = [
     ("acks", Key::Acks),
     ("enable.idempotence", Key::Idempotent),
     ("retries", Key::Retries),
-    ("compression.type", Key::Compression),
 ];
 /// Brokers remember the last five batches of each producer.
 const IDEMPOTENT_IN_FLIGHT_MAX: u32 = 5;
@@ -58,6 +58,7 @@ impl Options {
             }
         }
         self.client_config.check_numbers()?;
+        self.client_config.parse_compression()?;
         self.check_client_limits()
     }
 
@@ -71,9 +72,7 @@ impl Options {
                 set(&mut self.acks, Acks::parse_with_alias(value).ok()).ok_or("0, 1, -1 or all")
             }
             Key::Idempotent => set(&mut self.idempotent, value.parse().ok()).ok_or("true or false"),
-            Key::Retries => set(&mut self.retries, value.parse().ok().map(Some)).ok_or("0 or more"),
-            _ => set(&mut self.compression, value.parse().ok())
-                .ok_or("none, gzip, snappy, lz4 or zstd"),
+            _ => set(&mut self.retries, value.parse().ok().map(Some)).ok_or("0 or more"),
         }
     }
 
@@ -155,6 +154,17 @@ impl Options {
 }
 
 impl ClientConfig {
+    /// Returns the producer's `compression.type`, which resolving the options has validated.
+    pub fn compression(&self) -> Compression {
+        self.parse_compression().unwrap_or(Compression::None)
+    }
+
+    fn parse_compression(&self) -> Result<Compression, String> {
+        let name = self.settings.get("compression.type");
+        let parsed = name.map_or(Ok(Compression::None), |it| it.to_lowercase().parse());
+        parsed.map_err(|_| "compression.type must be none, gzip, snappy, lz4 or zstd".to_owned())
+    }
+
     /// Checks the numbers that the harness itself relies on. The library checks the others.
     fn check_numbers(&self) -> Result<(), String> {
         for name in [MAX_IN_FLIGHT, "request.timeout.ms", "delivery.timeout.ms"] {

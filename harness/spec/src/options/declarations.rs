@@ -15,14 +15,13 @@ use plimsoll_systems::client_library::ClientChoice;
 use plimsoll_systems::{BrokerConfig, SystemChoice};
 use plimsoll_workloads::WorkloadChoice;
 use plimsoll_workloads::app::{OutputId, RecordTemplate};
-use plimsoll_workloads::clients::Compression;
 use plimsoll_workloads::clients::registers::ReadLevel;
 use plimsoll_workloads::group::Churn;
 use plimsoll_workloads::transport::Bootstrap;
 use plimsoll_workloads::txn::{AfterAbort, TxnFaults};
 use serde::{Deserialize, Serialize};
 
-use super::choices::{Acks, FabricChoice, Firewall, FlushPolicy, Format, Isolation};
+use super::choices::{Acks, FlushPolicy, Format, Isolation};
 use super::client_config::ClientConfig;
 use super::config_names::suggestion;
 use super::equivalents::equivalent_option;
@@ -52,10 +51,6 @@ declare_options! {
         Isolation isolation: Isolation = "namespaces"
             => "isolation", Isolation::from_str,
             value("KIND").one_of(Isolation::NAMES).generic().tuning();
-        /// Lab network: a kernel bridge or a user-space switch. The switch needs no external
-        /// program or kernel module
-        Fabric fabric: FabricChoice = "auto"
-            => "fabric", FabricChoice::from_str, value("KIND").one_of(FabricChoice::NAMES).generic().tuning();
         /// Use this unpacked Kafka distribution instead of downloading one with Maven
         KafkaHome kafka_home: PathBuf => "kafka-home", parse::path, value("DIR").tuning();
         /// Kafka version that a scenario's upgrade steps install. Defaults to that of --system kafka
@@ -164,9 +159,6 @@ declare_options! {
         /// Number of distinct record keys. Defaults to 0 (null keys), or 100 on a compacted topic
         /// and for an application. With --ordered, the default is two per partition
         Keys keys: u32 => "keys", number(0..=u32::MAX), value("N").tuning();
-        /// The producer's compression.type
-        Compression compression: Compression = "none"
-            => "compression", Compression::from_str, value("CODEC").one_of(Compression::NAMES).tuning();
     }
     "Application" {
         /// Shell command that starts the application. The brokers' addresses are in
@@ -258,20 +250,11 @@ declare_options! {
         /// Traffic that network faults affect
         FaultPlane fault_plane: Plane = "all"
             => "fault-plane", variant::<Plane>(PLANES), value("PLANE").one_of(PLANES).tuning();
-        /// Age at which unsynced writes reach the disk, and so survive a power loss. The default is
-        /// that of Linux
-        WritebackAge writeback_age: Duration = "30s"
-            => "writeback-age", parse_duration, value("TIME").generic().tuning();
         /// Let a random part of the unsynced writes survive a power loss
         TornWrites torn_writes: bool = "false" => "torn-writes", boolean, switch().generic().tuning();
         /// Trigger faults right after appends, ISR changes, elections and truncations, and let them
         /// overlap. Requires --simulate
         TriggeredFaults triggered_faults: bool = "false" => "triggered-faults", boolean, switch().tuning();
-        /// Number of nodes to kill permanently during the run
-        LostNodes lost_nodes: u16 = "0" => "lost-nodes", number::<u16>(0..=10), value("N").tuning();
-        /// Firewall for network partitions. By default the fabric determines the method
-        Firewall firewall: Firewall
-            => "firewall", Firewall::from_str, value("TOOL").one_of(Firewall::NAMES).generic().tuning();
         /// Run a bundled scenario or a TOML file instead of random faults
         Scenario scenario: PathBuf => "scenario", parse::path, value("NAME|FILE").generic();
     }
@@ -340,7 +323,7 @@ impl FromStr for Key {
     }
 }
 
-/// Names the option in a message: `--acks`, or `` `fabric` `` for one without a flag.
+/// Names the option in a message: `--acks`, or `` `racks` `` for one without a flag.
 impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.info().has_flag {

@@ -23,7 +23,7 @@ mod secrets;
 mod timers;
 mod value;
 
-pub use choices::{Acks, FabricChoice, Firewall, FlushPolicy, Format, Isolation};
+pub use choices::{Acks, FlushPolicy, Format, Isolation};
 pub use client_config::ClientConfig;
 pub use client_config::names::{MAX_IN_FLIGHT, is_consumer_only, is_producer_only};
 pub use declarations::{Key, Options, Setting};

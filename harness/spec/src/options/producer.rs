@@ -38,7 +38,10 @@ pub fn producer_config(options: &Options, bootstrap_servers: &str) -> BTreeMap<S
         ("bootstrap.servers", bootstrap_servers.to_owned()),
         ("acks", options.acks.to_string()),
         ("enable.idempotence", options.idempotent.to_string()),
-        ("compression.type", options.compression.name().to_owned()),
+        (
+            "compression.type",
+            options.client_config.compression().to_string(),
+        ),
     ];
     config.extend(resolved.map(|(name, value)| (name.to_owned(), value)));
     if let Some(retries) = options.retries {

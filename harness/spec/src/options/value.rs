@@ -30,8 +30,8 @@ macro_rules! option_values {
 
 option_values! {
     bool, u16, u32, u64, f64, String, mode::ModeChoice, TargetRole,
-    choices::Acks, choices::FabricChoice, choices::Firewall, choices::FlushPolicy, choices::Format,
-    choices::Isolation, app::OutputId, app::RecordTemplate, clients::Compression,
+    choices::Acks, choices::FlushPolicy, choices::Format,
+    choices::Isolation, app::OutputId, app::RecordTemplate,
     clients::registers::ReadLevel, group::Churn, txn::AfterAbort, txn::TxnFaults,
     plimsoll_checkers::pipeline::Delivery, plimsoll_engine::forward::Forwards,
     plimsoll_engine::session::Placement, plimsoll_systems::SystemChoice,

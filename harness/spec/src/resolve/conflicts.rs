@@ -4,12 +4,11 @@ use plimsoll_engine::duration::Duration;
 use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::Library;
 use plimsoll_workloads::DataType;
-use plimsoll_workloads::clients::Compression;
 use plimsoll_workloads::clients::registers::ReadLevel;
 
 use crate::options::Options;
 use crate::options::client_config::DELIVERY_TIMEOUT_MS;
-use crate::options::{Acks, FabricChoice, Firewall, Key};
+use crate::options::{Acks, Key};
 
 /// The error message for `--strict` with `acks=0`.
 pub const STRICT_REQUIRES_ACKS: &str = "--strict checks for lost acknowledged records, but acks=0 \
@@ -63,7 +62,7 @@ impl Options {
             .or_else(|| self.system_conflict())
             .or_else(|| self.client_conflict())
             .or_else(|| self.duration_conflict())
-            .or_else(|| self.fault_conflict())
+            .or_else(|| self.rack_conflict())
     }
 
     fn workload_conflict(&self) -> Option<String> {
@@ -77,12 +76,10 @@ impl Options {
             return (self.reads == ReadLevel::Local)
                 .then(|| "`reads` requires --workload register, set or counter".to_owned());
         }
-        if !self.client_config.is_empty()
-            || self.record_size.is_some()
-            || self.keys.is_some()
-            || self.compression != Compression::None
-        {
-            return Some("--client-config, `record-size`, `keys` and `compression` apply only to --workload log".to_owned());
+        if !self.client_config.is_empty() || self.record_size.is_some() || self.keys.is_some() {
+            return Some(
+                "--client-config, `record-size` and `keys` apply only to --workload log".to_owned(),
+            );
         }
         let removes_records =
             |name: &str| name.starts_with("retention.") || name == "cleanup.policy";
@@ -193,32 +190,11 @@ impl Options {
         ))
     }
 
-    fn fault_conflict(&self) -> Option<String> {
-        if self.lost_nodes > 0 && 2 * self.lost_nodes >= self.nodes {
-            return Some(format!(
-                "`lost-nodes` {} leaves no majority of {} nodes; raise --nodes",
-                self.lost_nodes, self.nodes
-            ));
-        }
-        let left = self.replication_factor.saturating_sub(self.lost_nodes);
-        if left < self.min_insync() {
-            return Some(format!(
-                "`lost-nodes` {} may leave {left} of {} replicas, too few for --min-insync {}; \
-                 raise --replication-factor or lower --min-insync",
-                self.lost_nodes,
-                self.replication_factor,
-                self.min_insync()
-            ));
-        }
-        if let Some(racks) = self.racks.filter(|racks| *racks > self.nodes) {
-            return Some(format!(
-                "racks={racks} exceeds --nodes {}; raise --nodes or lower `racks`",
-                self.nodes
-            ));
-        }
-        if self.firewall == Some(Firewall::Nft) && self.fabric == FabricChoice::Switch {
-            return Some("the nft firewall requires the bridge; set `fabric` to bridge".to_owned());
-        }
-        None
+    fn rack_conflict(&self) -> Option<String> {
+        let racks = self.racks.filter(|racks| *racks > self.nodes)?;
+        Some(format!(
+            "racks={racks} exceeds --nodes {}; raise --nodes or lower `racks`",
+            self.nodes
+        ))
     }
 }

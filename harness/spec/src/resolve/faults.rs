@@ -45,19 +45,12 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
             kind.name()
         ));
     }
-    if let Some(key) = spec.given().first_of(&[Key::WritebackAge, Key::TornWrites])
-        && !faults.contains(FaultKind::Power)
-    {
-        return Some(format!(
-            "{key} applies only to the power fault; add it to --faults"
-        ));
-    }
     let is_internal = matches!(options.fault_plane, Plane::Replication | Plane::Controller);
     let upgrades = faults.contains(FaultKind::Operation(OperationKind::Upgrade));
-    let problem = if options.fault_target == TargetRole::App
-        && (is_internal || options.lost_nodes > 0)
-    {
-        "--fault-target app leaves the nodes alone; remove `fault-plane` and `lost-nodes`"
+    let problem = if options.fault_target == TargetRole::App && is_internal {
+        "--fault-target app leaves the nodes alone; remove `fault-plane`"
+    } else if spec.given().contains(Key::TornWrites) && !faults.contains(FaultKind::Power) {
+        "`torn-writes` applies only to the power fault; add it to --faults"
     } else if faults.any(FaultKind::affects_requests) && !options.workload.properties().uses_topics
     {
         "request faults require --workload log, app, group or txn"

@@ -19,11 +19,10 @@ const DISCOVERED: [Key; 5] = [
     Key::ReplicaLagTimeMax,
 ];
 /// Scenarios set these so that Kafka reaches a state. Their faults also work without them.
-const OPTIONAL_IN_SCENARIOS: [Key; 5] = [
+const OPTIONAL_IN_SCENARIOS: [Key; 4] = [
     Key::MinInsync,
     Key::BrokerSessionTimeout,
     Key::ReplicaLagTimeMax,
-    Key::WritebackAge,
     Key::TornWrites,
 ];
 

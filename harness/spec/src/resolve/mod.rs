@@ -89,7 +89,7 @@ pub fn resolve(
     }
     // Until the nodes are discovered, assume that there are enough.
     if cluster.is_discovered && !explicit.contains(Key::Nodes) {
-        options.nodes = options.replication_factor.max(2 * options.lost_nodes + 1);
+        options.nodes = options.replication_factor;
     }
     let mut spec = RunSpec {
         options,

@@ -6,10 +6,8 @@ use super::file::Scenario;
 use crate::options::{Key, Overrides};
 
 /// Options that do not affect whether records are lost.
-const WITHOUT_EFFECT: [Key; 11] = [
+const WITHOUT_EFFECT: [Key; 9] = [
     Key::RunTimeout,
-    Key::Firewall,
-    Key::Fabric,
     Key::Format,
     Key::Out,
     Key::Scenario,

@@ -73,7 +73,6 @@ mod tests {
             ScheduleSettings {
                 kinds: vec!["stall".parse().unwrap()],
                 impairments: Vec::new(),
-                lost_nodes: 0,
                 target: TargetRole::Leader,
                 plane: Plane::All,
                 interval_ms: 1_000,
@@ -107,7 +106,6 @@ mod tests {
                 .chain(RequestAction::ALL.map(FaultKind::Request))
                 .collect(),
             impairments: Vec::new(),
-            lost_nodes: 1,
             target: TargetRole::Random,
             plane: Plane::All,
             interval_ms: 1_000,
@@ -119,7 +117,11 @@ mod tests {
             },
         };
         let mut schedule = Schedule::random(5, settings);
-        let faults: Vec<PlannedFault> = std::iter::from_fn(|| schedule.next_fault()).collect();
+        let mut faults: Vec<PlannedFault> = std::iter::from_fn(|| schedule.next_fault()).collect();
+        let kill = faults
+            .iter_mut()
+            .find(|it| it.fault.kind() == FaultKind::Kill);
+        kill.expect("a kill").lasts_ms = plimsoll_nemesis::schedule::FOREVER_MS;
         let scenario = Scenario {
             title: "A \"quoted\" title".to_owned(),
             options: "acks=1".parse().unwrap(),

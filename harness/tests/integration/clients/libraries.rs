@@ -56,7 +56,7 @@ fn what_a_library_lacks_is_refused_before_the_cluster_starts() {
     assert_refused("kafkajs:2.2.99", "", 3, "check that the version exists");
     assert_refused(
         "kafkajs",
-        "--set compression=zstd",
+        "--client-config compression.type=zstd",
         64,
         "compression.type=zstd",
     );

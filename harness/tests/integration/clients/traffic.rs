@@ -44,7 +44,7 @@ fn stores_the_requested_format(client: &str, compression: &str, codec: Codec) {
     let system = include_str!("../../../../systems/builtin.toml").replace("{data}", "{dir}/kept");
     fs::write(dir.path().join("kept.toml"), system).unwrap();
     let line = format!(
-        "{SHORT} --system kept.toml --set record-size=1k --set keys=3 --set compression={compression}"
+        "{SHORT} --system kept.toml --set record-size=1k --set keys=3 --client-config compression.type={compression}"
     );
     let output = run(dir.path(), client, &line);
     assert_exit_code(&output, 0);
@@ -153,8 +153,8 @@ fn invalid_client_settings_are_usage_errors() {
         ),
         (
             "raw",
-            "compression.codec=lz4 --set compression=gzip",
-            "conflicts with `compression`",
+            "compression.codec=zip",
+            "compression.type must be none, gzip",
         ),
         (
             "raw",

@@ -9,7 +9,7 @@ use plimsoll_spec::options::{Setting, shell_quote};
 use plimsoll_spec::scenario::Scenario;
 
 use super::{Finding, Findings};
-use crate::soak::manifest::{MACHINE_OPTIONS, SoakDir, SoakManifest};
+use crate::soak::manifest::{SoakDir, SoakManifest};
 
 /// The subdirectory of a soak that has the pages.
 const DIRECTORY: &str = "findings";
@@ -34,7 +34,7 @@ impl Finding {
                 (steps, &plan.settings, self.first.seed)
             }
         };
-        let given = manifest.options.clone().without(&MACHINE_OPTIONS);
+        let given = manifest.options.clone();
         Some(Scenario {
             title: format!("Found by a soak: {}", self.signature),
             options: given.with_all(settings).with(Setting::Seed(seed)),
