@@ -13,20 +13,20 @@ branding:
 
 inputs:
   system:
-    description: "The system under test: builtin, kafka:VERSION, compose:FILE.yml, or a system description FILE.toml"
-    default: builtin
+    description: "The system under test: builtin, kafka:VERSION, compose:FILE.yml, or a system description FILE.toml. Without a config file, it defaults to builtin"
+    default: ""
   client:
     description: A client library to test, such as franz-go:1.22.4 (docs/reference/clients.md)
     default: ""
-  suite:
-    description: A suite file to run instead of generated scenarios (docs/how-to/soak.md)
+  config:
+    description: A config file, which the other inputs override (docs/how-to/config-file.md). Defaults to plimsoll.toml, if it exists
     default: ""
   known:
     description: A file with the signatures of findings that do not fail the job
     default: ""
   time-budget:
-    description: No new run starts after this duration
-    default: 10m
+    description: No new run starts after this duration. Without a config file, it defaults to 10m
+    default: ""
   out:
     description: Output directory
     default: plimsoll-results
@@ -53,21 +53,21 @@ runs:
     - uses: actions/cache/restore@v4
       with:
         path: ${{ inputs.out }}/corpus.json
-        key: plimsoll-corpus-${{ inputs.system }}-${{ inputs.client }}-${{ github.run_id }}-${{ github.run_attempt }}
-        restore-keys: plimsoll-corpus-${{ inputs.system }}-${{ inputs.client }}-
+        key: plimsoll-corpus-${{ inputs.config }}-${{ inputs.system }}-${{ inputs.client }}-${{ github.run_id }}-${{ github.run_attempt }}
+        restore-keys: plimsoll-corpus-${{ inputs.config }}-${{ inputs.system }}-${{ inputs.client }}-
     - name: Soak
       id: soak
       shell: bash
       env:
         SYSTEM: ${{ inputs.system }}
-        SUITE: ${{ inputs.suite }}
+        CONFIG: ${{ inputs.config }}
         CLIENT: ${{ inputs.client }}
         KNOWN: ${{ inputs.known }}
         TIME_BUDGET: ${{ inputs.time-budget }}
         OUT: ${{ inputs.out }}
       run: bash "$GITHUB_ACTION_PATH/contrib/github/soak.sh"
     - uses: actions/cache/save@v4
-      if: always() && inputs.suite == ''
+      if: always()
       with:
         path: ${{ inputs.out }}/corpus.json
-        key: plimsoll-corpus-${{ inputs.system }}-${{ inputs.client }}-${{ github.run_id }}-${{ github.run_attempt }}
+        key: plimsoll-corpus-${{ inputs.config }}-${{ inputs.system }}-${{ inputs.client }}-${{ github.run_id }}-${{ github.run_attempt }}

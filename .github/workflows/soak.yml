@@ -9,8 +9,8 @@ on:
       time-budget:
         description: "How long to run (90m, 4h)"
         default: "4h"
-      suite:
-        description: "A suite file; empty for the built-in one"
+      config:
+        description: "A config file; empty for the built-in suite"
         default: ""
 
 permissions:
@@ -27,7 +27,7 @@ jobs:
     timeout-minutes: 350
     env:
       TIME_BUDGET: ${{ inputs.time-budget || '4h' }}
-      SUITE: ${{ inputs.suite }}
+      CONFIG: ${{ inputs.config }}
     steps:
       - uses: actions/checkout@v4
       - name: Allow unprivileged user namespaces
@@ -54,7 +54,7 @@ jobs:
       - name: Soak
         run: |
           # Exit codes: 1 violation, 2 inconclusive, 3 harness failure, 4 missed canary.
-          target/release/plimsoll soak ${SUITE:+"$SUITE"} \
+          target/release/plimsoll soak ${CONFIG:+--config "$CONFIG"} \
             --time-budget "$TIME_BUDGET" --max-disk 2GB --out soak
       - name: Summary
         if: always()

@@ -36,25 +36,24 @@ pub const SCENARIO: Target = Target {
     heap: TOML,
 };
 
-/// A soak suite.
+/// A config file with a suite.
 pub const SUITE: Target = Target {
     name: "suites",
     seeds: || {
         let suite = r#"
+[soak]
 title = "t"
-[test]
 time-limit = "20s"
-[canaries]
-every = 50
-[[run]]
+canary-every = 50
+[[soak.run]]
 name = "a"
 weight = 3
-[run.test]
-acks = "all"
-faults = ["kill", "kill,pause"]
-[[canary]]
+acks = [1, "all"]
+faults = [["kill"], ["kill", "pause"]]
+topic-config = { segment.ms = 500 }
+[[soak.canary]]
 bug = "ack-all-on-local-append"
-expect = "lost-write"
+anomalies = "lost-write"
 trials = 3
 "#;
         vec![suite.as_bytes().to_vec()]

@@ -3,13 +3,9 @@
 use crate::engine::parse_log;
 use crate::soak::{Record, StoredCorpus, Suite};
 
-/// Parses a soak suite.
+/// Parses a config file with a suite.
 pub fn parse_suite(bytes: &[u8]) {
-    drop(Suite::parse(
-        "suite",
-        &String::from_utf8_lossy(bytes),
-        &Default::default(),
-    ));
+    drop(Suite::parse("suite", &String::from_utf8_lossy(bytes)));
 }
 
 /// Parses the contents of `soak.jsonl`.

@@ -161,7 +161,7 @@ fn an_unknown_option_in_a_scenario_names_the_file_and_line() {
     let path = file.path().display();
     assert_eq!(
         parse(&format!("scenario={path}")).unwrap_err().to_string(),
-        format!("scenario {path}: line 3: unknown option `ack` (did you mean acks?)")
+        format!("scenario {path}, line 3: unknown option `ack` (did you mean acks?)")
     );
 }
 

@@ -8,15 +8,15 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_spec::options::{CONFIG_FILE, Format, Key, Matrix, Overrides, Setting};
 
-use super::config_file;
+use super::config_file::{CONFIG, ConfigFile, not_accepted};
 
-pub(super) const CONFIG: &str = "config";
 const SET: &str = "set";
 const HEADING: &str = "Configuration";
 
 /// Adds a flag for each of `keys` that has one, unless `command` has its own flag of that name. The
 /// help shows `defaults` instead of the declared ones.
 pub fn add_options(command: Command, keys: &[Key], defaults: &Overrides) -> Command {
+    let splits = command.get_name() == "compare";
     let is_taken = |key: &Key| {
         command
             .get_arguments()
@@ -25,7 +25,7 @@ pub fn add_options(command: Command, keys: &[Key], defaults: &Overrides) -> Comm
     let flags = keys
         .iter()
         .filter(|key| key.info().has_flag && !is_taken(key));
-    let flags = Vec::from_iter(flags.map(|key| flag(*key, defaults)));
+    let flags = Vec::from_iter(flags.map(|key| flag(*key, defaults, splits)));
     let others = Vec::from_iter(
         keys.iter()
             .filter(|key| !key.info().has_flag)
@@ -41,7 +41,7 @@ pub fn add_options(command: Command, keys: &[Key], defaults: &Overrides) -> Comm
         .long(SET)
         .value_name("NAME=VALUE")
         .action(ArgAction::Append)
-        .value_parser(str::parse::<Setting>)
+        .value_parser(move |pair: &str| parse_pair(pair, splits))
         .help(set_help)
         .long_help(format!(
             "{set_help}. These have no flag; docs/reference/cli.md describes them: {}",
@@ -61,6 +61,7 @@ pub struct OptionArgs<'a> {
     pub keys: Vec<Key>,
     /// The program's own options.
     pub defaults: Overrides,
+    pub file: ConfigFile,
 }
 
 impl OptionArgs<'_> {
@@ -68,7 +69,7 @@ impl OptionArgs<'_> {
     pub fn flags(&self) -> Result<Matrix, UsageError> {
         let mut settings = Vec::new();
         for id in self.keys.iter().map(|key| key.name()).chain([SET]) {
-            if let Ok(Some(values)) = self.matches.try_get_many::<Setting>(id) {
+            if let Ok(Some(values)) = self.matches.try_get_many::<Vec<Setting>>(id) {
                 settings.extend(
                     self.matches
                         .indices_of(id)
@@ -79,24 +80,23 @@ impl OptionArgs<'_> {
             }
         }
         settings.sort_by_key(|(index, _)| *index);
-        match settings
+        let flags = Matrix::from_iter(settings.into_iter().flat_map(|(_, values)| values));
+        let refused = flags
             .iter()
-            .find(|(_, it)| !self.keys.contains(&it.key()))
-        {
-            Some((_, setting)) => Err(UsageError(not_accepted(setting.key(), self.command))),
-            None => Ok(settings.into_iter().map(|(_, it)| it).collect()),
-        }
+            .map(Setting::key)
+            .find(|key| !self.keys.contains(key));
+        refused.map_or(Ok(flags), |key| {
+            Err(UsageError(not_accepted(key, self.command)))
+        })
     }
 
-    /// Returns the flags over the config file over the program's options. Flags may be repeated.
+    /// Returns the flags over the config file over the program's options. An option may have several values.
     pub fn matrix(&self) -> Result<Matrix, UsageError> {
         let flags = self.flags()?;
-        let file = config_file::read(self, &flags)?;
-        let base = self.defaults.clone().with_all(&file);
-        let base = base
-            .iter()
-            .filter(|it| !flags.iter().any(|flag| flag.sets(it.key())));
-        let matrix = Matrix::from_iter(base.chain(flags.iter()).cloned());
+        let file = self
+            .file
+            .options(self.command, self.matches, &self.keys, &flags)?;
+        let matrix = flags.over(&file).over(&Matrix::from(&self.defaults));
         matrix.iter().try_for_each(Setting::refuse_redacted)?;
         if matrix
             .iter()
@@ -111,13 +111,7 @@ impl OptionArgs<'_> {
 
     /// Like [`Self::matrix`], but each option has one value.
     pub fn overrides(&self) -> Result<Overrides, UsageError> {
-        let matrix = self.matrix()?;
-        match matrix.axes().first() {
-            Some(key) => Err(UsageError(format!(
-                "{key} is given twice; use `plimsoll compare` to test several values"
-            ))),
-            None => Ok(matrix.last()),
-        }
+        self.matrix()?.single()
     }
 
     /// Returns the flags of a command that takes everything else from elsewhere, such as `--resume`.
@@ -140,27 +134,19 @@ impl OptionArgs<'_> {
     }
 }
 
-/// Says why `command` does not take an option.
-pub fn not_accepted(key: Key, command: &str) -> String {
-    let advice = match key {
-        Key::BootstrapServer | Key::KeepTopic | Key::FaultCommands | Key::DryRun => {
-            "use `plimsoll watch` for an existing cluster"
-        }
-        Key::RunTimeout => "it limits the runs of a campaign, so use --time-limit or remove it",
-        _ if command == "audit" => {
-            "an audit chooses its own faults and limits, so use `plimsoll test`"
-        }
-        _ => "remove it",
-    };
-    format!("{key} does not apply to `{command}`; {advice}")
-}
-
 /// Returns the parser for `--format` in subcommands that do not take the test options.
 pub fn format_parser() -> impl TypedValueParser<Value = Format> {
     PossibleValuesParser::new(Format::NAMES).try_map(|name| name.parse::<Format>())
 }
 
-fn flag(key: Key, defaults: &Overrides) -> Arg {
+/// Parses the `NAME=VALUE` of `--set`. With `splits`, commas may separate several values.
+fn parse_pair(pair: &str, splits: bool) -> Result<Vec<Setting>, String> {
+    let split = pair.split_once('=').filter(|_| splits);
+    let several = split.and_then(|(name, text)| name.parse::<Key>().ok()?.split_values(text));
+    several.map_or_else(|| Ok(vec![pair.parse()?]), Ok)
+}
+
+fn flag(key: Key, defaults: &Overrides, splits: bool) -> Arg {
     let info = key.info();
     // The default appears only in the help, because it is applied during resolution.
     let default = defaults
@@ -173,7 +159,7 @@ fn flag(key: Key, defaults: &Overrides) -> Arg {
     let arg = Arg::new(info.name)
         .long(info.name)
         .action(ArgAction::Append)
-        .value_parser(SettingParser(key))
+        .value_parser(SettingParser { key, splits })
         .help(format!("{summary}{default}"))
         .long_help(format!("{}{default}", info.help))
         .help_heading(info.heading)
@@ -190,19 +176,26 @@ fn flag(key: Key, defaults: &Overrides) -> Arg {
 
 /// Parses a value inside clap, so that it formats errors and suggestions.
 #[derive(Clone)]
-struct SettingParser(Key);
+struct SettingParser {
+    key: Key,
+    /// Whether commas may separate several values.
+    splits: bool,
+}
 
 impl TypedValueParser for SettingParser {
-    type Value = Setting;
+    type Value = Vec<Setting>;
 
     fn parse_ref(
         &self,
         command: &Command,
         arg: Option<&Arg>,
         value: &OsStr,
-    ) -> Result<Setting, clap::Error> {
-        let (key, choices) = (self.0, self.0.info().choices);
-        let parser = StringValueParser::new().try_map(move |text| key.parse(&text));
+    ) -> Result<Vec<Setting>, clap::Error> {
+        let (key, splits, choices) = (self.key, self.splits, self.key.info().choices);
+        let parser = StringValueParser::new().try_map(move |text| {
+            let several = key.split_values(&text).filter(|_| splits);
+            several.map_or_else(|| key.parse(&text).map(|it| vec![it]), Ok)
+        });
         parser.parse_ref(command, arg, value).map_err(|error| {
             let suggestion = (!choices.is_empty())
                 .then(|| PossibleValuesParser::new(choices).parse_ref(command, arg, value));
@@ -211,7 +204,7 @@ impl TypedValueParser for SettingParser {
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        match self.0.info().choices {
+        match self.key.info().choices {
             [] => None,
             choices => Some(Box::new(choices.iter().map(PossibleValue::new))),
         }
@@ -238,6 +231,7 @@ pub(super) mod tests {
             matches: &matches,
             keys: program.options_of(name),
             defaults: Overrides::default(),
+            file: ConfigFile::default(),
         };
         Ok(read(A::from_arg_matches(&matches)?, &options)?)
     }
@@ -273,6 +267,7 @@ pub(super) mod tests {
             ("--nodes 0", "from 1 to 50"),
             ("--rate NaN", "from 0.1 to 1000000"),
             ("--acks 1 --set acks=all", "plimsoll compare"),
+            ("--min-insync 1,2", "expected a number"),
             ("--set concurrency", "write concurrency=VALUE"),
             ("--set raks=2", "did you mean racks?"),
         ] {

@@ -88,10 +88,32 @@ mod tests {
     }
 
     #[test]
+    fn commas_separate_values_unless_they_are_part_of_one() {
+        for (line, flags) in [
+            (
+                "--min-insync 1,2,3",
+                "--min-insync 1 --min-insync 2 --min-insync 3",
+            ),
+            ("--elr=false,true", "--elr=false --elr"),
+            ("--set racks=1,3", "--set racks=1 --set racks=3"),
+            ("--system kafka,nats", "--system kafka --system nats"),
+            ("--mode isr,raft", "--mode isr --mode raft"),
+            ("--faults kill,pause", "--faults kill,pause"),
+            ("--app a,b", "--app a,b"),
+        ] {
+            assert_eq!(parse(line).expect(line).matrix.flags().trim(), flags);
+        }
+        let quorum = parse("--mode quorum:W=1,R=3").unwrap();
+        assert!(quorum.matrix.axes().is_empty());
+    }
+
+    #[test]
     fn rejects_invalid_options() {
         for line in [
             "--runs 0",
             "--runs nine",
+            "--seed 1,2",
+            "--min-insync 1,two",
             "--jobs",
             "--incident broker-crush",
             "--time-budget soon",

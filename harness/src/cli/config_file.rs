@@ -1,80 +1,273 @@
-//! Reads the config file. One file serves all subcommands, so each leaves out what it has no use for.
+//! Reads the config file.
+//!
+//! Its top level has test options for all commands, so each leaves out what it has no use for. A
+//! table with the name of a command has anything that the command takes as a flag.
 
 use std::path::{Path, PathBuf};
 
+use clap::error::ErrorKind;
+use clap::parser::ValueSource;
+use clap::{Arg, ArgMatches, Command};
+use plimsoll_broker::small_file;
 use plimsoll_campaign::audit::FAULT_OPTIONS;
+use plimsoll_campaign::soak::SUITE_KEYS;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_spec::options::{CONFIG_FILE, Key, Matrix, Overrides, Setting};
+use plimsoll_spec::options::{CONFIG_FILE, Entry, Key, Matrix, Overrides, Setting, Table};
 
-use super::args::{CONFIG, OptionArgs, not_accepted};
+/// The name of the flag `--config`.
+pub const CONFIG: &str = "config";
+/// With one of these flags, a command does not read the file.
+const WITHOUT_FILE: [&str; 2] = ["resume", "list"];
+/// The other flags that are not options.
+const NOT_OPTIONS: [&str; 4] = [CONFIG, "set", "help", "verbose"];
+
+/// What the config file has for one command.
+#[derive(Default)]
+pub struct ConfigFile {
+    /// `None` if no file was read.
+    pub path: Option<PathBuf>,
+    /// The test options of the top level.
+    shared: Matrix,
+    /// The test options of the command's table.
+    own: Matrix,
+    /// The command's own flags that the table sets and the command line does not, as arguments.
+    pub arguments: Vec<String>,
+    /// The keys of the table that describe a suite.
+    pub suite: Table,
+    usage: Usage,
+}
+
+/// The names of the file's options, by what the command does with them.
+#[derive(Clone, Default)]
+struct Usage {
+    used: Vec<String>,
+    overridden: Vec<String>,
+    ignored: Vec<String>,
+}
 
 /// Returns the config file of the working directory, if there is one.
 pub fn default_path() -> Option<&'static Path> {
     Some(Path::new(CONFIG_FILE)).filter(|it| it.symlink_metadata().is_ok())
 }
 
-/// Returns the settings of the file that apply to the subcommand, and says which those are.
-pub fn read(args: &OptionArgs<'_>, flags: &Matrix) -> Result<Overrides, UsageError> {
-    let named = args.matches.get_one::<PathBuf>(CONFIG);
-    let path = named.map(PathBuf::as_path).or(default_path());
-    let Some(path) = path.filter(|it| *it != Path::new("none")) else {
-        return Ok(Overrides::default());
-    };
-    let file = Overrides::read(path)?;
-    let given = file.clone().with_all(&flags.last());
-    let (mut used, mut overridden, mut ignored) = (Overrides::default(), Vec::new(), Vec::new());
-    for setting in file.iter() {
-        let key = setting.key();
-        if flags.iter().any(|flag| flag.sets(key)) {
-            overridden.push(key.name());
-        } else if applies(args, setting, &given) {
-            used.set(setting.clone());
-        } else if key == Key::BootstrapServer && named.is_some() {
-            // The file of a watch must not pass by testing another cluster.
-            let reason = not_accepted(key, args.command);
-            return Err(UsageError(format!("{}: {reason}", path.display())));
-        } else {
-            ignored.push(key.name());
+impl ConfigFile {
+    /// Reads the file for the subcommand of `root` that `matches` selects, which takes the test
+    /// options `keys`. The tables of other commands are not checked.
+    pub fn read(root: &Command, matches: &ArgMatches, keys: &[Key]) -> Result<Self, UsageError> {
+        let readers = || root.get_subcommands().filter(|it| reads_file(it));
+        let selected = matches.subcommand().and_then(|(name, matches)| {
+            let command = readers().find(|it| it.get_name() == name)?;
+            Some((command, matches, chosen_path(matches)?))
+        });
+        let Some((command, matches, path)) = selected else {
+            return Ok(Self::default());
+        };
+        let name = path.display().to_string();
+        let text =
+            small_file::read(path).map_err(|e| UsageError(format!("cannot read {name}: {e}")))?;
+        let mut top = Table::parse(&name, &text)?;
+        let table = top.take_table(command.get_name()).unwrap_or_default();
+        let tables = Vec::from_iter(readers().map(Command::get_name));
+        for other in &tables {
+            top.take_table(other);
         }
+        refuse_misplaced(&mut top, command, keys)?;
+        let mut file = Self {
+            path: Some(path.to_owned()),
+            shared: top.options(&tables, |_| None)?,
+            ..Self::default()
+        };
+        file.add_table(table, command, matches, keys)?;
+        Ok(file)
     }
-    match Vec::from_iter(used.iter().map(|it| it.key().name())).join(", ") {
-        names if names.is_empty() => say!("using no option of {}", path.display()),
-        names => say!("using {}: {names}", path.display()),
+
+    /// Divides the table of `command` into its own flags, its suite and its test options.
+    fn add_table(
+        &mut self,
+        mut table: Table,
+        command: &Command,
+        matches: &ArgMatches,
+        keys: &[Key],
+    ) -> Result<(), UsageError> {
+        let mut known = Vec::new();
+        for (name, flag) in own_flags(command, keys) {
+            known.push(name);
+            let Some(entry) = table.take(name) else {
+                continue;
+            };
+            let arguments = to_arguments(&entry, name, flag, command)?;
+            if is_given(matches, flag.get_id().as_str()) {
+                self.usage.overridden.push(name.to_owned());
+            } else {
+                self.usage.used.push(name.to_owned());
+                self.arguments.extend(arguments);
+            }
+        }
+        if command.get_name() == "soak" {
+            known.extend(SUITE_KEYS);
+            self.suite = table.take_all(&SUITE_KEYS);
+        }
+        let refusal = |key| (!keys.contains(&key)).then(|| not_accepted(key, command.get_name()));
+        self.own = table.options(&known, refusal)?;
+        Ok(())
     }
-    if !overridden.is_empty() {
-        say!(
-            "flags override these options of that file: {}",
-            overridden.join(", ")
-        );
+
+    /// Returns the test options of the file that apply to `command`, and says which those are.
+    pub fn options(
+        &self,
+        command: &str,
+        matches: &ArgMatches,
+        keys: &[Key],
+        flags: &Matrix,
+    ) -> Result<Matrix, UsageError> {
+        let Some(path) = &self.path else {
+            return Ok(Matrix::default());
+        };
+        let file = self.own.over(&self.shared);
+        let given = flags.over(&file).last();
+        let (mut usage, mut unused) = (self.usage.clone(), Vec::new());
+        for setting in file.last().iter() {
+            let key = setting.key();
+            let names = if flags.sets(key) {
+                &mut usage.overridden
+            } else if self.own.sets(key)
+                || keys.contains(&key) && applies(command, matches, setting, &given)
+            {
+                &mut usage.used
+            } else if key == Key::BootstrapServer && matches.contains_id(CONFIG) {
+                // The file of a watch must not pass by testing another cluster.
+                let reason = not_accepted(key, command);
+                return Err(UsageError(format!("{}: {reason}", path.display())));
+            } else {
+                unused.push(key);
+                &mut usage.ignored
+            };
+            names.push(key.name().to_owned());
+        }
+        usage.print(path, command);
+        Ok(file.without(&unused))
     }
-    if !ignored.is_empty() {
-        say!(
-            "`{}` ignores these options of that file: {}",
-            args.command,
-            ignored.join(", ")
-        );
-    }
-    Ok(used)
 }
 
-fn applies(args: &OptionArgs<'_>, setting: &Setting, given: &Overrides) -> bool {
-    let (key, is_watch) = (setting.key(), args.command == "watch");
-    let connects = is_watch || args.matches.try_contains_id("like_topic").unwrap_or(false);
+impl Usage {
+    fn print(&self, path: &Path, command: &str) {
+        match self.used.join(", ") {
+            names if names.is_empty() => say!("using {}", path.display()),
+            names => say!("using {}: {names}", path.display()),
+        }
+        if !self.overridden.is_empty() {
+            let names = self.overridden.join(", ");
+            say!("flags override these options of that file: {names}");
+        }
+        if !self.ignored.is_empty() {
+            let names = self.ignored.join(", ");
+            say!("`{command}` ignores these options of that file: {names}");
+        }
+    }
+}
+
+/// Says why `command` does not take an option.
+pub fn not_accepted(key: Key, command: &str) -> String {
+    let advice = match key {
+        Key::BootstrapServer | Key::KeepTopic | Key::FaultCommands | Key::DryRun => {
+            "use `plimsoll watch` for an existing cluster"
+        }
+        Key::RunTimeout => "it limits the runs of a campaign, so use --time-limit or remove it",
+        _ if command == "audit" => {
+            "an audit chooses its own faults and limits, so use `plimsoll test`"
+        }
+        _ => "remove it",
+    };
+    format!("{key} does not apply to `{command}`; {advice}")
+}
+
+/// `broker` has a `--config` of its own, but no `--set`.
+fn reads_file(command: &Command) -> bool {
+    command.get_arguments().any(|arg| arg.get_id() == "set")
+}
+
+fn chosen_path(matches: &ArgMatches) -> Option<&Path> {
+    let named = matches.get_one::<PathBuf>(CONFIG).map(PathBuf::as_path);
+    let is_read = !WITHOUT_FILE.iter().any(|id| is_given(matches, id));
+    named
+        .or(default_path())
+        .filter(|it| is_read && *it != Path::new("none"))
+}
+
+fn is_given(matches: &ArgMatches, id: &str) -> bool {
+    matches.ids().any(|it| it == id) && matches.value_source(id) == Some(ValueSource::CommandLine)
+}
+
+/// Returns the flags of `command` that a table can set and that are not test options.
+fn own_flags<'a>(command: &'a Command, keys: &[Key]) -> Vec<(&'a str, &'a Arg)> {
+    let is_own = |(name, arg): &(&str, &Arg)| {
+        !keys.iter().any(|key| arg.get_id() == key.name())
+            && !WITHOUT_FILE.contains(name)
+            && !NOT_OPTIONS.contains(name)
+    };
+    let flags = command
+        .get_arguments()
+        .filter_map(|arg| Some((arg.get_long()?, arg)));
+    flags.filter(is_own).collect()
+}
+
+/// Refuses an option of `command` at the top level, where it would look unknown.
+fn refuse_misplaced(top: &mut Table, command: &Command, keys: &[Key]) -> Result<(), UsageError> {
+    let names = own_flags(command, keys).into_iter().map(|(name, _)| name);
+    for name in names.filter(|name| name.parse::<Key>().is_err()) {
+        if let Some(entry) = top.take(name) {
+            let table = command.get_name();
+            return Err(entry.error(&format!("`{name}` belongs in the table [{table}]")));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the arguments that give `flag` the value of `entry`. An array repeats the flag.
+fn to_arguments(
+    entry: &Entry,
+    name: &str,
+    flag: &Arg,
+    command: &Command,
+) -> Result<Vec<String>, UsageError> {
+    let arguments = match (flag.get_action().takes_values(), entry.text().as_str()) {
+        (false, "true") => vec![format!("--{name}")],
+        (false, "false") => Vec::new(),
+        (false, _) => return Err(entry.error(&format!("`{name}` must be true or false"))),
+        (true, _) => Vec::from_iter(entry.items().iter().map(|it| format!("--{name}={it}"))),
+    };
+    // Parsing them alone lets an error name the line.
+    match command
+        .clone()
+        .no_binary_name(true)
+        .try_get_matches_from(&arguments)
+    {
+        Err(error) if error.kind() != ErrorKind::MissingRequiredArgument => {
+            let message = error.to_string();
+            let reason = message.split("\n\n").next().unwrap_or_default();
+            Err(entry.error(reason.trim_start_matches("error: ")))
+        }
+        _ => Ok(arguments),
+    }
+}
+
+/// Returns whether `command` uses a setting of the top level for an option that it takes.
+fn applies(command: &str, matches: &ArgMatches, setting: &Setting, given: &Overrides) -> bool {
+    let is_watch = command == "watch";
+    let connects = is_watch || is_given(matches, "like_topic");
     match setting {
-        _ if !args.keys.contains(&key) => false,
         Setting::BootstrapServer(_) => connects,
         Setting::CommandConfig(_) => connects || !given.contains(Key::BootstrapServer),
         // The faults of a file are for `test`, and would replace the steps.
-        Setting::Faults(_) if args.command == "up" => args.matches.contains_id(CONFIG),
+        Setting::Faults(_) if command == "up" => matches.contains_id(CONFIG),
         Setting::Faults(faults) if is_watch => {
             faults.kinds.is_empty() && !given.contains(Key::FaultCommands)
         }
         Setting::FaultInterval(_) | Setting::FaultTarget(_) if is_watch => {
             given.contains(Key::FaultCommands)
         }
-
         Setting::UpgradeTo(_) | Setting::StopOnViolation(_) => true,
         // A scenario has its own faults, and needs the time for them.
-        _ => args.command != "scenario" || !FAULT_OPTIONS.contains(&key),
+        _ => command != "scenario" || !FAULT_OPTIONS.contains(&setting.key()),
     }
 }

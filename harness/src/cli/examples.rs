@@ -45,27 +45,28 @@ Examples:
   plimsoll heal";
 
 pub const COMPARE: &str = "\
-Repeat any test option to compare its values. Each combination of values is one configuration. If
-none is repeated, they are acks 0, 1 and all, the last with min.insync.replicas 1, 2 and 3. A fault
-option, such as --faults or --scenario, replaces the incidents.
+Give a test option several values to compare them, as in --min-insync 1,2,3. Repeat an option that
+takes a list or a command. Each combination of values is one configuration. By default they are
+acks 0, 1 and all, the last with min.insync.replicas 1, 2 and 3. A fault option, such as --faults or
+--scenario, replaces the incidents.
 
 Examples:
   plimsoll compare
-  plimsoll compare --system kafka --min-insync 1 --min-insync 2
-  plimsoll compare --acks 1 --acks all --faults kill,partition --runs 5
+  plimsoll compare --system kafka --min-insync 1,2,3
+  plimsoll compare --acks 1,all --faults kill,partition --runs 5
   plimsoll compare --resume results/20260101T000000Z-compare";
 
 pub const SOAK: &str = "\
-Without a suite, a soak generates a scenario for each run. With --faults, --fault-target,
---fault-interval, --time-limit or --scenario, it repeats that test instead. Without any option, it
-runs the nightly suite for the built-in broker.
+A soak generates a scenario for each run. With --faults, --fault-target, --fault-interval,
+--time-limit or --scenario, it repeats that test instead. If the config file has [[soak.run]] tables,
+it runs that suite. Without any test option, it runs the nightly suite for the built-in broker.
 
 Examples:
   plimsoll soak --system kafka --time-budget 8h
   plimsoll soak --client franz-go --known known-findings.txt
   plimsoll soak --simulate --bug truncate-to-hw --stop-on-violation
   plimsoll soak --system kafka --fault-target leader --runs 20
-  plimsoll soak my-suite.toml --jobs 2 --stop-on-violation
+  plimsoll soak --config nightly.toml --jobs 2 --stop-on-violation
   plimsoll soak --time-budget 8h --seed 1 --shard 1/4
   plimsoll soak --resume results/20260101T000000Z-soak-7";
 

@@ -22,8 +22,6 @@ mod status;
 mod tree;
 mod values;
 
-use std::ffi::OsString;
-
 use clap::FromArgMatches;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use plimsoll_broker::server::BrokerError;
@@ -32,8 +30,9 @@ use plimsoll_report::secret::redact;
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{CONFIG_FILE, Key, shell_quote};
 
-use self::args::{OptionArgs, not_accepted};
+use self::args::OptionArgs;
 use self::command::Cli;
+use self::config_file::{ConfigFile, not_accepted};
 pub use self::dispatch::run_job;
 pub use self::tree::Program;
 use crate::exit::{Exit, error_chain, is_interruption};
@@ -69,7 +68,7 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
         name = "test".to_owned();
         argv.insert(argv.len().min(1), name.clone());
     }
-    let matches = root.try_get_matches_from_mut(argv.iter().map(OsString::from));
+    let matches = root.try_get_matches_from_mut(&argv);
     let shown = if name == plimsoll_run::JOB_COMMAND {
         "test"
     } else {
@@ -82,6 +81,9 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
             UsageError(format!("only `plimsoll` itself has the command {name}"))
         );
         let matches = matches.map_err(|error| explain(error, &name, &keys))?;
+        let file = ConfigFile::read(&root, &matches, &keys)?;
+        let matches =
+            root.try_get_matches_from_mut(with_arguments(&argv, &name, &file.arguments))?;
         let cli = Cli::from_arg_matches(&matches)?;
         if name != plimsoll_run::JOB_COMMAND {
             let own_name = argv.first().filter(|_| program.is_named());
@@ -99,6 +101,7 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
                 matches,
                 keys,
                 defaults: program.defaults,
+                file,
             },
             program.components,
         )
@@ -111,6 +114,13 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
         }
         None => error,
     })
+}
+
+/// Inserts `arguments` after the subcommand `name`, where a `--` cannot make them positional.
+fn with_arguments(argv: &[String], name: &str, arguments: &[String]) -> Vec<String> {
+    let index = argv.iter().skip(1).position(|it| it == name);
+    let (before, after) = argv.split_at(index.map_or(argv.len(), |index| index + 2));
+    [before, arguments, after].concat()
 }
 
 /// Replaces clap's error if the unknown flag is an option that has no flag, or none in this command,

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use clap::Args;
 use plimsoll_campaign::Shard;
-use plimsoll_campaign::soak::{self, SoakOptions};
+use plimsoll_campaign::soak::{self, SOAK_OPTIONS, SoakOptions, Suite};
 use plimsoll_engine::exit::Exit;
-use plimsoll_spec::options::{Key, Overrides};
+use plimsoll_spec::options::{Key, Overrides, Setting};
 
 use super::args::OptionArgs;
 use super::values::{count_up_to, parse_bytes, parse_time_limit};
@@ -15,10 +15,6 @@ use super::values::{count_up_to, parse_bytes, parse_time_limit};
 /// Arguments of `plimsoll soak`.
 #[derive(Debug, Args)]
 pub struct SoakArgs {
-    /// Suite file, whose runs the test options override [default: generated scenarios, or
-    /// without any option, the nightly suite for the built-in broker]
-    #[arg(value_name = "SUITE.toml")]
-    suite: Option<PathBuf>,
     /// Start no run after this time [default: 1h, or unlimited with --runs]
     #[arg(long, value_name = "TIME", value_parser = parse_time_limit)]
     time_budget: Option<Duration>,
@@ -42,22 +38,25 @@ pub struct SoakArgs {
     shard: Option<Shard>,
 
     /// Continue an interrupted soak
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["suite", "shard", "known"])]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["shard", "known"])]
     resume: Option<PathBuf>,
 }
 
 impl SoakArgs {
     pub fn run(self, options: &OptionArgs<'_>) -> anyhow::Result<Exit> {
-        let test = match self.resume {
-            Some(_) => options.only(
-                &[Key::Format, Key::StopOnViolation, Key::RunTimeout],
-                "--resume",
-            )?,
-            None if self.suite.is_none() => without_own_faults(options)?,
-            None => options.overrides()?,
+        let (suite, test) = match &options.file.path {
+            _ if self.resume.is_some() => {
+                let limits = [Key::Format, Key::StopOnViolation, Key::RunTimeout];
+                (None, options.only(&limits, "--resume")?)
+            }
+            Some(path) if !options.file.suite.is_empty() => {
+                let (suite, test) = read_suite(options)?;
+                (Some((path.display().to_string(), suite)), test)
+            }
+            _ => (None, without_own_faults(options)?),
         };
         let options = SoakOptions {
-            suite: self.suite,
+            suite,
             test,
             time_budget: self.time_budget,
             runs: self.runs,
@@ -76,6 +75,23 @@ impl SoakArgs {
             || soak::run(&options),
         )
     }
+}
+
+/// Returns the suite of the config file, and the options that its runs cannot override.
+fn read_suite(options: &OptionArgs<'_>) -> anyhow::Result<(Suite, Overrides)> {
+    let (all, flags) = (options.matrix()?, options.flags()?.last());
+    let is_fixed = |it: &Setting| {
+        flags.contains(it.key()) || SOAK_OPTIONS.contains(&it.key()) || it.is_custom()
+    };
+    let (fixed, defaults) = (
+        all.filter(is_fixed).single()?,
+        all.filter(|it| !is_fixed(it)),
+    );
+    let given = fixed.clone().without(&SOAK_OPTIONS);
+    Ok((
+        Suite::new(options.file.suite.clone(), &defaults, &given)?,
+        fixed,
+    ))
 }
 
 /// A program's default faults are for its `test` command. Only the user's replace generated scenarios.

@@ -38,8 +38,6 @@ const WATCH_ONLY: [Key; 4] = [
     Key::FaultCommands,
     Key::DryRun,
 ];
-const OWN_SUITE_HELP: &str =
-    "Suite file, whose runs the test options override [default: generated scenarios]";
 
 /// A test program: the code that it adds, and the options that it sets.
 #[derive(Default)]
@@ -100,11 +98,9 @@ impl Program {
                 "Other commands, such as scenario, compare and soak, are listed by `help`.";
             let is_hidden = command.is_hide_set() || !self.offers(&name);
             command = command.hide(is_hidden).after_help(None);
-            command = match name.as_str() {
-                "test" => command.after_help(others),
-                "soak" => command.mut_arg("suite", |arg| arg.help(OWN_SUITE_HELP).long_help(None)),
-                _ => command,
-            };
+            if name == "test" {
+                command = command.after_help(others);
+            }
         }
         let defaults = match name.as_str() {
             "watch" => {

@@ -126,6 +126,132 @@ fn a_soak_needs_no_suite() {
 }
 
 #[test]
+fn flags_override_the_table_of_a_command_which_overrides_the_top_level() {
+    let sandbox = with_config(&format!(
+        "{SHORT}faults = 'none'\nacks = 0\npartitions = 1\n\
+         [audit]\nmax-lost = 1\n\
+         [soak]\nruns = 2\njobs = 3\nacks = 1\npartitions = 2\nout = 'night'\n"
+    ));
+    assert_exit_code(&sandbox.run("soak --jobs 1 --partitions 3"), 0);
+    let soak = read_json(&sandbox, "night/latest/soak.json");
+    assert_eq!([&soak["runs"], &soak["jobs"]], [2, 1]);
+    let options = soak["options"].as_array().unwrap();
+    for setting in ["rate=20", "acks=1", "partitions=3"] {
+        assert!(options.contains(&setting.into()), "{options:?}");
+    }
+    // Another command has only the top level.
+    assert_exit_code(&sandbox.run("test"), 0);
+    let test = read_json(&sandbox, "results/latest/test.json");
+    assert_eq!(test["settings"]["acks"], "0");
+}
+
+#[test]
+fn a_mistake_in_a_table_gets_its_line_and_a_fix() {
+    for (command, text, expected) in [
+        (
+            "test",
+            "[saok]\nruns = 1",
+            "line 1: unknown table `saok` (did you mean soak?)",
+        ),
+        (
+            "soak",
+            "[soak]\ntime-budgt = 1",
+            "line 2: unknown option `time-budgt` (did you mean time-budget?)",
+        ),
+        (
+            "soak",
+            "[soak]\nackz = 1",
+            "line 2: unknown option `ackz` (did you mean acks?)",
+        ),
+        (
+            "soak",
+            "[soak]\nresume = 'a'",
+            "line 2: unknown option `resume`",
+        ),
+        (
+            "soak",
+            "runs = 1",
+            "line 1: `runs` belongs in the table [soak]",
+        ),
+        (
+            "soak",
+            "[soak]\nruns = 0",
+            "line 2: invalid value '0' for '--runs",
+        ),
+        (
+            "soak",
+            "[soak]\nruns = [1, 2]",
+            "line 2: the argument '--runs <N>' cannot be used multiple",
+        ),
+        (
+            "shrink x",
+            "[shrink]\nreal = 'yes'",
+            "line 2: invalid value 'yes' for '--real",
+        ),
+        (
+            "audit",
+            "[audit]\nno-reruns = 1",
+            "line 2: `no-reruns` must be true or false",
+        ),
+        (
+            "audit",
+            "[audit]\nfaults = 'kill'",
+            "line 2: --faults does not apply to `audit`",
+        ),
+    ] {
+        let output = with_config(text).run(command);
+        assert_exit_code(&output, 64);
+        let message = stderr(&output);
+        assert!(
+            message.contains(&format!("plimsoll.toml, {expected}")),
+            "{message}"
+        );
+    }
+}
+
+#[test]
+fn a_suite_is_in_the_file_and_is_resumed_without_it() {
+    let sandbox = with_config(&format!(
+        "{SHORT}faults = 'none'\n[soak]\nruns = 2\nseed = 4\n\
+         [[soak.run]]\nname = 'a'\nacks = [1, 'all']\nrate = 10\n"
+    ));
+    assert_exit_code(&sandbox.run("soak"), 0);
+    fs::write(sandbox.path().join("plimsoll.toml"), "not read").unwrap();
+    let output = sandbox.run("soak --resume results/latest --runs 4 --format json");
+    assert_exit_code(&output, 0);
+    let summary = stdout_json(&output);
+    let cells = summary["cells"].as_array().unwrap().iter();
+    assert_eq!(
+        Vec::from_iter(cells.map(|it| format!("{} {}", it["name"], it["runs"]))),
+        [r#""a [acks=1]" 2"#, r#""a [acks=all]" 2"#]
+    );
+    let log = fs::read_to_string(sandbox.results().join("latest/soak.jsonl")).unwrap();
+    let is_complete = |line: &str| line.contains("--config none") && line.contains("--rate 10");
+    assert!(log.lines().all(is_complete), "{log}");
+}
+
+#[test]
+fn the_nightly_example_runs() {
+    let sandbox = with_config(include_str!("../../../examples/nightly.toml"));
+    let output = sandbox.run("soak --simulate --rate 20 --runs 2 --seed 1");
+    assert_exit_code(&output, 0);
+    assert!(sandbox.path().join("nightly/latest/summary.md").exists());
+}
+
+#[test]
+fn compare_takes_arrays_and_other_commands_refuse_them() {
+    let sandbox = with_config(&format!(
+        "{SHORT}faults = 'none'\n[compare]\nruns = 1\nmin-insync = [1, 2]\n[test]\nacks = [0, 1]\n"
+    ));
+    let output = sandbox.run("compare --partitions 1,2 --format json");
+    assert_exit_code(&output, 0);
+    assert_eq!(stdout_json(&output)["cells"].as_array().unwrap().len(), 4);
+    let output = sandbox.run("test");
+    assert_exit_code(&output, 64);
+    assert!(stderr(&output).contains("--acks has several values"));
+}
+
+#[test]
 fn test_ignores_the_run_timeout_of_a_shared_file() {
     let sandbox = with_config(&format!("{SHORT}faults = 'none'\nrun-timeout = '1ms'\n"));
     let output = sandbox.run("test");

@@ -27,7 +27,7 @@ fn entries(results: &Path) -> Vec<Entry> {
 
 fn write_suite(sandbox: &Sandbox, name: &str, option: &str) {
     let suite = format!(
-        "[[run]]\nname = 'a'\n[run.test]\nsimulate = true\ntime-limit = 10\nrate = 30\npartitions = 2\n\
+        "[[soak.run]]\nname = 'a'\nsimulate = true\ntime-limit = 10\nrate = 30\npartitions = 2\n\
          fault-target = 'leader'\nfault-interval = 2\nfaults = 'partition'\n{option}"
     );
     fs::write(sandbox.path().join(name), suite).unwrap();
@@ -73,9 +73,13 @@ fn each_command_adds_one_entry_with_its_verdict() {
             0,
             Outcome::Valid,
         ),
-        ("soak good.toml --runs 2 --seed 1".into(), 0, Outcome::Valid),
         (
-            "soak bad.toml --runs 4 --seed 2".into(),
+            "soak --config good.toml --runs 2 --seed 1".into(),
+            0,
+            Outcome::Valid,
+        ),
+        (
+            "soak --config bad.toml --runs 4 --seed 2".into(),
             1,
             Outcome::Invalid,
         ),
@@ -200,7 +204,7 @@ fn the_index_and_the_soak_summary_pass_the_page_checks() {
     write_suite(&sandbox, "good.toml", "");
     for seed in 1..=2 {
         assert_exit_code(
-            &sandbox.run(&format!("soak good.toml --runs 1 --seed {seed}")),
+            &sandbox.run(&format!("soak --config good.toml --runs 1 --seed {seed}")),
             0,
         );
     }

@@ -90,12 +90,12 @@ fn lines(soak: &Path) -> Vec<(u64, u64, String, u64)> {
 #[ignore = "slow: many simulated runs"]
 fn soak_shards_execute_each_run_and_canary_once() {
     let dir = tempfile::tempdir().unwrap();
-    let suite = "[test]\nsimulate=true\ntime-limit='3s'\n[[run]]\nname='a'\n[[run]]\nname='b'\n\
-                 [run.test]\nacks='1'\n[canaries]\nevery=3\n[[canary]]\nbug='ignores-deposition'\n\
-                 expect='two-leaders'\ntrials=100\n[canary.test]\nfaults='partition'\n\
+    let suite = "[soak]\ncanary-every=3\nsimulate=true\ntime-limit='3s'\n[[soak.run]]\nname='a'\n[[soak.run]]\nname='b'\n\
+                 acks='1'\n[[soak.canary]]\nbug='ignores-deposition'\n\
+                 anomalies='two-leaders'\nsimulate=true\ntrials=100\nfaults='partition'\n\
                  fault-target='leader'\nfault-interval='2s'\ntime-limit='6s'\n";
     std::fs::write(dir.path().join("suite.toml"), suite).unwrap();
-    let line = "soak suite.toml --runs 7 --seed 3 --jobs 1";
+    let line = "soak --config suite.toml --runs 7 --seed 3 --jobs 1";
     assert_eq!(run_shards(dir.path(), line, &[1, 2, 3], 3), [Some(0); 3]);
     let merged = plimsoll(dir.path(), "merge shard-1 shard-2 shard-3 --out merged");
     assert_exit_code(&merged, 0);

@@ -137,12 +137,8 @@ mod tests {
 
     #[test]
     fn maps_each_status_to_its_junit_element() {
-        let text =
-            "[[run]]\nname='a <1>'\n[[canary]]\nbug='ignores-deposition'\nexpect='two-leaders'\n";
-        let mut ledger = Ledger::new(
-            &Suite::parse("mine", text, &Default::default()).expect("valid"),
-            Shard::WHOLE,
-        );
+        let text = "[[soak.run]]\nname='a <1>'\n[[soak.canary]]\nbug='ignores-deposition'\nanomalies='two-leaders'\n";
+        let mut ledger = Ledger::new(&Suite::parse("mine", text).expect("valid"), Shard::WHOLE);
         let statuses = [
             RunStatus::Valid,
             RunStatus::PermittedLoss,

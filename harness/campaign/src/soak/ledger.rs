@@ -384,9 +384,9 @@ mod tests {
     use super::*;
 
     fn suite() -> Suite {
-        let text = "[[run]]\nname='a'\n[[canary]]\nbug='ignores-deposition'\nexpect='two-leaders'\n\
+        let text = "[[soak.run]]\nname='a'\n[[soak.canary]]\nbug='ignores-deposition'\nanomalies='two-leaders'\n\
                     trials=2\n";
-        Suite::parse("mine", text, &Default::default()).expect("valid input")
+        Suite::parse("mine", text).expect("valid input")
     }
 
     fn trial(round: u64, trial: u32, caught: bool, status: RunStatus) -> Record {
@@ -438,8 +438,8 @@ mod tests {
 
     #[test]
     fn a_cell_that_never_has_a_verdict_makes_the_soak_inconclusive() {
-        let text = "[[run]]\nname='a'\n[[run]]\nname='hangs'\n";
-        let suite = Suite::parse("mine", text, &Default::default()).expect("valid input");
+        let text = "[[soak.run]]\nname='a'\n[[soak.run]]\nname='hangs'\n";
+        let suite = Suite::parse("mine", text).expect("valid input");
         let mut ledger = Ledger::new(&suite, Shard::WHOLE);
         ledger.add(&passed(0, "a"));
         for (run, exit) in (1..).zip([Exit::Valid, Exit::Valid, Exit::Unknown]) {

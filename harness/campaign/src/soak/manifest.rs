@@ -1,13 +1,14 @@
-//! The parameters of a soak, which are stored in `soak.json` next to a copy of the suite.
+//! The parameters of a soak, which are stored in `soak.json`.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
 use plimsoll_clusters::capabilities;
-use plimsoll_engine::run_dir::{RunDir, replace};
+use plimsoll_engine::run_dir::RunDir;
+use plimsoll_engine::usage::UsageError;
 use plimsoll_spec::Invocation;
-use plimsoll_spec::options::{Key, Options, Overrides, PER_RUN_OPTIONS, Setting};
+use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 use plimsoll_systems::client_library::Library;
 use serde::{Deserialize, Serialize};
 
@@ -15,12 +16,13 @@ use super::record::Record;
 use super::simulate::with_search_defaults;
 use super::suite::Suite;
 use crate::engine::{
-    CampaignDir, Header, Identity, Manifest, Resumable, default_jobs, millis, read_text,
-    run_limit_identity,
+    CampaignDir, Header, Identity, Manifest, Resumable, default_jobs, millis, run_limit_identity,
 };
 use crate::shard::Shard;
 
-pub const SUITE_FILE: &str = "suite.toml";
+/// The suite of a soak without any test option.
+const NIGHTLY: &str = include_str!("../../../suites/nightly.toml");
+const NIGHTLY_NAME: &str = "nightly (built in)";
 const TIME_LIMIT_MS_DEFAULT: u64 = 3_600_000;
 /// The time limit of a soak that is bounded only by `--runs`: 136 years.
 const UNLIMITED_MS: u64 = u32::MAX as u64 * 1000;
@@ -31,9 +33,9 @@ pub type SoakDir = CampaignDir<SoakManifest>;
 /// The parameters of a soak. `None` selects the default, or the stored value when resuming.
 #[derive(Debug)]
 pub struct SoakOptions {
-    /// The suite file.
-    pub suite: Option<PathBuf>,
-    /// The test options. They override those of the suite, except for its canaries.
+    /// The name of a config file, and its suite.
+    pub suite: Option<(String, Suite)>,
+    /// The test options of the soak itself, and those that all of its runs have.
     pub test: Overrides,
     /// The total running time after which no run starts.
     pub time_budget: Option<Duration>,
@@ -70,7 +72,7 @@ pub const FAULT_OPTIONS: [Key; 7] = [
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Source {
-    /// A suite file, or the bundled suite.
+    /// The suite of a config file, or the bundled one.
     #[default]
     Suite,
     /// The test that the options describe, with a new seed each time.
@@ -80,7 +82,13 @@ pub enum Source {
 }
 
 /// The test options that describe the soak itself, rather than each of its runs.
-const SOAK_OPTIONS: [Key; 2] = [Key::StopOnViolation, Key::RunTimeout];
+pub const SOAK_OPTIONS: [Key; 5] = [
+    Key::Seed,
+    Key::Out,
+    Key::Format,
+    Key::StopOnViolation,
+    Key::RunTimeout,
+];
 
 impl SoakOptions {
     pub(super) fn source(&self) -> Source {
@@ -98,10 +106,7 @@ impl SoakOptions {
     }
 
     fn given(&self) -> Overrides {
-        self.test
-            .clone()
-            .without(&PER_RUN_OPTIONS)
-            .without(&SOAK_OPTIONS)
+        self.test.clone().without(&SOAK_OPTIONS)
     }
 
     /// Returns the options that every run gets.
@@ -142,7 +147,11 @@ fn runs_per_core(test: &Options) -> usize {
 pub struct SoakManifest {
     #[serde(flatten)]
     pub header: Header,
+    /// The name of the suite.
     pub suite: String,
+    /// Empty unless the source is a suite.
+    #[serde(default)]
+    pub definition: Suite,
     #[serde(default)]
     pub source: Source,
     /// The signatures of the known findings.
@@ -159,10 +168,20 @@ pub struct SoakManifest {
 }
 
 impl SoakManifest {
-    pub fn new(options: &SoakOptions, suite: String, seed: u64) -> Self {
+    pub fn new(options: &SoakOptions, seed: u64) -> Result<Self, UsageError> {
+        let (suite, definition) = match (&options.suite, options.source()) {
+            (Some(named), _) => named.clone(),
+            (None, Source::Suite) => (
+                NIGHTLY_NAME.to_owned(),
+                Suite::parse(NIGHTLY_NAME, NIGHTLY)?,
+            ),
+            (None, Source::Test) => ("of one test".to_owned(), Suite::default()),
+            (None, Source::Generated) => ("of generated scenarios".to_owned(), Suite::default()),
+        };
         let mut manifest = Self {
             header: Header::new(options.shard),
             suite,
+            definition,
             source: options.source(),
             known: Vec::new(),
             options: options.run_options(),
@@ -175,7 +194,17 @@ impl SoakManifest {
             run_limit_ms: None,
         };
         manifest.apply(options);
-        manifest
+        Ok(manifest)
+    }
+
+    /// Returns the tests of the soak.
+    pub fn to_suite(&self) -> Suite {
+        let options = self.options.clone();
+        match self.source {
+            Source::Suite => self.definition.clone(),
+            Source::Test => Suite::of_one_cell("", "test", options),
+            Source::Generated => Suite::of_one_cell("Generated scenarios", "generated", options),
+        }
     }
 
     /// Returns whether the runs are simulated in memory.
@@ -201,22 +230,11 @@ impl SoakManifest {
     }
 
     /// Creates the soak's directory in `out`.
-    pub fn create_dir(self, out: &Path, suite_text: &str) -> anyhow::Result<SoakDir> {
+    pub fn create_dir(self, out: &Path) -> anyhow::Result<SoakDir> {
         let (dir, _) = RunDir::create(out, "soak", self.seed)
             .with_context(|| format!("creating a directory in {}", out.display()))?;
-        replace(&dir.path().join(SUITE_FILE), suite_text.as_bytes())?;
         SoakDir::create(&dir.path().canonicalize()?, self)
     }
-}
-
-/// Reads the copy of the suite in a soak's directory.
-pub fn read_suite(dir: &Path) -> anyhow::Result<Suite> {
-    let (file, options) = (dir.join(SUITE_FILE), SoakManifest::read(dir)?.options);
-    Ok(Suite::parse(
-        &file.to_string_lossy(),
-        &read_text(&file)?,
-        &options,
-    )?)
 }
 
 impl Manifest for SoakManifest {
@@ -230,9 +248,9 @@ impl Manifest for SoakManifest {
         &mut self.header
     }
 
-    fn identity(&self, path: &Path) -> anyhow::Result<Identity> {
+    fn identity(&self, _: &Path) -> anyhow::Result<Identity> {
         Ok(vec![
-            ("suite", read_text(&path.join(SUITE_FILE))?),
+            ("suite", serde_json::to_string(&self.definition)?),
             ("set of options", self.options.flags()),
             ("seed", self.seed.to_string()),
             ("list of known findings", self.known.join("\n")),

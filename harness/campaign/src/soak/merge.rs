@@ -6,11 +6,11 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_spec::options::Format;
 
 use super::generate::CORPUS_FILE;
-use super::manifest::{SUITE_FILE, SoakManifest, Source, read_suite};
+use super::manifest::{SoakManifest, Source};
 use super::retention::kept_and_thinned;
 use super::scheduler::SoakScheduler;
 use super::summary::Phase;
-use crate::engine::{Shards, print_json, read_text};
+use crate::engine::{Shards, print_json};
 
 /// Merges the shards at `paths` into a new directory in `out`.
 pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Exit> {
@@ -21,7 +21,7 @@ pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Ex
         max_disk_bytes: parts.iter().map(|part| part.manifest.max_disk_bytes).sum(),
         ..shards.merged.clone()
     };
-    let dir = manifest.create_dir(out, &read_text(&parts[0].path.join(SUITE_FILE))?)?;
+    let dir = manifest.create_dir(out)?;
     let mut records = shards.records(dir.path())?;
     records.sort_by_key(|record| record.at_ms);
     for (record, nth) in records.iter_mut().zip(1..) {
@@ -29,7 +29,7 @@ pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Ex
     }
     dir.append(&records)?;
 
-    let suite = read_suite(dir.path())?;
+    let suite = dir.manifest.to_suite();
     let mut state = SoakScheduler::load(&suite, &dir)?;
     for part in parts
         .iter()

@@ -38,8 +38,8 @@ use plimsoll_report::text::text_if;
 pub(crate) use self::generate::StoredCorpus;
 pub(crate) use self::index::index_entry;
 pub(crate) use self::manifest::SoakManifest;
-pub use self::manifest::{FAULT_OPTIONS, SoakOptions};
-use self::manifest::{SoakDir, Source, read_suite};
+pub use self::manifest::{FAULT_OPTIONS, SOAK_OPTIONS, SoakOptions};
+use self::manifest::{SoakDir, Source};
 pub(crate) use self::merge::merge;
 pub(crate) use self::progress::progress;
 pub(crate) use self::record::Record;
@@ -47,7 +47,7 @@ use self::runner::Runner;
 use self::scheduler::SoakScheduler;
 use self::search::Search;
 pub use self::simulate::{SimulatedTest, with_search_defaults};
-pub(crate) use self::suite::Suite;
+pub use self::suite::{SUITE_KEYS, Suite};
 use self::summary::Phase;
 use crate::engine::{Manifest, Pool, interrupt_flag, print_json};
 
@@ -56,7 +56,8 @@ use crate::engine::{Manifest, Pool, interrupt_flag, print_json};
 /// # Errors
 /// If the suite is invalid, or the directory is in use or not writable.
 pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
-    let (suite, mut dir) = open(options)?;
+    let mut dir = open(options)?;
+    let suite = dir.manifest.to_suite();
     retention::reset(dir.path())?;
     let interrupted = interrupt_flag("soak")?;
     let is_generated = dir.manifest.source == Source::Generated;
@@ -85,7 +86,7 @@ pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
     Ok(exit.unless_interrupted(interrupted))
 }
 
-fn open(options: &SoakOptions) -> anyhow::Result<(Suite, SoakDir)> {
+fn open(options: &SoakOptions) -> anyhow::Result<SoakDir> {
     if let Some(path) = &options.resume {
         // The runs of a soak get absolute paths.
         let path = path.canonicalize().unwrap_or_else(|_| path.clone());
@@ -97,23 +98,20 @@ fn open(options: &SoakOptions) -> anyhow::Result<(Suite, SoakDir)> {
             )
         );
         let dir = SoakDir::resume(&path, |manifest| manifest.apply(options))?;
-        return Ok((read_suite(&path)?, dir));
+        dir.manifest.to_suite().check()?;
+        return Ok(dir);
     }
     let test = options.test.options();
     options.shard.check_seed(test.seed)?;
-    let (suite, name, text) = Suite::load(
-        options.suite.as_deref(),
-        options.source(),
-        &options.run_options(),
-    )?;
-    let mut manifest = SoakManifest::new(options, name, test.seed.unwrap_or_else(random_seed));
+    let mut manifest = SoakManifest::new(options, test.seed.unwrap_or_else(random_seed))?;
+    manifest.to_suite().check()?;
     manifest.known = options
         .known
         .as_deref()
         .map(findings::read_known)
         .transpose()?
         .unwrap_or_default();
-    Ok((suite, manifest.create_dir(&test.out, &text)?))
+    manifest.create_dir(&test.out)
 }
 
 fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {

@@ -16,7 +16,7 @@ use super::record::{Record, RunStatus};
 use super::run_order::RunOrder;
 use super::runner::Runner;
 use super::search::{Search, corpus_file};
-use super::suite::{CanaryInterval, Suite};
+use super::suite::Suite;
 use super::summary::{self, Phase, Summary};
 use super::{memory, retention};
 use crate::engine::{Scheduler, millis};
@@ -90,7 +90,7 @@ impl<'a> SoakScheduler<'a> {
             dir,
             order: RunOrder::new(
                 dir.manifest.seed,
-                suite.cells.iter().map(|cell| cell.weight),
+                suite.cells.iter().map(|cell| cell.weight.into()),
             ),
             start: Instant::now(),
             consecutive_failures: 0,
@@ -128,12 +128,8 @@ impl<'a> SoakScheduler<'a> {
         if count == 0 {
             return None;
         }
-        let initial = if self.suite.at_start { count } else { 0 };
-        let periodic = match self.suite.every {
-            CanaryInterval::Runs(runs) => runs_started / runs.max(1),
-            CanaryInterval::Time(time) => self.elapsed_ms() / millis(time).max(1),
-        };
-        let round = self.ledger.take_round(initial.saturating_add(periodic))?;
+        let periodic = runs_started / u64::from(self.suite.canary_every.max(1));
+        let round = self.ledger.take_round(count.saturating_add(periodic))?;
         let trial = self.ledger.trials_made(round) + 1;
         let canary = &self.suite.canaries[(round % count) as usize];
         Some(Job::for_canary(

@@ -56,14 +56,14 @@ declare_options! {
         /// Kafka version that a scenario's upgrade steps install. Defaults to that of --system kafka
         UpgradeTo upgrade_to: String => "upgrade-to", parse::kafka_version, value("VERSION").tuning();
         /// Compose files to apply on top of the one in --system, as with `docker compose -f`
-        ComposeOverride compose_override: String => "compose-override", parse::command, value("FILE,...");
+        ComposeOverride compose_override: String => "compose-override", parse::command, value("FILE,...").list();
         /// Enable known bugs in the built-in broker. `plimsoll zoo` lists them
-        Bug bug: String => "bug", parse::bugs, value("NAME,...");
+        Bug bug: String => "bug", parse::bugs, value("NAME,...").list();
     }
     "Existing cluster" {
         /// Brokers of the running cluster
         BootstrapServer bootstrap_server: Bootstrap
-            => "bootstrap-server", Bootstrap::parse, value("HOST:PORT,...").common();
+            => "bootstrap-server", Bootstrap::parse, value("HOST:PORT,...").list().common();
         /// Client properties with the TLS and SASL settings of the cluster, as in Kafka's tools
         CommandConfig command_config: PathBuf => "command-config", parse::path, value("FILE");
         /// Keep the run's topic instead of deleting it
@@ -112,9 +112,9 @@ declare_options! {
         BrokerSessionTimeout session_timeout: Duration = "1500ms"
             => "broker-session-timeout", parse_duration, value("TIME").generic().tuning();
         /// Additional broker settings, as `NAME=VALUE,NAME=[A,B]`
-        BrokerConfig broker_config: BrokerConfig = "" => "broker-config", BrokerConfig::parse, value("PAIRS");
+        BrokerConfig broker_config: BrokerConfig = "" => "broker-config", BrokerConfig::parse, value("PAIRS").list();
         /// Topic settings, such as `retention.ms=4000,cleanup.policy=[compact,delete]`
-        TopicConfig topic_config: BrokerConfig = "" => "topic-config", BrokerConfig::parse, value("PAIRS");
+        TopicConfig topic_config: BrokerConfig = "" => "topic-config", BrokerConfig::parse, value("PAIRS").list();
         /// Accept unrecognized broker, topic and client settings, such as those of plugins
         AllowUnknownConfig allow_unknown_config: bool = "false"
             => "allow-unknown-config", boolean, switch().tuning();
@@ -129,7 +129,7 @@ declare_options! {
             => "workload", WorkloadChoice::parse, value("NAME").common();
         /// Topic that the app, group and txn workloads feed. Defaults to `input`. For an application
         /// it can be several topics, or a URL that takes POST requests, such as `http://localhost:8080/orders`
-        Input input: String => "input", parse::input, value("TOPIC,...|URL");
+        Input input: String => "input", parse::input, value("TOPIC,...|URL").list();
         /// Topic that the application or the transactions write. Defaults to `output`
         Output output: String => "output", parse::output, value("TOPIC");
         /// Consistency of key-value reads. Local reads may be stale
@@ -153,7 +153,7 @@ declare_options! {
         Idempotent idempotent: bool = "false" => "idempotent", boolean, switch();
         /// Producer and consumer settings, as NAME=VALUE pairs or a .properties file
         ClientConfig client_config: ClientConfig = ""
-            => "client-config", ClientConfig::parse, value("PAIRS|FILE");
+            => "client-config", ClientConfig::parse, value("PAIRS|FILE").list();
         /// Size of each record value, such as 500 or 16KiB. By default it holds only a number
         RecordSize record_size: u32 => "record-size", parse::record_size, value("BYTES").tuning();
         /// Number of distinct record keys. Defaults to 0 (null keys), or 100 on a compacted topic
@@ -163,7 +163,7 @@ declare_options! {
     "Application" {
         /// Shell command that starts the application. The brokers' addresses are in
         /// KAFKA_BOOTSTRAP_SERVERS and replace {bootstrap}
-        App app: String => "app", parse::command, value("COMMAND").common();
+        App app: String => "app", parse::command, value("COMMAND").text().common();
         /// Delivery guarantee that the application must keep
         Expect expect: Delivery = "at-least-once"
             => "expect", Delivery::from_str, value("DELIVERY").one_of(Delivery::NAMES).common();
@@ -171,22 +171,22 @@ declare_options! {
         Ordered ordered: bool = "false" => "ordered", boolean, switch();
         /// Value of each input record. A unique number replaces {id}, as in {"order":{id}}
         RecordTemplate record_template: RecordTemplate = "{id}"
-            => "record-template", RecordTemplate::from_str, value("TEXT");
+            => "record-template", RecordTemplate::from_str, value("TEXT").text();
         /// Replay these records instead: a file with one per line, or a directory with one per file
         InputFile input_file: PathBuf => "input-file", parse::path, value("PATH");
         /// Where an output has its id: value, key, header:NAME, json:POINTER or regex:PATTERN
-        OutputId output_id: OutputId = "value" => "output-id", OutputId::from_str, value("SOURCE");
+        OutputId output_id: OutputId = "value" => "output-id", OutputId::from_str, value("SOURCE").text();
         /// Shell command that prints one line per output, for a sink other than a topic
-        OutputCommand output_command: String => "output-command", parse::command, value("COMMAND");
+        OutputCommand output_command: String => "output-command", parse::command, value("COMMAND").text();
         /// Shell command that empties the application's sink and state before each run
-        SetupCommand setup_command: String => "setup-command", parse::command, value("COMMAND");
+        SetupCommand setup_command: String => "setup-command", parse::command, value("COMMAND").text();
         /// Shell command that checks an invariant once all input is processed, and exits with 0 if it holds
-        CheckCommand check_command: String => "check-command", parse::command, value("COMMAND");
+        CheckCommand check_command: String => "check-command", parse::command, value("COMMAND").text();
         /// The `reference.json` of an earlier run, or none to assume one output per input. By default,
         /// two runs without faults come first
         Reference reference: PathBuf => "reference", parse::path, value("FILE").tuning();
         /// Fields of the output that may differ from the runs without faults, such as /cache_hit
-        IgnoreFields ignore_fields: String => "ignore-fields", parse::fields, value("FIELD,...").tuning();
+        IgnoreFields ignore_fields: String => "ignore-fields", parse::fields, value("FIELD,...").list().tuning();
         /// Wait for the application's first output before the faults start, instead of only for its group
         WarmUp warm_up: bool = "true" => "warm-up", boolean, switch().tuning();
     }
@@ -195,7 +195,7 @@ declare_options! {
         AppInstances app_instances: u16 = "2" => "app-instances", number::<u16>(1..=50), value("N");
         /// Host ports that the application and --output-command can reach on localhost, such as
         /// 5432. PORT:HOST:PORT forwards to another host or port
-        AppForward app_forward: Forwards = "" => "app-forward", parse::forwards, value("PORT,...");
+        AppForward app_forward: Forwards = "" => "app-forward", parse::forwards, value("PORT,...").list();
         /// Test this service of the compose file as the application, instead of --app
         AppService app_service: String => "app-service", parse::topic, value("NAME");
     }
@@ -236,10 +236,10 @@ declare_options! {
         /// reset-connection. These and kill-client accept APIs, as in hold-request=Produce/EndTxn.
         /// reject-request fails a Produce request with an error that is not retriable
         Faults faults: FaultSet = "kill,pause,partition"
-            => "faults", parse_faults, value("KIND,...").common().generic();
+            => "faults", parse_faults, value("KIND,...").list().common().generic();
         /// Further faults that the steps of `plimsoll up` may inject, such as power or clock. They
         /// change how the nodes are started
-        EnableFaults enable_faults: FaultSet => "enable-faults", parse_faults, value("KIND,...").common();
+        EnableFaults enable_faults: FaultSet => "enable-faults", parse_faults, value("KIND,...").list().common();
         /// Mean time between faults. The default is raised to the failover time if that is longer
         FaultInterval fault_interval: Duration = "5s"
             => "fault-interval", parse_duration, value("TIME").generic();
@@ -301,6 +301,18 @@ impl Key {
             _ => &[],
         }
     }
+
+    /// Returns the message for a `name` that is not an option, with the one that may be meant.
+    pub(super) fn unknown(name: &str) -> String {
+        let meant = equivalent_option(name)
+            .into_iter()
+            .chain(Key::synonyms(name).iter().copied());
+        let hint = match Vec::from_iter(meant.map(Key::name)).join(" or ") {
+            names if names.is_empty() => suggestion(name, Key::ALL.iter().map(|key| key.name())),
+            names => format!(" (did you mean {names}?)"),
+        };
+        format!("unknown option `{name}`{hint}")
+    }
 }
 
 impl FromStr for Key {
@@ -308,18 +320,7 @@ impl FromStr for Key {
 
     fn from_str(name: &str) -> Result<Self, String> {
         let key = Key::ALL.iter().find(|key| key.name() == name);
-        key.copied().ok_or_else(|| {
-            let meant = equivalent_option(name)
-                .into_iter()
-                .chain(Key::synonyms(name).iter().copied());
-            let hint = match Vec::from_iter(meant.map(Key::name)).join(" or ") {
-                names if names.is_empty() => {
-                    suggestion(name, Key::ALL.iter().map(|key| key.name()))
-                }
-                names => format!(" (did you mean {names}?)"),
-            };
-            format!("unknown option `{name}`{hint}")
-        })
+        key.copied().ok_or_else(|| Key::unknown(name))
     }
 }
 

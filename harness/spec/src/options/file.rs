@@ -1,58 +1,272 @@
-//! Options in TOML: `plimsoll.toml`, and the `[test]` table of a scenario.
+//! Options in TOML: the tables of `plimsoll.toml`, and the `[test]` table of a scenario.
 
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::rc::Rc;
 
-use plimsoll_broker::small_file;
 use plimsoll_engine::usage::UsageError;
+use toml::de::{DeTable, DeValue};
 use toml::{Spanned, Value};
 
+use super::config_names::nearest_name;
 use super::declarations::{Key, Setting};
-use super::overrides::Overrides;
+use super::matrix::Matrix;
+use super::metadata::Syntax;
+use super::overrides::{Overrides, PER_RUN_OPTIONS};
 
 /// The config file that commands read from the working directory, and that repeats a stored run.
 pub const CONFIG_FILE: &str = "plimsoll.toml";
+const VALUES_MAX: usize = 1000;
 
-/// Option names with their positions, and unparsed values.
-pub type OptionTable = BTreeMap<Spanned<String>, Value>;
+/// A TOML table whose errors start with the file and the line.
+#[derive(Clone, Debug, Default)]
+pub struct Table {
+    position: Position,
+    /// Sorted by name.
+    entries: Vec<Entry>,
+}
 
-impl Overrides {
-    /// Reads a config file.
+/// A key of a [`Table`] with its value.
+#[derive(Clone, Debug)]
+pub struct Entry {
+    name: String,
+    position: Position,
+    value: Node,
+}
+
+#[derive(Clone, Debug)]
+enum Node {
+    /// A string, number or boolean, as it would be written on the command line.
+    Scalar(String),
+    Array(Vec<Node>),
+    Table(Table),
+}
+
+#[derive(Clone, Debug, Default)]
+struct Position {
+    file: Rc<str>,
+    line: usize,
+}
+
+impl Position {
+    fn error(&self, reason: &str) -> UsageError {
+        UsageError(format!("{}, line {}: {reason}", self.file, self.line))
+    }
+}
+
+impl Table {
+    /// Parses the TOML document `text`, which errors call `file`.
     ///
     /// # Errors
-    /// If it is unreadable or malformed, or an option is invalid. The message has the file and line.
-    pub fn read(path: &Path) -> Result<Self, UsageError> {
-        let file = path.display();
-        let text =
-            small_file::read(path).map_err(|e| UsageError(format!("cannot read {file}: {e}")))?;
-        let table = toml::from_str(&text).map_err(|e| UsageError(format!("{file}: {e}")))?;
-        Self::from_table(table, &text).map_err(|reason| UsageError(format!("{file}, {reason}")))
-    }
-
-    /// Parses a table of the TOML document `text`. An error starts with the line.
-    pub(crate) fn from_table(table: OptionTable, text: &str) -> Result<Self, String> {
-        let mut entries = Vec::from_iter(table);
-        entries.sort_by_key(|(name, _)| name.span().start);
-        let parse = |(name, value): (Spanned<String>, Value)| {
-            let parsed = match value {
-                // TOML reads a name with periods, such as Kafka's, as nested tables.
-                Value::Table(table) if name.get_ref().parse::<Key>().is_err() => {
-                    let nested = pairs(&format!("{}.", name.get_ref()), table);
-                    nested.first().unwrap_or(name.get_ref()).parse()
-                }
-                value => Setting::parse(name.get_ref(), &flatten(value)),
-            };
-            parsed.map_err(|reason| format!("line {}: {reason}", line_at(text, name.span().start)))
+    /// If it is malformed.
+    pub fn parse(file: &str, text: &str) -> Result<Self, UsageError> {
+        let root = DeTable::parse(text).map_err(|e| UsageError(format!("{file}: {e}")))?;
+        let document = Document {
+            file: file.into(),
+            newlines: text.match_indices('\n').map(|(offset, _)| offset).collect(),
         };
-        entries.into_iter().map(parse).collect()
+        Ok(document.table(root.get_ref(), 0))
     }
 
+    /// Returns whether the table has no keys.
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// Removes the key `name`.
+    pub fn take(&mut self, name: &str) -> Option<Entry> {
+        self.entries.extract_if(.., |it| it.name == name).last()
+    }
+
+    /// Moves the keys in `names` to a table of their own.
+    #[must_use]
+    pub fn take_all(&mut self, names: &[&str]) -> Table {
+        let is_named = |it: &mut Entry| names.contains(&it.name.as_str());
+        Table {
+            position: self.position.clone(),
+            entries: self.entries.extract_if(.., is_named).collect(),
+        }
+    }
+
+    /// Removes the key `name` if its value is a table. `scenario` can also be an option.
+    pub fn take_table(&mut self, name: &str) -> Option<Table> {
+        let is_table = |it: &mut Entry| it.name == name && matches!(it.value, Node::Table(_));
+        match self.entries.extract_if(.., is_table).last()?.value {
+            Node::Table(table) => Some(table),
+            _ => None,
+        }
+    }
+
+    /// Parses every key as a test option, in the order of the file.
+    ///
+    /// # Errors
+    /// If a key is unknown, its value is invalid, or `refusal` returns a reason. For an unknown key
+    /// the message suggests an option or one of `other_keys`, which the caller has taken out.
+    pub fn options(
+        &self,
+        other_keys: &[&str],
+        refusal: impl Fn(Key) -> Option<String>,
+    ) -> Result<Matrix, UsageError> {
+        let mut entries = Vec::from_iter(&self.entries);
+        entries.sort_by_key(|it| it.position.line);
+        let mut settings = Vec::new();
+        for entry in entries {
+            let key = entry.name.parse().map_err(|_| entry.unknown(other_keys))?;
+            let parsed = refusal(key).map_or_else(|| entry.value.settings(key), Err);
+            settings.extend(parsed.map_err(|reason| entry.error(&reason))?);
+        }
+        Ok(Matrix::from_iter(settings))
+    }
+
+    /// Returns an error at the start of the table.
+    pub fn error(&self, reason: &str) -> UsageError {
+        self.position.error(reason)
+    }
+
+    /// Kafka's names have periods, which TOML reads as nested tables unless the name is quoted.
+    fn pairs(&self, prefix: &str) -> Vec<(String, String)> {
+        let pair = |Entry { name, value, .. }: &Entry| match value {
+            Node::Table(inner) => inner.pairs(&format!("{prefix}{name}.")),
+            value => vec![(format!("{prefix}{name}"), value.text())],
+        };
+        self.entries.iter().flat_map(pair).collect()
+    }
+}
+
+impl Entry {
+    /// Returns the value as it would be written on the command line.
+    pub fn text(&self) -> String {
+        self.value.text()
+    }
+
+    /// Returns the text of each element of an array, or else that of the value.
+    pub fn items(&self) -> Vec<String> {
+        self.value.elements().iter().map(Node::text).collect()
+    }
+
+    /// Returns the elements of an array of tables.
+    ///
+    /// # Errors
+    /// If one is not a table.
+    pub fn tables(&self) -> Result<Vec<Table>, UsageError> {
+        let table = |node: &Node| match node {
+            Node::Table(table) => Ok(table.clone()),
+            _ => Err(self.error(&format!("`{}` must be an array of tables", self.name))),
+        };
+        self.value.elements().iter().map(table).collect()
+    }
+
+    /// Returns an error at the key.
+    pub fn error(&self, reason: &str) -> UsageError {
+        self.position.error(reason)
+    }
+
+    fn unknown(&self, other_keys: &[&str]) -> UsageError {
+        let name = &self.name;
+        let options = Key::ALL.iter().map(|key| key.name());
+        let nearest = nearest_name(name, options.chain(other_keys.iter().copied()));
+        self.error(&match (nearest, &self.value) {
+            (Some(meant), Node::Table(_)) => {
+                format!("unknown table `{name}` (did you mean {meant}?)")
+            }
+            (Some(meant), _) if other_keys.contains(&meant) => {
+                format!("unknown option `{name}` (did you mean {meant}?)")
+            }
+            (_, Node::Table(table)) => {
+                let nested = table.pairs(&format!("{name}."));
+                Key::unknown(nested.first().map_or(name, |(dotted, _)| dotted))
+            }
+            _ => Key::unknown(name),
+        })
+    }
+}
+
+impl Node {
+    /// Converts an array to a comma-separated list, and a table to `NAME=VALUE` pairs.
+    fn text(&self) -> String {
+        let pair = |(name, value)| format!("{name}=[{value}]");
+        match self {
+            Node::Scalar(text) => text.clone(),
+            Node::Array(items) => Vec::from_iter(items.iter().map(Node::text)).join(","),
+            Node::Table(table) => Vec::from_iter(table.pairs("").into_iter().map(pair)).join(","),
+        }
+    }
+
+    fn elements(&self) -> &[Node] {
+        match self {
+            Node::Array(items) => items,
+            other => std::slice::from_ref(other),
+        }
+    }
+
+    /// An array has several values of the option, unless it is flat and the option takes a list.
+    fn settings(&self, key: Key) -> Result<Vec<Setting>, String> {
+        let is_flat = self
+            .elements()
+            .iter()
+            .all(|it| matches!(it, Node::Scalar(_)));
+        let values = match key.info().syntax == Syntax::List && is_flat {
+            true => std::slice::from_ref(self),
+            false => self.elements(),
+        };
+        let name = key.name();
+        match values.len() {
+            0 => Err(format!("the array of `{name}` is empty")),
+            2.. if PER_RUN_OPTIONS.contains(&key) => Err(format!("`{name}` takes one value")),
+            1..=VALUES_MAX => values
+                .iter()
+                .map(|it| Setting::parse(name, &it.text()))
+                .collect(),
+            _ => Err(format!("`{name}` has more than {VALUES_MAX} values")),
+        }
+    }
+}
+
+/// Converts parsed TOML, and its byte offsets to lines.
+struct Document {
+    file: Rc<str>,
+    newlines: Vec<usize>,
+}
+
+impl Document {
+    fn position(&self, offset: usize) -> Position {
+        Position {
+            file: self.file.clone(),
+            line: self.newlines.partition_point(|it| *it < offset) + 1,
+        }
+    }
+
+    fn table(&self, table: &DeTable<'_>, offset: usize) -> Table {
+        let entries = table.iter().map(|(name, value)| Entry {
+            name: name.get_ref().to_string(),
+            position: self.position(name.span().start),
+            value: self.node(value),
+        });
+        Table {
+            position: self.position(offset),
+            entries: entries.collect(),
+        }
+    }
+
+    fn node(&self, value: &Spanned<DeValue<'_>>) -> Node {
+        match value.get_ref() {
+            DeValue::String(text) => Node::Scalar(text.to_string()),
+            DeValue::Integer(number) => Node::Scalar(number.to_string()),
+            DeValue::Float(number) => Node::Scalar(number.to_string()),
+            DeValue::Boolean(flag) => Node::Scalar(flag.to_string()),
+            DeValue::Datetime(time) => Node::Scalar(time.to_string()),
+            DeValue::Array(items) => Node::Array(items.iter().map(|it| self.node(it)).collect()),
+            DeValue::Table(table) => Node::Table(self.table(table, value.span().start)),
+        }
+    }
+}
+
+impl Overrides {
     /// Returns the lines of a TOML table with these settings.
     pub fn to_toml(&self) -> String {
         let line = |setting: &Setting| {
             let text = setting.text();
             let plain = text.parse::<Value>().ok().filter(|value| {
-                !value.is_array() && !value.is_table() && flatten(value.clone()) == text
+                (value.is_integer() || value.is_float() || value.is_bool())
+                    && value.to_string() == text
             });
             format!(
                 "{} = {}\n",
@@ -64,74 +278,62 @@ impl Overrides {
     }
 }
 
-/// Converts an array to a comma-separated list, and a table to `NAME=VALUE` pairs.
-fn flatten(value: Value) -> String {
-    match value {
-        Value::String(text) => text,
-        Value::Array(items) => Vec::from_iter(items.into_iter().map(flatten)).join(","),
-        Value::Table(table) => pairs("", table).join(","),
-        other => other.to_string(),
-    }
-}
-
-/// Kafka's names have periods, which TOML reads as nested tables unless the name is quoted.
-fn pairs(prefix: &str, table: toml::Table) -> Vec<String> {
-    let pair = |(name, value)| match value {
-        Value::Table(inner) => pairs(&format!("{prefix}{name}."), inner),
-        value => vec![format!("{prefix}{name}=[{}]", flatten(value))],
-    };
-    table.into_iter().flat_map(pair).collect()
-}
-
-/// Returns the number of the line that contains the byte at `offset`, starting at 1.
-pub fn line_at(text: &str, offset: usize) -> usize {
-    text.get(..offset).unwrap_or_default().matches('\n').count() + 1
-}
-
-/// Converts the TOML value of the option `key` to text.
-///
-/// # Errors
-/// If the value is not a string, number or boolean.
-pub fn option_text(key: &str, value: Value) -> Result<String, String> {
-    match value {
-        Value::String(text) => Ok(text),
-        Value::Integer(number) => Ok(number.to_string()),
-        Value::Float(number) => Ok(number.to_string()),
-        Value::Boolean(flag) => Ok(flag.to_string()),
-        other => Err(format!(
-            "`{key}` must be a string, number or boolean, found {}",
-            other.type_str()
-        )),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn read(text: &str) -> Result<Overrides, String> {
-        Overrides::from_table(toml::from_str(text).unwrap(), text)
+    fn read(text: &str) -> Result<Matrix, String> {
+        let table = Table::parse("f", text).unwrap();
+        table.options(&["soak"], |_| None).map_err(|error| error.0)
     }
 
     #[test]
     fn reads_scalars_lists_and_tables_and_writes_them_back() {
         let text = "acks = 1\nfaults = ['kill', 'pause']\napp = '007'\nseed = '18446744073709551615'\n\
-            [topic-config]\nretention.ms = 5\n'cleanup.policy' = ['compact', 'delete']";
-        let given = read(text).unwrap();
+            rate = 1_000.5\n[topic-config]\nretention.ms = 5_000\n'cleanup.policy' = ['compact', 'delete']";
+        let given = read(text).unwrap().single().unwrap();
         assert_eq!(
             given.flags(),
-            " --acks 1 --faults kill,pause --app 007 --seed 18446744073709551615 \
-             --topic-config 'cleanup.policy=[compact,delete],retention.ms=5'"
+            " --acks 1 --faults kill,pause --app 007 --seed 18446744073709551615 --rate 1000.5 \
+             --topic-config 'cleanup.policy=[compact,delete],retention.ms=5000'"
         );
-        assert_eq!(read(&given.to_toml()), Ok(given));
+        assert_eq!(read(&given.to_toml()).unwrap().last(), given);
     }
 
     #[test]
-    fn an_unknown_key_gets_its_line_and_the_nearest_name() {
-        let error = read("acks = 1\n\nmin-insinc = 2").unwrap_err();
-        assert_eq!(
-            error,
-            "line 3: unknown option `min-insinc` (did you mean min-insync?)"
-        );
+    fn an_array_has_several_values_unless_it_is_the_list_of_an_option() {
+        for (text, flags) in [
+            ("acks = [1, 'all']", " --acks 1 --acks all"),
+            ("app = ['a,b', 'c']", " --app a,b --app c"),
+            ("faults = ['kill', 'pause']", " --faults kill,pause"),
+            (
+                "faults = [['kill'], ['kill', 'pause']]",
+                " --faults kill --faults kill,pause",
+            ),
+            (
+                "topic-config = [{ segment.ms = 1 }, { segment.ms = 2 }]",
+                " --topic-config segment.ms=1 --topic-config segment.ms=2",
+            ),
+        ] {
+            assert_eq!(read(text).unwrap().flags(), flags);
+        }
+    }
+
+    #[test]
+    fn an_error_has_the_line_the_key_and_the_nearest_name() {
+        for (text, expected) in [
+            (
+                "acks = 1\n\nmin-insinc = 2",
+                "f, line 3: unknown option `min-insinc` (did you mean min-insync?)",
+            ),
+            (
+                "\n[saok]\nruns = 1",
+                "f, line 2: unknown table `saok` (did you mean soak?)",
+            ),
+            ("acks = []", "f, line 1: the array of `acks` is empty"),
+            ("seed = [1, 2]", "f, line 1: `seed` takes one value"),
+        ] {
+            assert_eq!(read(text).unwrap_err(), expected);
+        }
     }
 }

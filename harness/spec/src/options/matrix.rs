@@ -1,8 +1,10 @@
 //! Options with several values, whose combinations a campaign compares.
 
+use plimsoll_engine::usage::UsageError;
 use serde::{Deserialize, Serialize};
 
 use super::declarations::{Key, Setting};
+use super::metadata::Syntax;
 use super::overrides::{Overrides, PER_RUN_OPTIONS, flags};
 
 /// Distinct settings in the order given. An option that has several is an *axis*.
@@ -15,6 +17,25 @@ impl Matrix {
     pub fn without(mut self, keys: &[Key]) -> Self {
         self.0.retain(|it| !keys.contains(&it.key()));
         self
+    }
+
+    /// Returns the settings that satisfy `keep`.
+    #[must_use]
+    pub fn filter(&self, keep: impl Fn(&Setting) -> bool) -> Self {
+        Self(self.iter().filter(|it| keep(it)).cloned().collect())
+    }
+
+    /// Returns the settings of `lower` that this matrix does not replace, followed by its own.
+    #[must_use]
+    pub fn over(&self, lower: &Matrix) -> Self {
+        let Self(mut settings) = lower.filter(|it| !self.sets(it.key()));
+        settings.extend_from_slice(&self.0);
+        Self(settings)
+    }
+
+    /// Returns whether the option `key` is set, directly or through a Kafka setting.
+    pub fn sets(&self, key: Key) -> bool {
+        self.iter().any(|it| it.sets(key))
     }
 
     /// Iterates over all settings.
@@ -30,6 +51,19 @@ impl Matrix {
     /// Returns the last setting of each option.
     pub fn last(&self) -> Overrides {
         self.0.iter().cloned().collect()
+    }
+
+    /// Returns the setting of each option.
+    ///
+    /// # Errors
+    /// If an option has several.
+    pub fn single(&self) -> Result<Overrides, UsageError> {
+        match self.axes().first() {
+            Some(key) => Err(UsageError(format!(
+                "{key} has several values; choose one, or use `plimsoll compare`"
+            ))),
+            None => Ok(self.last()),
+        }
     }
 
     /// Returns the options that have several values, in order of first occurrence.
@@ -60,6 +94,23 @@ impl Matrix {
     /// Returns the settings as flags, each after a space, for display.
     pub fn flags(&self) -> String {
         flags(self.0.iter())
+    }
+}
+
+impl Key {
+    /// Parses values to compare, such as `1,2,3`. Returns `None` if the commas are part of one value,
+    /// as in `kill,pause` or `quorum:W=2,R=2`.
+    pub fn split_values(self, text: &str) -> Option<Vec<Setting>> {
+        if self.info().syntax != Syntax::Word || PER_RUN_OPTIONS.contains(&self) {
+            return None;
+        }
+        text.split(',').map(|it| self.parse(it).ok()).collect()
+    }
+}
+
+impl From<&Overrides> for Matrix {
+    fn from(overrides: &Overrides) -> Self {
+        Self(overrides.iter().cloned().collect())
     }
 }
 

@@ -21,6 +21,18 @@ pub struct OptionInfo {
     pub is_generic: bool,
     /// Whether the option has a flag of its own. The others are set in a file or with `--set`.
     pub has_flag: bool,
+    pub(super) syntax: Syntax,
+}
+
+/// The form of an option's value, which decides what a comma or a TOML array means.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Syntax {
+    /// A number, name or path. Commas and arrays separate values to compare.
+    Word,
+    /// A list, whose items commas and arrays separate.
+    List,
+    /// Free text, which may contain commas.
+    Text,
 }
 
 /// Describes a boolean option, which is written `--name` or `--name=BOOL`.
@@ -35,6 +47,7 @@ pub(super) const fn switch() -> OptionInfo {
         is_common: false,
         is_generic: false,
         has_flag: true,
+        syntax: Syntax::Word,
     }
 }
 
@@ -54,6 +67,16 @@ impl OptionInfo {
 
     pub(super) const fn one_of(mut self, choices: &'static [&'static str]) -> Self {
         self.choices = choices;
+        self
+    }
+
+    pub(super) const fn list(mut self) -> Self {
+        self.syntax = Syntax::List;
+        self
+    }
+
+    pub(super) const fn text(mut self) -> Self {
+        self.syntax = Syntax::Text;
         self
     }
 

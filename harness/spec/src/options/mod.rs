@@ -30,7 +30,7 @@ pub use declarations::{Key, Options, Setting};
 pub use derived::TIME_LIMIT_FACTOR;
 pub use equivalents::equivalent_option;
 pub use faults::FaultSet;
-pub use file::{CONFIG_FILE, OptionTable, line_at, option_text};
+pub use file::{CONFIG_FILE, Entry, Table};
 pub use matrix::Matrix;
 pub use metadata::OptionInfo;
 pub use mode::{ModeChoice, ModeProperties};

@@ -9,7 +9,6 @@ use plimsoll_nemesis::schedule::{FOREVER_MS, PlannedFault};
 use serde::{Deserialize, Serialize};
 
 use super::request::{apis_value, count_value, delay_value};
-use crate::options::option_text;
 
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -98,13 +97,13 @@ impl From<&PlannedFault> for RawFault {
 
 /// Parses a duration into milliseconds.
 pub(super) fn time(value: &toml::Value) -> Result<u64, String> {
-    let text = option_text("at", value.clone())?;
+    let text = scalar_text("at", value.clone())?;
     parse_duration(&text).map(|d| d.ms)
 }
 
 /// Parses a salt. It may be a string, because TOML integers are less than 2^63.
 fn salt(value: toml::Value) -> Result<u64, String> {
-    let text = option_text("salt", value)?;
+    let text = scalar_text("salt", value)?;
     text.parse()
         .map_err(|_| format!("`salt` must be a non-negative integer, found {text}"))
 }
@@ -240,4 +239,17 @@ pub(super) fn planned(mut raw: RawFault, id: u64) -> Result<PlannedFault, String
         lasts_ms,
         fault,
     })
+}
+
+/// Converts the number or string of the key `key` to text.
+fn scalar_text(key: &str, value: toml::Value) -> Result<String, String> {
+    match value {
+        toml::Value::String(text) => Ok(text),
+        toml::Value::Integer(number) => Ok(number.to_string()),
+        toml::Value::Float(number) => Ok(number.to_string()),
+        other => Err(format!(
+            "`{key}` must be a string or a number, found {}",
+            other.type_str()
+        )),
+    }
 }

@@ -13,7 +13,7 @@ use plimsoll_report::ExpectedLoss;
 use serde::{Deserialize, Serialize};
 
 use super::fault::{RawFault, planned, timed};
-use crate::options::{Key, OptionTable, Options, Overrides, Setting};
+use crate::options::{Key, Options, Overrides, Setting, Table};
 
 /// The default time limit of a scenario with steps, which normally ends with its last step.
 const STEPS_TIME_LIMIT: Duration = Duration { ms: 30 * 60_000 };
@@ -56,7 +56,7 @@ struct RawScenario {
     #[serde(default)]
     expect_loss_with: BTreeMap<String, ExpectedLoss>,
     #[serde(default)]
-    test: OptionTable,
+    test: toml::Table,
     /// An older form of steps with fixed times.
     #[serde(default)]
     fault: Vec<RawFault>,
@@ -94,12 +94,15 @@ impl Scenario {
             });
             raw.fault = faults.collect::<Result<_, _>>()?;
         }
-        if raw.test.keys().any(|name| name.get_ref() == "steps") {
+        if raw.test.contains_key("steps") {
             return Err(invalid(
                 "`steps` must come before the [test] table".to_owned(),
             ));
         }
-        let mut options = Overrides::from_table(raw.test, text).map_err(invalid)?;
+        // Unlike `raw.test`, this table knows the line of each option.
+        let test = Table::parse(&format!("scenario {name}"), text)?.take_table("test");
+        let options = test.unwrap_or_default().options(&[], |_| None)?;
+        let mut options = options.single().map_err(|error| invalid(error.0))?;
         if options.contains(Key::Scenario) {
             return Err(invalid(
                 "a scenario cannot set the `scenario` option".to_owned(),

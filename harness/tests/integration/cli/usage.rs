@@ -89,11 +89,8 @@ fn usage_errors_show_the_subcommand_usage() {
         ("test --nodes 2", "plimsoll test [OPTIONS]"),
         ("compare --nodes 2", "plimsoll compare [OPTIONS]"),
         ("compare --min-insync 5", "plimsoll compare [OPTIONS]"),
-        ("soak nowhere.toml", "plimsoll soak [OPTIONS] [SUITE.toml]"),
-        (
-            "soak --resume nowhere",
-            "plimsoll soak [OPTIONS] [SUITE.toml]",
-        ),
+        ("soak --config nowhere.toml", "plimsoll soak [OPTIONS]"),
+        ("soak --resume nowhere", "plimsoll soak [OPTIONS]"),
         ("scenario nowhere", "plimsoll scenario [OPTIONS] [NAME]"),
     ] {
         assert_usage_error(line, &format!("Usage: {usage}"));

@@ -248,12 +248,12 @@ fn nightly_kafka_applies_retention_and_compaction_from_broker_settings() {
 #[test]
 fn summaries_show_unverified_records() {
     let dir = tempfile::tempdir().unwrap();
-    let suite = "title = 't'\n[[run]]\nname = 'r'\n[run.test]\nsimulate = true\nfaults = 'none'\nrate = 2\n\
+    let suite = "[[soak.run]]\nname = 'r'\nsimulate = true\nfaults = 'none'\nrate = 2\n\
         topic-config = 'retention.ms=2000,segment.ms=500'";
     fs::write(dir.path().join("s.toml"), suite).unwrap();
     let compare =
         format!("compare --simulate --faults none --rate 2 {RETENTION} --set keys=0 --set keys=5");
-    for line in ["soak s.toml", &compare] {
+    for line in ["soak --config s.toml", &compare] {
         let output = plimsoll(dir.path(), &format!("{line} --runs 1 --seed 1"));
         let text = stderr(&output) + &String::from_utf8_lossy(&output.stdout);
         assert!(text.contains("unverified"), "{text}");

@@ -70,7 +70,7 @@ fn error_messages_and_log_tails_are_sanitized() {
         ),
         (
             "suite.toml",
-            format!("[[run]]\nname = \"x\"\nacks = \"{HOSTILE}\"\n"),
+            format!("[[soak.run]]\nname = \"x\"\nacks = \"{HOSTILE}\"\n"),
         ),
         ("system.toml", format!("\"{HOSTILE}\" = 1\n")),
         ("system.toml", node.to_owned()),
@@ -78,7 +78,7 @@ fn error_messages_and_log_tails_are_sanitized() {
         fs::write(sandbox.path().join(name), &text).unwrap();
         let line = match name {
             "s.toml" => "test --set isolation=none --time-limit 2 --scenario s.toml",
-            "suite.toml" => "soak suite.toml",
+            "suite.toml" => "soak --config suite.toml",
             _ => "test --set isolation=none --time-limit 2 --system system.toml",
         };
         let output = sandbox.run(line);

@@ -10,7 +10,8 @@ use crate::binary::{send_signal, stderr};
 use crate::sandbox::{Sandbox, processes_mentioning};
 use crate::wait::eventually;
 
-const QUIET: &str = "[test]\ntime-limit='1s'\nfaults='none'\npartitions=1\n[[run]]\nname='quiet'\n";
+const QUIET: &str =
+    "[soak]\ntime-limit='1s'\nfaults='none'\npartitions=1\n[[soak.run]]\nname='quiet'\n";
 
 fn lines(dir: &Path) -> Vec<Value> {
     let text = std::fs::read_to_string(dir.join("soak.jsonl")).unwrap_or_default();
@@ -39,7 +40,7 @@ fn killed_soak_resumes_its_plan_and_discards_passing_runs() {
     let sandbox = Sandbox::new();
     std::fs::write(sandbox.path().join("quiet.toml"), QUIET).unwrap();
     let mut soak = sandbox
-        .command("soak quiet.toml --runs 4 --seed 5 --out killed")
+        .command("soak --config quiet.toml --runs 4 --seed 5 --out killed")
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
@@ -67,7 +68,7 @@ fn killed_soak_resumes_its_plan_and_discards_passing_runs() {
         "{message}"
     );
 
-    let complete = sandbox.run("soak quiet.toml --runs 4 --seed 5 --out whole");
+    let complete = sandbox.run("soak --config quiet.toml --runs 4 --seed 5 --out whole");
     assert_eq!(complete.status.code(), Some(0));
     assert_eq!(
         seeds(&lines(&dir)),
@@ -84,10 +85,10 @@ fn killed_soak_resumes_its_plan_and_discards_passing_runs() {
 #[ignore = "slow: several runs in real time"]
 fn violation_fails_the_soak_and_keeps_the_run_directory() {
     let sandbox = Sandbox::new();
-    let text = "[[run]]\nname='lossy'\n[run.test]\nscenario='truncation-then-leader-lost'\n\
+    let text = "[[soak.run]]\nname='lossy'\nscenario='truncation-then-leader-lost'\n\
                 bug='truncate-to-hw'\n";
     std::fs::write(sandbox.path().join("lossy.toml"), text).unwrap();
-    let output = sandbox.run("soak lossy.toml --runs 4 --seed 1 --stop-on-violation");
+    let output = sandbox.run("soak --config lossy.toml --runs 4 --seed 1 --stop-on-violation");
     let message = stderr(&output);
     assert_eq!(output.status.code(), Some(1), "{message}");
     let dir = sandbox.results().join("latest");
@@ -112,10 +113,11 @@ fn missed_canary_fails_the_soak() {
     let sandbox = Sandbox::new();
     // The bug has no effect without faults.
     let text = format!(
-        "{QUIET}[[canary]]\nbug='ack-all-on-local-append'\nexpect='lost-write'\ntrials=2\n"
+        "{QUIET}[[soak.canary]]\nbug='ack-all-on-local-append'\nanomalies='lost-write'\ntrials=2\n\
+         time-limit='1s'\nfaults='none'\npartitions=1\n"
     );
     std::fs::write(sandbox.path().join("missed.toml"), text).unwrap();
-    let output = sandbox.run("soak missed.toml --runs 1");
+    let output = sandbox.run("soak --config missed.toml --runs 1");
     let message = stderr(&output);
     assert_eq!(output.status.code(), Some(4), "{message}");
     assert!(
@@ -135,7 +137,7 @@ fn invalid_suite_is_a_usage_error_with_a_line_number() {
         format!("{QUIET}wieght=2\n"),
     )
     .unwrap();
-    let output = sandbox.run("soak bad.toml");
+    let output = sandbox.run("soak --config bad.toml");
     let message = stderr(&output);
     assert_eq!(output.status.code(), Some(64), "{message}");
     assert!(
@@ -149,7 +151,7 @@ fn interrupted_soak_prints_a_summary() {
     let sandbox = Sandbox::new();
     std::fs::write(sandbox.path().join("quiet.toml"), QUIET).unwrap();
     let soak = sandbox
-        .command("soak quiet.toml --time-budget 1h")
+        .command("soak --config quiet.toml --time-budget 1h")
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();

@@ -57,14 +57,20 @@ fn a_run_hides_its_passwords_and_is_not_repeated_without_them() {
 #[test]
 fn a_campaign_passes_the_password_to_its_runs_and_is_not_resumed_without_it() {
     let sandbox = Sandbox::new();
-    let suite = format!("[[run]]\nname = 'app'\ntest.app = [{APP:?}]\n");
+    let suite = format!("[[soak.run]]\nname = 'app'\napp = [{APP:?}]\n");
     fs::write(sandbox.path().join("suite.toml"), suite).unwrap();
-    let output = run(&sandbox, &format!("soak suite.toml --runs 1 {SMALL}"), &[]);
+    let output = run(
+        &sandbox,
+        &format!("soak --config suite.toml --runs 1 {SMALL}"),
+        &[],
+    );
     assert_exit_code(&output, 3);
     let log = fs::read_to_string(sandbox.results().join("latest/soak.jsonl")).unwrap();
     assert!(log.contains("[hidden] length 13"), "{log}");
     assert_refused(&run(&sandbox, "soak --resume results/latest", &[]));
-    assert_refused(&run(&sandbox, "soak results/latest/suite.toml", &[]));
+    let hidden = "[[soak.run]]\nname = 'app'\napp = 'PASSWORD=[hidden] ./app'\n";
+    fs::write(sandbox.path().join("hidden.toml"), hidden).unwrap();
+    assert_refused(&run(&sandbox, "soak --config hidden.toml", &[]));
     // These runs are killed at once.
     for command in ["audit --incident broker-crash", "compare --runs 1"] {
         let line = format!("{command} --set run-timeout=1ms");

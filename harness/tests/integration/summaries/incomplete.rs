@@ -31,14 +31,13 @@ fn runs_without_a_final_read_are_not_summarized_as_lossless() {
         let dir = directory();
         let dir = dir.path();
         std::fs::write(dir.join("down.toml"), NO_RECOVERY).unwrap();
-        let suite = format!(
-            "[[run]]\nname='down'\n[run.test]\nscenario='down.toml'\nworkload='{workload}'\n"
-        );
+        let suite =
+            format!("[[soak.run]]\nname='down'\nscenario='down.toml'\nworkload='{workload}'\n");
         std::fs::write(dir.join("suite.toml"), suite).unwrap();
         let options = format!("--scenario down.toml --workload {workload} --runs 2 --seed 1");
         let compared = merged(dir, &format!("compare {options}"), 2);
         let searched = run(dir, &format!("soak --simulate {options}"), 2);
-        let soaked = run(dir, "soak suite.toml --runs 2 --seed 1", 2);
+        let soaked = run(dir, "soak --config suite.toml --runs 2 --seed 1", 2);
         for summary in [
             &compared["cells"][0],
             &searched["cells"][0],

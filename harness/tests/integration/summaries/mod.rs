@@ -151,10 +151,10 @@ fn soak_reports_the_losses_of_its_runs() {
         let dir = directory();
         let dir = dir.path();
         let suite = format!(
-            "[[run]]\nname='lossy'\n[run.test]\nscenario='partition.toml'\nmode='primary-async'\nworkload='{workload}'\n"
+            "[[soak.run]]\nname='lossy'\nscenario='partition.toml'\nmode='primary-async'\nworkload='{workload}'\n"
         );
         std::fs::write(dir.join("suite.toml"), suite).unwrap();
-        let soak = "soak suite.toml --runs 2 --seed 1";
+        let soak = "soak --config suite.toml --runs 2 --seed 1";
         let summary = run(dir, &format!("{soak} --out s"), 0);
         let records = std::fs::read_to_string(dir.join("s/latest/soak.jsonl")).unwrap();
         let replay = |line: &str| {

@@ -1,50 +1,45 @@
 //! A soak's suite: weighted test configurations (cells), and known bugs to detect (canaries).
+//!
+//! A suite is part of the config file's `[soak]` table.
 
-mod file;
-mod options;
+use plimsoll_clusters::resolve;
+use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_report::text::{join, text_if};
+use plimsoll_spec::options::config_names::suggestion;
+use plimsoll_spec::options::{Key, Matrix, Overrides, PER_RUN_OPTIONS, Setting, Table};
+use plimsoll_spec::scenario;
+use serde::{Deserialize, Serialize};
 
-use std::path::Path;
-use std::time::Duration;
+/// The keys of `[soak]` that describe a suite.
+pub const SUITE_KEYS: [&str; 4] = ["title", "run", "canary", "canary-every"];
 
-use plimsoll_broker::small_file;
-use plimsoll_engine::usage::UsageError;
-use plimsoll_report::secret::redact;
-use plimsoll_spec::options::{Overrides, Setting};
-use toml::Value;
+const CELLS_MAX: usize = 2000;
+const WEIGHT_MAX: u16 = 1000;
+const TRIALS_DEFAULT: u16 = 3;
+const TRIALS_MAX: u16 = 100;
+const CANARY_EVERY_DEFAULT: u16 = 20;
 
-use super::manifest::Source;
-
-/// The suite that is used when none is given.
-pub const BUILT_IN: &str = include_str!("../../../../suites/nightly.toml");
-pub const BUILT_IN_NAME: &str = "nightly (built in)";
-
-/// The suites of a soak that has only test options.
-const SINGLE_RUN: &str = "[[run]]\nname = \"test\"\n";
-const GENERATED: &str = "title = \"Generated scenarios\"\n[[run]]\nname = \"generated\"\n";
-
-/// A validated suite.
-#[derive(Clone, Debug)]
+/// The tests of a soak. The serialized form has no secrets.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Suite {
-    pub title: String,
-    pub cells: Vec<Cell>,
-    pub canaries: Vec<Canary>,
-    /// The interval between canary rounds.
-    pub every: CanaryInterval,
-    /// Whether every canary runs once before anything else.
-    pub at_start: bool,
+    pub(super) title: String,
+    pub(super) cells: Vec<Cell>,
+    pub(super) canaries: Vec<Canary>,
+    /// The number of runs between canary rounds. Every canary also has a round at the start.
+    pub(super) canary_every: u16,
 }
 
 /// One set of options.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Cell {
     pub name: String,
-    pub weight: u32,
+    pub weight: u16,
     /// Options of `plimsoll test`.
     pub overrides: Overrides,
 }
 
 /// A run of the built-in broker with a known bug, which must be caught.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Canary {
     pub bug: String,
     /// The bug is caught if any of these anomalies is reported as a violation.
@@ -54,71 +49,183 @@ pub struct Canary {
     pub overrides: Overrides,
 }
 
-/// The interval between canary rounds, in runs or time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CanaryInterval {
-    Runs(u64),
-    Time(Duration),
-}
-
 impl Suite {
-    /// Parses and validates a suite. `name` is used in error messages. `given` overrides the
-    /// options of every cell.
-    pub fn parse(name: &str, text: &str, given: &Overrides) -> Result<Suite, UsageError> {
-        file::parse(name, text, given)
+    /// Builds a suite from the [`SUITE_KEYS`] in `table`. A run gets the `defaults` that neither it
+    /// nor its scenario sets, and `given` overrides its options. A canary has only its own.
+    ///
+    /// # Errors
+    /// If there is no run, or a key or a combination of options is invalid.
+    pub fn new(mut table: Table, defaults: &Matrix, given: &Overrides) -> Result<Self, UsageError> {
+        let mut tables = |key| table.take(key).map_or(Ok(Vec::new()), |it| it.tables());
+        let (runs, canaries) = (tables("run")?, tables("canary")?);
+        if runs.is_empty() {
+            return Err(table.error("a suite needs at least one [[soak.run]]"));
+        }
+        let mut suite = Suite {
+            title: table.take("title").map(|it| it.text()).unwrap_or_default(),
+            cells: Vec::new(),
+            canaries: canaries.into_iter().map(canary).collect::<Result<_, _>>()?,
+            canary_every: count(&mut table, "canary-every", CANARY_EVERY_DEFAULT, u16::MAX)?,
+        };
+        for run in runs {
+            suite.add_run(run, defaults, given)?;
+        }
+        Ok(suite)
     }
 
-    /// Loads the suite at `path`, or else one that runs the `given` options, or else the built-in one.
-    /// Also returns its name, and its source text without secrets.
-    pub fn load(
-        path: Option<&Path>,
-        source: Source,
+    /// Parses a config file that has nothing but a suite and its test options, all in `[soak]`.
+    pub(crate) fn parse(file: &str, text: &str) -> Result<Self, UsageError> {
+        let mut soak = Table::parse(file, text)?
+            .take_table("soak")
+            .unwrap_or_default();
+        let suite = soak.take_all(&SUITE_KEYS);
+        Self::new(
+            suite,
+            &soak.options(&SUITE_KEYS, refusal)?,
+            &Overrides::default(),
+        )
+    }
+
+    /// Returns the suite of a soak that has only test options.
+    pub(super) fn of_one_cell(title: &str, name: &str, overrides: Overrides) -> Self {
+        Self {
+            title: title.to_owned(),
+            cells: vec![Cell {
+                name: name.to_owned(),
+                weight: 1,
+                overrides,
+            }],
+            ..Self::default()
+        }
+    }
+
+    /// Checks that every cell could start. The files that a stored suite names may have changed.
+    pub(super) fn check(&self) -> Result<(), UsageError> {
+        if self.cells.is_empty() {
+            return Err(usage_error("soak.json has no suite; start a new soak"));
+        }
+        self.cells
+            .iter()
+            .try_for_each(|cell| check(&cell.overrides))
+    }
+
+    /// Adds a cell for each combination of the values of a `[[soak.run]]`.
+    fn add_run(
+        &mut self,
+        mut run: Table,
+        defaults: &Matrix,
         given: &Overrides,
-    ) -> Result<(Suite, String, String), UsageError> {
-        let (name, text) = match path {
-            None if source == Source::Test => ("of one test".to_owned(), SINGLE_RUN.to_owned()),
-            None if source == Source::Generated => {
-                ("of generated scenarios".to_owned(), GENERATED.to_owned())
-            }
-            None => (BUILT_IN_NAME.to_owned(), BUILT_IN.to_owned()),
-            Some(path) => {
-                let name = path.display().to_string();
-                let text =
-                    small_file::read(path).map_err(|e| UsageError(format!("suite {name}: {e}")))?;
-                (name, text)
-            }
+    ) -> Result<(), UsageError> {
+        let name = run.take("name").map(|it| it.text()).unwrap_or_default();
+        if name.trim().is_empty() {
+            return Err(run.error("[[soak.run]] needs a `name`"));
+        }
+        let weight = count(&mut run, "weight", 1, WEIGHT_MAX)?;
+        let own = Matrix::from(given).over(&run.options(&["name", "weight"], refusal)?);
+        let invalid = |reason: &str| run.error(&format!("run \"{name}\": {reason}"));
+        let too_many = || {
+            invalid(&format!(
+                "the suite has more than {CELLS_MAX} cells; use shorter arrays"
+            ))
         };
-        // Without a file, an error is about the options and has no line.
-        if path.is_none() {
-            plimsoll_clusters::resolve(given).map_err(|e| UsageError(e.to_string()))?;
+        for chosen in own.combinations(CELLS_MAX).ok_or_else(too_many)? {
+            let in_scenario = scenario_options(&chosen);
+            let inherited = defaults.filter(|it| !in_scenario.contains(it.key()));
+            let matrix = Matrix::from(&chosen).over(&inherited);
+            let axes = [own.axes(), matrix.axes()].concat();
+            for overrides in matrix.combinations(CELLS_MAX).ok_or_else(too_many)? {
+                check(&overrides).map_err(|error| invalid(&error.0))?;
+                let varied = axes.iter().filter_map(|key| overrides.get(*key));
+                let varied = join(varied.map(Setting::to_string), " ");
+                let name = name.clone() + &text_if(!varied.is_empty(), format!(" [{varied}]"));
+                if self.cells.iter().any(|cell| cell.name == name) {
+                    return Err(invalid("duplicate name"));
+                }
+                self.cells.push(Cell {
+                    name,
+                    weight,
+                    overrides,
+                });
+            }
+            if self.cells.len() > CELLS_MAX {
+                return Err(too_many());
+            }
         }
-        let suite = Suite::parse(&name, &text, given)?;
-        for cell in &suite.cells {
-            cell.overrides
-                .iter()
-                .try_for_each(Setting::refuse_redacted)?;
-        }
-        Ok((suite, name, without_secrets(text)))
+        Ok(())
     }
 }
 
-/// Returns the text of a suite for the results directory. It keeps its comments unless it has a secret.
-fn without_secrets(text: String) -> String {
-    fn hide(value: &mut Value) {
-        match value {
-            Value::String(text) => *text = redact(text),
-            Value::Array(items) => items.iter_mut().for_each(hide),
-            Value::Table(table) => table.iter_mut().for_each(|(_, it)| hide(it)),
-            _ => {}
+/// Checks that a run with these options could start.
+fn check(overrides: &Overrides) -> Result<(), UsageError> {
+    resolve(overrides).map_err(|error| UsageError(error.to_string()))?;
+    overrides.iter().try_for_each(Setting::refuse_redacted)
+}
+
+fn canary(mut table: Table) -> Result<Canary, UsageError> {
+    let trials = count(&mut table, "trials", TRIALS_DEFAULT, TRIALS_MAX)?.into();
+    let expect = table
+        .take("anomalies")
+        .map(|it| it.items())
+        .unwrap_or_default();
+    let options = table.options(&["trials", "anomalies"], refusal)?;
+    let invalid = |reason: &str| table.error(&format!("[[soak.canary]]: {reason}"));
+    let overrides = options.single().map_err(|error| invalid(&error.0))?;
+    let Some(bug) = overrides.options().bug.filter(|_| !expect.is_empty()) else {
+        return Err(invalid(
+            "it needs a `bug`, and the `anomalies` that reveal it",
+        ));
+    };
+    let known = plimsoll_checkers::anomaly_names();
+    if let Some(name) = expect.iter().find(|name| !known.contains(&name.as_str())) {
+        let hint = suggestion(name, known.iter().copied());
+        return Err(invalid(&format!(
+            "unknown anomaly `{name}`{hint}; expected one of: {}",
+            known.join(", ")
+        )));
+    }
+    check(&overrides).map_err(|error| invalid(&error.0))?;
+    Ok(Canary {
+        bug,
+        expect,
+        trials,
+        overrides,
+    })
+}
+
+/// Takes a number from 1 to `max` out of `table`.
+fn count(table: &mut Table, key: &str, default: u16, max: u16) -> Result<u16, UsageError> {
+    let Some(entry) = table.take(key) else {
+        return Ok(default);
+    };
+    let number = entry
+        .text()
+        .parse()
+        .ok()
+        .filter(|it| (1..=max).contains(it));
+    number.ok_or_else(|| entry.error(&format!("`{key}` must be a number from 1 to {max}")))
+}
+
+/// Says why a run or a canary cannot have an option.
+fn refusal(key: Key) -> Option<String> {
+    match key {
+        Key::BootstrapServer => {
+            Some("a soak starts its own clusters; use `plimsoll watch`".to_owned())
         }
+        _ if PER_RUN_OPTIONS.contains(&key) => Some(format!(
+            "the soak sets `{}` for each run; move it to [soak]",
+            key.name()
+        )),
+        _ => None,
     }
-    let table: toml::Table = toml::from_str(&text).unwrap_or_default();
-    let mut redacted = table.clone();
-    redacted.iter_mut().for_each(|(_, it)| hide(it));
-    match redacted == table && redact(&text) == text {
-        true => text,
-        false => redacted.to_string(),
-    }
+}
+
+/// Returns the options that a run's scenario sets. [`check`] reports a scenario that does not load.
+fn scenario_options(run: &Overrides) -> Overrides {
+    let found = run
+        .options()
+        .scenario
+        .and_then(|it| scenario::find(&it).ok());
+    found.map(|it| it.options).unwrap_or_default()
 }
 
 #[cfg(test)]

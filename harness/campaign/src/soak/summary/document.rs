@@ -281,12 +281,9 @@ mod tests {
     }
 
     fn summarize(records: &[Record]) -> String {
-        let text = "[[run]]\nname='a|b'\n[[run]]\nname='c'\n[[canary]]\nbug='ignores-deposition'\n\
-                    expect='two-leaders'\n";
-        let mut ledger = Ledger::new(
-            &Suite::parse("mine", text, &Default::default()).expect("valid"),
-            Shard::WHOLE,
-        );
+        let text = "[[soak.run]]\nname='a|b'\n[[soak.run]]\nname='c'\n[[soak.canary]]\nbug='ignores-deposition'\n\
+                    anomalies='two-leaders'\n";
+        let mut ledger = Ledger::new(&Suite::parse("mine", text).expect("valid"), Shard::WHOLE);
         records.iter().for_each(|record| ledger.add(record));
         let summary = Summary {
             title: "",

@@ -224,8 +224,9 @@ mod tests {
 
     #[test]
     fn the_headline_names_a_cell_whose_only_run_was_inconclusive() {
-        let text = "[[run]]\nname='a'\n[[run]]\nname='b'\n[[run]]\nname='not started'\n";
-        let suite = Suite::parse("mine", text, &Default::default()).expect("valid");
+        let text =
+            "[[soak.run]]\nname='a'\n[[soak.run]]\nname='b'\n[[soak.run]]\nname='not started'\n";
+        let suite = Suite::parse("mine", text).expect("valid");
         let mut ledger = Ledger::new(&suite, Shard::WHOLE);
         ledger.add(&Record {
             status: RunStatus::Unknown,
@@ -242,8 +243,8 @@ mod tests {
 
     #[test]
     fn the_headline_mentions_a_lack_of_faults_and_an_uncaught_canary() {
-        let text = "[[run]]\nname='a'\n[[canary]]\nbug='ignores-deposition'\nexpect='two-leaders'";
-        let suite = Suite::parse("mine", text, &Default::default()).expect("valid");
+        let text = "[[soak.run]]\nname='a'\n[[soak.canary]]\nbug='ignores-deposition'\nanomalies='two-leaders'";
+        let suite = Suite::parse("mine", text).expect("valid");
         for count in [0, 1] {
             let mut ledger = Ledger::new(&suite, Shard::WHOLE);
             ledger.add(&Record {
@@ -261,8 +262,7 @@ mod tests {
 
     #[test]
     fn interrupted_soak_prints_the_resume_command() {
-        let suite =
-            Suite::parse("mine", "[[run]]\nname='a'\n", &Default::default()).expect("valid");
+        let suite = Suite::parse("mine", "[[soak.run]]\nname='a'\n").expect("valid");
         let mut ledger = Ledger::new(&suite, Shard::WHOLE);
         ledger.add(&Record {
             status: RunStatus::Invalid,
