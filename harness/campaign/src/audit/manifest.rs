@@ -55,8 +55,8 @@ impl Manifest for AuditManifest {
         &mut self.header
     }
 
-    fn identity(&self, _: &Path) -> anyhow::Result<Identity> {
-        Ok(vec![("set of options", self.overrides.flags())])
+    fn identity(&self) -> Identity {
+        vec![("set of options", self.overrides.flags())]
     }
 }
 

@@ -73,9 +73,9 @@ impl Manifest for CompareManifest {
         &mut self.header
     }
 
-    fn identity(&self, _: &Path) -> anyhow::Result<Identity> {
+    fn identity(&self) -> Identity {
         let matrix = self.matrix.clone().without(&[Key::Format]);
-        Ok(vec![
+        vec![
             ("set of options", matrix.flags()),
             ("set of incidents", self.incidents.join(",")),
             (
@@ -83,7 +83,7 @@ impl Manifest for CompareManifest {
                 self.runs
                     .map_or("the default".to_owned(), |it| it.to_string()),
             ),
-        ])
+        ]
     }
 }
 

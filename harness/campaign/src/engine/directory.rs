@@ -77,7 +77,7 @@ impl<M: Resumable> CampaignDir<M> {
             .filter(|_| path.components().as_path().is_symlink());
         let path = target.as_deref().unwrap_or(path);
         let mut manifest = M::read(path)?;
-        for (name, value) in manifest.identity(path)? {
+        for (name, value) in manifest.identity() {
             secret::refuse_hidden(&format!("--resume: the stored {name}"), &value)
                 .map_err(UsageError)?;
         }
@@ -223,8 +223,8 @@ mod tests {
         fn header_mut(&mut self) -> &mut Header {
             self
         }
-        fn identity(&self, _: &Path) -> anyhow::Result<Identity> {
-            Ok(Vec::new())
+        fn identity(&self) -> Identity {
+            Vec::new()
         }
     }
 

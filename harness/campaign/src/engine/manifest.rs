@@ -73,7 +73,7 @@ pub trait Manifest: Clone + Serialize + DeserializeOwned {
 
     fn header_mut(&mut self) -> &mut Header;
 
-    fn identity(&self, path: &Path) -> anyhow::Result<Identity>;
+    fn identity(&self) -> Identity;
 
     fn exists(path: &Path) -> bool {
         Self::file(path).exists()

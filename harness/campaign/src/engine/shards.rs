@@ -40,7 +40,7 @@ impl<M: Manifest> StoredShard<M> {
             ("number of shards", header.shard.count.to_string()),
             ("version of plimsoll", header.version.clone()),
         ];
-        identity.extend(manifest.identity(path)?);
+        identity.extend(manifest.identity());
         Ok(Self {
             path: path.to_owned(),
             manifest,

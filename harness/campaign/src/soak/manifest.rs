@@ -248,14 +248,14 @@ impl Manifest for SoakManifest {
         &mut self.header
     }
 
-    fn identity(&self, _: &Path) -> anyhow::Result<Identity> {
-        Ok(vec![
-            ("suite", serde_json::to_string(&self.definition)?),
+    fn identity(&self) -> Identity {
+        vec![
+            ("suite", format!("{:#}", serde_json::json!(self.definition))),
             ("set of options", self.options.flags()),
             ("seed", self.seed.to_string()),
             ("list of known findings", self.known.join("\n")),
             run_limit_identity(self.runs),
-        ])
+        ]
     }
 }
 
