@@ -99,12 +99,14 @@ fn record(operations: usize) -> Vec<Op> {
 }
 
 fn header(with_order: bool) -> Header {
-    let mut header: Header = serde_json::from_value(json!({ "plimsoll": 1 })).expect("a header");
+    let mut header = Header::new("", 0);
     for client in (0..CLIENTS).filter(|_| with_order) {
         let producer = (client % PRODUCERS).to_string();
         header
             .clients
-            .insert(format!("p{client}"), json!({ "producer": producer }));
+            .entry(format!("p{client}"))
+            .or_default()
+            .producer = Some(producer);
     }
     header
 }

@@ -169,15 +169,10 @@ fn header() -> Header {
         ..TopicInfo::default()
     };
     Header {
-        plimsoll: 1,
-        guarantees: Guarantees::unspecified(),
         topics: (0..PARTITIONS)
             .map(|p| (format!("log-{p}"), topic()))
             .collect(),
-        clients: Default::default(),
-        system: "synthetic".to_owned(),
-        seed: 7,
-        extra: Default::default(),
+        ..Header::new("synthetic", 7)
     }
 }
 

@@ -4,45 +4,11 @@
 //! records the goal of its random faults in the history's header, and a run that missed the goal is
 //! unknown.
 
-use serde::{Deserialize, Serialize};
-
-use crate::history::Header;
+use crate::history::{Header, Requirement};
 use crate::measures::Measures;
-
-/// The header field that holds the [`FaultGoal`].
-pub const HEADER_FIELD: &str = "fault_goal";
 
 /// Two crashes and two other faults on instances.
 const INSTANCE_FAULTS_MIN: u64 = 4;
-
-/// An event that must happen at least once.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Requirement {
-    /// A fault is injected and verified.
-    Fault,
-    /// A fault is injected on a client instance.
-    InstanceFault,
-    /// Several faults hit an instance of an application while it is processing records.
-    WorkingInstance,
-    /// Another node becomes leader.
-    Failover,
-    /// Another node becomes leader, or a follower leaves the ISR.
-    FailoverOrIsrShrink,
-    /// In a run without faults, something else changes a leader, shrinks an ISR or stops a broker.
-    Change,
-}
-
-/// The goal of a run's random faults.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FaultGoal {
-    /// The required event.
-    pub requires: Requirement,
-    /// The expected time for the cluster to react to a fault, in milliseconds.
-    pub detection_ms: u64,
-    /// The time limit to suggest if the goal was missed, in milliseconds.
-    pub suggested_time_limit_ms: u64,
-}
 
 /// The faults of a run and the cluster's reactions to them.
 #[derive(Debug, Clone, Copy, Default)]
@@ -74,7 +40,7 @@ impl FaultCoverage {
 
     /// Returns a caveat if so few faults hit an instance that a bug could easily have been missed.
     pub(crate) fn caveat(self, header: Option<&Header>) -> Option<String> {
-        let goal = FaultGoal::deserialize(header?.extra.get(HEADER_FIELD)?).ok()?;
+        let goal = header?.fault_goal?;
         let is_weak = (1..INSTANCE_FAULTS_MIN).contains(&self.instance_faults);
         (goal.requires == Requirement::InstanceFault && is_weak).then(|| {
             format!(
@@ -86,7 +52,7 @@ impl FaultCoverage {
 
     /// Explains how the run missed the goal in `header` and what to change, if it did.
     pub(crate) fn missed_goal(self, header: Option<&Header>) -> Option<String> {
-        let goal = FaultGoal::deserialize(header?.extra.get(HEADER_FIELD)?).ok()?;
+        let goal = header?.fault_goal?;
         if goal.requires == Requirement::Change {
             return (self.changes_under_load == 0).then(|| {
                 "no broker left and no leader or ISR changed while the clients ran, so fault tolerance was not tested. Restart or upgrade brokers while plimsoll watches, or run with --faults none for a baseline".to_owned()

@@ -22,7 +22,7 @@ mod check;
 mod check_result;
 mod checker;
 mod consistency;
-pub mod exercised;
+mod exercised;
 mod facts;
 mod fault_description;
 mod finding;

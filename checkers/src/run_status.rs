@@ -83,7 +83,7 @@ pub(crate) fn stopped(history: &History) -> Option<String> {
     let seconds = |ns: u64| ns as f64 / 1e9;
     let op = nemesis_op(history, "stopped")?;
     let header = history.header();
-    let limit = header.and_then(|header| header.extra.get("time_limit_ms")?.as_u64());
+    let limit = header.and_then(|header| header.time_limit_ms);
     let limit_text = limit.map_or(String::new(), |ms| {
         format!(" of {:.1} s", seconds(ms.saturating_mul(1_000_000)))
     });

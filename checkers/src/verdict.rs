@@ -83,6 +83,9 @@ pub struct Verdict<D: Detail = LogDetail> {
     /// The reason for an unknown result.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// The cause of a harness failure, which makes the result unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub harness_failure: Option<String>,
     /// A description of the early stop, if the run was interrupted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stopped: Option<String>,
@@ -122,6 +125,7 @@ impl<D: Detail> Verdict<D> {
         Self {
             valid,
             reason: None,
+            harness_failure: None,
             stopped: None,
             permitted: Vec::new(),
             violations: Vec::new(),
@@ -207,7 +211,7 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> Verdict {
         .splice(..0, undecided_reason(&evaluated));
     let loss = evaluated.iter().filter(|it| it.kind == "lost-write");
     let loss = loss.map(EvaluatedFinding::permission).max();
-    if let Some(cause) = failed {
+    if let Some(cause) = &failed {
         findings
             .unknown_reasons
             .insert(0, format!("the harness failed: {cause}"));
@@ -225,6 +229,7 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> Verdict {
     Verdict {
         valid,
         reason,
+        harness_failure: failed,
         stopped: findings.stopped,
         permitted: names_where(|entry| entry.permitted),
         violations: names_where(is_violation),

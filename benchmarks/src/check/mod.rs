@@ -18,7 +18,6 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use nix::sys::resource::{UsageWho, getrusage};
 use plimsoll_checkers::history::HistoryReader;
-use plimsoll_checkers::history::pipeline::PipelineInfo;
 use plimsoll_checkers::pipeline::PipelineChecker;
 use plimsoll_checkers::{Checker, LogChecker, Validity, check_all};
 use plimsoll_engine::exit::Exit;
@@ -120,7 +119,7 @@ fn measure(path: &Path) -> Result<Measurement> {
         file.consume(file.buffer().len());
     }
     let history = reader.finish()?;
-    let checker: Box<dyn Checker> = match history.header().and_then(PipelineInfo::from_header) {
+    let checker: Box<dyn Checker> = match history.header().and_then(|it| it.pipeline.as_ref()) {
         Some(_) => Box::new(PipelineChecker),
         None => Box::new(LogChecker::default()),
     };

@@ -64,13 +64,8 @@ fn streamed(log: &histories::Events) -> bool {
         ..TopicInfo::default()
     };
     let header = Header {
-        plimsoll: 1,
-        guarantees: Guarantees::unspecified(),
         topics: [("log-0".to_owned(), topic)].into(),
-        clients: Default::default(),
-        system: String::new(),
-        seed: 0,
-        extra: Default::default(),
+        ..Header::new("", 0)
     };
     let mut stream = LogStream::new(Some(header));
     stream.partition("log-0");

@@ -225,10 +225,10 @@ fn sender(facts: &Facts<'_>) -> Sender {
             .iter()
             .any(|op| op.attempts.as_ref().is_some_and(Vec::is_empty))
     };
-    match client_setting(header) {
+    match header.setup.as_ref().and_then(|it| it.uses_client_library) {
         _ if facts.has_producer_instances => Sender::Library,
-        Some("raw") => Sender::Raw,
-        Some(_) => Sender::Library,
+        Some(false) => Sender::Raw,
+        Some(true) => Sender::Library,
         None if facts
             .partitions
             .iter()
@@ -239,10 +239,4 @@ fn sender(facts: &Facts<'_>) -> Sender {
         None if hides_attempts() => Sender::Library,
         None => Sender::Raw,
     }
-}
-
-/// Returns the run's `--client` setting, for histories that predate producer instances.
-fn client_setting(header: &Header) -> Option<&str> {
-    let settings = header.extra.get("settings")?.as_array()?;
-    settings.iter().find(|pair| pair[0] == "client")?[1].as_str()
 }

@@ -128,10 +128,8 @@ impl Timeline {
     /// Ends the observations, and adds the faults in `history`.
     pub(crate) fn finish(mut self, history: &History) -> Self {
         self.faults = Faults::new(nemesis_ops(history));
-        self.is_shared = (history.header()).is_some_and(|it| it.extra.contains_key("external"));
-        let lag_ms = history
-            .header()
-            .and_then(|it| it.extra.get("isr_report_lag_ms")?.as_u64());
+        self.is_shared = (history.header()).is_some_and(|it| it.external.is_some());
+        let lag_ms = history.header().and_then(|it| it.isr_report_lag_ms);
         self.isr_lag_ns = lag_ms.unwrap_or(0).saturating_mul(1_000_000);
         for partition in self.partitions.values_mut() {
             partition.terms.sort_by_key(|it| (it.epoch, it.seen_ns));

@@ -85,6 +85,11 @@ impl AnyVerdict {
         with_inner!(self, verdict => verdict.reason.as_deref())
     }
 
+    /// Returns the cause of a harness failure.
+    pub fn harness_failure(&self) -> Option<&str> {
+        with_inner!(self, verdict => verdict.harness_failure.as_deref())
+    }
+
     /// Returns a description of the early stop, if the run was interrupted.
     pub fn stopped(&self) -> Option<&str> {
         with_inner!(self, verdict => verdict.stopped.as_deref())

@@ -21,6 +21,7 @@ pub(super) fn discard_findings_if_harness_failed(verdict: &mut ModelVerdict, his
     };
     verdict.valid = Validity::Unknown;
     verdict.reason = Some(format!("the harness failed: {cause}"));
+    verdict.harness_failure = Some(cause);
     verdict.anomalies.clear();
     verdict.anomaly_counts.clear();
     verdict.violations.clear();
@@ -132,10 +133,8 @@ pub(super) fn require_unique_elements(verdict: &mut ModelVerdict, history: &Hist
 }
 
 fn count_instance_faults(history: &History, faults: &[FaultWindow]) -> u64 {
-    let instances = history
-        .header()
-        .and_then(|header| header.extra.get("instances")?.as_array());
-    let is_instance = |target: &String| instances.into_iter().flatten().any(|name| name == target);
+    let instances = history.header().map_or(&[][..], |it| &it.instances);
+    let is_instance = |target| instances.contains(target);
     faults
         .iter()
         .filter(|fault| fault.targets.iter().any(is_instance))

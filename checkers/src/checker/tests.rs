@@ -80,8 +80,7 @@ fn invalid_outranks_unknown_which_outranks_valid() {
 
 #[test]
 fn custom_findings_merge_into_every_built_in_verdict() {
-    let mut header = Header::custom("bank", 7);
-    header.extra.clear();
+    let header = Header::new("bank", 7);
     let history = history_with(header, &[write()]);
     let built_in: [Box<dyn Checker>; 3] = [
         Box::new(LogChecker::default()),
@@ -99,7 +98,7 @@ fn custom_findings_merge_into_every_built_in_verdict() {
 fn incomplete_runs_are_unknown() {
     let mut header = Header::custom("bank", 7);
     let goal = json!({"requires": "fault", "detection_ms": 1, "suggested_time_limit_ms": 1});
-    header.extra.insert("fault_goal".to_owned(), goal);
+    header.fault_goal = serde_json::from_value(goal).unwrap();
     let ending_with = |f, value| history(&[write(), nemesis(f, value)]);
     for (history, expected) in [
         (history(&[write()]).into_partial(), "truncated"),

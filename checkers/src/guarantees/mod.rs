@@ -3,17 +3,23 @@
 //! Guarantees depend only on the [`Settings`] and the planned [`FaultClasses`], so they say what can
 //! be permitted. Whether a loss is permitted also depends on its observed [`Cause`](crate::Cause).
 //!
+//! A key-value store has [`StoreGuarantees`] instead, and an application a [`Delivery`] guarantee.
+//!
 //! Source: Kafka's design documentation, "Message Delivery Semantics" and "Replication".
 
+mod delivery;
 mod order;
 mod permitted;
 mod settings;
+mod store;
 
 use serde::{Deserialize, Serialize};
 
+pub use delivery::Delivery;
 pub(crate) use order::PRODUCER_ORDER;
 pub use permitted::{PermittedAnomaly, Scope};
 pub use settings::{Acks, Flush, Replication, Settings};
+pub use store::{GuaranteedLevel, Store, StoreGuarantees};
 
 /// Classes of faults that a run injects.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,6 +66,12 @@ pub struct Guarantees {
     /// Whether replicas must converge after writes stop.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub eventual: bool,
+}
+
+impl Default for Guarantees {
+    fn default() -> Self {
+        Self::unspecified()
+    }
 }
 
 impl Guarantees {

@@ -101,8 +101,3 @@ pub struct GroupSettings {
     /// The time in which a healthy group must assign every partition, in milliseconds.
     pub assignment_limit_ms: u64,
 }
-
-impl GroupSettings {
-    /// The name of the header field.
-    pub const FIELD: &str = "group";
-}

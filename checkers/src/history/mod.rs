@@ -11,6 +11,7 @@ use std::borrow::Cow;
 mod cleanup;
 mod error;
 mod header;
+mod input_description;
 mod lines;
 pub mod member;
 mod number;
@@ -30,7 +31,10 @@ pub mod words;
 
 pub use cleanup::{Cleanup, record_key};
 pub use error::HistoryError;
-pub use header::{Header, TopicInfo};
+pub use header::{
+    ChangedTimer, ClientInfo, ExpectedLoss, FailedCas, FaultGoal, Header, Model, Requirement,
+    ScenarioSummary, Setup, TopicInfo,
+};
 pub(crate) use lines::Lines;
 pub use lines::MAX_LINE_BYTES;
 pub(crate) use op::ParsedOp;

@@ -10,8 +10,10 @@ use std::num::NonZeroU32;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+pub use super::input_description::InputDescription;
 pub use super::reference::{Output, Reference, Shape};
-use super::{Header, Op, OpType, Outcome, Process, Value};
+use super::{Op, OpType, Outcome, Process, Value};
+use crate::guarantees::Delivery;
 
 /// Offsets by partition.
 pub type Offsets = BTreeMap<String, i64>;
@@ -20,6 +22,25 @@ pub type Offsets = BTreeMap<String, i64>;
 pub const FEEDER: &str = "feeder";
 /// The `client` of the polls of the final read.
 pub const FINAL_READER: &str = "final";
+
+/// The `app` field of the header.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AppSettings {
+    /// The guarantee that the application claims.
+    pub expect: Delivery,
+    /// Whether the outputs of each key must be in input order.
+    pub ordered: bool,
+    /// What the inputs are, unless they are the records of a topic.
+    #[serde(
+        default,
+        alias = "has_http_input",
+        deserialize_with = "super::input_description::deserialize"
+    )]
+    pub input: Option<InputDescription>,
+    /// The services that the application reaches through the harness, as `HOST:PORT`.
+    #[serde(default)]
+    pub dependencies: Vec<String>,
+}
 
 /// The `pipeline` field of the header.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,14 +56,6 @@ pub struct PipelineInfo {
 }
 
 impl PipelineInfo {
-    /// The name of the header field.
-    pub const FIELD: &str = "pipeline";
-
-    /// Returns `None` if another workload recorded the history.
-    pub fn from_header(header: &Header) -> Option<Self> {
-        Self::deserialize(header.extra.get(Self::FIELD)?).ok()
-    }
-
     /// Returns whether `partition` belongs to an input topic.
     pub fn is_input(&self, partition: &str) -> bool {
         partition

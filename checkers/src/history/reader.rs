@@ -204,8 +204,7 @@ impl NamedProcesses {
 
 /// Parses a header line.
 pub(crate) fn read_header(number: u64, text: &str) -> Result<Header, HistoryError> {
-    let header: Header = serde_json::from_str(text)
-        .map_err(|error| HistoryError::new(number, format!("malformed header: {error}")))?;
+    let header = Header::parse(text).map_err(|reason| HistoryError::new(number, reason))?;
     if header.extra.contains_key("process") {
         return Err(HistoryError::new(
             number,

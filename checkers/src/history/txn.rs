@@ -42,9 +42,6 @@ pub struct TxnSettings {
 }
 
 impl TxnSettings {
-    /// The name of the header field.
-    pub const FIELD: &str = "txn";
-
     /// Returns how long a healthy cluster may take to end an abandoned transaction, in
     /// milliseconds. By default, Kafka looks for expired transactions every 10 s.
     pub fn hanging_limit_ms(self) -> u64 {

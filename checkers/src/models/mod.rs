@@ -26,11 +26,9 @@ mod verdict;
 mod versioned_register;
 mod violation;
 
-use std::str::FromStr;
-
-use serde::Serialize;
 use serde_json::Value as Json;
 
+pub use crate::history::{FailedCas, Model};
 pub use crate::level::Level;
 pub(crate) use client_ops::{key_of, require_known_ops};
 pub use metric::{Metric, Unit};
@@ -39,90 +37,6 @@ pub(crate) use subhistories::{OutcomeCounts, Subhistory, ValueSemantics, check_s
 pub use verdict::{Anomaly, ModelDetail, ModelVerdict};
 
 use crate::history::{History, HistoryError, Op, OpType, Value};
-
-/// The data type that a history is checked against.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Model {
-    /// A partitioned, replicated log: `send`, `poll` and `txn`.
-    Log,
-    /// `read` and `write`.
-    Register,
-    /// `read`, `write` and `cas` of `[from, to]`.
-    CasRegister,
-    /// `read`, `write` and `cas` whose responses include a revision.
-    VersionedRegister,
-    /// `txn`s that read and write several registers at once.
-    MultiRegister,
-    /// A FIFO queue: `enqueue` and `dequeue`.
-    Queue,
-    /// `enqueue`, `dequeue` and `drain`. Checks for lost and unexpected elements, but not order.
-    TotalQueue,
-    /// `add`, and a final `read` of the whole set.
-    Set,
-    /// `add`, and a `read` of the whole set at any time.
-    SetFull,
-    /// `add` of a number and `read`.
-    Counter,
-    /// `generate`.
-    UniqueIds,
-    /// `acquire` and `release`.
-    Mutex,
-    /// `get`, `put` and `append` by key.
-    Kv,
-    /// Any ops. Only counts their outcomes.
-    Stats,
-    /// The `app`, `group` and `txn` workloads. Only a header can select it.
-    Pipeline,
-    /// Operations that only a custom checker understands.
-    Custom,
-}
-
-impl Model {
-    /// The built-in models and their names.
-    pub const NAMES: [(&'static str, Model); 14] = [
-        ("log", Model::Log),
-        ("register", Model::Register),
-        ("cas-register", Model::CasRegister),
-        ("versioned-register", Model::VersionedRegister),
-        ("multi-register", Model::MultiRegister),
-        ("queue", Model::Queue),
-        ("total-queue", Model::TotalQueue),
-        ("set", Model::Set),
-        ("set-full", Model::SetFull),
-        ("counter", Model::Counter),
-        ("unique-ids", Model::UniqueIds),
-        ("mutex", Model::Mutex),
-        ("kv", Model::Kv),
-        ("stats", Model::Stats),
-    ];
-
-    /// Returns the name used on the command line and in headers.
-    pub fn name(self) -> &'static str {
-        let mut names = Self::NAMES.iter().chain(&[("pipeline", Model::Pipeline)]);
-        names
-            .find(|(_, model)| *model == self)
-            .map_or("custom", |(name, _)| name)
-    }
-}
-
-impl FromStr for Model {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let mut names = Self::NAMES.iter();
-        let found = names
-            .find(|(name, _)| *name == text)
-            .map(|(_, model)| *model);
-        found.ok_or_else(|| {
-            let known: Vec<&str> = Self::NAMES.iter().map(|(name, _)| *name).collect();
-            format!(
-                "unknown model \"{text}\"; available models: {}",
-                known.join(", ")
-            )
-        })
-    }
-}
 
 /// Limits on a linearizability search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -153,40 +67,6 @@ pub struct ModelOptions {
     pub failed_cas: FailedCas,
     /// Whether each value is a `[key, value]` pair, as in `jepsen.independent`.
     pub independent: bool,
-}
-
-/// The meaning of a compare-and-set that failed without an error.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum FailedCas {
-    /// It had no effect and reveals nothing. This is Jepsen's convention.
-    #[default]
-    SaysNothing,
-    /// It observed a value other than the expected one, as in Porcupine's etcd model.
-    Observes,
-}
-
-impl FailedCas {
-    /// Returns the name used on the command line and in headers.
-    pub fn name(self) -> &'static str {
-        match self {
-            FailedCas::SaysNothing => "says-nothing",
-            FailedCas::Observes => "observes",
-        }
-    }
-}
-
-impl FromStr for FailedCas {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let all = [FailedCas::SaysNothing, FailedCas::Observes];
-        let mut all = all.into_iter();
-        let found = all.find(|meaning| meaning.name() == text);
-        found.ok_or_else(|| {
-            format!("expected observes or says-nothing for a failed cas, not \"{text}\"")
-        })
-    }
 }
 
 /// Verifies that every client op belongs to the log workload.

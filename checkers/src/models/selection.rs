@@ -4,7 +4,6 @@
 //! format or the ops. Each setting records its source, so that reports can show it.
 
 use std::collections::BTreeSet;
-use std::str::FromStr;
 
 use serde::Serialize;
 use serde_json::Value as Json;
@@ -71,11 +70,8 @@ impl ModelSelection {
         let header = history.header();
         let (model, model_from) = match overrides.model {
             Some(model) => (model, SettingSource::Option),
-            None if header.is_some_and(Header::is_pipeline) => {
-                (Model::Pipeline, SettingSource::Header)
-            }
             None if header.is_some_and(Header::is_custom) => return Err(needs_custom_checker()),
-            None => match field(header, "model", "the name of a model", parse_name)? {
+            None => match field(header, "model", |it| it.model)? {
                 Some(model) => (model, SettingSource::Header),
                 None => match infer_model(history)? {
                     Some(model) => (model, SettingSource::Ops),
@@ -85,7 +81,7 @@ impl ModelSelection {
         };
         let (independent, independent_from) = match overrides.independent {
             Some(enabled) => (enabled, SettingSource::Option),
-            None => match field(header, "independent", "true or false", Json::as_bool)? {
+            None => match field(header, "independent", |it| it.independent)? {
                 Some(enabled) => (enabled, SettingSource::Header),
                 None if matches!(model, Model::Log | Model::Stats | Model::Pipeline) => {
                     (false, SettingSource::Default)
@@ -98,7 +94,7 @@ impl ModelSelection {
         };
         let (failed_cas, failed_cas_from) = match overrides.failed_cas {
             Some(meaning) => (meaning, SettingSource::Option),
-            None => match field(header, "failed_cas", "observes or says-nothing", parse_name)? {
+            None => match field(header, "failed_cas", |it| it.failed_cas)? {
                 Some(meaning) => (meaning, SettingSource::Header),
                 None if format == Format::EtcdLog => (FailedCas::Observes, SettingSource::Format),
                 None => (FailedCas::SaysNothing, SettingSource::Default),
@@ -115,32 +111,14 @@ impl ModelSelection {
     }
 }
 
-fn parse_name<T: FromStr>(value: &Json) -> Option<T> {
-    value.as_str()?.parse().ok()
-}
-
-/// Parses an optional header field. `wanted` describes the valid values for the error message.
+/// Reads the optional header field `name`, which must be well-formed.
 fn field<T>(
     header: Option<&Header>,
     name: &str,
-    wanted: &str,
-    read: fn(&Json) -> Option<T>,
+    read: fn(&Header) -> Option<T>,
 ) -> Result<Option<T>, HistoryError> {
-    let value = header.and_then(|header| header.extra.get(name));
-    let Some(value) = value.filter(|value| !value.is_null()) else {
-        return Ok(None);
-    };
-    let known = match name {
-        "model" => format!(
-            "; available models: {}",
-            Model::NAMES.map(|(name, _)| name).join(", ")
-        ),
-        _ => String::new(),
-    };
-    let reason = || format!("the header's {name} is {value}, but must be {wanted}{known}");
-    read(value)
-        .map(Some)
-        .ok_or_else(|| HistoryError::new(1, reason()))
+    header.map_or(Ok(()), |it| it.validate_field(name))?;
+    Ok(header.and_then(read))
 }
 
 /// Infers the model from op names and value shapes. Returns `None` if there are no client ops.

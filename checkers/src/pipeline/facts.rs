@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
-use serde::de::DeserializeOwned;
-
 use super::Expected;
 use crate::causes::{Permission, Timeline};
 use crate::checker::CheckError;
@@ -142,7 +140,7 @@ impl<'h> Facts<'h> {
     pub fn new(history: &'h History) -> Result<Self, CheckError> {
         let missing = || HistoryError::new(1, "the header has no valid `pipeline` field");
         let header = history.header().ok_or_else(missing)?;
-        let info = PipelineInfo::from_header(header).ok_or_else(missing)?;
+        let info = header.pipeline.clone().ok_or_else(missing)?;
         let [input_log, output_log] = final_reads(history, header, &info)?;
         let drain = Observed::<Drain>::all(history)?.pop();
         let consuming = Observed::<Consuming>::all(history)?;
@@ -168,26 +166,19 @@ impl<'h> Facts<'h> {
         Ok(facts)
     }
 
-    /// Parses the header field that is named after the workload.
+    /// Unwraps `settings`, the header field that is named after the workload.
     ///
     /// # Errors
     /// Returns an error if the field is missing or malformed.
-    pub fn settings<T: DeserializeOwned>(&self) -> Result<T, CheckError> {
+    pub fn require<T>(&self, settings: Option<T>) -> Result<T, HistoryError> {
         let name = &self.info.workload;
-        let field = self.header.extra.get(name);
-        T::deserialize(field.unwrap_or(&serde_json::Value::Null)).map_err(|error| {
-            HistoryError::new(1, format!("invalid header field `{name}`: {error}")).into()
-        })
+        self.header.validate_field(name)?;
+        settings.ok_or_else(|| HistoryError::new(1, format!("the header has no `{name}` field")))
     }
 
     /// Returns whether `name` is an instance of the subject, as opposed to a broker.
     pub fn is_instance(&self, name: &str) -> bool {
-        let names = self
-            .header
-            .extra
-            .get("instances")
-            .and_then(|names| names.as_array());
-        names.is_some_and(|names| names.iter().any(|instance| instance == name))
+        self.header.instances.iter().any(|it| it == name)
     }
 
     /// Returns the input with this id.

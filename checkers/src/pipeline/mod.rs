@@ -17,10 +17,10 @@ mod txn;
 mod verdict;
 
 pub use app::{
-    AppSettings, BROKEN_INVARIANT, Expected, InputDescription, MALFORMED_INPUTS, SINK,
-    describe_reference, is_reproduced, learn_reference,
+    BROKEN_INVARIANT, Expected, MALFORMED_INPUTS, SINK, describe_reference, is_reproduced,
+    learn_reference,
 };
-pub use end_to_end::{Delivery, Expectation};
+pub use end_to_end::Expectation;
 pub use facts::{BLOCKED_IN_LIBRARY, Facts, FinalRead, Input, Observed, StoredRecord};
 pub use lag::lag_series;
 pub use verdict::VerdictBuilder;

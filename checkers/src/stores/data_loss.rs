@@ -5,12 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::DEADLINE_MS;
 use super::findings::{FindingCollector, Subject};
-use super::guarantees::Store;
 use super::indexed::HistoryIndex;
-use super::{DEADLINE_MS, GuaranteedLevel, StoreGuarantees};
 use crate::causes::{Cause, CauseKind, Permission, Quorum, Ruling, Timeline};
 use crate::finding::Finding;
+use crate::guarantees::Store;
+use crate::guarantees::{GuaranteedLevel, StoreGuarantees};
 use crate::models::Model;
 
 /// What a store still guarantees after it has lost data.

@@ -1,117 +1,8 @@
-//! The guarantees of a key-value store, and the findings that they permit.
-//!
-//! The header records them under `store.guarantees`. Durability and convergence default to
-//! guaranteed, and the consistency level defaults to none.
-
-use serde::{Deserialize, Serialize};
+//! Decides which findings the guarantees of a key-value store permit.
 
 use super::findings::Subject;
 use super::indexed::ReadLevel;
-use crate::fault_description::DataLoss;
-use crate::history::{History, HistoryError};
-
-/// A guaranteed consistency level, ordered from weakest to strongest.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum GuaranteedLevel {
-    /// No guarantee.
-    #[default]
-    None,
-    /// Reads eventually reflect writes.
-    Eventual,
-    /// The four session guarantees (Terry et al., 1994).
-    Sessions,
-    /// Sequential consistency (Lamport, 1979).
-    Sequential,
-    /// Linearizability (Herlihy and Wing, 1990).
-    Linearizable,
-}
-
-impl GuaranteedLevel {
-    /// Returns the name used in headers.
-    pub fn name(self) -> &'static str {
-        match self {
-            GuaranteedLevel::None => "none",
-            GuaranteedLevel::Eventual => "eventual",
-            GuaranteedLevel::Sessions => "sessions",
-            GuaranteedLevel::Sequential => "sequential",
-            GuaranteedLevel::Linearizable => "linearizable",
-        }
-    }
-}
-
-/// The guarantees of a key-value store.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoreGuarantees {
-    /// The consistency of the strongest reads in the run. Linearizability never applies to local
-    /// reads.
-    #[serde(default)]
-    pub level: GuaranteedLevel,
-    /// Whether a `newest` read reflects every write acknowledged before it began, as with quorums
-    /// where W + R > N. This does not imply a total order.
-    #[serde(default)]
-    pub fresh_reads: bool,
-    /// Whether an acknowledged write is durable until it is overwritten.
-    #[serde(default = "default_true")]
-    pub keeps_acknowledged: bool,
-    /// Whether replicas agree some time after the last fault.
-    #[serde(default = "default_true")]
-    pub converges: bool,
-}
-
-fn default_true() -> bool {
-    true
-}
-
-impl Default for StoreGuarantees {
-    fn default() -> Self {
-        Self {
-            level: GuaranteedLevel::None,
-            fresh_reads: false,
-            keeps_acknowledged: true,
-            converges: true,
-        }
-    }
-}
-
-/// The header's `store`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
-pub(super) struct Store {
-    #[serde(default)]
-    pub mode: String,
-    #[serde(default, alias = "promises")]
-    pub guarantees: StoreGuarantees,
-    /// The kinds of data loss that can destroy a copy.
-    #[serde(default)]
-    pub vulnerable_to: Vec<DataLoss>,
-    /// The fewest replicas that a read or write relies on. The default is a majority of the nodes.
-    pub copies: Option<usize>,
-    /// The response deadline, in milliseconds.
-    pub deadline_ms: Option<u64>,
-    /// How long the system takes to detect a failed node, in milliseconds.
-    pub failure_detection_ms: Option<u64>,
-}
-
-/// Returns whether the header describes a key-value store.
-pub fn is_store(history: &History) -> bool {
-    let header = history.header();
-    header.is_some_and(|header| header.extra.contains_key("store"))
-}
-
-impl Store {
-    pub fn from_history(history: &History) -> Result<Self, HistoryError> {
-        let header = history.header();
-        let Some(store) = header.and_then(|header| header.extra.get("store")) else {
-            return Ok(Self::default());
-        };
-        Self::deserialize(store).map_err(|error| {
-            let reason = format!(
-                "invalid store in the header: {error}; expected a value like {{\"mode\":\"raft\",\"guarantees\":{{\"level\":\"linearizable\",\"keeps_acknowledged\":true,\"converges\":true}}}}"
-            );
-            HistoryError::new(1, reason)
-        })
-    }
-}
+use crate::guarantees::{GuaranteedLevel, StoreGuarantees};
 
 impl StoreGuarantees {
     /// Returns the reason a finding is permitted, if it is. `covered_reads` is the read level that
@@ -179,7 +70,7 @@ mod tests {
     #[test]
     fn reads_guarantees_under_their_old_name() {
         let store = serde_json::json!({"promises": {"level": "linearizable"}});
-        let store = Store::deserialize(store).expect("a store");
+        let store = serde_json::from_value::<crate::guarantees::Store>(store).expect("a store");
         assert_eq!(store.guarantees.level, GuaranteedLevel::Linearizable);
     }
 

@@ -30,7 +30,6 @@ mod windows;
 use std::collections::BTreeMap;
 
 pub use diverged::Convergence;
-pub use guarantees::{GuaranteedLevel, StoreGuarantees, is_store};
 pub use indexed::ReadLevel;
 pub use levels::{GuaranteeCounts, ReadConsistency};
 pub use registers::Siblings;
@@ -38,10 +37,10 @@ pub use staleness::{Age, Staleness};
 pub use verdict::{StoreDetail, StoreVerdict};
 pub use windows::{Evidence, Lane, Series, ServiceStats, Side, SideStats, StoreWindow, WindowKind};
 
+use crate::guarantees::Store;
 use crate::history::{History, HistoryError};
 use crate::models::Model;
 use findings::FindingCollector;
-use guarantees::Store;
 use indexed::HistoryIndex;
 use staleness::StaleRead;
 
@@ -91,6 +90,19 @@ impl Analysis {
     }
 }
 
+/// Returns whether the header describes a key-value store, even in a malformed way.
+pub fn is_store(history: &History) -> bool {
+    !matches!(recorded_store(history), Ok(None))
+}
+
+fn recorded_store(history: &History) -> Result<Option<Store>, HistoryError> {
+    let Some(header) = history.header() else {
+        return Ok(None);
+    };
+    header.validate_field("store")?;
+    Ok(header.store.clone())
+}
+
 /// Checks the history of a key-value store against the guarantees in its header.
 ///
 /// # Errors
@@ -100,7 +112,7 @@ pub fn check_store(
     history: &History,
     options: &StoreOptions,
 ) -> Result<StoreVerdict, HistoryError> {
-    let mut store = Store::from_history(history)?;
+    let mut store = recorded_store(history)?.unwrap_or_default();
     let configured = store.guarantees;
     store.guarantees.keeps_acknowledged |= options.strict;
     if options.strict {

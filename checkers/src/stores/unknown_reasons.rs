@@ -1,9 +1,10 @@
 //! The reasons why a key-value run without violations can be inconclusive.
 
+use super::Analysis;
 use super::diverged::Convergence;
 use super::indexed::{AccessOutcome, HistoryIndex, ReadLevel};
-use super::{Analysis, GuaranteedLevel, StoreGuarantees};
 use crate::exercised::FaultCoverage;
+use crate::guarantees::{GuaranteedLevel, StoreGuarantees};
 use crate::run_status::{faults_incomplete, harness_failure};
 use crate::validity::Validity;
 

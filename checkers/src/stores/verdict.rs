@@ -9,17 +9,18 @@ use serde::Serialize;
 
 use super::data_loss::{Failures, is_loss};
 use super::findings::Subject;
-use super::guarantees::Store;
 use super::indexed::{AccessOutcome, HistoryIndex};
 use super::levels::{DataState, ReadConsistency};
 use super::tally::Tally;
 use super::{
-    Analysis, Convergence, GuaranteedLevel, ReadLevel, Series, Siblings, Staleness,
-    StoreGuarantees, StoreWindow, totals, unknown_reasons,
+    Analysis, Convergence, ReadLevel, Series, Siblings, Staleness, StoreWindow, totals,
+    unknown_reasons,
 };
 use crate::attribution::Attribution;
 use crate::causes::{Cause, Permission, Ruling};
 use crate::finding::Finding;
+use crate::guarantees::Store;
+use crate::guarantees::{GuaranteedLevel, StoreGuarantees};
 use crate::models::{Level, Model};
 use crate::run_status::{UNRELIABLE_RUN, harness_failure, stopped};
 use crate::validity::Validity;
@@ -159,6 +160,7 @@ pub(super) fn check(
     StoreVerdict {
         valid,
         reason,
+        harness_failure: failed,
         stopped: stopped(indexed.history),
         totals: totals::measure(indexed, &analysis, permits_loss),
         permitted: tally.permitted.iter().copied().collect(),

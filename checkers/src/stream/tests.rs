@@ -12,13 +12,8 @@ fn header() -> Header {
         ..TopicInfo::default()
     };
     Header {
-        plimsoll: 1,
-        guarantees: Guarantees::unspecified(),
         topics: [("log-0".to_owned(), topic)].into(),
-        clients: BTreeMap::new(),
-        system: String::new(),
-        seed: 1,
-        extra: serde_json::Map::new(),
+        ..Header::new("", 1)
     }
 }
 

@@ -118,8 +118,8 @@ fn golden_model_histories_match_their_verdicts() {
         for path in histories(model) {
             let history = read(&path);
             let expected = json(&path.with_extension("verdict.json"));
-            let named = history.header().unwrap().extra["model"].clone();
-            assert_eq!(named, model.name(), "{}", path.display());
+            let named = history.header().unwrap().model;
+            assert_eq!(named, Some(model), "{}", path.display());
             let verdict = run_checker(&history, model, &expected);
             let name = path.file_stem().unwrap().to_string_lossy().into_owned();
             let all = differences(&verdict, &expected).into_iter();

@@ -74,6 +74,12 @@ impl ClusterInfo {
         self.system.description.speaks == Protocol::Kafka && self.system.custom.is_none()
     }
 
+    /// Returns whether the nodes are known to run the built-in broker, which alone has the admin API.
+    pub fn is_built_in_broker(&self) -> bool {
+        let is_described = self.system.custom.is_none() && self.remote.is_none();
+        is_described && self.system.description.state == State::Admin
+    }
+
     /// Returns the port for client requests.
     pub fn client_port(&self) -> u16 {
         self.system.description.ports.client

@@ -1,5 +1,6 @@
 //! The non-default timers of a run. Downtime depends on them, so every report of it names them.
 
+use plimsoll_checkers::history::ChangedTimer;
 use serde::{Deserialize, Serialize};
 
 use crate::document::Block;
@@ -10,18 +11,9 @@ const SUMMARY_MAX: usize = 4;
 /// Parts of the names of the timers that decide most of a failover's duration.
 const DECISIVE: [&str; 4] = ["session.timeout", "lag.time", "request.timeout", "raw "];
 
-/// A timer of a broker or client that does not have its usual default.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ChangedTimer {
-    /// The name of the setting.
-    pub name: String,
-    /// The value in force, in milliseconds.
-    pub ms: u64,
-}
-
 /// The non-default timers of one or more runs, without duplicates and with the decisive ones first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ChangedTimers(Vec<ChangedTimer>);
+pub struct ChangedTimers(pub Vec<ChangedTimer>);
 
 impl ChangedTimers {
     /// Returns whether every timer has its default.

@@ -16,11 +16,11 @@ use plimsoll_report::{RunMeta, RunReport, Screen};
 
 use crate::context::Run;
 use crate::measure::ScenarioMeasures;
-use crate::report_settings::settings;
+use crate::report_settings::{applies, settings};
 use crate::resolved::ClusterFacts;
 use crate::result::Finished;
 use crate::streamed::check_if_large;
-use plimsoll_spec::options::Format;
+use plimsoll_spec::options::{Format, Key};
 
 /// Receives a report once its files are complete.
 type Deliver<'a> = &'a dyn Fn(&History, &RunReport<'_>) -> anyhow::Result<()>;
@@ -125,6 +125,8 @@ pub fn finished(
         dir: run.record.dir.path().to_owned(),
         system: run.cluster.title.clone(),
         facts: ClusterFacts::new(run),
+        tests_application: applies(run, Key::Expect),
+        tests_producer: applies(run, Key::Idempotent),
         settings: settings(run).into_iter().collect(),
         services: run.cluster.services.clone(),
         situations: crate::situation::reached(history),

@@ -11,6 +11,7 @@ use plimsoll_report::RunReport;
 use crate::conclude::meta;
 use crate::context::Run;
 use crate::guarantees::guarantees;
+use crate::header::setup;
 use crate::report_settings::{settings, settings_changed};
 
 /// Writes a report for the failed run, prints its path and returns `error` with added context.
@@ -45,10 +46,11 @@ fn report(run: Run<'_>, reason: &str) -> anyhow::Result<()> {
     let mut meta = meta(run, &history)?;
     if history.header().is_none() {
         // The run failed before the history's header was written.
-        meta.system.clear();
+        meta.header.system.clear();
         meta.replay = Some(run.record.replay.clone());
-        meta.settings = settings(run);
-        meta.changed = settings_changed(run);
+        meta.header.setup = Some(setup(run));
+        meta.header.settings = settings(run);
+        meta.header.settings_changed = settings_changed(run);
     }
     RunReport::new(&history, verdict.into(), meta).write(run.record.dir.path())?;
     if has_journal {

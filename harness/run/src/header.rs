@@ -3,25 +3,81 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context;
-use plimsoll_checkers::exercised;
-use plimsoll_checkers::history::{Cleanup, Header, TopicInfo};
-use plimsoll_engine::session::{Driver, Role, Side, UNTIL_STOPPED_MS, key};
+use plimsoll_checkers::history::{Cleanup, ClientInfo, Header, ScenarioSummary, Setup, TopicInfo};
+use plimsoll_engine::session::{ClientPlan, Driver, Role, Side, UNTIL_STOPPED_MS, key};
 use plimsoll_engine::system::Instance;
 use plimsoll_nemesis::lab::UNPINNED_NETNS;
 use plimsoll_spec::Invocation;
-use plimsoll_spec::options::{CONFIG_FILE, PER_RUN_OPTIONS, Setting};
-use serde_json::{Map, json};
+use plimsoll_spec::options::{CONFIG_FILE, Key, PER_RUN_OPTIONS, Setting};
+use plimsoll_spec::scenario::Scenario;
+use serde_json::json;
 
 use crate::context::Run;
 use crate::guarantees::guarantees;
-use crate::report_settings::{settings, settings_changed};
+use crate::report_settings::{applies, settings, settings_changed};
 use crate::resolved::ResolvedRun;
 use crate::schedule::fault_goal;
 use crate::workloads::{changed_timers, clients};
 
 /// Builds the history's header.
 pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
-    let clients = clients(run);
+    let (options, cluster, scenario) = (run.options, run.cluster, run.spec.scenario());
+    let is_simulated = cluster.capabilities.has_virtual_time;
+    // The checker of a key-value store expects a replica on each of these nodes.
+    let nodes = cluster.layout.nodes.iter();
+    let nodes = nodes.filter(|it| it.is_broker || options.workload.data_type().is_none());
+    let instances = cluster.instances.iter().map(Instance::name);
+    let instances = instances.filter(|_| options.workload.is_pipeline());
+    let fault_kinds = options.faults.kinds.iter().filter(|_| scenario.is_none());
+    let mut header = Header {
+        guarantees: guarantees(run),
+        topics: topics(run),
+        clients: clients(run)
+            .iter()
+            .map(|it| (it.name.clone(), client_info(run, it)))
+            .collect(),
+        nodes: nodes.map(|it| it.name.clone()).collect(),
+        instances: instances.map(str::to_owned).collect(),
+        setup: Some(setup(run)),
+        external: cluster.identity(),
+        isr_report_lag_ms: run.effective.isr_report_lag_ms(),
+        time_limit_ms: Some(options.time_limit.ms).filter(|ms| *ms != UNTIL_STOPPED_MS),
+        fault_kinds: fault_kinds.map(|it| it.name().to_owned()).collect(),
+        fault_goal: fault_goal(run),
+        scenario: scenario.map(scenario_summary),
+        minimized: scenario.is_some_and(|it| it.minimized),
+        settings: settings(run),
+        settings_changed: settings_changed(run),
+        changed_timers: changed_timers(run).0,
+        environment: match is_simulated {
+            true => plimsoll_report::environment::simulated(),
+            false => plimsoll_report::environment::host(),
+        },
+        replay: Some(run.record.replay.clone()),
+        // A timestamp would make simulated histories differ between runs of the same seed.
+        started_utc: (!is_simulated).then(|| run.record.started_utc.clone()),
+        ..Header::new(&cluster.title, run.effective.seed)
+    };
+    session.describe(&mut header);
+    header
+}
+
+/// Describes how the cluster and the clients of `run` are set up.
+pub fn setup(run: Run<'_>) -> Setup {
+    let (system, capabilities) = (&run.cluster.system, &run.cluster.capabilities);
+    let nodes = run.cluster.layout.nodes.iter();
+    let racks = nodes.filter_map(|node| Some((node.name.clone(), node.rack.clone()?)));
+    Setup {
+        is_built_in_broker: run.cluster.is_built_in_broker(),
+        is_simulated: capabilities.has_virtual_time,
+        uses_fuse: capabilities.uses_fuse(&run.effective.faults()),
+        uses_client_library: applies(run, Key::Client).then_some(system.library.is_some()),
+        bug: run.options.bug.clone(),
+        racks: racks.collect(),
+    }
+}
+
+fn topics(run: Run<'_>) -> BTreeMap<String, TopicInfo> {
     let options = run.options;
     let info = || TopicInfo {
         // The final read of an existing cluster covers the replicas that can be read.
@@ -39,95 +95,40 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
             }),
         ..TopicInfo::default()
     };
-    let topics = (0..i32::from(options.partitions)).map(|p| (key(&options.topic, p), info()));
-    let clients = clients.iter().map(|client| {
-        let role = match client.role {
-            Role::Producer => "producer",
-            Role::Consumer => "consumer",
-        };
-        let location = match client.side {
-            Side::Everywhere => UNPINNED_NETNS.to_owned(),
-            Side::With(node) => run
-                .cluster
-                .layout
-                .nodes
-                .get(node)
-                .map_or_else(String::new, |n| n.name.clone()),
-        };
-        let mut fields = json!({ "role": role, "location": location });
-        // Producers in the same network namespace share one instance of the client library.
-        if client.role == Role::Producer && run.cluster.system.library.is_some() {
-            fields["producer"] = json!(location);
-        }
-        (client.name.clone(), fields)
-    });
-    let mut extra = Map::new();
-    // The checker of a key-value store expects a replica on each of these nodes.
-    let nodes = run
-        .cluster
-        .layout
-        .nodes
-        .iter()
-        .filter(|it| it.is_broker || options.workload.data_type().is_none());
-    extra.insert(
-        "nodes".to_owned(),
-        nodes.map(|it| it.name.as_str()).collect(),
-    );
-    if options.workload.is_pipeline() {
-        extra.insert(
-            "instances".to_owned(),
-            run.cluster.instances.iter().map(Instance::name).collect(),
-        );
-    }
-    extra.insert("settings".to_owned(), json!(settings(run)));
-    let changed = json!(settings_changed(run));
-    extra.insert("settings_changed".to_owned(), changed);
-    extra.insert("changed_timers".to_owned(), json!(changed_timers(run)));
-    let environment = match run.cluster.capabilities.has_virtual_time {
-        true => plimsoll_report::environment::simulated(),
-        false => plimsoll_report::environment::host(),
+    let partitions = 0..i32::from(options.partitions);
+    partitions
+        .map(|it| (key(&options.topic, it), info()))
+        .collect()
+}
+
+fn client_info(run: Run<'_>, client: &ClientPlan) -> ClientInfo {
+    let role = match client.role {
+        Role::Producer => "producer",
+        Role::Consumer => "consumer",
     };
-    extra.insert("environment".to_owned(), json!(environment));
-    match run.spec.scenario() {
-        None => extra.insert("fault_kinds".to_owned(), json!(options.faults.kinds)),
-        Some(scenario) => extra.insert(
-            "scenario".to_owned(),
-            json!({ "name": scenario.name, "title": scenario.title, "expect": scenario.expect,
-                "expect_loss": scenario.expect_loss, "faults": scenario.faults.len(),
-                "steps": scenario.steps.len() }),
-        ),
+    let location = match client.side {
+        Side::Everywhere => UNPINNED_NETNS,
+        Side::With(node) => run.cluster.layout.nodes.get(node).map_or("", |it| &it.name),
     };
-    if let Some(goal) = fault_goal(run) {
-        extra.insert(exercised::HEADER_FIELD.to_owned(), json!(goal));
+    // Producers in the same network namespace share one instance of the client library.
+    let has_instance = client.role == Role::Producer && run.cluster.system.library.is_some();
+    ClientInfo {
+        role: Some(role.to_owned()),
+        location: Some(location.to_owned()),
+        producer: has_instance.then(|| location.to_owned()),
+        ..ClientInfo::default()
     }
-    if run.spec.scenario().is_some_and(|it| it.minimized) {
-        extra.insert("minimized".to_owned(), json!(true));
+}
+
+fn scenario_summary(scenario: &Scenario) -> ScenarioSummary {
+    ScenarioSummary {
+        name: scenario.name.clone(),
+        title: scenario.title.clone(),
+        expect: scenario.expect.clone(),
+        expect_loss: scenario.expect_loss,
+        faults: scenario.faults.len() as u64,
+        steps: scenario.steps.len() as u64,
     }
-    extra.insert("replay".to_owned(), json!(run.record.replay.clone()));
-    // A timestamp would make simulated histories differ between runs of the same seed.
-    if !run.cluster.capabilities.has_virtual_time {
-        extra.insert("started_utc".to_owned(), json!(run.record.started_utc));
-    }
-    if options.time_limit.ms != UNTIL_STOPPED_MS {
-        extra.insert("time_limit_ms".to_owned(), json!(options.time_limit.ms));
-    }
-    if let Some(ms) = run.effective.isr_report_lag_ms() {
-        extra.insert("isr_report_lag_ms".to_owned(), json!(ms));
-    }
-    if let Some(identity) = run.cluster.identity() {
-        extra.insert("external".to_owned(), identity);
-    }
-    let mut header = Header {
-        plimsoll: 1,
-        guarantees: guarantees(run),
-        topics: topics.collect(),
-        clients: clients.collect::<BTreeMap<_, _>>(),
-        system: run.cluster.title.clone(),
-        seed: run.effective.seed,
-        extra,
-    };
-    session.describe(&mut header);
-    header
 }
 
 /// Writes `test.json`, and the config file that repeats the run.

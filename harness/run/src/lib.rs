@@ -37,6 +37,7 @@ pub use execute::{can_share_cluster, run, run_job_file};
 pub use job::{JOB_COMMAND, Job};
 pub use measure::ScenarioMeasures;
 pub use reference::{APP_RATE_MAX, needs_reference, pace, read_reference, record_reference};
+pub use report_settings::setting_label;
 pub use resolved::{ClusterFacts, ResolvedRun};
 pub use result::{Finished, RunResult};
 pub use situation::Situation;

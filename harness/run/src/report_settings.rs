@@ -99,8 +99,15 @@ pub fn settings_changed(run: Run<'_>) -> Vec<String> {
         .collect()
 }
 
-fn current(run: Run<'_>, key: Key) -> Option<String> {
-    let applies = match key {
+/// Returns the label under which a report lists the option `key`.
+pub fn setting_label(key: Key) -> &'static str {
+    let row = ROWS.iter().find(|(_, it)| *it == key);
+    row.map_or(key.name(), |(label, _)| label)
+}
+
+/// Returns whether the run's system and workload have the option `key`.
+pub fn applies(run: Run<'_>, key: Key) -> bool {
+    let applies_to_system = match key {
         Key::Workload => true,
         _ if run.options.system == SystemChoice::CUSTOM => key.info().is_generic,
         _ if run.cluster.capabilities.is_shared => !UNKNOWN_IF_SHARED.contains(&key),
@@ -111,7 +118,11 @@ fn current(run: Run<'_>, key: Key) -> Option<String> {
             .unsupported
             .contains_key(key.name()),
     };
-    let text = value(run, run.options, run.spec.scenario(), key).filter(|_| applies)?;
+    applies_to_system && run.options.applies_to_workload(key)
+}
+
+fn current(run: Run<'_>, key: Key) -> Option<String> {
+    let text = value(run, run.options, run.spec.scenario(), key).filter(|_| applies(run, key))?;
     Some(run.effective.display(key, text))
 }
 
@@ -193,7 +204,7 @@ fn machine_rows(run: Run<'_>) -> impl Iterator<Item = (&'static str, String)> {
     let uses_fuse = run.cluster.capabilities.uses_fuse(&run.effective.faults());
     let upgrade = run.cluster.system.upgrade.as_ref();
     let rows = [
-        ("racks", racks),
+        (setting_label(Key::Racks), racks),
         ("storage", uses_fuse.then_some(storage)),
         (
             "upgrade to",

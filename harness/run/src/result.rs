@@ -41,7 +41,11 @@ pub struct Finished {
     pub system: String,
     /// The settings that were in force.
     pub facts: ClusterFacts,
-    /// The settings that the run's report lists.
+    /// Whether the subject is the user's application.
+    pub tests_application: bool,
+    /// Whether the producer's options apply. The input of a consumer group is written without them.
+    pub tests_producer: bool,
+    /// The settings that the run's report lists, by [label](crate::setting_label). Only for display.
     pub settings: BTreeMap<String, String>,
     /// The prefix of Kafka's variables in each compose service that has any.
     pub services: BTreeMap<String, String>,

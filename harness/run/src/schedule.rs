@@ -1,6 +1,6 @@
 //! Builds the fault schedule, and sizes it and the run's limits from the cluster's timers.
 
-use plimsoll_checkers::exercised::{FaultGoal, Requirement};
+use plimsoll_checkers::history::{FaultGoal, Requirement};
 use plimsoll_checkers::stores::DEADLINE_MS;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
 use plimsoll_nemesis::faults::{FaultKind, Plane, TargetRole};

@@ -46,8 +46,7 @@ impl CheckedHistory {
         let mut meta = RunMeta::from_history(&self.history, &file.display().to_string());
         meta.disks = self.disks;
         // If the history has no command that repeats the run, this invocation is used.
-        let replay = meta.replay.as_ref();
-        if replay.is_none_or(|replay| replay.starts_with("plimsoll check")) {
+        if meta.header.replay.is_none() {
             meta.replay = Some(args.command_line(file));
         }
         let lacks_guarantees = matches!(self.verdict, AnyVerdict::Log(_))

@@ -10,11 +10,12 @@ use super::difference::{Difference, Fields, trends};
 use super::idempotency;
 use crate::attribution::Component;
 use crate::checker::CheckError;
+use crate::guarantees::Delivery;
 use crate::history::pipeline::{Output, Outputs, Reference, Shape};
 use crate::history::{History, record_key};
 use crate::models::Anomaly;
 use crate::pipeline::end_to_end::{DUPLICATE, LOST};
-use crate::pipeline::{Delivery, Expectation, Facts, Observed, Unit, VerdictBuilder};
+use crate::pipeline::{Expectation, Facts, Observed, Unit, VerdictBuilder};
 use crate::statistics::with_separators;
 
 pub(super) const NAME: &str = "wrong-output";

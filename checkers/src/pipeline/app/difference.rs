@@ -3,8 +3,8 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::guarantees::Delivery;
 use crate::history::pipeline::{Output, Reference, Shape};
-use crate::pipeline::Delivery;
 
 /// The fields of an output that are equal in every run without faults.
 pub type Fields<'o> = BTreeMap<&'o str, &'o str>;

@@ -4,7 +4,6 @@ mod contents;
 mod difference;
 mod expected;
 mod idempotency;
-mod input_description;
 mod learn;
 mod stall;
 #[cfg(test)]
@@ -12,14 +11,12 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 pub use self::contents::is_reproduced;
 pub use self::expected::Expected;
-pub use self::input_description::InputDescription;
 pub use self::learn::{describe_reference, learn_reference};
-use super::{Delivery, Expectation, Facts, Observed, Unit, VerdictBuilder, end_to_end};
+use super::{Expectation, Facts, Observed, Unit, VerdictBuilder, end_to_end};
 use crate::attribution::Component;
 use crate::checker::CheckError;
 use crate::facts::faults::nemesis_value;
@@ -36,27 +33,8 @@ pub const BROKEN_INVARIANT: &str = "broken-invariant";
 /// The label of the number of unreadable inputs that were sent.
 pub const MALFORMED_INPUTS: &str = "malformed inputs";
 
-/// The `app` field of the header.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AppSettings {
-    /// The guarantee that the application claims.
-    pub expect: Delivery,
-    /// Whether the outputs of each key must be in input order.
-    pub ordered: bool,
-    /// What the inputs are, unless they are the records of a topic.
-    #[serde(
-        default,
-        alias = "has_http_input",
-        deserialize_with = "input_description::deserialize"
-    )]
-    pub input: Option<InputDescription>,
-    /// The services that the application reaches through the harness, as `HOST:PORT`.
-    #[serde(default)]
-    pub dependencies: Vec<String>,
-}
-
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(), CheckError> {
-    let settings: AppSettings = facts.settings()?;
+    let settings = facts.require(facts.header.app.as_ref())?;
     let expectation = Expectation {
         delivery: settings.expect,
         ordered: settings.ordered,

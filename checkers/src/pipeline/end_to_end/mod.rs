@@ -4,7 +4,6 @@
 //! drained and the whole output was read. The subject is not held responsible for an input that
 //! the broker lost or stored twice.
 
-mod delivery;
 mod explain;
 mod order;
 mod tally;
@@ -12,10 +11,9 @@ mod tally;
 mod tests;
 mod timeline;
 
-pub use delivery::Delivery;
-
 use super::{Facts, FinalRead, Unit, VerdictBuilder, input};
 use crate::attribution::Component;
+use crate::guarantees::Delivery;
 use crate::history::Outcome;
 use crate::history::pipeline::Shape;
 use crate::models::Anomaly;

@@ -21,7 +21,7 @@ fn run_with_fault_goal() -> TestRun {
     let mut run = run("at-least-once");
     let goal =
         json!({"requires": "instance-fault", "detection_ms": 1, "suggested_time_limit_ms": 1});
-    run.header.extra.insert("fault_goal".to_owned(), goal);
+    run.header.fault_goal = serde_json::from_value(goal).unwrap();
     run
 }
 
@@ -186,7 +186,7 @@ fn does_not_blame_the_application_if_the_sink_may_be_cut_off() {
     ] {
         let mut run = run("at-least-once");
         run.header.topics.remove("output-0");
-        run.header.extra.get_mut("pipeline").unwrap()["output"] = json!(null);
+        run.header.pipeline.as_mut().unwrap().output = None;
         let verdict = run
             .drain(true)
             .read("input-0", IDS)

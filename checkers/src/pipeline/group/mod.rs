@@ -70,7 +70,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
     let group = replay::replay(facts)?;
     let cx = Context {
         facts,
-        settings: facts.settings()?,
+        settings: facts.require(facts.header.group)?,
         disturbances: Disturbances::new(facts, &group.slow_ops)?,
     };
     for (name, definition) in ANOMALIES {

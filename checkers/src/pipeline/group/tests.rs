@@ -6,6 +6,7 @@ use serde_json::json;
 
 use crate::Validity;
 use crate::guarantees::{PermittedAnomaly, Scope};
+use crate::history::member::RebalanceProtocol;
 use crate::history::member::commit_value;
 use crate::history::pipeline::{CommittedOffsets, GroupMember, GroupState, Observation};
 use crate::history::{Op, OpType, Process, Value};
@@ -27,7 +28,7 @@ fn start(commit: &str) -> Run {
     });
     let mut run = TestRun::new("group", settings);
     run.header.topics.remove("output-0");
-    run.header.extra["pipeline"]["output"].take();
+    run.header.pipeline.as_mut().unwrap().output = None;
     run.header.guarantees.strict = false;
     run.feed(&IDS);
     Run(run)
@@ -199,7 +200,7 @@ fn auto_commit_must_precede_an_undisturbed_eager_revocation() {
     finish(start("auto").fault("kill", "n1")).expect(&[], &["redelivery"]);
     finish(start("auto").event(A, "lost", None)).expect(&[], &["redelivery"]);
     let mut cooperative = start("auto");
-    cooperative.0.header.extra["group"]["rebalance"] = "cooperative".into();
+    cooperative.0.header.group.as_mut().unwrap().rebalance = RebalanceProtocol::Cooperative;
     finish(cooperative).expect(&[], &["redelivery"]);
 }
 

@@ -4,9 +4,10 @@
 //! with the offsets (KIP-447). Otherwise duplicates are permitted.
 
 use crate::attribution::Component;
+use crate::guarantees::Delivery;
 use crate::history::member::CONNECT;
 use crate::history::txn::input_id;
-use crate::pipeline::{Delivery, Expectation, Facts, VerdictBuilder, end_to_end};
+use crate::pipeline::{Expectation, Facts, VerdictBuilder, end_to_end};
 
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) {
     let mut output = facts.output_log.clone();

@@ -17,7 +17,7 @@ use super::{Facts, VerdictBuilder};
 use crate::checker::CheckError;
 
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(), CheckError> {
-    let settings = facts.settings()?;
+    let settings = facts.require(facts.header.txn)?;
     // Losing committed records also loses markers, offsets and the coordinator's state.
     let permission = facts.broker_loss_permitted();
     verdict.permit_later_findings(permission);

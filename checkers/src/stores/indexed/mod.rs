@@ -119,9 +119,7 @@ impl<'h> HistoryIndex<'h> {
             faults: faults::read(history),
             cluster: watch.cluster,
         };
-        let header = history.header();
-        let nodes = header.and_then(|header| header.extra.get("nodes")?.as_array());
-        for node in nodes.into_iter().flatten().filter_map(Json::as_str) {
+        for node in history.header().into_iter().flat_map(|it| &it.nodes) {
             indexed.nodes.number(node);
         }
         indexed.replicas = replicas::read(history, &mut indexed.nodes, &mut indexed.keys)?;
@@ -237,17 +235,19 @@ impl<'h> HistoryIndex<'h> {
 
 /// Returns the data type that the header names.
 fn model_of(history: &History) -> Result<Model, HistoryError> {
-    let header = history.header();
-    let named = header.and_then(|header| header.extra.get("model")?.as_str());
-    match named.map(str::parse::<Model>) {
-        None | Some(Ok(Model::Register | Model::CasRegister)) => Ok(Model::CasRegister),
-        Some(Ok(Model::Set | Model::SetFull)) => Ok(Model::SetFull),
-        Some(Ok(Model::Counter)) => Ok(Model::Counter),
-        Some(_) => Err(HistoryError::new(
+    let Some(header) = history.header() else {
+        return Ok(Model::CasRegister);
+    };
+    header.validate_field("model")?;
+    match header.model {
+        None | Some(Model::Register | Model::CasRegister) => Ok(Model::CasRegister),
+        Some(Model::Set | Model::SetFull) => Ok(Model::SetFull),
+        Some(Model::Counter) => Ok(Model::Counter),
+        Some(other) => Err(HistoryError::new(
             1,
             format!(
                 "a key-value store's model must be cas-register, set-full or counter, not {}; use --model to ignore the store's guarantees",
-                named.unwrap_or_default()
+                other.name()
             ),
         )),
     }

@@ -75,10 +75,12 @@ impl Sides {
         let Some(network_partition) = network_partition else {
             return Self::default();
         };
-        let named = indexed.history.header();
-        let named = named.and_then(|header| header.extra.get("nodes")?.as_array());
-        let named = named.into_iter().flatten().filter_map(Json::as_str);
-        let nodes: BTreeSet<String> = named.map(str::to_owned).collect();
+        let nodes = indexed
+            .history
+            .header()
+            .into_iter()
+            .flat_map(|it| &it.nodes);
+        let nodes = BTreeSet::from_iter(nodes.cloned());
         let components = components(&nodes, &network_partition.blocked_links);
         let majority = components
             .into_iter()

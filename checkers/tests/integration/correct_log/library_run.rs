@@ -40,7 +40,9 @@ impl LibraryRun {
         for &value in records {
             self.header
                 .clients
-                .insert(format!("p{value}"), json!({ "producer": producer }));
+                .entry(format!("p{value}"))
+                .or_default()
+                .producer = Some(producer.to_owned());
             self.send(OpType::Invoke, None, value);
         }
         self

@@ -4,6 +4,7 @@
 //! operations.
 
 use plimsoll_checkers::guarantees::Guarantees;
+use plimsoll_checkers::history::ClientInfo;
 use plimsoll_checkers::history::{
     Header, History, Op, OpType, Process, ReadInfo, SendMop, TopicInfo, Value,
 };
@@ -232,18 +233,17 @@ fn header() -> Header {
         replication_factor: 1,
         ..TopicInfo::default()
     };
-    let location = |client: usize| json!({"location": if client < 3 { "near" } else { "far" }});
+    let location = |client: usize| ClientInfo {
+        location: Some(if client < 3 { "near" } else { "far" }.to_owned()),
+        ..ClientInfo::default()
+    };
     Header {
-        plimsoll: 1,
-        guarantees: Guarantees::unspecified(),
         topics: (0..PARTITIONS)
             .map(|partition| (key(partition), topic()))
             .collect(),
         clients: (0..CLIENTS)
             .map(|client| (format!("c{client}"), location(client)))
             .collect(),
-        system: "synthetic".to_owned(),
-        seed: 0,
-        extra: Default::default(),
+        ..Header::new("synthetic", 0)
     }
 }

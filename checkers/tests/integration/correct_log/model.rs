@@ -114,13 +114,9 @@ impl Model {
         self.final_reads();
         let settings = settings(self.acks);
         let header = Header {
-            plimsoll: 1,
             guarantees: Guarantees::resolve(&settings, KILLS, false),
             topics: [(KEY.to_owned(), topic())].into(),
-            clients: Default::default(),
-            system: "model".to_owned(),
-            seed: 0,
-            extra: Default::default(),
+            ..Header::new("model", 0)
         };
         History::new(Some(header), self.ops).expect("a well-formed history")
     }

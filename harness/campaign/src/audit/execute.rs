@@ -84,10 +84,7 @@ impl AuditPlan<'_> {
 
 /// A rerun verifies nothing unless the cluster reports the new values.
 fn check_changes(trial: &Trial, run: Measurements) -> Outcome {
-    // The input of a consumer group is not written by the producer under test.
-    let applies = |it: &&change::Change| {
-        *it != &change::Change::Idempotence || run.settings.contains_key("idempotent")
-    };
+    let applies = |it: &&change::Change| *it != &change::Change::Idempotence || run.tests_producer;
     match trial
         .changes
         .iter()

@@ -31,7 +31,8 @@ pub(crate) mod trial;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
-use plimsoll_checkers::pipeline::{Delivery, describe_reference};
+use plimsoll_checkers::guarantees::Delivery;
+use plimsoll_checkers::pipeline::describe_reference;
 use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::{UsageError, usage_error};

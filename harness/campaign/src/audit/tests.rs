@@ -66,6 +66,7 @@ pub fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
             offsets_replication_factor: Some(1),
             ..ClusterFacts::default()
         },
+        tests_producer: false,
         settings: BTreeMap::new(),
         services: BTreeMap::new(),
         situations: Default::default(),

@@ -67,7 +67,10 @@ pub struct Measurements {
     /// The system's name and version.
     pub system: String,
     pub facts: ClusterFacts,
-    /// The settings that the run's report lists.
+    /// Whether the producer's options apply to the workload.
+    #[serde(default)]
+    pub tests_producer: bool,
+    /// The settings that the run's report lists, by label. Only for display.
     pub settings: BTreeMap<String, String>,
     /// The prefix of Kafka's variables in each compose service that has any.
     pub services: BTreeMap<String, String>,
@@ -111,7 +114,7 @@ impl Measurements {
         let finding = verdict
             .anomalies
             .iter()
-            .find(|it| !it.permitted && run.settings.contains_key("expect"));
+            .find(|it| !it.permitted && run.tests_application);
         let finding =
             finding.map(|it| format!("{}: {}", it.kind, it.message.trim_end_matches('.')));
         let (mut totals, mut detail) = (verdict.totals, verdict.detail.0);
@@ -141,6 +144,7 @@ impl Measurements {
             incident_ms: steps.map_or(0, |it| it.incident_ms),
             system: run.system,
             facts: run.facts,
+            tests_producer: run.tests_producer,
             settings: run.settings,
             services: run.services,
         })

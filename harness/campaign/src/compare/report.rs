@@ -9,6 +9,8 @@ use plimsoll_report::document::{self, Block, Document, Fact, Headline, Item, Sec
 use plimsoll_report::numbers::{NOT_MEASURED, counted, duration_ms, measured};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{ChangedTimers, FUSE_LATENCY_NOTE};
+use plimsoll_run::setting_label;
+use plimsoll_spec::options::Key;
 
 use super::intervals::Interval;
 use super::result::{Cell, ComparisonResult};
@@ -152,13 +154,14 @@ impl ComparisonResult<'_> {
             "system",
             self.runs.iter().map(|it| Some(&it.system)).collect(),
         );
-        let faults = ["faults", "time limit"]
+        let faults = [Key::Faults, Key::TimeLimit]
             .iter()
             .filter(|_| !self.comparison.has_incidents());
-        let settings = SETTINGS.iter().chain(faults).filter_map(|name| {
+        let settings = SETTINGS.iter().chain(faults).filter_map(|key| {
+            let name = setting_label(*key);
             shared(
                 name,
-                self.runs.iter().map(|it| it.settings.get(*name)).collect(),
+                self.runs.iter().map(|it| it.settings.get(name)).collect(),
             )
         });
         system.into_iter().chain(settings).collect()

@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 
 use plimsoll_checkers::Validity;
+use plimsoll_checkers::history::Header;
 use plimsoll_report::index::{Entry, Outcome};
 use plimsoll_report::numbers::labeled;
 use plimsoll_report::text::join;
@@ -30,6 +31,7 @@ struct StoredTest {
 struct StoredResult {
     valid: Validity,
     reason: Option<String>,
+    harness_failure: Option<String>,
     #[serde(default)]
     violations: Vec<String>,
     acked: Option<u64>,
@@ -67,16 +69,20 @@ pub fn entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
 
 impl StoredResult {
     fn outcome(&self) -> Outcome {
-        let reason = self.reason.as_deref().unwrap_or_default();
         match self.valid {
             Validity::Invalid => Outcome::Invalid,
-            Validity::Unknown if reason.starts_with("the harness failed") => {
-                Outcome::HarnessFailure
-            }
+            Validity::Unknown if self.has_harness_failed() => Outcome::HarnessFailure,
             Validity::Unknown => Outcome::Unknown,
             Validity::Valid if self.lost_acked > Some(0) => Outcome::LossPermitted,
             Validity::Valid => Outcome::Valid,
         }
+    }
+
+    fn has_harness_failed(&self) -> bool {
+        /// How the reason began in verdicts without `harness_failure`. It is frozen.
+        const OLD_PREFIX: &str = "the harness failed";
+        let reason = self.reason.as_deref().unwrap_or_default();
+        self.harness_failure.is_some() || reason.starts_with(OLD_PREFIX)
     }
 
     fn summary(&self) -> String {
@@ -93,10 +99,6 @@ impl StoredResult {
 
 /// Reads the system's name from the first line of the history.
 fn recorded_system(dir: &Path) -> Option<String> {
-    #[derive(Deserialize)]
-    struct Header {
-        system: String,
-    }
     let open = |name| {
         Some(dir.join(name))
             .filter(|it| it.is_file())
@@ -110,10 +112,9 @@ fn recorded_system(dir: &Path) -> Option<String> {
         .lines()
         .next()?
         .ok()?;
-    let Header { system } = serde_json::from_str(&line).ok()?;
-    Some(if system.starts_with(BUILT_IN) {
-        BUILT_IN.to_owned()
-    } else {
-        system
+    let header = Header::parse(&line).ok()?;
+    Some(match header.setup.is_some_and(|it| it.is_built_in_broker) {
+        true => BUILT_IN.to_owned(),
+        false => header.system,
     })
 }

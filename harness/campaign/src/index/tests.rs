@@ -49,6 +49,13 @@ fn each_kind_of_verdict_has_its_own_outcome() -> anyhow::Result<()> {
             Outcome::HarnessFailure,
             "disk full",
         ),
+        (
+            Some(
+                json!({ "valid": "unknown", "reason": "disk full", "harness_failure": "disk full" }),
+            ),
+            Outcome::HarnessFailure,
+            "disk full",
+        ),
         (Some(json!("garbage")), Outcome::Unknown, "Cannot be read"),
     ] {
         write_run(out.path(), NAME, verdict)?;

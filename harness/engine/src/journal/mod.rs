@@ -156,15 +156,7 @@ mod tests {
     use super::*;
 
     fn header() -> Header {
-        Header {
-            plimsoll: 1,
-            guarantees: Guarantees::unspecified(),
-            topics: Default::default(),
-            clients: Default::default(),
-            system: "none".to_owned(),
-            seed: 1,
-            extra: Default::default(),
-        }
+        Header::new("none", 1)
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The interface between the run lifecycle and a data model.
 
 use plimsoll_checkers::Checker;
-use plimsoll_checkers::history::Header;
+use plimsoll_checkers::history::{Header, Model};
 
 use super::config::{NodeIndex, SessionSettings};
 use super::context::Context;
@@ -27,7 +27,7 @@ pub trait Workload: 'static {
 
     /// Adds what the checkers need to the history's header. The default permits any operation.
     fn describe(&self, header: &mut Header) {
-        header.extra.insert("model".to_owned(), "custom".into());
+        header.model = Some(Model::Custom);
     }
 
     /// Returns the network location of each client id. Higher ids are never partitioned.

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use plimsoll_checkers::Checker;
-use plimsoll_checkers::history::{Header, Op, OpType, Process};
+use plimsoll_checkers::history::{Header, Model, Op, OpType, Process};
 use plimsoll_nemesis::schedule::Schedule;
 use tokio::runtime::Handle;
 
@@ -78,7 +78,7 @@ impl Workload for Bridge {
     }
 
     fn describe(&self, header: &mut Header) {
-        header.extra.insert("model".to_owned(), "custom".into());
+        header.model = Some(Model::Custom);
         self.workload.iter().for_each(|it| it.describe(header));
     }
 

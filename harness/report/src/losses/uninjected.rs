@@ -28,15 +28,9 @@ impl UninjectedFault {
 }
 
 pub(crate) fn uninjected_faults(history: &History, events: &RunEvents<'_>) -> Vec<UninjectedFault> {
-    let requested = history
-        .header()
-        .and_then(|header| header.extra.get("fault_kinds")?.as_array());
     let mut uninjected = Vec::new();
-    for kind in requested
-        .into_iter()
-        .flatten()
-        .filter_map(|kind| kind.as_str())
-    {
+    for kind in history.header().into_iter().flat_map(|it| &it.fault_kinds) {
+        let kind = kind.as_str();
         // The kill mode can turn a requested process crash into a controlled shutdown.
         let description = FaultDescription::from_name(kind);
         let allows_shutdown = description.stops_node() && !description.can_destroy_data();

@@ -38,9 +38,14 @@ pub(super) fn facts(pairs: &[(String, String)]) -> Vec<Fact> {
 /// Builds the section. `dir` is the run directory, if the page is written there.
 pub(super) fn section(context: &Context<'_>, dir: Option<&Path>) -> Section {
     let (meta, seed) = (context.meta, context.verdict.seed());
-    let mut run = facts(&[("system".to_owned(), meta.system.clone())]);
-    run.extend(meta.started_utc.iter().map(|at| Fact::new("started", at)));
-    run.extend(facts(&meta.environment));
+    let mut run = facts(&[("system".to_owned(), meta.header.system.clone())]);
+    run.extend(
+        meta.header
+            .started_utc
+            .iter()
+            .map(|at| Fact::new("started", at)),
+    );
+    run.extend(facts(&meta.header.environment));
     let events = count(context.history.ops().len() as u64);
     run.push(Fact::new("events in history", events));
     run.extend(seed.map(|seed| Fact::new("seed", seed.to_string())));

@@ -7,6 +7,7 @@ use super::context::{Context, Medium};
 use super::environment::facts;
 use crate::document::{Block, Document, Fact, Headline, Section, Status};
 use crate::numbers::{count, duration_ms};
+use crate::scenario;
 use crate::text::{join, sentence, text_if};
 
 /// The label of a valid run that lost acknowledged writes.
@@ -18,18 +19,12 @@ const CAUSE_TAIL_CHARS: usize = 180;
 
 /// Returns the headline of a run in which the harness failed before any client operation.
 pub(super) fn failed_start(context: &Context<'_>) -> Option<Headline> {
-    let reason = context.verdict.reason()?;
-    let cause = reason.strip_prefix("the harness failed: ")?;
+    let cause = context.verdict.harness_failure()?;
     // A history that was checked as a stream has totals but no client operations.
     let attempted = context.verdict.totals().attempted;
     if attempted > Some(0) || context.history.operations().next().is_some() {
         return None;
     }
-    let cause = cause.split("; the history contains no ").next()?;
-    let (text, cause) = match cause.strip_prefix("starting the nodes: ") {
-        Some(cause) => ("The cluster did not start.", cause),
-        None => ("The run did not start.", cause),
-    };
     let mut cause: Vec<char> = cause.chars().collect();
     let middle = CAUSE_HEAD_CHARS..cause.len().saturating_sub(CAUSE_TAIL_CHARS);
     if !middle.is_empty() {
@@ -38,7 +33,7 @@ pub(super) fn failed_start(context: &Context<'_>) -> Option<Headline> {
     Some(Headline {
         label: "Harness failed",
         explanation: sentence(&format!("Cause: {}", String::from_iter(cause))),
-        ..Headline::new(Status::Unknown, text)
+        ..Headline::new(Status::Unknown, "The run did not start.")
     })
 }
 
@@ -98,9 +93,9 @@ pub(super) fn add_run_details(document: &mut Document, context: &Context<'_>) {
         }
         AnyVerdict::Model(model) => format!("checker {}", model.checker_name()),
     };
-    let mut parts = vec!["plimsoll".to_owned(), workload, meta.system.clone()];
+    let mut parts = vec!["plimsoll".to_owned(), workload, meta.header.system.clone()];
     parts.extend(meta.time_limit_ms.map(|ms| duration_ms(ms as f64)));
-    parts.extend(meta.started_utc.clone());
+    parts.extend(meta.header.started_utc.clone());
     headline.context = join(parts, ", ");
 
     document.summary.splice(..0, setup_notes(context));
@@ -113,17 +108,19 @@ pub(super) fn add_run_details(document: &mut Document, context: &Context<'_>) {
 
 fn setup_notes(context: &Context<'_>) -> Vec<Block> {
     let mut notes = Vec::new();
-    if let Some(bug) = context.meta.setting("bug").filter(|bug| *bug != "none") {
+    if let Some(bug) = context.meta.setup().bug {
         let text = format!("A known bug was enabled with --bug {bug}.");
         notes.push(Block::Paragraph(text));
     }
-    if let Some(scenario) = &context.meta.scenario {
+    if let Some(scenario) = &context.meta.header.scenario {
         let title = sentence(&format!("Scenario: {}", scenario.title.trim()));
-        let expected = scenario.expect.as_deref().unwrap_or("").trim();
+        let expected = scenario.expect.trim();
         let expected = text_if(!expected.is_empty(), format!("Expected: {expected}"));
         notes.extend([Block::Heading(title.into()), Block::Note(expected)]);
         if let AnyVerdict::Log(verdict) = context.verdict {
-            notes.push(Block::List(Vec::from_iter(scenario.result(verdict))));
+            notes.push(Block::List(Vec::from_iter(scenario::result(
+                scenario, verdict,
+            ))));
         }
     }
     notes
@@ -132,15 +129,18 @@ fn setup_notes(context: &Context<'_>) -> Vec<Block> {
 /// Lists the settings. A page collapses those that have their default value.
 fn settings(context: &Context<'_>) -> Block {
     let meta = context.meta;
-    let all = Block::Settings(facts(&meta.settings));
+    let all = Block::Settings(facts(&meta.header.settings));
     if !context.is_page() {
         return all;
     }
-    let mut changed = facts(&meta.settings);
-    changed.retain(|setting| meta.changed.contains(&setting.name));
+    let mut changed = facts(&meta.header.settings);
+    changed.retain(|setting| meta.header.settings_changed.contains(&setting.name));
     if matches!(context.verdict, AnyVerdict::Log(log) if log.guarantees.strict) {
         changed.push(Fact::new("strict", "every loss is a violation"));
     }
-    let all = Section::new(&format!("All {} settings", meta.settings.len()), vec![all]);
+    let all = Section::new(
+        &format!("All {} settings", meta.header.settings.len()),
+        vec![all],
+    );
     Block::Figure(html! { div.settings { (Block::Settings(changed)) (Block::Details(all)) } })
 }

@@ -17,7 +17,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::AnyVerdict;
-use plimsoll_checkers::history::History;
+use plimsoll_checkers::history::{ChangedTimer, History};
 use serde::Serialize;
 use thiserror::Error;
 
@@ -64,8 +64,8 @@ pub struct WriteError {
 struct VerdictFile<'a> {
     #[serde(flatten)]
     verdict: &'a AnyVerdict,
-    #[serde(skip_serializing_if = "ChangedTimers::is_empty")]
-    changed_timers: &'a ChangedTimers,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    changed_timers: &'a [ChangedTimer],
     #[serde(flatten)]
     log: Option<LogFields<'a>>,
 }
@@ -106,7 +106,7 @@ impl<'h> RunReport<'h> {
     pub fn json(&self) -> String {
         let json = serde_json::to_string_pretty(&VerdictFile {
             verdict: &self.verdict,
-            changed_timers: &self.meta.changed_timers,
+            changed_timers: &self.meta.header.changed_timers,
             log: matches!(self.verdict, AnyVerdict::Log(_)).then_some(LogFields {
                 time_limit_ms: self.meta.time_limit_ms,
                 loss_report: &self.losses,
@@ -219,7 +219,7 @@ impl<'h> RunReport<'h> {
         let sections = &mut document.sections;
         let has_metrics = |it: &&mut Section| matches!(it.blocks.first(), Some(Block::Metrics(_)));
         if let Some(metrics) = sections.iter_mut().find(has_metrics) {
-            let timers = &self.meta.changed_timers;
+            let timers = ChangedTimers(self.meta.header.changed_timers.clone());
             let note = match context.medium {
                 Medium::Terminal => timers.note(),
                 _ => timers.note_with(usize::MAX),

@@ -20,10 +20,7 @@ const TERMINAL_EFFECTS_MAX: usize = 4;
 
 /// Builds the section, which is empty for a run without storage faults.
 pub(super) fn section(context: &Context<'_>) -> Section {
-    let uses_fuse = context
-        .meta
-        .setting("storage")
-        .is_some_and(|it| it.starts_with("FUSE"));
+    let uses_fuse = context.meta.setup().uses_fuse;
     let mut blocks = vec![bytes_lost(context).into()];
     blocks.extend(effects(context, FaultEffect::Disk));
     blocks.extend(exits(context));
@@ -50,7 +47,7 @@ fn effects(context: &Context<'_>, effect: FaultEffect) -> [Block; 2] {
         Some(format!("At {time}, {}: {evidence}", fault.fault).into())
     });
     // A simulated fault has no evidence beyond its name.
-    let is_measured = context.meta.setting("network") != Some("simulated");
+    let is_measured = !context.meta.setup().is_simulated;
     let mut lines = Vec::from_iter(lines.filter(|_| is_measured));
     let total = lines.len();
     lines.truncate(context.max_rows(TERMINAL_EFFECTS_MAX));

@@ -29,9 +29,12 @@ pub(super) fn build(context: &Context<'_>, headline: &Headline) -> TestSuite {
     let replay = verdict.replay().map(|line| ("replay".into(), line.into()));
     TestSuite {
         name: "plimsoll".to_owned(),
-        started_utc: meta.started_utc.clone(),
+        started_utc: meta.header.started_utc.clone(),
         duration: meta.time_limit_ms.map(Duration::from_millis),
-        properties: replay.into_iter().chain(meta.settings.clone()).collect(),
+        properties: replay
+            .into_iter()
+            .chain(meta.header.settings.clone())
+            .collect(),
         cases,
         output: headline.text.clone(),
     }

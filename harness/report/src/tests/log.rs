@@ -1,12 +1,13 @@
 //! Tests the reports of log runs.
 
 use plimsoll_checkers::guarantees::Guarantees;
+use plimsoll_checkers::history::{ExpectedLoss, Header, ScenarioSummary, Setup};
 use plimsoll_checkers::{LostRecord, check, evaluate};
 use serde_json::json;
 
 use super::script::Script;
 use super::*;
-use crate::{ExpectedLoss, ScenarioSummary};
+use crate::scenario;
 
 const VALID: &str = "lost-write-valid";
 const INVALID: &str = "lost-write-invalid";
@@ -16,12 +17,18 @@ fn run_report<'h>(history: &'h History, system: &str) -> RunReport<'h> {
     let meta = RunMeta {
         run: Some("results/x".to_owned()),
         replay: Some("plimsoll test --seed 7".to_owned()),
-        system: system.to_owned(),
-        settings: vec![
-            ("acks".into(), "1".into()),
-            ("flush".into(), "never".into()),
-        ],
-        changed: vec!["acks".to_owned()],
+        header: Header {
+            setup: Some(Setup {
+                is_built_in_broker: system.starts_with("built-in"),
+                ..Setup::default()
+            }),
+            settings: vec![
+                ("acks".into(), "1".into()),
+                ("flush".into(), "never".into()),
+            ],
+            settings_changed: vec!["acks".to_owned()],
+            ..Header::new(system, 7)
+        },
         ..RunMeta::default()
     };
     RunReport::new(history, log_verdict(history).into(), meta)
@@ -202,7 +209,9 @@ fn scenario_result_is_compared_with_the_expectation() {
             ..ScenarioSummary::default()
         };
         assert_contains(
-            &scenario.result(&log_verdict(&golden(name))).unwrap().text,
+            &scenario::result(&scenario, &log_verdict(&golden(name)))
+                .unwrap()
+                .text,
             &[expected],
         );
     }
@@ -327,15 +336,13 @@ fn failed_start_shows_a_short_cause_and_no_metrics() {
     let options = "-Dx=y ".repeat(200);
     findings.harness_failure = Some(format!("starting the nodes: java {options}: no memory"));
     let verdict = evaluate(findings, &Guarantees::unspecified());
-    let meta = RunMeta {
-        settings: vec![("bug".into(), "ignores-deposition".into())],
-        ..RunMeta::default()
-    };
+    let mut meta = RunMeta::default();
+    meta.header.setup.get_or_insert_default().bug = Some("ignores-deposition".to_owned());
     let formats = readable_formats(&RunReport::new(&history, verdict.into(), meta));
     assert_contains(
         &formats[0],
         &[
-            "HARNESS FAILED: The cluster did not start. Cause: java ",
+            "HARNESS FAILED: The run did not start. Cause: starting the nodes: java ",
             "no memory.",
             "--bug ignores-deposition",
         ],

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers::AnyVerdict;
-use plimsoll_checkers::history::pipeline::{FEEDER, PipelineInfo};
+use plimsoll_checkers::history::pipeline::FEEDER;
 use plimsoll_checkers::history::{History, OpType};
 
 use super::bars::{BarChart, peak};
@@ -45,10 +45,7 @@ impl Activity {
             indeterminate: vec![0; bins],
             latencies_ns: vec![Vec::new(); bins],
         };
-        let is_pipeline = history
-            .header()
-            .and_then(PipelineInfo::from_header)
-            .is_some();
+        let is_pipeline = history.header().is_some_and(|it| it.pipeline.is_some());
         for operation in history.operations() {
             let is_send =
                 operation.f() != "barrier" && !operation.invocation.value.sends().is_empty();

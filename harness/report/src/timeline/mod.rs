@@ -25,7 +25,6 @@ use std::collections::BTreeSet;
 use maud::{Markup, PreEscaped, html};
 use plimsoll_checkers::AnyVerdict;
 use plimsoll_checkers::history::History;
-use plimsoll_checkers::history::pipeline::PipelineInfo;
 
 use crate::events::RunEvents;
 use crate::losses::LostRange;
@@ -43,10 +42,10 @@ pub(crate) fn figure(
 ) -> Markup {
     let axis = TimeAxis(events.end_ns);
     let mut lanes = vec![faults::lane(&events.faults, axis)];
-    let pipeline = history.header().and_then(PipelineInfo::from_header);
+    let pipeline = history.header().and_then(|it| it.pipeline.as_ref());
     let has_topic = pipeline.is_some() || matches!(verdict, AnyVerdict::Log(_));
     lanes.extend(nodes::lanes(events, has_topic));
-    if let Some((header, info)) = history.header().zip(pipeline.as_ref()) {
+    if let Some((header, info)) = history.header().zip(pipeline) {
         lanes.extend(ownership::lanes(header, info, events));
         lanes.extend(lag::lanes(history, info, verdict, axis));
     }

@@ -214,7 +214,7 @@ impl<'h> Scene<'h> {
     /// Expands a name such as `p7`, which looks like a partition, to "producer 7".
     pub fn client_name(&self, client: &str) -> String {
         let expanded = self.history.header().and_then(|header| {
-            let role = header.clients.get(client)?.get("role")?.as_str()?;
+            let role = header.clients.get(client)?.role.as_ref()?;
             let number: u32 = client.strip_prefix(role.get(..1)?)?.parse().ok()?;
             Some(format!("{role} {number}"))
         });

@@ -282,7 +282,7 @@ impl AsyncWorkload for Server {
     }
 
     fn describe(&self, header: &mut Header) {
-        header.extra.remove("model");
+        header.model = None;
         header.clients.clear();
         header.topics.clear();
         for (name, settings) in &self.console.run.borrow().topics {

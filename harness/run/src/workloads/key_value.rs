@@ -1,7 +1,7 @@
 //! Builds a key-value workload, and derives its guarantees.
 
 use plimsoll_checkers::DataLoss;
-use plimsoll_checkers::stores::{GuaranteedLevel, StoreGuarantees};
+use plimsoll_checkers::guarantees::{GuaranteedLevel, StoreGuarantees};
 use plimsoll_clusters::BoundWorkload;
 use plimsoll_workloads::DataType;
 use plimsoll_workloads::clients::registers::{

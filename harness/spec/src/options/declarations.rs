@@ -4,8 +4,8 @@ use std::fmt;
 use std::path::PathBuf;
 use std::str::FromStr;
 
+use plimsoll_checkers::guarantees::Delivery;
 use plimsoll_checkers::history::member::{CommitMode, RebalanceProtocol};
-use plimsoll_checkers::pipeline::Delivery;
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::forward::Forwards;
 use plimsoll_engine::session::Placement;

@@ -1,6 +1,7 @@
 //! The options of the `app` workload.
 
-use plimsoll_checkers::pipeline::{AppSettings, Delivery};
+use plimsoll_checkers::guarantees::Delivery;
+use plimsoll_checkers::history::pipeline::AppSettings;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_workloads::PipelineKind;
 use plimsoll_workloads::app::{AppConfig, OutputId, have_ids, read_samples};

@@ -1,6 +1,6 @@
 //! Adjusts a scenario's expected outcome when the user overrides its options.
 
-use plimsoll_report::ExpectedLoss;
+use plimsoll_checkers::history::ExpectedLoss;
 
 use super::file::Scenario;
 use crate::options::{Key, Overrides};

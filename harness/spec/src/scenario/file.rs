@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::history::ExpectedLoss;
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_nemesis::faults::{FaultKind, TargetRole};
@@ -9,7 +10,6 @@ use plimsoll_nemesis::schedule::script::{
     Action, ApplicationState, Condition, Script, Step, flatten,
 };
 use plimsoll_nemesis::schedule::{PlannedFault, Schedule};
-use plimsoll_report::ExpectedLoss;
 use serde::{Deserialize, Serialize};
 
 use super::fault::{RawFault, planned, timed};

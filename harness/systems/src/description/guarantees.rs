@@ -1,6 +1,6 @@
 //! The guarantees that a key-value store declares in `[[guarantees]]` tables.
 
-use plimsoll_checkers::stores::{GuaranteedLevel, StoreGuarantees};
+use plimsoll_checkers::guarantees::{GuaranteedLevel, StoreGuarantees};
 
 use super::Description;
 use super::raw::RawGuarantees;

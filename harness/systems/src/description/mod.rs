@@ -14,7 +14,7 @@ use std::path::Path;
 
 use nix::sys::signal::Signal;
 use plimsoll_broker::small_file;
-use plimsoll_checkers::stores::StoreGuarantees;
+use plimsoll_checkers::guarantees::StoreGuarantees;
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::system::Ports;
 use plimsoll_workloads::clients::registers::StoreProtocol;

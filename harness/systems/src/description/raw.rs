@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::stores::GuaranteedLevel;
+use plimsoll_checkers::guarantees::GuaranteedLevel;
 use serde::Deserialize;
 use toml::Spanned;
 

@@ -9,11 +9,9 @@ use std::rc::Rc;
 
 use anyhow::{Result, ensure};
 use plimsoll_checkers::history::Header;
-use plimsoll_checkers::history::pipeline::{Invariant, Observation};
-use plimsoll_checkers::pipeline::AppSettings;
+use plimsoll_checkers::history::pipeline::{AppSettings, Invariant, Observation};
 use plimsoll_engine::system::Launch;
 use plimsoll_engine::tasks::LocalFuture;
-use serde_json::json;
 
 pub use self::output_id::OutputId;
 pub use self::samples::{have_ids, read_samples};
@@ -77,9 +75,7 @@ impl Subject for App {
     }
 
     fn describe(&self, header: &mut Header) {
-        header
-            .extra
-            .insert("app".into(), json!(self.config.settings));
+        header.app = Some(self.config.settings.clone());
     }
 
     fn encode(&self, id: i64, default: Record) -> Record {

@@ -206,10 +206,7 @@ impl Workload for GeneratedWorkload {
     }
 
     fn describe(&self, header: &mut Header) {
-        header.extra.insert(
-            "model".to_owned(),
-            self.model.unwrap_or(Model::Custom).name().into(),
-        );
+        header.model = Some(self.model.unwrap_or(Model::Custom));
     }
 
     fn on_phase(&mut self, cx: &mut Cx) {

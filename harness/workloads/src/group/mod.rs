@@ -10,10 +10,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 use plimsoll_checkers::history::Header;
-use plimsoll_checkers::history::member::GroupSettings;
 use plimsoll_engine::system::Launch;
 use plimsoll_engine::tasks::LocalFuture;
-use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 pub use self::config::{Churn, GroupConfig};
@@ -40,10 +38,7 @@ impl Subject for GroupSubject {
     }
 
     fn describe(&self, header: &mut Header) {
-        header.extra.insert(
-            GroupSettings::FIELD.to_owned(),
-            json!(self.config.recorded()),
-        );
+        header.group = Some(self.config.recorded());
     }
 
     fn group(&self) -> Option<String> {

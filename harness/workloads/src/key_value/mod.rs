@@ -14,12 +14,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use generator::GeneratorSettings;
 use plimsoll_checkers::DataLoss;
+use plimsoll_checkers::guarantees::{Store, StoreGuarantees};
 use plimsoll_checkers::history::Header;
-use plimsoll_checkers::stores::StoreGuarantees;
+use plimsoll_checkers::models::Model;
 use plimsoll_checkers::{Checker, KeyValueChecker};
 use plimsoll_engine::session::{ClientId, Context, NodeIndex, Phase, SessionSettings, TimerKind};
 use plimsoll_engine::{ClientError, Workload};
-use serde_json::json;
 pub(crate) use setup::topic_creation_result;
 
 use self::clients::Client;
@@ -102,22 +102,20 @@ impl Workload for KeyValueWorkload {
     }
 
     fn describe(&self, header: &mut Header) {
-        let model = match self.config.workload.kind {
-            DataType::Register => "cas-register",
-            DataType::Set => "set-full",
-            DataType::Counter => "counter",
-        };
-        let mut store = json!({
-            "mode": self.config.mode.as_ref().unwrap_or(&header.system),
-            "guarantees": self.config.guarantees,
-            "failure_detection_ms": self.config.failure_detection_ms,
+        let config = &self.config;
+        header.model = Some(match config.workload.kind {
+            DataType::Register => Model::CasRegister,
+            DataType::Set => Model::SetFull,
+            DataType::Counter => Model::Counter,
         });
-        if !self.config.vulnerable_to.is_empty() {
-            store["vulnerable_to"] = json!(self.config.vulnerable_to);
-            store["copies"] = json!(self.config.copies);
-        }
-        header.extra.insert("model".to_owned(), model.into());
-        header.extra.insert("store".to_owned(), store);
+        header.store = Some(Store {
+            mode: config.mode.as_ref().unwrap_or(&header.system).clone(),
+            guarantees: config.guarantees,
+            vulnerable_to: config.vulnerable_to.clone(),
+            copies: (!config.vulnerable_to.is_empty()).then_some(config.copies.into()),
+            deadline_ms: None,
+            failure_detection_ms: Some(config.failure_detection_ms),
+        });
     }
 
     fn on_phase(&mut self, cx: &mut Cx) {

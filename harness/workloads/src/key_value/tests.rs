@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::guarantees::GuaranteedLevel;
 use plimsoll_checkers::history::{History, Op};
-use plimsoll_checkers::stores::GuaranteedLevel;
 use plimsoll_engine::session::{ClientPlan, Command, Driver, Event, NodeInfo, Role, Session, Side};
 use plimsoll_nemesis::schedule::Schedule;
 

@@ -28,11 +28,11 @@ use std::rc::Rc;
 use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::Header;
 use plimsoll_checkers::history::pipeline::{Consuming, Observation, PipelineInfo, Reference};
+use plimsoll_checkers::models::Model;
 use plimsoll_checkers::pipeline::PipelineChecker;
 use plimsoll_engine::session::{Phase, key};
 use plimsoll_engine::system::Instances;
 use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
-use serde_json::json;
 
 pub(crate) use self::compacted::CompactedTopic;
 pub use self::context::PipelineContext;
@@ -144,14 +144,13 @@ impl AsyncWorkload for PipelineWorkload {
 
     fn describe(&self, header: &mut Header) {
         let config = &self.config;
-        let info = PipelineInfo {
+        header.model = Some(Model::Pipeline);
+        header.pipeline = Some(PipelineInfo {
             workload: WorkloadChoice::Pipeline(config.kind).to_string(),
             input: config.input_names(),
             output: config.output.as_ref().map(|topic| topic.name.clone()),
             keys: config.format.keys,
-        };
-        header.extra.insert("model".into(), json!("pipeline"));
-        header.extra.insert(PipelineInfo::FIELD.into(), json!(info));
+        });
         header.clients.clear();
         for other in config.further_inputs.iter().chain(&config.output) {
             for partition in 0..other.partitions {

@@ -15,10 +15,9 @@ use std::time::Duration;
 
 use anyhow::Result;
 use plimsoll_checkers::history::Header;
-use plimsoll_checkers::history::txn::{READ_COMMITTED, READ_UNCOMMITTED, TxnSettings};
+use plimsoll_checkers::history::txn::{READ_COMMITTED, READ_UNCOMMITTED};
 use plimsoll_engine::system::Launch;
 use plimsoll_engine::tasks::LocalFuture;
-use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 pub use self::config::{AfterAbort, TxnConfig, TxnFaults};
@@ -121,9 +120,7 @@ impl Subject for TxnSubject {
     }
 
     fn describe(&self, header: &mut Header) {
-        header
-            .extra
-            .insert(TxnSettings::FIELD.to_owned(), json!(self.config.recorded()));
+        header.txn = Some(self.config.recorded());
     }
 
     fn group(&self) -> Option<String> {

@@ -12,6 +12,8 @@ use plimsoll_report::document::{
 };
 use plimsoll_report::numbers::{count, counted, outage_ms};
 use plimsoll_report::text::capitalize;
+use plimsoll_run::setting_label;
+use plimsoll_spec::options::Key;
 use plimsoll_spec::options::{Options, Setting, shell_quote};
 
 use super::catalog;
@@ -45,26 +47,26 @@ const NARROW_COLUMNS: [&str; 7] = [
     "trials",
 ];
 /// The settings of a run's report that decide what an incident costs.
-pub const SETTINGS: [&str; 17] = [
-    "nodes",
-    "controllers",
-    "racks",
-    "partitions",
-    "replication factor",
-    "min.insync.replicas",
-    "unclean elections",
-    "eligible leader replicas",
-    "flush",
-    "session timeout",
-    "replica.lag.time.max",
-    "client",
-    "client config",
-    "acks",
-    "idempotent",
-    "app",
-    "expect",
+pub const SETTINGS: [Key; 17] = [
+    Key::Nodes,
+    Key::Controllers,
+    Key::Racks,
+    Key::Partitions,
+    Key::ReplicationFactor,
+    Key::MinInsync,
+    Key::UncleanElections,
+    Key::Elr,
+    Key::Flush,
+    Key::BrokerSessionTimeout,
+    Key::ReplicaLagTimeMax,
+    Key::Client,
+    Key::ClientConfig,
+    Key::Acks,
+    Key::Idempotent,
+    Key::App,
+    Key::Expect,
 ];
-const STORE_SETTINGS: [&str; 3] = ["nodes", "racks", "workload"];
+const STORE_SETTINGS: [Key; 3] = [Key::Nodes, Key::Racks, Key::Workload];
 
 /// The format that a document is built for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -218,13 +220,13 @@ impl Report<'_> {
         let Some(setup) = &self.result.setup else {
             return Vec::new();
         };
-        let row = |name: &&str| Some(Fact::new(name, setup.settings.get(*name)?));
+        let row = |label| Some(Fact::new(label, setup.settings.get(label)?));
         let mut facts = vec![Fact::new("system", &setup.system)];
-        let names = match self.options.system.properties.has_log {
+        let keys = match self.options.system.properties.has_log {
             true => &SETTINGS[..],
             false => &STORE_SETTINGS[..],
         };
-        facts.extend(names.iter().filter_map(row));
+        facts.extend(keys.iter().copied().map(setting_label).filter_map(row));
         let offsets = setup.facts.offsets_replication_factor;
         facts.extend(
             offsets.map(|it| Fact::new("offsets.topic.replication.factor", it.to_string())),

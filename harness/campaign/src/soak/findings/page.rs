@@ -4,8 +4,9 @@ use plimsoll_report::document::{Block, Document, Fact, Headline, Section};
 use plimsoll_report::numbers::{NOT_MEASURED, counted};
 use plimsoll_report::render;
 use plimsoll_report::text::text_if;
+use plimsoll_run::setting_label;
 use plimsoll_spec::Invocation;
-use plimsoll_spec::options::{Setting, shell_quote};
+use plimsoll_spec::options::{Key, Setting, shell_quote};
 use plimsoll_spec::scenario::Scenario;
 
 use super::{Finding, Findings};
@@ -121,7 +122,9 @@ impl Finding {
                 "Settings",
                 vec![Block::Facts(
                     settings
-                        .filter(|(name, value)| *value != "none" && *name != "faults")
+                        .filter(|(name, value)| {
+                            *value != "none" && *name != setting_label(Key::Faults)
+                        })
                         .map(|(name, value)| Fact::new(name, value.clone()))
                         .collect(),
                 )],

@@ -4,7 +4,8 @@ mod availability;
 mod properties;
 mod windows;
 
-use plimsoll_checkers::stores::{GuaranteedLevel, ReadLevel, StoreGuarantees, StoreVerdict};
+use plimsoll_checkers::guarantees::{GuaranteedLevel, StoreGuarantees};
+use plimsoll_checkers::stores::{ReadLevel, StoreVerdict};
 use plimsoll_checkers::{Cause, CauseKind, Component, Validity};
 
 use super::context::Context;
@@ -37,7 +38,7 @@ pub(super) fn document(context: &Context<'_>, verdict: &StoreVerdict) -> Documen
 }
 
 fn headline(context: &Context<'_>, verdict: &StoreVerdict) -> Headline {
-    let is_built_in = context.meta.is_built_in_broker();
+    let is_built_in = context.meta.setup().is_built_in_broker;
     let mut store = match verdict.mode.as_str() {
         "" => "The store".to_owned(),
         mode if is_built_in => format!("Mode {mode}"),

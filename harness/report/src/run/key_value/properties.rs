@@ -1,7 +1,8 @@
 //! States which consistency, durability and convergence properties held in a run.
 
+use plimsoll_checkers::guarantees::GuaranteedLevel;
 use plimsoll_checkers::models::{Level, Model};
-use plimsoll_checkers::stores::{GuaranteedLevel, ReadConsistency, ReadLevel, StoreVerdict};
+use plimsoll_checkers::stores::{ReadConsistency, ReadLevel, StoreVerdict};
 
 use super::availability;
 use crate::document::{Block, Item, Section, Status};

@@ -11,10 +11,10 @@ const FLUSH_PRICE: &str = "; every batch then waits for an fsync";
 
 /// Returns a one-line suggestion. There is none for a clean run or for a history without a run.
 pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
-    let meta = context.meta;
+    let (meta, setup) = (context.meta, context.meta.setup());
     if let AnyVerdict::KeyValue(verdict) = context.verdict {
         let is_unsynced = verdict.data_loss.as_ref()?.kind == CauseKind::PowerLoss;
-        let advice = match meta.is_built_in_broker() {
+        let advice = match setup.is_built_in_broker {
             true => format!("use --flush batch instead to prevent this loss{FLUSH_PRICE}"),
             false => {
                 "make the store sync every write; docs/reference/systems.md lists the settings"
@@ -40,12 +40,12 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
     }
     // `shrink` does not run custom checkers.
     let is_violated = |anomaly| verdict.violations.contains(&anomaly);
-    let can_shrink = !meta.minimized
+    let can_shrink = !meta.header.minimized
         && !verdict.measures.is_from_proxy
         && !is_external(context.history)
         && anomaly_names().into_iter().any(is_violated);
-    let has_raw_client = matches!(meta.setting("client"), None | Some("raw"));
-    let real = text_if(!(meta.is_built_in_broker() && has_raw_client), " --real 3");
+    let can_simulate = setup.is_built_in_broker && setup.uses_client_library != Some(true);
+    let real = text_if(!can_simulate, " --real 3");
     let advice = format!("`plimsoll shrink {run}{real}` finds a minimal fault schedule");
     can_shrink.then_some(advice)
 }

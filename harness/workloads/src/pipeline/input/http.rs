@@ -10,7 +10,7 @@ use hyper::client::conn::http1;
 use hyper::header::{CONTENT_TYPE, HOST};
 use hyper_util::rt::TokioIo;
 use plimsoll_checkers::history::Outcome;
-use plimsoll_checkers::pipeline::InputDescription;
+use plimsoll_checkers::history::pipeline::InputDescription;
 use plimsoll_engine::system::Instance;
 use plimsoll_engine::tasks::LocalFuture;
 use tokio::net::TcpSocket;

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use plimsoll_checkers::history::Outcome;
-use plimsoll_checkers::pipeline::InputDescription;
+use plimsoll_checkers::history::pipeline::InputDescription;
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::system::Instance;
 use plimsoll_engine::tasks::LocalFuture;

@@ -22,11 +22,11 @@ impl Delivery {
     /// The names on the command line, in the order of the variants.
     pub const NAMES: &[&str] = &["at-least-once", "at-most-once", "exactly-once"];
 
-    pub(in crate::pipeline) fn permits_loss(self) -> Option<&'static str> {
+    pub(crate) fn permits_loss(self) -> Option<&'static str> {
         (self == Self::AtMostOnce).then_some("loss is expected with at-most-once delivery")
     }
 
-    pub(in crate::pipeline) fn permits_duplicates(self) -> Option<&'static str> {
+    pub(crate) fn permits_duplicates(self) -> Option<&'static str> {
         (self == Self::AtLeastOnce).then_some("duplicates are expected with at-least-once delivery")
     }
 }

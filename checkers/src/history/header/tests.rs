@@ -1,0 +1,59 @@
+use serde_json::json;
+
+use super::*;
+
+fn parse(mut fields: Value) -> Header {
+    fields["plimsoll"] = json!(1);
+    Header::parse(&fields.to_string()).unwrap()
+}
+
+fn old_fields() -> Value {
+    json!({"system": "built-in broker 0.1.0, simulated", "settings": [
+        ["client", "raw"], ["bug", "ignores-deposition"], ["racks", "n1 in r1, n2 in r2"],
+        ["storage", "FUSE, writeback after 30s"], ["network", "simulated"],
+    ]})
+}
+
+#[test]
+fn the_setup_of_an_older_history_is_recovered_from_its_rows() {
+    let racks = [("n1", "r1"), ("n2", "r2")].map(|(node, rack)| (node.into(), rack.into()));
+    let expected = Setup {
+        is_built_in_broker: true,
+        is_simulated: true,
+        uses_fuse: true,
+        uses_client_library: Some(false),
+        bug: Some("ignores-deposition".to_owned()),
+        racks: racks.into(),
+    };
+    assert_eq!(parse(old_fields()).setup, Some(expected));
+    let plain = json!({"system": "Kafka 4.1.0", "settings": [["bug", "none"]]});
+    assert_eq!(parse(plain).setup, None);
+}
+
+#[test]
+fn the_rows_are_not_read_if_the_setup_is_recorded() {
+    let mut fields = old_fields();
+    fields["setup"] = json!(Setup::default());
+    assert_eq!(parse(fields).setup, Some(Setup::default()));
+}
+
+#[test]
+fn a_third_party_field_with_one_of_our_names_is_preserved() {
+    let header = parse(json!({"nodes": 3, "model": "bank", "instances": ["a"]}));
+    assert_eq!((header.nodes.len(), header.model), (0, None));
+    assert_eq!(header.instances, ["a"]);
+    let written = serde_json::to_string(&header).unwrap();
+    assert_eq!(Header::parse(&written).unwrap().extra["nodes"], 3);
+    let error = header.validate_field("model").unwrap_err().to_string();
+    assert!(
+        error.contains("`bank`") && error.contains("cas-register"),
+        "{error}"
+    );
+    assert!(header.validate_field("store").is_ok());
+}
+
+#[test]
+fn a_header_needs_a_version_and_well_formed_guarantees() {
+    assert!(Header::parse(r#"{"system": "plimsoll"}"#).is_err());
+    assert!(Header::parse(r#"{"plimsoll": 1, "guarantees": 3}"#).is_err());
+}
