@@ -5,6 +5,9 @@ use serde::{Serialize, Serializer};
 use crate::guarantees::Scope;
 use crate::history::words::RecordValue;
 
+/// The maximum number of findings, and of lost records, in a log verdict's JSON. All are counted.
+pub(crate) const LISTED_IN_JSON: usize = 5_000;
+
 /// One verified occurrence of an anomaly.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Finding {

@@ -61,9 +61,10 @@ pub use measures::{
     Measures, RemovedRecords, UnseenCounts, realtime_lag, stalled_ns, unseen_series,
 };
 pub use models::Anomaly;
+pub use rulings::EvaluatedFinding;
 pub use run_status::{HARNESS_FAILED, LOG_END, NODE_EXIT, SCENARIO_INCOMPLETE, UNCHECKED};
 pub use statistics::{quantile, with_separators};
 pub use stored::{Stored, StoredFinding, StoredVerdict};
 pub use totals::Totals;
 pub use validity::Validity;
-pub use verdict::{AnomalySummary, Detail, EvaluatedFinding, LogDetail, Verdict, evaluate};
+pub use verdict::{AnomalySummary, Detail, LogDetail, Verdict, evaluate};

@@ -7,43 +7,15 @@ use std::ops::{Deref, DerefMut};
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::anomalies::{CHECKS, failed_restart, not_recovered, producer_order, stale_read};
-use crate::attribution::Attribution;
-use crate::causes::{Permission, Ruling};
+use crate::causes::Permission;
 use crate::check_result::Findings;
 use crate::consistency::Consistency;
-use crate::finding::Finding;
+use crate::finding::LISTED_IN_JSON;
 use crate::guarantees::Guarantees;
 use crate::measures::Measures;
-use crate::rulings::Rulings;
+use crate::rulings::{EvaluatedFinding, Rulings};
 use crate::totals::Totals;
 use crate::validity::Validity;
-
-/// The maximum number of findings, and of lost records, in a log verdict's JSON. All are counted.
-pub(crate) const LISTED_IN_JSON: usize = 5_000;
-
-/// A finding that has been compared with the guarantees and attributed to a component.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct EvaluatedFinding {
-    /// The underlying finding.
-    #[serde(flatten)]
-    pub finding: Finding,
-    /// The anomaly's name, under the key that all models share.
-    #[serde(rename = "type")]
-    pub kind: &'static str,
-    /// The sentence, under the key that all models share.
-    pub message: String,
-    /// Whether the settings permit it.
-    pub permitted: bool,
-    /// The reason that the finding is permitted, if it is.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub permitted_because: Option<String>,
-    /// Why the observations can neither permit nor forbid it, if that is so. The verdict is then unknown.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub undecided_because: Option<String>,
-    /// The responsible component, with the evidence.
-    #[serde(flatten)]
-    pub attribution: Attribution,
-}
 
 /// The result of checking for one anomaly.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -261,44 +233,6 @@ pub(crate) fn is_violation(evaluated: &EvaluatedFinding) -> bool {
 
 fn is_about_safety(anomaly: &str) -> bool {
     ![not_recovered::NAME, failed_restart::NAME].contains(&anomaly)
-}
-
-impl EvaluatedFinding {
-    /// Wraps `finding`, which is permitted if `permitted_because` gives a reason.
-    pub(crate) fn new(
-        permitted_because: Option<String>,
-        attribution: Attribution,
-        finding: Finding,
-    ) -> Self {
-        Self {
-            permitted: permitted_because.is_some(),
-            permitted_because,
-            undecided_because: None,
-            attribution,
-            kind: finding.anomaly,
-            message: finding.sentence.clone(),
-            finding,
-        }
-    }
-
-    pub(crate) fn ruled(ruling: Ruling, attribution: Attribution, finding: Finding) -> Self {
-        match ruling.permission {
-            Permission::Permitted => Self::new(Some(ruling.reason), attribution, finding),
-            Permission::Undecided => Self {
-                undecided_because: Some(ruling.reason),
-                ..Self::new(None, attribution, finding)
-            },
-            Permission::Forbidden => Self::new(None, attribution, finding),
-        }
-    }
-
-    /// Returns whether the finding is permitted, undecided or forbidden.
-    pub fn permission(&self) -> Permission {
-        match self.undecided_because {
-            Some(_) => Permission::Undecided,
-            None => Permission::granted_if(self.permitted),
-        }
-    }
 }
 
 /// Explains why the verdict is unknown, if some findings are undecided.

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use crate::finding::Finding;
 use crate::guarantees::Scope;
 use crate::models::Anomaly;
+use crate::rulings::EvaluatedFinding;
 use crate::validity::Validity;
-use crate::verdict::{AnomalySummary, Detail, EvaluatedFinding, Verdict, is_violation};
+use crate::verdict::{AnomalySummary, Detail, Verdict, is_violation};
 
 /// A finding type that converts to and from the one that logs and key-value stores use.
 pub(super) trait MergeableFinding: Sized {

@@ -6,7 +6,7 @@ use crate::anomalies;
 use crate::causes::{Timeline, Trace};
 use crate::facts::records::Send;
 use crate::facts::{Facts, Partition};
-use crate::verdict::LISTED_IN_JSON;
+use crate::finding::LISTED_IN_JSON;
 
 /// An acknowledged record that was lost.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -22,9 +22,10 @@ use crate::finding::Finding;
 use crate::guarantees::Store;
 use crate::guarantees::{GuaranteedLevel, StoreGuarantees};
 use crate::models::{Level, Model};
+use crate::rulings::EvaluatedFinding;
 use crate::run_status::{UNRELIABLE_RUN, harness_failure, stopped};
 use crate::validity::Validity;
-use crate::verdict::{Detail, EvaluatedFinding, Verdict, undecided_reason};
+use crate::verdict::{Detail, Verdict, undecided_reason};
 
 /// Anomalies that rule out every level above eventual consistency.
 const BREAK_EVERY_LEVEL: [&str; 5] = [

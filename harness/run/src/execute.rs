@@ -2,18 +2,13 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
-use std::time::Instant;
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::anyhow;
 use plimsoll_clusters::{
-    Cluster, Effective, Execution, HostPorts, OpenRequest, Opened, ResolvedSystem, capabilities,
-    open, random_seed,
+    Effective, HostPorts, OpenRequest, Opened, ResolvedSystem, capabilities, open,
 };
 use plimsoll_engine::enter::launch;
 use plimsoll_engine::exit::Exit;
-use plimsoll_engine::journal::Recorder;
-use plimsoll_engine::run_dir::RunDir;
-use plimsoll_engine::runner::{LiveChecker, RunOutcome};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::lab::{Stage, stage};
 use plimsoll_report::secret;
@@ -21,14 +16,10 @@ use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Key;
 use plimsoll_systems::{Description, Protocol};
 
-use crate::components::{Components, WorkloadFactory};
-use crate::conclude::{conclude, finished};
-use crate::context::{Run, RunRecord};
-use crate::failure::{panic_message, report_failure};
-use crate::follow_up::run_follow_up;
-use crate::header::{header, write_test_files};
+use crate::components::Components;
+use crate::executor::Executor;
+use crate::failure::panic_message;
 use crate::job::{JOB_COMMAND, Job};
-use crate::progress::Progress;
 use crate::reference::job_with_reference;
 use crate::result::RunResult;
 use crate::up;
@@ -158,125 +149,4 @@ fn execute(
     }
     let stopped = executor.cluster.stop();
     result.and_then(|exit| stopped.map(|()| exit))
-}
-
-pub(crate) struct Executor<'a> {
-    job: &'a Job,
-    components: Components,
-    pub cluster: Box<dyn Cluster>,
-}
-
-impl Executor<'_> {
-    /// Runs the job's test with this `number`, which starts at 1.
-    fn run_test(&mut self, spec: &RunSpec, number: usize) -> anyhow::Result<Exit> {
-        let info = self.cluster.info();
-        ensure!(
-            self.job.follow_up.is_none() || info.is_disposable,
-            "the cluster is running, and plimsoll does not reconfigure it; stop it, and plimsoll starts a disposable copy"
-        );
-        let mut effective = self.effective(spec)?;
-        if number > 1 {
-            effective.options.topic += &number.to_string();
-        }
-        let workload = self.components.take_workload(&effective, info)?;
-        let record = self.create_record(spec, effective.seed)?;
-        write_test_files(Run::new(&effective, info, &record))?;
-
-        let outcome = self.record_history(&mut effective, &record, workload);
-        let saved = self.cluster.save_evidence(&effective, &record.dir);
-        // The check can take long, so nothing should still be running.
-        let stopped = (number == self.job.tests.len()).then(|| self.cluster.stop());
-
-        let run = Run::new(&effective, self.cluster.info(), &record);
-        let concluded = outcome.and_then(|outcome| {
-            // The cause of a failed run matters more than its missing evidence.
-            if outcome.is_complete() {
-                saved?;
-            }
-            let checkers = std::mem::take(&mut self.components.checkers);
-            conclude(
-                run,
-                outcome,
-                checkers,
-                &|history, report| match &self.job.results {
-                    Some(file) => {
-                        RunResult::Finished(finished(run, history, report)?).append_to(file)
-                    }
-                    None => Ok(()),
-                },
-            )
-        });
-        let exit = concluded.map_err(|error| report_failure(run, error))?;
-        stopped.transpose().map(|_| exit)
-    }
-
-    /// Chooses the seed, and adapts the options to the cluster and the client library.
-    pub fn effective<'s>(&self, spec: &'s RunSpec) -> anyhow::Result<Effective<'s>> {
-        let info = self.cluster.info();
-        let seed = spec.options().seed.unwrap_or_else(random_seed);
-        let mut effective = Effective::new(spec, seed, &info.capabilities, info.system.elr)?;
-        library::adopt(&mut effective, &info.system)?;
-        self.cluster.adapt(&mut effective)?;
-        Ok(effective)
-    }
-
-    pub fn create_record(&self, spec: &RunSpec, seed: u64) -> anyhow::Result<RunRecord> {
-        let (out, name) = (
-            &spec.options().out,
-            self.components
-                .name
-                .unwrap_or(spec.options().workload.name()),
-        );
-        let (dir, started_utc) = RunDir::create(out, name, seed)
-            .with_context(|| format!("creating the run directory in {}", out.display()))?;
-        let replay = self
-            .job
-            .replay
-            .clone()
-            .unwrap_or_else(|| spec.given().replay_command(seed));
-        Ok(RunRecord {
-            dir,
-            started_utc,
-            name,
-            replay,
-        })
-    }
-
-    pub fn record_history(
-        &mut self,
-        effective: &mut Effective<'_>,
-        record: &RunRecord,
-        workload: WorkloadFactory,
-    ) -> anyhow::Result<RunOutcome> {
-        let start = Instant::now();
-        self.cluster.start(effective, &record.dir)?;
-        let run = Run::new(effective, self.cluster.info(), record);
-        // The cluster has now reported its configuration.
-        write_test_files(run)?;
-        let workload = workload(run)?;
-        let header = header(run, workload.session.as_ref());
-        let recorder =
-            Recorder::create(&record.dir.journal(), &header).context("opening the journal")?;
-        let execution = Execution {
-            workload,
-            recorder,
-            live: run
-                .options
-                .stop_on_violation
-                .then(|| LiveChecker::new(&header)),
-            nemeses: std::mem::take(&mut self.components.nemeses),
-            start,
-            watcher: &mut Progress::new(effective),
-        };
-        let outcome = self.cluster.execute(effective, execution)?;
-        if let Some(script) = self
-            .job
-            .follow_up
-            .as_ref()
-            .filter(|_| outcome.is_complete())
-        {
-            run_follow_up(script, Run::new(effective, self.cluster.info(), record))?;
-        }
-        Ok(outcome)
-    }
 }

@@ -18,11 +18,10 @@ use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
 use crate::child::{child_spec, run_tests};
 use crate::job::Job;
+use crate::reference_file::{read_reference, write_reference};
 use crate::result::RunResult;
 
 const FILE: &str = "reference.json";
-/// The value of the option that assumes one output per input.
-const NONE: &str = "none";
 /// The options that have no meaning without faults.
 #[rustfmt::skip]
 const UNUSED: [Key; 11] = [
@@ -36,39 +35,6 @@ pub const APP_RATE_MAX: f64 = 100.0;
 const SECONDS_PER_REFERENCE: f64 = 40.0;
 /// The share of a limited input that is sent at a steady rate. The rest is for probes and backlogs.
 const STEADY_SHARE: f64 = 0.55;
-
-/// Reads the reference that `options` name, if they name one.
-///
-/// # Errors
-/// A usage error if the file is unreadable or is not a reference.
-pub fn read_reference(options: &Options) -> Result<Option<Reference>, UsageError> {
-    let Some(file) = options
-        .reference
-        .as_deref()
-        .filter(|it| *it != Path::new(NONE))
-    else {
-        return Ok(None);
-    };
-    let read = || {
-        let mut reference: Reference = serde_json::from_slice(&fs::read(file)?)?;
-        for name in options
-            .ignore_fields
-            .iter()
-            .flat_map(|it| it.split(','))
-            .map(str::trim)
-        {
-            reference.never_null.remove(name);
-            reference.ignored.insert(name.to_owned());
-        }
-        anyhow::Ok(reference)
-    };
-    read().map(Some).map_err(|error| {
-        UsageError(format!(
-            "cannot read the reference {}: {error}; remove the `reference` option",
-            file.display()
-        ))
-    })
-}
 
 /// Returns whether a reference must be recorded for a test. Says so if an application cannot have one.
 pub fn needs_reference(options: &Options) -> bool {
@@ -137,12 +103,12 @@ pub fn record_reference(
         let calm = given
             .clone()
             .without(&UNUSED)
-            .with(Key::Faults.parse(NONE).map_err(UsageError)?)
+            .with(Key::Faults.parse("none").map_err(UsageError)?)
             .with(Setting::Workload(resolve(given)?.options().workload))
             .with(Setting::TimeLimit(Duration { ms: 1_000 }))
             .with(Setting::Reference(draft.clone()));
         fs::create_dir_all(dir)?;
-        write(&draft, &Reference::default())?;
+        write_reference(&draft, &Reference::default())?;
         // Fields that name the instance differ between one instance and several.
         let first = run(
             &calm.clone().with(Setting::AppInstances(1)),
@@ -151,19 +117,14 @@ pub fn record_reference(
         )?;
         let mut reference = learn_reference(&first, None)?;
         if reference.needs_all_inputs() {
-            write(&draft, &reference)?;
+            write_reference(&draft, &reference)?;
             reference = learn_reference(&first, Some(&run(&calm, dir, interrupted)?))?;
         }
-        write(&draft, &reference)?;
+        write_reference(&draft, &reference)?;
         fs::rename(&draft, &file)?;
         say!("plimsoll: {}", describe_reference(&reference));
     }
     Ok(given.clone().with(Setting::Reference(file)))
-}
-
-fn write(file: &Path, reference: &Reference) -> anyhow::Result<()> {
-    fs::write(file, serde_json::to_vec(reference)?)
-        .with_context(|| format!("writing {}", file.display()))
 }
 
 fn run(options: &Overrides, out: &Path, interrupted: &AtomicBool) -> anyhow::Result<History> {
@@ -193,22 +154,4 @@ fn run(options: &Overrides, out: &Path, interrupted: &AtomicBool) -> anyhow::Res
         )));
     }
     read_history(&finished.dir.join("history.jsonl.zst"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_ignored_field_may_change_or_become_null() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        fs::write(&file, r#"{"ignored":["/at"],"never_null":["/at"]}"#).unwrap();
-        let options = Overrides::from_iter([
-            Setting::Reference(file.path().into()),
-            Setting::IgnoreFields("/at, /attempt".into()),
-        ]);
-        let reference = read_reference(&options.options()).unwrap().unwrap();
-        assert_eq!(Vec::from_iter(reference.ignored), ["/at", "/attempt"]);
-        assert!(reference.never_null.is_empty());
-    }
 }

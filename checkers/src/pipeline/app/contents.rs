@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::difference::{Difference, Fields, trends};
-use super::idempotency;
+use super::{WRONG_OUTPUT, idempotency};
 use crate::attribution::Component;
 use crate::checker::CheckError;
 use crate::guarantees::Delivery;
@@ -18,7 +18,6 @@ use crate::pipeline::end_to_end::{DUPLICATE, LOST};
 use crate::pipeline::{Expectation, Facts, Observed, Unit, VerdictBuilder};
 use crate::statistics::with_separators;
 
-pub(super) const NAME: &str = "wrong-output";
 const DEFINITION: &str = "an output differs from that of the same inputs without faults";
 const EVIDENCE: &str = "Two runs without faults on the same inputs agreed on these outputs. `ignore-fields` lists fields that may differ.";
 
@@ -349,7 +348,7 @@ fn report(
     delivery: Delivery,
     verdict: &mut VerdictBuilder,
 ) {
-    verdict.checked(NAME, DEFINITION);
+    verdict.checked(WRONG_OUTPUT, DEFINITION);
     let trends = facts
         .expected
         .reference
@@ -370,7 +369,8 @@ fn report(
         );
         let message =
             format!("{count} {what} that differs from the run without faults: {example}.");
-        let finding = Anomaly::from_events(NAME, message, facts.drain.iter().map(|it| it.op));
+        let finding =
+            Anomaly::from_events(WRONG_OUTPUT, message, facts.drain.iter().map(|it| it.op));
         verdict.add(
             finding
                 .attributed_to(Component::Application, EVIDENCE)

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::contents::NAME;
+use super::WRONG_OUTPUT;
 use crate::attribution::Component;
 use crate::history::pipeline::Output;
 use crate::models::Anomaly;
@@ -32,7 +32,8 @@ pub(super) fn check(facts: &Facts<'_>, outputs: &[Output], verdict: &mut Verdict
             keys.len(),
             values.len()
         );
-        let finding = Anomaly::from_events(NAME, message, facts.drain.iter().map(|it| it.op));
+        let finding =
+            Anomaly::from_events(WRONG_OUTPUT, message, facts.drain.iter().map(|it| it.op));
         let evidence =
             "Each was stored once, and a receiver recognizes a repetition only by that key.";
         verdict.add(finding.attributed_to(Component::Application, evidence));

@@ -29,6 +29,8 @@ use crate::models::Anomaly;
 pub const SINK: &str = "sink";
 /// The anomaly of a failed `--check-command`.
 pub const BROKEN_INVARIANT: &str = "broken-invariant";
+/// The anomaly of an output that the reference or an idempotency key rules out.
+const WRONG_OUTPUT: &str = "wrong-output";
 
 /// The label of the number of unreadable inputs that were sent.
 pub const MALFORMED_INPUTS: &str = "malformed inputs";

@@ -1,11 +1,11 @@
 //! Follows an unmodified application, and tells its workload what the faults need from it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use plimsoll_nemesis::schedule::script::{ApplicationState, Feed};
+use plimsoll_nemesis::schedule::script::ApplicationState;
 
 use super::MS;
-use super::group::GroupTracker;
+use super::group::{ApplicationOrders, ApplicationReport, GroupTracker};
 
 /// The default `auto.commit.interval.ms`, for an application without a reference.
 const DEFAULT_COMMIT_INTERVAL_MS: u64 = 5_000;
@@ -18,38 +18,6 @@ const BEFORE_COMMIT_NS: u64 = 500 * MS;
 const OBSERVATION_NS: u64 = 1_000 * MS;
 /// A partition is frozen if its next commit is overdue by this much.
 const OVERDUE_NS: u64 = 5_000 * MS;
-
-/// What the workload sees of an application, besides its group.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ApplicationReport {
-    /// The end offsets of the input.
-    pub ends: BTreeMap<String, i64>,
-    /// A number that grows with the output.
-    pub outputs: u64,
-    /// The time between commits without faults, if it is known.
-    pub commit_interval_ms: Option<u64>,
-    /// The time that an instance took to start without faults, if it is known.
-    pub start_ms: Option<u64>,
-}
-
-/// What the workload must do next.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ApplicationOrders {
-    /// The instances to evict, because they stay silent for longer than any session timeout.
-    pub silenced: BTreeSet<String>,
-    /// The extra input that steps have asked for.
-    pub feeds: Vec<Feed>,
-    /// Whether a partition has stopped making progress, so that the logs may become evidence.
-    pub is_frozen: bool,
-}
-
-#[derive(Debug, Default)]
-pub(super) struct Application {
-    report: ApplicationReport,
-    /// When the output was last seen to grow.
-    output_ns: u64,
-    pub orders: ApplicationOrders,
-}
 
 impl GroupTracker {
     pub fn observe_application(&mut self, report: ApplicationReport) -> ApplicationOrders {
@@ -195,6 +163,8 @@ impl GroupTracker {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use super::*;
     use crate::session::GroupReport;
 

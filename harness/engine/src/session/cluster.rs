@@ -7,8 +7,8 @@ use plimsoll_checkers::history::Op;
 use plimsoll_nemesis::faults::{ClusterView, PartitionView};
 use serde_json::json;
 
-use super::application::{ApplicationOrders, ApplicationReport};
 use super::config::{NodeIndex, NodeInfo, key};
+use super::group::{ApplicationOrders, ApplicationReport};
 use super::group::{GroupReport, GroupTracker};
 use super::membership::MemberEvent;
 use super::messages::{NodeReport, ReplicaReport};

@@ -1,11 +1,11 @@
 //! Tracks the client instances and their consumer group, to aim faults at working instances.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::history::Op;
+use plimsoll_nemesis::schedule::script::Feed;
 use serde_json::json;
 
-use super::application::Application;
 use super::record;
 
 /// A partition counts as being processed for at least this long after a commit.
@@ -86,6 +86,38 @@ impl Commits {
         self.advanced_ns
             .is_some_and(|at| at > since_ns && now_ns.saturating_sub(at) <= recent_ns)
     }
+}
+
+/// What the workload sees of an application, besides its group.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ApplicationReport {
+    /// The end offsets of the input.
+    pub ends: BTreeMap<String, i64>,
+    /// A number that grows with the output.
+    pub outputs: u64,
+    /// The time between commits without faults, if it is known.
+    pub commit_interval_ms: Option<u64>,
+    /// The time that an instance took to start without faults, if it is known.
+    pub start_ms: Option<u64>,
+}
+
+/// What the workload must do next.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ApplicationOrders {
+    /// The instances to evict, because they stay silent for longer than any session timeout.
+    pub silenced: BTreeSet<String>,
+    /// The extra input that steps have asked for.
+    pub feeds: Vec<Feed>,
+    /// Whether a partition has stopped making progress, so that the logs may become evidence.
+    pub is_frozen: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Application {
+    pub report: ApplicationReport,
+    /// When the output was last seen to grow.
+    pub output_ns: u64,
+    pub orders: ApplicationOrders,
 }
 
 #[derive(Debug, Default)]

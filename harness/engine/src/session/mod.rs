@@ -24,12 +24,13 @@ mod stats;
 mod timers;
 mod workload;
 
-pub use application::{ApplicationOrders, ApplicationReport};
 pub use cluster::{AgreedState, Agreement, Cluster, PartitionState};
 pub use config::{NodeIndex, NodeInfo, SessionSettings, UNTIL_STOPPED_MS, key};
 pub use context::Context;
 pub use driver::Driver;
-pub use group::{GroupMember, GroupReport, InstanceEvent, InstanceExit};
+pub use group::{
+    ApplicationOrders, ApplicationReport, GroupMember, GroupReport, InstanceEvent, InstanceExit,
+};
 pub use lifecycle::Session;
 pub use membership::{MemberChange, MemberEvent};
 pub use messages::{

@@ -20,23 +20,11 @@ use plimsoll_workloads::external::{Ledger, TopicSettings};
 use serde_json::{Value, json};
 use tokio::sync::{Mutex, mpsc, watch};
 
-use super::protocol;
+use super::protocol::{self, Ending};
 
 const PARENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The waits after the signal that stops an orphan's run, and after the one that aborts it.
 const ORPHAN_WAITS: [Duration; 2] = [Duration::from_millis(400), Duration::from_secs(2)];
-
-/// Why a run ends.
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub enum Ending {
-    /// The next run checks its records again.
-    Check,
-    /// The next run starts without records.
-    Reset { deletes_topics: bool },
-    /// No run follows.
-    #[default]
-    Close,
-}
 
 /// What happened in the current run.
 #[derive(Default)]

@@ -16,11 +16,12 @@ use plimsoll_engine::runner::RunOutcome;
 use plimsoll_spec::RunSpec;
 use serde_json::json;
 
+use self::console::Console;
 pub(crate) use self::console::exit_with_parent;
-use self::console::{Console, Ending};
+use self::protocol::Ending;
 use crate::conclude::conclude;
 use crate::context::Run;
-use crate::execute::Executor;
+use crate::executor::Executor;
 use crate::failure::report_failure;
 use crate::header::write_test_files;
 

@@ -13,8 +13,6 @@ use plimsoll_workloads::clients::NewTopic;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::console::Ending;
-
 #[rustfmt::skip]
 const STEPS: [&str; 7] = ["inject", "heal", "wait", "sleep", "assign", "for-each-broker", "for-each-node"];
 
@@ -22,6 +20,18 @@ pub enum Request {
     Step(Box<Step>),
     Topic(TopicRequest),
     End(Ending),
+}
+
+/// Why a run ends.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub enum Ending {
+    /// The next run checks its records again.
+    Check,
+    /// The next run starts without records.
+    Reset { deletes_topics: bool },
+    /// No run follows.
+    #[default]
+    Close,
 }
 
 #[derive(Deserialize)]

@@ -21,8 +21,8 @@ use serde_json::{Value, json};
 use tokio::sync::Mutex;
 use tokio::sync::mpsc::UnboundedReceiver;
 
-use super::console::{Console, Ending};
-use super::protocol::{self, Request, TopicRequest};
+use super::console::Console;
+use super::protocol::{self, Ending, Request, TopicRequest};
 use crate::context::Run;
 use crate::workloads::{bind_async, session_settings};
 

@@ -15,7 +15,7 @@ use plimsoll_workloads::txn::{TxnConfig, TxnSubject};
 use super::binding::{bind_async, session_settings};
 use super::library::{group_config, library_plan};
 use crate::context::Run;
-use crate::reference::read_reference;
+use crate::reference_file::read_reference;
 
 /// Setup has its own limits with specific errors, so the session's limit is only a backstop.
 const SETUP_MARGIN_MS: u64 = 600_000;

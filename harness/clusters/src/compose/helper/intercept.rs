@@ -13,7 +13,7 @@ use plimsoll_engine::forward::{DependencyNemesis, Gate};
 use plimsoll_nemesis::lab::{Attachment, Netns, original_destination, redirect_incoming};
 use tokio::net::{TcpListener, TcpStream};
 
-use super::server::connect;
+use super::connect::connect;
 use crate::mutex::lock;
 
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);

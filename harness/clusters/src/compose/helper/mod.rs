@@ -4,6 +4,7 @@
 //! The harness talks to it over its standard input and output, so the two share neither a network
 //! nor a file system. The helper exits when the harness does.
 
+mod connect;
 mod image;
 mod intercept;
 mod mux;

@@ -10,13 +10,13 @@ use nix::unistd::Pid;
 use plimsoll_engine::forward::DependencyNemesis;
 use plimsoll_nemesis::faults::{ClusterView, PlanePorts};
 use plimsoll_nemesis::inject::{Nemesis, OverlayFaults, Targets};
-use plimsoll_nemesis::lab::{Attachment, Netns, Overlay};
+use plimsoll_nemesis::lab::{Attachment, Overlay};
 use plimsoll_nemesis::schedule::PlannedFault;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::net::unix::pipe;
-use tokio::net::{TcpSocket, TcpStream};
 
+use super::connect::connect;
 use super::intercept::{Addresses, intercept};
 use super::mux::{Channel, Mux};
 use super::procfs;
@@ -105,15 +105,6 @@ async fn serve_channel(mut channel: Channel, faults: Arc<Faults>) -> anyhow::Res
         },
     }
     Ok(())
-}
-
-pub(super) async fn connect(pid: i32, addr: SocketAddrV4) -> anyhow::Result<TcpStream> {
-    let socket = Netns::from_process("container", *addr.ip(), pid)?.tcp_socket()?;
-    let stream = TcpSocket::from_std_stream(socket.into())
-        .connect(addr.into())
-        .await?;
-    stream.set_nodelay(true)?;
-    Ok(stream)
 }
 
 fn execute(request: Request, faults: &Faults) -> anyhow::Result<Value> {
