@@ -132,8 +132,10 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
         compose.open_gateway(system.library.is_some() || options.workload.is_pipeline())?;
     system.version = String::new();
     let capabilities = discovered_capabilities(spec, &compose);
+    let (title, has_kafka_jar) = compose.identify()?;
     let info = ClusterInfo {
-        title: compose.title()?,
+        title,
+        has_kafka_jar,
         is_disposable: !compose.was_running,
         services: compose.setting_prefixes(),
         dependencies: Vec::from_iter(compose.dependencies.iter().map(|it| it.0.clone())),

@@ -22,6 +22,8 @@ pub const INSTANCE_LOG_DIR: &str = "instances";
 pub struct ClusterInfo {
     /// The system's name and version. It is final once the cluster has started.
     pub title: String,
+    /// Whether Apache Kafka's jar was found in a container.
+    pub has_kafka_jar: bool,
     /// The kind of network, as displayed in reports.
     pub network: &'static str,
     /// The system that the nodes run.
@@ -55,6 +57,7 @@ impl ClusterInfo {
     ) -> Self {
         Self {
             title: String::new(),
+            has_kafka_jar: false,
             network,
             system,
             layout,

@@ -47,6 +47,9 @@ pub struct ClusterFacts {
     pub elr: bool,
     /// Whether ZooKeeper stores the cluster's metadata.
     pub uses_zookeeper: bool,
+    /// Whether Apache Kafka's jar was found in a container.
+    #[serde(default)]
+    pub has_kafka_jar: bool,
     /// The time after which a silent broker is fenced, in milliseconds.
     pub session_timeout_ms: u64,
     /// `offsets.topic.replication.factor`, if the brokers report it.
@@ -77,6 +80,7 @@ impl ClusterFacts {
             syncs_batches: options.flush == FlushPolicy::Batch,
             elr: run.effective.elr,
             uses_zookeeper: run.effective.uses_zookeeper(),
+            has_kafka_jar: run.cluster.has_kafka_jar,
             session_timeout_ms: options.session_timeout.ms,
             offsets_replication_factor: reported("offsets.topic.replication.factor"),
             default_replication_factor: reported("default.replication.factor"),

@@ -5,6 +5,8 @@ use plimsoll_engine::usage::unsupported;
 use plimsoll_run::{APP_RATE_MAX, pace, read_reference};
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
+use super::gate::Failure;
+
 /// The incident that runs only if it is named, because the right response depends on the application.
 pub const MALFORMED_INPUT: &str = "malformed-input";
 
@@ -78,13 +80,17 @@ impl Incident {
         }
     }
 
-    /// Returns the usual cause and fix of failures with these messages. A stall has the same causes
-    /// after most incidents.
-    pub fn advice<'m>(&self, mut messages: impl Iterator<Item = &'m str> + Clone) -> &'static str {
+    /// Returns the usual cause and fix of `failures`. A stall has the same causes after most incidents.
+    pub fn advice(&self, failures: &[Failure]) -> &'static str {
+        let is_only = |anomaly| {
+            failures
+                .iter()
+                .all(|it| it.anomaly.as_deref() == Some(anomaly))
+        };
         match self.name {
             "rebalance" | MALFORMED_INPUT => self.advice,
-            _ if messages.clone().all(|it| it.starts_with("stuck-partition")) => STUCK_ADVICE,
-            _ if messages.all(|it| it.starts_with("crash-loop")) => CRASH_LOOP_ADVICE,
+            _ if is_only("stuck-partition") => STUCK_ADVICE,
+            _ if is_only("crash-loop") => CRASH_LOOP_ADVICE,
             _ => self.advice,
         }
     }
@@ -128,11 +134,18 @@ impl Incident {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::audit::gate::FailureKind;
 
     #[test]
     fn a_stall_does_not_get_the_advice_for_a_loss() {
-        let advice = |message| find("first-commit").unwrap().advice([message].into_iter());
-        assert!(advice("lost-input: 3 inputs").contains("auto.offset.reset"));
-        assert_eq!(advice("stuck-partition: input-0"), STUCK_ADVICE);
+        let advice = |anomaly: &str| {
+            find("first-commit").unwrap().advice(&[Failure {
+                kind: FailureKind::Violation,
+                anomaly: Some(anomaly.to_owned()),
+                message: String::new(),
+            }])
+        };
+        assert!(advice("lost-input").contains("auto.offset.reset"));
+        assert_eq!(advice("stuck-partition"), STUCK_ADVICE);
     }
 }

@@ -47,6 +47,9 @@ pub enum FailureKind {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Failure {
     pub kind: FailureKind,
+    /// The name of the anomaly, if this is a violation by an application.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub anomaly: Option<String>,
     /// A sentence without its final period.
     pub message: String,
 }
@@ -231,6 +234,10 @@ impl Thresholds {
         let failure = |(kind, message): (_, Option<_>)| {
             Some(Failure {
                 kind,
+                anomaly: run
+                    .anomaly
+                    .clone()
+                    .filter(|_| kind == FailureKind::Violation),
                 message: message?,
             })
         };

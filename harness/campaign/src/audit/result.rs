@@ -302,9 +302,7 @@ impl<'a> Trials<'a> {
         // No setting of the cluster fixes an application.
         if let Some(incident) = application::find(incident) {
             return Some(Recommendation {
-                advice: Some(
-                    incident.advice(summary.failures.iter().map(|it| it.message.as_str())),
-                ),
+                advice: Some(incident.advice(&summary.failures)),
                 ..Recommendation::default()
             });
         }

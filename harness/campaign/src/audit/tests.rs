@@ -41,6 +41,7 @@ fn manifest(incidents: &[&str]) -> AuditManifest {
 pub fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
     let mut run = Measurements {
         finding: None,
+        anomaly: None,
         valid: Validity::Valid,
         reason: None,
         violations: Vec::new(),

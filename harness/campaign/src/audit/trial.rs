@@ -55,6 +55,8 @@ pub struct Measurements {
     /// The first violation of an application, as a sentence.
     #[serde(default)]
     pub finding: Option<String>,
+    /// The name of its anomaly.
+    pub anomaly: Option<String>,
     /// If a scenario has steps, the latency is that before the first fault.
     pub totals: Totals,
     pub reordered: Option<u64>,
@@ -115,6 +117,7 @@ impl Measurements {
             .anomalies
             .iter()
             .find(|it| !it.permitted && run.tests_application);
+        let anomaly = finding.map(|it| it.kind.clone());
         let finding =
             finding.map(|it| format!("{}: {}", it.kind, it.message.trim_end_matches('.')));
         let (mut totals, mut detail) = (verdict.totals, verdict.detail.0);
@@ -135,6 +138,7 @@ impl Measurements {
             reason: verdict.reason,
             violations: verdict.violations,
             finding,
+            anomaly,
             totals,
             reordered,
             detail,

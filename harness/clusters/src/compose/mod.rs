@@ -210,30 +210,23 @@ impl ComposeCluster {
         }
     }
 
-    /// Returns the system's name and version, for reports.
+    /// Returns the system's name and version, and whether its first node has Apache Kafka's jar.
     ///
     /// # Errors
     /// If the cluster has no nodes or the helper container fails.
-    pub fn title(&self) -> anyhow::Result<String> {
-        let broker = self
-            .topology
-            .members()
-            .next()
-            .context("the cluster has no nodes")?;
-        let version = broker.server.pid.map(|pid| {
-            self.helper
-                .call::<Option<String>>(Request::KafkaVersion(pid))
-        });
-        Ok(
-            match (
-                broker.container.label("title"),
-                version.transpose()?.flatten(),
-            ) {
-                (Some(title), _) => title.to_owned(),
-                (None, Some(version)) => format!("Kafka {version} in containers"),
-                (None, None) => format!("{} in containers", broker.container.image),
-            },
-        )
+    pub fn identify(&self) -> anyhow::Result<(String, bool)> {
+        let mut members = self.topology.members();
+        let broker = members.next().context("the cluster has no nodes")?;
+        let version: Option<String> = match broker.server.pid {
+            Some(pid) => self.helper.call(Request::KafkaVersion(pid))?,
+            None => None,
+        };
+        let title = match (broker.container.label("title"), &version) {
+            (Some(title), _) => title.to_owned(),
+            (None, Some(version)) => format!("Kafka {version} in containers"),
+            (None, None) => format!("{} in containers", broker.container.image),
+        };
+        Ok((title, version.is_some()))
     }
 
     /// Returns the prefix of Kafka's variables in each service that takes its settings from them.

@@ -55,7 +55,7 @@ impl Recipe {
     pub fn of(result: &AuditResult, setup: &Overrides) -> Option<Self> {
         let (run, system) = (result.setup.as_ref()?, setup.options().system);
         let is_kafka = match system.compose_file() {
-            Some(_) => !run.services.is_empty() || run.system.starts_with("Kafka"),
+            Some(_) => !run.services.is_empty() || run.facts.has_kafka_jar,
             None => system.properties.kafka.is_some(),
         };
         is_kafka.then(|| Self::new(&result.changes, setup, &run.facts))
