@@ -15,7 +15,7 @@ use crate::facts::records::Send;
 use crate::fault_description::{DataLoss, FaultDescription};
 use crate::finding::Finding;
 use crate::guarantees::{Guarantees, Scope};
-use crate::history::{Header, Op, Outcome};
+use crate::history::{Op, Outcome};
 
 /// Anomalies that some Kafka configuration permits.
 const CONFIGURABLE: [&str; 4] = [

@@ -8,25 +8,21 @@ use std::path::{Path, PathBuf};
 use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::Screen;
-use plimsoll_report::escape::printable_json;
+use plimsoll_report::escape::{printable, printable_json};
 use plimsoll_spec::options::Format;
 use serde_json::{Value as Json, json};
 
 use super::args::CheckArgs;
 use super::error::CheckError;
 use super::file::run;
-use super::output::print_json;
+use super::output::{CheckOutput, print_json};
 
 /// Checks each file and prints its result immediately.
 pub(super) fn command(args: &CheckArgs, files: &[PathBuf]) -> Exit {
-    let screen = Screen {
-        color: false,
-        ..Screen::stderr()
-    };
     let mut exits = Vec::with_capacity(files.len());
     let mut permitted = 0;
     for file in files {
-        let result = run(args, file, screen);
+        let result = run(args, file, Screen::PLAIN);
         let exit = match &result {
             Ok(result) => Exit::from_validity(result.validity),
             Err(_) => Exit::Usage,
@@ -34,11 +30,10 @@ pub(super) fn command(args: &CheckArgs, files: &[PathBuf]) -> Exit {
         exits.push(exit);
         let has_loss = result.as_ref().is_ok_and(|result| result.permitted_loss);
         permitted += usize::from(has_loss);
-        let output = result.map(|result| result.output);
         match args.format {
-            Format::Human => say!("{}", line(file, tag(exit, has_loss), output)),
+            Format::Human => say!("{}", line(file, tag(exit, has_loss), result)),
             Format::Json => {
-                if let Err(exit) = print_json(&json_line(file, output)) {
+                if let Err(exit) = print_json(&json_line(file, result.map(|it| it.output))) {
                     return exit;
                 }
             }
@@ -69,23 +64,16 @@ fn tag(exit: Exit, has_loss: bool) -> &'static str {
 }
 
 /// Formats the status, the file name and the first sentence of the report.
-fn line(file: &Path, tag: &str, output: Result<String, CheckError>) -> String {
-    let file = file.display();
-    match output {
-        Ok(output) => {
-            let first = first_sentence(&output);
-            let (_, sentence) = first.split_once(": ").unwrap_or(("", &first));
-            format!("{tag:<8} {file}: {sentence}")
-        }
+fn line(file: &Path, tag: &str, result: Result<CheckOutput, CheckError>) -> String {
+    match result {
+        Ok(it) => format!(
+            "{tag:<8} {}: {}",
+            file.display(),
+            printable(&it.headline).replace('\n', " ")
+        ),
         // The error message includes the file name.
         Err(error) => format!("{tag:<8} {error}"),
     }
-}
-
-/// Returns the headline of a report, which may be wrapped over several lines.
-fn first_sentence(report: &str) -> String {
-    let ends = report.find(".\n").map_or(report.len(), |end| end + 1);
-    report[..ends].replace('\n', " ")
 }
 
 /// Formats a verdict, or the reason that there is none, as one line of JSON with the file's name.

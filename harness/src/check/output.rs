@@ -24,6 +24,8 @@ pub struct CheckOutput {
     pub validity: Validity,
     /// Whether it is valid although acknowledged writes were lost.
     pub permitted_loss: bool,
+    /// The report's first sentence.
+    pub headline: String,
     /// The report in the requested format.
     pub output: String,
     /// The error from writing the HTML report. It does not affect the verdict.
@@ -57,6 +59,7 @@ impl CheckedHistory {
         CheckOutput {
             validity: report.verdict().valid(),
             permitted_loss: report.verdict().has_permitted_loss(),
+            headline: report.headline(),
             output: match args.format {
                 Format::Json => self.notes.prepend_to(&(report.json() + "\n")),
                 Format::Human => {

@@ -4,8 +4,8 @@ use super::tally::{InputRange, Tally};
 use super::timeline::{Commit, Disruption, Timeline};
 use super::{DUPLICATE, Expectation, LOST};
 use crate::attribution::Component;
-use crate::models::Anomaly;
 use crate::history::pipeline::InputDescription;
+use crate::models::Anomaly;
 use crate::pipeline::{Facts, input, offsets_were, seconds};
 
 /// How long after a commit a disruption is still mentioned in the explanation of a loss.
@@ -31,7 +31,7 @@ impl<'f> Explainer<'f> {
         Self {
             facts,
             expectation,
-input: facts.header.app.as_ref().and_then(|it| it.input.clone()),
+            input: facts.header.app.as_ref().and_then(|it| it.input.clone()),
             // Inputs that were lost because of acks=1 were never visible to the subject.
             is_broker_suspect: (tally.lost_by_broker > 0 && !input::settings_permit_loss(facts))
                 || (may_truncate && timeline.has_broker_fault()),

@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
 
 use super::StoreWindow;
 use crate::stores::indexed::{Fault, HistoryIndex};

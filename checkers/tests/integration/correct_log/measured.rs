@@ -3,7 +3,6 @@
 //! They have two client locations, faults, leader changes, and failed, indeterminate and open
 //! operations.
 
-use plimsoll_checkers::guarantees::Guarantees;
 use plimsoll_checkers::history::ClientInfo;
 use plimsoll_checkers::history::{
     Header, History, Op, OpType, Process, ReadInfo, SendMop, TopicInfo, Value,

@@ -150,7 +150,6 @@ fn write_until_closed(mut file: File, pending: &Pending, closed: &Receiver<()>) 
 mod tests {
     use std::time::Instant;
 
-    use plimsoll_checkers::guarantees::Guarantees;
     use plimsoll_checkers::history::{HistoryReader, OpType, Process, Value};
 
     use super::*;

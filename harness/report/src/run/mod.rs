@@ -132,6 +132,11 @@ impl<'h> RunReport<'h> {
         render::terminal(&document, screen)
     }
 
+    /// Returns the report's first sentence, without its status. It may quote the history unescaped.
+    pub fn headline(&self) -> String {
+        self.document(&self.context(Medium::Terminal)).headline.text
+    }
+
     /// Returns a Markdown summary of bounded length, for a CI job.
     pub fn markdown(&self) -> String {
         render::markdown(&self.document(&self.context(Medium::Markdown)))

@@ -33,7 +33,7 @@ option_values! {
     choices::Acks, choices::FlushPolicy, choices::Format,
     choices::Isolation, app::OutputId, app::RecordTemplate,
     clients::registers::ReadLevel, group::Churn, txn::AfterAbort, txn::TxnFaults,
-    plimsoll_checkers::pipeline::Delivery, plimsoll_engine::forward::Forwards,
+    plimsoll_checkers::guarantees::Delivery, plimsoll_engine::forward::Forwards,
     plimsoll_engine::session::Placement, plimsoll_systems::SystemChoice,
     plimsoll_workloads::WorkloadChoice,
     plimsoll_workloads::transport::Bootstrap => |it| it.to_string();
