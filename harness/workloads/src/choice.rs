@@ -2,18 +2,8 @@
 
 use std::fmt;
 
-use crate::{key_value, log, pipeline};
-
-/// The data type that a key-value workload stores under each key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DataType {
-    /// A value that is read, written and compared-and-set.
-    Register,
-    /// A grow-only set.
-    Set,
-    /// A counter that is incremented.
-    Counter,
-}
+use crate::key_value::{self, DataType};
+use crate::{log, pipeline};
 
 /// The subject of a [pipeline](crate::pipeline) workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -18,4 +18,5 @@ pub mod simulated;
 pub mod transport;
 pub mod txn;
 
-pub use choice::{DataType, PipelineKind, WorkloadChoice, WorkloadProperties};
+pub use choice::{PipelineKind, WorkloadChoice, WorkloadProperties};
+pub use key_value::DataType;

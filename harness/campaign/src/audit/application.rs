@@ -5,8 +5,6 @@ use plimsoll_engine::usage::unsupported;
 use plimsoll_run::{APP_RATE_MAX, pace, read_reference};
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
-use super::gate::Failure;
-
 /// The incident that runs only if it is named, because the right response depends on the application.
 pub const MALFORMED_INPUT: &str = "malformed-input";
 
@@ -80,17 +78,13 @@ impl Incident {
         }
     }
 
-    /// Returns the usual cause and fix of `failures`. A stall has the same causes after most incidents.
-    pub fn advice(&self, failures: &[Failure]) -> &'static str {
-        let is_only = |anomaly| {
-            failures
-                .iter()
-                .all(|it| it.anomaly.as_deref() == Some(anomaly))
-        };
-        match self.name {
-            "rebalance" | MALFORMED_INPUT => self.advice,
-            _ if is_only("stuck-partition") => STUCK_ADVICE,
-            _ if is_only("crash-loop") => CRASH_LOOP_ADVICE,
+    /// Returns the usual cause and fix of a failure. `anomaly` is given if it was the only reason. A
+    /// stall has the same causes after most incidents.
+    pub fn advice(&self, anomaly: Option<&str>) -> &'static str {
+        match (self.name, anomaly) {
+            ("rebalance" | MALFORMED_INPUT, _) => self.advice,
+            (_, Some("stuck-partition")) => STUCK_ADVICE,
+            (_, Some("crash-loop")) => CRASH_LOOP_ADVICE,
             _ => self.advice,
         }
     }
@@ -134,17 +128,10 @@ impl Incident {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::audit::gate::FailureKind;
 
     #[test]
     fn a_stall_does_not_get_the_advice_for_a_loss() {
-        let advice = |anomaly: &str| {
-            find("first-commit").unwrap().advice(&[Failure {
-                kind: FailureKind::Violation,
-                anomaly: Some(anomaly.to_owned()),
-                message: String::new(),
-            }])
-        };
+        let advice = |anomaly| find("first-commit").unwrap().advice(Some(anomaly));
         assert!(advice("lost-input").contains("auto.offset.reset"));
         assert_eq!(advice("stuck-partition"), STUCK_ADVICE);
     }

@@ -301,8 +301,12 @@ impl<'a> Trials<'a> {
         };
         // No setting of the cluster fixes an application.
         if let Some(incident) = application::find(incident) {
+            let anomaly = match &summary.failures[..] {
+                [only] => only.anomaly.as_deref(),
+                _ => None,
+            };
             return Some(Recommendation {
-                advice: Some(incident.advice(&summary.failures)),
+                advice: Some(incident.advice(anomaly)),
                 ..Recommendation::default()
             });
         }

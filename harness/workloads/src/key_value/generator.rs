@@ -8,8 +8,6 @@ use plimsoll_engine::session::ClientId;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 
-use crate::choice::DataType;
-
 /// The number of register keys in use at a time.
 const ACTIVE_KEYS: u64 = 4;
 /// The key that stays active for the whole run.
@@ -22,6 +20,17 @@ const COLLECTION_KEYS: u64 = 2;
 const READS_PERCENT: u32 = 50;
 /// The percentage of updates that use compare-and-set.
 const CAS_PERCENT: u32 = 25;
+
+/// The data type that a key-value workload stores under each key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DataType {
+    /// A value that is read, written and compared-and-set.
+    Register,
+    /// A grow-only set.
+    Set,
+    /// A counter that is incremented.
+    Counter,
+}
 
 /// The mix and rate of key-value operations.
 #[derive(Clone, Copy, Debug, PartialEq)]

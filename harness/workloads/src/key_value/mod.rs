@@ -12,7 +12,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use generator::GeneratorSettings;
+pub use generator::{DataType, GeneratorSettings};
 use plimsoll_checkers::DataLoss;
 use plimsoll_checkers::guarantees::{Store, StoreGuarantees};
 use plimsoll_checkers::history::Header;
@@ -26,7 +26,6 @@ use self::clients::Client;
 use self::final_read::FinalRead;
 use self::generator::{Generator, Next};
 use self::setup::Setup;
-use crate::choice::DataType;
 use crate::clients::registers::{ReadLevel, RegisterRequest, RegisterResponse};
 
 type Cx = Context<RegisterRequest>;
