@@ -9,10 +9,10 @@ use axum::http::header::{AUTHORIZATION, HOST, ORIGIN};
 use axum::http::{HeaderMap, HeaderName, Method, StatusCode};
 
 /// The access policy of the admin API.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct AccessPolicy {
-    /// Accepted host names, in addition to `localhost` and the connection's local address.
-    pub names: Vec<String>,
+    /// The host of `--admin-listen`. `localhost` and the connection's local address are accepted too.
+    pub host: String,
     /// The bearer token for writes. If `None`, the API is read-only.
     pub token: Option<String>,
 }
@@ -30,10 +30,7 @@ impl AccessPolicy {
     ) -> Result<(), Rejection> {
         let host = text(headers, &HOST).unwrap_or_default();
         if !self.is_own_host(host_of(host), local_ip) {
-            let message = format!(
-                "unknown host {host:?}; use this node's IP address or add the name to \
-                 --admin-host"
-            );
+            let message = format!("unknown host {host:?}; use this node's IP address");
             return Err((StatusCode::FORBIDDEN, message));
         }
         let is_foreign = |origin: &str| origin != format!("http://{host}");
@@ -49,7 +46,7 @@ impl AccessPolicy {
 
     fn check_token(&self, credentials: Option<&str>) -> Result<(), Rejection> {
         let Some(token) = &self.token else {
-            let message = "the admin API is read-only because this node has no --admin-token";
+            let message = "the admin API is read-only because PLIMSOLL_ADMIN_TOKEN is not set";
             return Err((StatusCode::FORBIDDEN, message.to_owned()));
         };
         let credentials = credentials.and_then(|credentials| credentials.strip_prefix("Bearer "));
@@ -59,17 +56,17 @@ impl AccessPolicy {
             return Ok(());
         }
         let message =
-            "missing or incorrect token; send the --admin-token as Authorization: Bearer TOKEN";
+            "missing or incorrect token; send PLIMSOLL_ADMIN_TOKEN as Authorization: Bearer TOKEN";
         Err((StatusCode::UNAUTHORIZED, message.to_owned()))
     }
 
     fn is_own_host(&self, host: &str, local_ip: Option<IpAddr>) -> bool {
         if let Ok(addr) = host.parse::<IpAddr>() {
-            let is_named = self.names.iter().any(|name| name.parse() == Ok(addr));
+            let is_named = self.host.parse() == Ok(addr);
             return addr.is_loopback() || Some(addr) == local_ip || is_named;
         }
         let is_host = |name: &str| name.eq_ignore_ascii_case(host);
-        is_host("localhost") || self.names.iter().any(|name| is_host(name))
+        is_host("localhost") || is_host(&self.host)
     }
 }
 
@@ -102,7 +99,7 @@ mod tests {
 
     fn status(method: Method, headers: &[(HeaderName, &str)], token: Option<&str>) -> u16 {
         let access = AccessPolicy {
-            names: vec!["broker-1".to_owned()],
+            host: "broker-1".to_owned(),
             token: token.map(str::to_owned),
         };
         let headers = headers.iter().map(|(name, value)| {

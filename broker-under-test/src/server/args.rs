@@ -1,36 +1,29 @@
-//! The broker's command-line options and TOML configuration, and their validation.
+//! The broker's command-line options, and their validation.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::net::IpAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use serde::Deserialize;
 
 use super::BrokerError;
 use super::access::AccessPolicy;
 use super::limits::{MEMORY_BYTES, MEMORY_BYTES_MIN};
 use crate::core::bugs::{Bug, Bugs};
 use crate::core::config::{GROUP_LOG_BYTES, NodeConfig, Timers, TopicDefaults};
-use crate::core::controller::topics::PARTITIONS_MAX;
 use crate::core::ids::{Addr, NodeId};
 
 /// Run one node of the built-in Kafka-compatible broker.
-#[derive(Args, Clone, Debug, Default, Deserialize)]
-#[serde(rename_all = "kebab-case", deny_unknown_fields, default)]
+#[derive(Args, Clone, Debug, Default)]
 pub struct BrokerArgs {
-    /// Read options from a TOML file; command-line options take precedence
-    #[arg(long, value_name = "FILE")]
-    #[serde(skip)]
-    pub config: Option<PathBuf>,
     /// ID of this node
-    #[arg(long)]
-    pub node_id: Option<NodeId>,
+    #[arg(long, value_parser = clap::value_parser!(NodeId).range(0..))]
+    pub node_id: NodeId,
     /// Listen address for clients
     #[arg(long, value_name = "HOST:PORT")]
-    pub listen: Option<String>,
+    pub listen: String,
     /// Address advertised to clients [default: the --listen address]
     #[arg(long, value_name = "HOST:PORT")]
     pub advertise: Option<String>,
@@ -40,31 +33,24 @@ pub struct BrokerArgs {
     /// Listen address for controller traffic [default: loopback, client port + 2]
     #[arg(long, value_name = "HOST:PORT")]
     pub controller_listen: Option<String>,
-    /// Listen address for the admin HTTP API [default: loopback, client port + 3]
+    /// Listen address for the admin HTTP API, which is read-only unless PLIMSOLL_ADMIN_TOKEN holds
+    /// a bearer token [default: loopback, client port + 3]
     #[arg(long, value_name = "HOST:PORT")]
     pub admin_listen: Option<String>,
-    /// Bearer token for admin API writes; without one the API is read-only. To keep it out of the
-    /// process list, use the --config file or PLIMSOLL_ADMIN_TOKEN
-    #[arg(long, value_name = "TOKEN")]
-    pub admin_token: Option<String>,
-    /// Host names that the admin API accepts in addition to localhost and its own address
-    #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
-    pub admin_host: Vec<String>,
     /// Memory limit of the process, such as 512MB or 2GB [default: 512MB]
     #[arg(long, value_name = "SIZE")]
     pub memory_limit: Option<String>,
     /// Node IDs and controller addresses of the controller quorum's voters
     #[arg(long, value_name = "ID@HOST:PORT,...")]
-    pub controllers: Option<String>,
+    pub controllers: String,
     /// Roles of this node [default: broker, plus controller if listed in --controllers]
     #[arg(long, value_name = "ROLE,...", value_delimiter = ',')]
     pub roles: Vec<Role>,
     /// Directory for logs and metadata
     #[arg(long, value_name = "DIR")]
-    pub data_dir: Option<PathBuf>,
+    pub data_dir: PathBuf,
     /// Remove a follower from the ISR after it lags for this long [default: 2s]
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
-    #[serde(deserialize_with = "time_from_text")]
     pub replica_lag_time_max: Option<Duration>,
     /// Remove a follower from the ISR if it lags by more than N messages, as Kafka did before 0.9
     /// [default: off]
@@ -72,24 +58,10 @@ pub struct BrokerArgs {
     pub replica_lag_max_messages: Option<i64>,
     /// Fence a broker after this long without a heartbeat [default: 1500ms]
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
-    #[serde(deserialize_with = "time_from_text")]
     pub session_timeout: Option<Duration>,
     /// Time that an empty consumer group waits for further members [default: 0s]
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
-    #[serde(deserialize_with = "time_from_text")]
     pub initial_rebalance_delay: Option<Duration>,
-    /// Interval between broker heartbeats [default: one fifth of the session timeout]
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
-    #[serde(deserialize_with = "time_from_text")]
-    pub heartbeat_interval: Option<Duration>,
-    /// Minimum time without contact from the Raft leader before an election [default: 600ms]
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
-    #[serde(deserialize_with = "time_from_text")]
-    pub election_timeout: Option<Duration>,
-    /// Timeout for requests to other nodes [default: 1s]
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
-    #[serde(deserialize_with = "time_from_text")]
-    pub request_timeout: Option<Duration>,
     /// Default fsync policy for topics [default: never]
     #[arg(long)]
     pub flush: Option<Flush>,
@@ -99,30 +71,19 @@ pub struct BrokerArgs {
     /// Default unclean.leader.election.enable for topics [default: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true", require_equals = true)]
     pub unclean_elections: Option<bool>,
-    /// Default number of partitions for new topics [default: 1]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
-    pub default_partitions: Option<i32>,
-    /// Default replication factor for new topics [default: 3, or the broker count if lower]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
-    pub default_replication_factor: Option<i16>,
     /// Enable eligible leader replicas (KIP-966); must match on all nodes [default: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true", require_equals = true)]
     pub elr: Option<bool>,
     /// Accept data loss in these damaged partitions and continue with the remaining records
     #[arg(long, value_name = "TOPIC-N,...|all", value_delimiter = ',')]
-    #[serde(skip)]
     pub accept_loss: Vec<String>,
     /// Enable known bugs; `plimsoll zoo` lists them
     #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
     pub bug: Vec<Bug>,
-    /// Random seed for election timeouts and topic IDs [default: random]
-    #[arg(long)]
-    pub seed: Option<u64>,
 }
 
 /// A role of a node, like Kafka's `process.roles` (KIP-631).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Role {
     /// Hosts partition replicas.
     Broker,
@@ -131,8 +92,7 @@ pub enum Role {
 }
 
 /// The fsync policy for appended batches.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Flush {
     /// Leave flushing to the operating system.
     Never,
@@ -164,28 +124,15 @@ pub struct Settings {
 }
 
 impl BrokerArgs {
-    /// Merges the configuration file, applies defaults and validates the result.
+    /// Applies the defaults and validates the result.
     ///
     /// # Errors
-    /// [`BrokerError::Usage`] if an option is missing, malformed or conflicts with another. The
+    /// [`BrokerError::Usage`] if an option is malformed or conflicts with another. The
     /// message names the option.
     pub fn resolve(self) -> Result<Settings, BrokerError> {
-        let args = match &self.config {
-            Some(path) => {
-                let file = read_file(path)?;
-                self.merged_over(file)
-            }
-            None => self,
-        };
-        let node_id = args.node_id.ok_or_else(|| missing("--node-id"))?;
-        if node_id < 0 {
-            return Err(usage(format!(
-                "--node-id is {node_id}; it must not be negative"
-            )));
-        }
-        let listen = args.listen.clone().ok_or_else(|| missing("--listen"))?;
+        let (node_id, listen) = (self.node_id, self.listen.clone());
         let (host, port) = split_addr("--listen", &listen)?;
-        let advertised = match &args.advertise {
+        let advertised = match &self.advertise {
             Some(addr) => advertisable("--advertise", addr, "--advertise")?,
             None => advertisable("--listen", &listen, "--advertise")?,
         };
@@ -206,9 +153,9 @@ impl BrokerArgs {
                     ))
                 }),
         };
-        let replication_listen = listen_addr(&args.replication_listen, "--replication-listen", 1)?;
-        let controller_listen = listen_addr(&args.controller_listen, "--controller-listen", 2)?;
-        let admin_listen = listen_addr(&args.admin_listen, "--admin-listen", 3)?;
+        let replication_listen = listen_addr(&self.replication_listen, "--replication-listen", 1)?;
+        let controller_listen = listen_addr(&self.controller_listen, "--controller-listen", 2)?;
+        let admin_listen = listen_addr(&self.admin_listen, "--admin-listen", 3)?;
         let advertised_addr = advertisable(
             "--replication-listen",
             &replication_listen,
@@ -220,12 +167,7 @@ impl BrokerArgs {
             ("--controller-listen", &controller_listen),
             ("--admin-listen", &admin_listen),
         ])?;
-        let own_names = [split_addr("--admin-listen", &admin_listen)?.0];
-        let controllers = args
-            .controllers
-            .as_deref()
-            .ok_or_else(|| missing("--controllers"))?;
-        let controllers = parse_controllers(controllers)?;
+        let controllers = parse_controllers(&self.controllers)?;
         check_own_controller_entry(node_id, &controller_listen, &controllers)?;
         for (flag, addr) in [
             ("--replication-listen", &replication_listen),
@@ -233,10 +175,8 @@ impl BrokerArgs {
         ] {
             check_reachable(flag, addr, &listen, &controllers)?;
         }
-        let is_broker = check_roles(&args.roles, node_id, &controllers)?;
-        let data_dir = args.data_dir.clone().ok_or_else(|| missing("--data-dir"))?;
-        let random_seed = RandomState::new().hash_one(std::process::id());
-        let memory_limit = match &args.memory_limit {
+        let is_broker = check_roles(&self.roles, node_id, &controllers)?;
+        let memory_limit = match &self.memory_limit {
             Some(size) => parse_memory(size)?,
             None => MEMORY_BYTES,
         };
@@ -247,86 +187,43 @@ impl BrokerArgs {
             client_addr: advertised,
             replication_addr: advertised_addr,
             incarnation: started_us(),
-            seed: args.seed.unwrap_or(random_seed),
-            timers: args.timers()?,
-            replica_lag_max_messages: args
-                .replica_lag_max_messages
-                .map(|limit| at_least_one("--replica-lag-max-messages", limit))
-                .transpose()?,
-            topic_defaults: args.topic_defaults()?,
+            seed: RandomState::new().hash_one(std::process::id()),
+            timers: self.timers()?,
+            replica_lag_max_messages: self.replica_lag_max_messages,
+            topic_defaults: self.topic_defaults(),
             group_log_bytes: GROUP_LOG_BYTES,
             register_bytes: usize::try_from(memory_limit / 16).unwrap_or(usize::MAX),
-            elr: args.elr.unwrap_or(false),
-            bugs: Bugs::new(args.bug),
+            elr: self.elr.unwrap_or(false),
+            bugs: Bugs::new(self.bug),
         };
         Ok(Settings {
             node,
             admin_access: AccessPolicy {
-                names: args.admin_host.into_iter().chain(own_names).collect(),
-                token: args.admin_token.or_else(token_from_env),
+                host: split_addr("--admin-listen", &admin_listen)?.0,
+                token: token_from_env(),
             },
             memory_limit,
             listen,
             replication_listen,
             controller_listen,
             admin_listen,
-            data_dir,
-            accept_loss: args.accept_loss,
+            data_dir: self.data_dir,
+            accept_loss: self.accept_loss,
         })
     }
 
     fn timers(&self) -> Result<Timers, BrokerError> {
         let mut timers = Timers::default();
-        let set = |flag: &str, given: Option<Duration>, into: &mut u64| match given {
-            Some(time) => {
-                let millis = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-                if !(1..=86_400_000).contains(&millis) {
-                    return Err(usage(format!("{flag} must be between 1ms and 1day")));
-                }
-                *into = millis;
-                Ok(())
-            }
-            None => Ok(()),
-        };
-        set(
-            "--replica-lag-time-max",
-            self.replica_lag_time_max,
-            &mut timers.replica_lag_time_max_ms,
-        )?;
-        set(
-            "--session-timeout",
-            self.session_timeout,
-            &mut timers.session_timeout_ms,
-        )?;
-        set(
-            "--initial-rebalance-delay",
-            self.initial_rebalance_delay.filter(|it| !it.is_zero()),
-            &mut timers.initial_rebalance_delay_ms,
-        )?;
-        timers.heartbeat_interval_ms = (timers.session_timeout_ms / 5).max(1);
-        set(
-            "--heartbeat-interval",
-            self.heartbeat_interval,
-            &mut timers.heartbeat_interval_ms,
-        )?;
-        set(
-            "--election-timeout",
-            self.election_timeout,
-            &mut timers.election_timeout_ms,
-        )?;
-        if timers.heartbeat_interval_ms >= timers.session_timeout_ms {
-            return Err(usage(format!(
-                "--heartbeat-interval is {}ms and --session-timeout {}ms: the broker would be fenced \
-                 between two heartbeats",
-                timers.heartbeat_interval_ms, timers.session_timeout_ms
-            )));
+        if let Some(time) = self.replica_lag_time_max {
+            timers.replica_lag_time_max_ms = millis("--replica-lag-time-max", time)?;
         }
-        timers.raft_heartbeat_ms = (timers.election_timeout_ms / 6).max(1);
-        set(
-            "--request-timeout",
-            self.request_timeout,
-            &mut timers.request_timeout_ms,
-        )?;
+        if let Some(time) = self.session_timeout {
+            timers.session_timeout_ms = millis("--session-timeout", time)?;
+        }
+        if let Some(time) = self.initial_rebalance_delay.filter(|it| !it.is_zero()) {
+            timers.initial_rebalance_delay_ms = millis("--initial-rebalance-delay", time)?;
+        }
+        timers.heartbeat_interval_ms = (timers.session_timeout_ms / 5).max(1);
         // Keep long polls well below the lag limit, so that an idle follower stays in the ISR.
         timers.fetch_wait_max_ms = timers
             .fetch_wait_max_ms
@@ -335,88 +232,25 @@ impl BrokerArgs {
         Ok(timers)
     }
 
-    /// Builds the topic defaults. Ranges are checked here because file values bypass clap.
-    fn topic_defaults(&self) -> Result<TopicDefaults, BrokerError> {
+    fn topic_defaults(&self) -> TopicDefaults {
         let defaults = TopicDefaults::default();
-        let partitions = self.default_partitions.unwrap_or(defaults.partitions);
-        if partitions > PARTITIONS_MAX {
-            return Err(usage(format!(
-                "--default-partitions is {partitions}; a cluster holds at most {PARTITIONS_MAX}"
-            )));
-        }
-        let replicas = self.default_replication_factor;
-        let min_insync = self.min_insync.unwrap_or(defaults.min_insync_replicas);
-        Ok(TopicDefaults {
-            partitions: at_least_one("--default-partitions", partitions)?,
-            replication_factor: at_least_one(
-                "--default-replication-factor",
-                replicas.unwrap_or(defaults.replication_factor),
-            )?,
-            min_insync_replicas: at_least_one("--min-insync", min_insync)?,
+        TopicDefaults {
+            min_insync_replicas: self.min_insync.unwrap_or(defaults.min_insync_replicas),
             unclean_leader_election: self
                 .unclean_elections
                 .unwrap_or(defaults.unclean_leader_election),
             flush_every_batch: self.flush == Some(Flush::Batch),
-            auto_create: defaults.auto_create,
-        })
-    }
-
-    fn merged_over(self, file: BrokerArgs) -> Self {
-        Self {
-            config: self.config,
-            node_id: self.node_id.or(file.node_id),
-            listen: self.listen.or(file.listen),
-            advertise: self.advertise.or(file.advertise),
-            replication_listen: self.replication_listen.or(file.replication_listen),
-            controller_listen: self.controller_listen.or(file.controller_listen),
-            admin_listen: self.admin_listen.or(file.admin_listen),
-            admin_token: self.admin_token.or(file.admin_token),
-            admin_host: match self.admin_host.is_empty() {
-                true => file.admin_host,
-                false => self.admin_host,
-            },
-            memory_limit: self.memory_limit.or(file.memory_limit),
-            controllers: self.controllers.or(file.controllers),
-            roles: if self.roles.is_empty() {
-                file.roles
-            } else {
-                self.roles
-            },
-            data_dir: self.data_dir.or(file.data_dir),
-            replica_lag_time_max: self.replica_lag_time_max.or(file.replica_lag_time_max),
-            replica_lag_max_messages: self
-                .replica_lag_max_messages
-                .or(file.replica_lag_max_messages),
-            session_timeout: self.session_timeout.or(file.session_timeout),
-            initial_rebalance_delay: self
-                .initial_rebalance_delay
-                .or(file.initial_rebalance_delay),
-            heartbeat_interval: self.heartbeat_interval.or(file.heartbeat_interval),
-            election_timeout: self.election_timeout.or(file.election_timeout),
-            request_timeout: self.request_timeout.or(file.request_timeout),
-            flush: self.flush.or(file.flush),
-            min_insync: self.min_insync.or(file.min_insync),
-            unclean_elections: self.unclean_elections.or(file.unclean_elections),
-            default_partitions: self.default_partitions.or(file.default_partitions),
-            default_replication_factor: self
-                .default_replication_factor
-                .or(file.default_replication_factor),
-            elr: self.elr.or(file.elr),
-            accept_loss: self.accept_loss,
-            bug: if self.bug.is_empty() {
-                file.bug
-            } else {
-                self.bug
-            },
-            seed: self.seed.or(file.seed),
+            ..defaults
         }
     }
 }
 
-fn read_file(path: &Path) -> Result<BrokerArgs, BrokerError> {
-    let text = crate::small_file::read(path)
-        .map_err(|error| usage(format!("cannot read --config {}: {error}", path.display())))?;
-    toml::from_str(&text).map_err(|error| usage(format!("{}: {error}", path.display())))
+/// Converts the value of a timer's flag to milliseconds.
+fn millis(flag: &str, time: Duration) -> Result<u64, BrokerError> {
+    match u64::try_from(time.as_millis()) {
+        Ok(millis @ 1..=86_400_000) => Ok(millis),
+        _ => Err(usage(format!("{flag} must be between 1ms and 1day"))),
+    }
 }
 
 fn check_roles(
@@ -436,16 +270,6 @@ fn check_roles(
         )));
     }
     Ok(roles.is_empty() || roles.contains(&Role::Broker))
-}
-
-fn at_least_one<T: PartialOrd + From<u8> + std::fmt::Display>(
-    flag: &str,
-    value: T,
-) -> Result<T, BrokerError> {
-    if value >= T::from(1) {
-        return Ok(value);
-    }
-    Err(usage(format!("{flag} is {value}; it must be at least 1")))
 }
 
 /// Checks that `--controllers` agrees with this node's ID and controller address. Otherwise peers
@@ -608,19 +432,6 @@ fn parse_time(text: &str) -> Result<Duration, String> {
     humantime::parse_duration(text).map_err(|error| error.to_string())
 }
 
-fn time_from_text<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Duration>, D::Error> {
-    let text = String::deserialize(from)?;
-    parse_time(&text)
-        .map(Some)
-        .map_err(serde::de::Error::custom)
-}
-
-fn missing(flag: &str) -> BrokerError {
-    usage(format!(
-        "{flag} is missing; set it on the command line or in the --config file"
-    ))
-}
-
 fn usage(message: String) -> BrokerError {
     BrokerError::Usage(message)
 }
@@ -631,10 +442,10 @@ mod tests {
 
     fn args() -> BrokerArgs {
         BrokerArgs {
-            node_id: Some(2),
-            listen: Some("127.0.0.1:9092".to_owned()),
-            controllers: Some("1@127.0.0.2:9094,2@127.0.0.1:9094".to_owned()),
-            data_dir: Some(PathBuf::from("data")),
+            node_id: 2,
+            listen: "127.0.0.1:9092".to_owned(),
+            controllers: "1@127.0.0.2:9094,2@127.0.0.1:9094".to_owned(),
+            data_dir: PathBuf::from("data"),
             ..BrokerArgs::default()
         }
     }
@@ -648,34 +459,11 @@ mod tests {
     }
 
     #[test]
-    fn flags_override_the_file_and_unknown_keys_are_rejected() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("broker.toml");
-        std::fs::write(&path, "node-id = 7\nsession-timeout = \"3s\"\n").unwrap();
-        let settings = BrokerArgs {
-            config: Some(path.clone()),
-            ..args()
-        }
-        .resolve()
-        .unwrap();
-        assert_eq!(settings.node.node_id, 2);
-        assert_eq!(settings.node.timers.session_timeout_ms, 3_000);
-        std::fs::write(&path, "nod-id = 7\n").unwrap();
-        let error = BrokerArgs {
-            config: Some(path),
-            ..args()
-        }
-        .resolve()
-        .unwrap_err();
-        assert!(error.to_string().contains("nod-id"), "{error}");
-    }
-
-    #[test]
     fn explains_conflicts_with_the_controller_list() {
         let error_for = |id: NodeId, controllers: &str| {
             let args = BrokerArgs {
-                node_id: Some(id),
-                controllers: Some(controllers.to_owned()),
+                node_id: id,
+                controllers: controllers.to_owned(),
                 ..args()
             };
             args.resolve().unwrap_err().to_string()
@@ -695,7 +483,7 @@ mod tests {
     #[test]
     fn internal_listeners_default_to_loopback() {
         let open = || BrokerArgs {
-            listen: Some("10.0.0.2:9092".to_owned()),
+            listen: "10.0.0.2:9092".to_owned(),
             ..args()
         };
         let settings = open().resolve().unwrap();
@@ -708,7 +496,7 @@ mod tests {
             assert!(inner.starts_with("127.0.0.1:"), "{inner}");
         }
         let spans_hosts = |replication: Option<&str>| BrokerArgs {
-            controllers: Some("1@10.0.0.1:9094,2@10.0.0.2:9094".to_owned()),
+            controllers: "1@10.0.0.1:9094,2@10.0.0.2:9094".to_owned(),
             controller_listen: Some("10.0.0.2:9094".to_owned()),
             replication_listen: replication.map(str::to_owned),
             ..open()
@@ -723,7 +511,7 @@ mod tests {
     fn wildcard_addresses_are_never_advertised() {
         let resolve = |listen: &str, advertise: Option<&str>, replication: Option<&str>| {
             let args = BrokerArgs {
-                listen: Some(listen.to_owned()),
+                listen: listen.to_owned(),
                 advertise: advertise.map(str::to_owned),
                 replication_listen: replication.map(str::to_owned),
                 ..args()
@@ -771,35 +559,21 @@ mod tests {
     }
 
     #[test]
-    fn rejects_out_of_range_values_in_the_file() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("broker.toml");
-        for (line, flag) in [
-            ("min-insync = 0", "--min-insync"),
-            ("default-partitions = -5", "--default-partitions"),
-            ("default-partitions = 10001", "--default-partitions"),
-            (
-                "default-replication-factor = 0",
-                "--default-replication-factor",
-            ),
-            ("replica-lag-max-messages = 0", "--replica-lag-max-messages"),
-            ("session-timeout = \"0s\"", "--session-timeout"),
-            ("heartbeat-interval = \"2s\"", "--heartbeat-interval"),
-        ] {
-            std::fs::write(&path, line).unwrap();
+    fn rejects_timers_that_are_out_of_range() {
+        for seconds in [0, 86_401] {
             let args = BrokerArgs {
-                config: Some(path.clone()),
+                session_timeout: Some(Duration::from_secs(seconds)),
                 ..args()
             };
             let error = args.resolve().unwrap_err().to_string();
-            assert!(error.contains(flag), "{line}: {error}");
+            assert!(error.contains("--session-timeout"), "{error}");
         }
     }
 
     #[test]
     fn address_and_role_errors_name_the_flag() {
         let bad = BrokerArgs {
-            listen: Some("nowhere".to_owned()),
+            listen: "nowhere".to_owned(),
             ..args()
         };
         assert!(bad.resolve().unwrap_err().to_string().contains("--listen"));
@@ -809,7 +583,7 @@ mod tests {
         };
         assert!(bad.resolve().unwrap_err().to_string().contains("--roles"));
         let bad = BrokerArgs {
-            controllers: Some("1@a:1,1@b:2".to_owned()),
+            controllers: "1@a:1,1@b:2".to_owned(),
             ..args()
         };
         assert!(bad.resolve().unwrap_err().to_string().contains("twice"));

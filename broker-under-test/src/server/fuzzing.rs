@@ -78,7 +78,7 @@ impl Ports {
         let registry = Arc::new(ConnectionRegistry::new(Limits::new(MEMORY_BYTES, 1 << 10)));
         let (core, inbox) = CoreHandle::new(Membership::new(1, CLUSTER));
         let access = AccessPolicy {
-            names: Vec::new(),
+            host: "localhost".to_owned(),
             token: Some(ADMIN_TOKEN.to_owned()),
         };
         Ok(Self {

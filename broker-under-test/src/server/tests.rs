@@ -61,7 +61,13 @@ async fn serve(plane: Plane, registry: &Arc<ConnectionRegistry>) -> (SocketAddr,
         let _unread = unread;
         match plane {
             Plane::Clients => clients::serve(listener, core, registry).await,
-            Plane::Admin => admin::serve(listener, AccessPolicy::default(), core, registry).await,
+            Plane::Admin => {
+                let access = AccessPolicy {
+                    host: "localhost".to_owned(),
+                    token: None,
+                };
+                admin::serve(listener, access, core, registry).await;
+            }
             _ => peers::serve(listener, plane, core, registry).await,
         }
     });

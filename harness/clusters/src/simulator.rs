@@ -184,13 +184,13 @@ impl Simulator {
         ];
         let bugs = options.bug.iter().flat_map(|names| names.split(','));
         let args = BrokerArgs {
-            node_id: Some(node.id),
-            listen: address(node, Some(ports.client)),
+            node_id: node.id,
+            listen: node.socket(ports.client).to_string(),
             replication_listen: address(node, ports.replication),
             controller_listen: address(node, ports.controller),
-            controllers: Some(Vec::from_iter(voters).join(",")),
+            controllers: Vec::from_iter(voters).join(","),
             roles: roles.into_iter().flatten().collect(),
-            data_dir: Some(node.dir.clone()),
+            data_dir: node.dir.clone(),
             replica_lag_time_max: Some(Duration::from_millis(options.replica_lag_time_max.ms)),
             replica_lag_max_messages: options.replica_lag_max_messages.map(i64::from),
             session_timeout: Some(Duration::from_millis(options.session_timeout.ms)),

@@ -48,7 +48,6 @@ fn devices_and_fifos_are_rejected_as_configuration_files() {
     for path in ["/dev/zero", &pipe] {
         let hints = [path, "not a regular file"];
         assert_rejected(&["soak", "--config", path], 64, &hints);
-        assert_rejected(&["broker", "--config", path], 64, &hints);
         assert_rejected(&["test", "--scenario", path], 64, &hints);
     }
     let history = dir.path().join("history.jsonl");
