@@ -164,10 +164,7 @@ async fn health(State(admin): State<Admin>) -> Result<HttpResponse, HttpResponse
 
 /// Reports resource usage. This bypasses the core, so it works under overload.
 async fn resources(State(admin): State<Admin>) -> Json<Resources> {
-    Json(Resources::now(
-        admin.registry.usage(),
-        admin.core.longest_step(),
-    ))
+    Json(Resources::now(admin.registry.usage()))
 }
 
 async fn replicas(State(admin): State<Admin>) -> Result<HttpResponse, HttpResponse> {

@@ -1,8 +1,6 @@
 //! The handle through which other threads communicate with the core thread.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
 
 use tokio::sync::Notify;
 
@@ -21,7 +19,6 @@ pub struct CoreHandle {
     validator: Arc<ProduceValidator>,
     ready: Arc<Notify>,
     membership: Arc<Membership>,
-    longest_step_us: Arc<AtomicU64>,
 }
 
 impl CoreHandle {
@@ -34,7 +31,6 @@ impl CoreHandle {
             validator: Arc::default(),
             ready: Arc::default(),
             membership: Arc::new(membership),
-            longest_step_us: Arc::default(),
         };
         (handle, inbox)
     }
@@ -72,17 +68,6 @@ impl CoreHandle {
     /// Returns this node's cluster membership.
     pub fn membership(&self) -> &Membership {
         &self.membership
-    }
-
-    /// Records the duration of one core step.
-    pub fn record_step(&self, took: Duration) {
-        let took_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
-        self.longest_step_us.fetch_max(took_us, Ordering::Relaxed);
-    }
-
-    /// Returns the duration of the longest core step so far.
-    pub fn longest_step(&self) -> Duration {
-        Duration::from_micros(self.longest_step_us.load(Ordering::Relaxed))
     }
 
     /// Returns the topic names from the latest applied metadata.

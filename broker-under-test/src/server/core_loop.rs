@@ -177,9 +177,7 @@ impl Core {
     }
 
     fn step(&mut self, input: Input) {
-        let started = Instant::now();
         self.node.step(self.clock.now(), input, &mut self.out);
-        self.handle.record_step(started.elapsed());
     }
 
     /// Publishes metadata and readiness. This must precede any response that depends on them.

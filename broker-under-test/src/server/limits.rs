@@ -57,7 +57,6 @@ pub struct PlaneLimits {
 /// The resource limits of a node.
 #[derive(Debug)]
 pub struct Limits {
-    memory: u64,
     clients: PlaneLimits,
     replication: PlaneLimits,
     controllers: PlaneLimits,
@@ -92,8 +91,6 @@ pub struct PlaneUsage {
 pub struct Usage {
     /// Open connections on all ports.
     pub connections: usize,
-    /// The value of `--memory-limit`.
-    pub memory_limit_bytes: u64,
     /// Usage of the client listener.
     pub clients: PlaneUsage,
     /// Usage of the replication listener.
@@ -123,7 +120,6 @@ impl Limits {
         };
         let others = ((clients / 8).max(8), PEER_IDLE_MAX);
         Self {
-            memory,
             clients: plane_limits((clients, CLIENT_IDLE_MAX), 12, 12),
             replication: plane_limits(others, 6, 4),
             controllers: plane_limits(others, 3, 2),
@@ -152,7 +148,6 @@ impl Limits {
         ];
         Usage {
             connections: planes.iter().map(|plane| plane.connections.used()).sum(),
-            memory_limit_bytes: self.memory,
             clients: self.clients.usage(),
             replication: self.replication.usage(),
             controllers: self.controllers.usage(),

@@ -62,23 +62,6 @@ pub struct Health {
     pub registered: bool,
     /// Whether the broker was fenced as of the controller's last response.
     pub fenced: bool,
-    /// The broker epoch, or 0 if unregistered.
-    pub broker_epoch: u64,
-    /// The controller quorum as the node sees it.
-    pub controller: QuorumState,
-}
-
-/// The controller quorum as one node sees it.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct QuorumState {
-    /// The quorum leader, if known.
-    pub leader: Option<NodeId>,
-    /// The Raft term, or 0 on a learner.
-    pub term: u64,
-    /// `leader`, `candidate`, `follower` or `learner`.
-    pub role: &'static str,
-    /// Index of the last record applied.
-    pub applied: u64,
 }
 
 /// The state of every replica on a node.

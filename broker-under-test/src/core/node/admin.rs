@@ -6,9 +6,8 @@ use crate::core::ids::TopicPartition;
 use crate::core::io::{IoResult, Op, Output, ReaderKind};
 use crate::core::messages::Response;
 use crate::core::messages::admin::{
-    AdminRequest, AdminResponse, Health, QuorumState, ReplicaState, ReplicaStates,
+    AdminRequest, AdminResponse, Health, ReplicaState, ReplicaStates,
 };
-use crate::core::raft::Raft;
 use crate::core::replica::Replica;
 
 impl Node {
@@ -39,13 +38,6 @@ impl Node {
             node_id: self.config.node_id,
             registered: self.lifecycle.is_registered(),
             fenced: self.lifecycle.fenced,
-            broker_epoch: self.lifecycle.broker_epoch(),
-            controller: QuorumState {
-                leader: self.controller_leader(),
-                term: self.raft.as_ref().map_or(0, Raft::term),
-                role: self.raft.as_ref().map_or("learner", Raft::role_name),
-                applied: self.image.applied,
-            },
         }
     }
 

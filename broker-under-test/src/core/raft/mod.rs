@@ -308,16 +308,6 @@ impl Raft {
         self.log.after(index, known.min(ENTRIES_PER_MESSAGE_MAX))
     }
 
-    /// Returns `follower`, `candidate` or `leader`.
-    #[must_use]
-    pub fn role_name(&self) -> &'static str {
-        match self.role {
-            Role::Follower => "follower",
-            Role::PreCandidate { .. } | Role::Candidate { .. } => "candidate",
-            Role::Leader { .. } => "leader",
-        }
-    }
-
     /// Runs the election and heartbeat timers.
     pub fn tick(&mut self, now_ms: u64, fx: &mut Vec<RaftEffect>) {
         if self.is_leader() {
