@@ -1,9 +1,9 @@
 //! The Kafka APIs and versions that the broker supports.
 
 use super::apis::{
-    api_versions, consumer_group_heartbeat, create_topics, delete_topics, describe_cluster,
-    describe_configs, describe_groups, describe_log_dirs, elect_leaders, fetch, find_coordinator,
-    heartbeat, incremental_alter_configs, init_producer_id, join_group, leave_group, list_groups,
+    api_versions, consumer_group_heartbeat, create_topics, delete_topics, describe_configs,
+    describe_groups, describe_log_dirs, elect_leaders, fetch, find_coordinator, heartbeat,
+    incremental_alter_configs, init_producer_id, join_group, leave_group, list_groups,
     list_offsets, metadata, offset_commit, offset_fetch, offset_for_leader_epoch, produce,
     sync_group,
 };
@@ -40,8 +40,6 @@ pub enum Api {
     ElectLeaders,
     /// Key 44.
     IncrementalAlterConfigs,
-    /// Key 60.
-    DescribeCluster,
     /// Key 8.
     OffsetCommit,
     /// Key 9.
@@ -63,7 +61,7 @@ pub enum Api {
 }
 
 /// The supported APIs, in the order of the ApiVersions response.
-const SUPPORTED: [Api; 24] = [
+const SUPPORTED: [Api; 23] = [
     Api::Produce,
     Api::Fetch,
     Api::ListOffsets,
@@ -78,7 +76,6 @@ const SUPPORTED: [Api; 24] = [
     Api::DescribeLogDirs,
     Api::ElectLeaders,
     Api::IncrementalAlterConfigs,
-    Api::DescribeCluster,
     Api::OffsetCommit,
     Api::OffsetFetch,
     Api::JoinGroup,
@@ -132,7 +129,6 @@ impl Api {
             Api::DescribeLogDirs => describe_log_dirs::VERSIONS,
             Api::ElectLeaders => elect_leaders::VERSIONS,
             Api::IncrementalAlterConfigs => incremental_alter_configs::VERSIONS,
-            Api::DescribeCluster => describe_cluster::VERSIONS,
             Api::OffsetCommit => offset_commit::VERSIONS,
             Api::OffsetFetch => offset_fetch::VERSIONS,
             Api::JoinGroup => join_group::VERSIONS,

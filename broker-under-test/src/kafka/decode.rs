@@ -8,11 +8,10 @@ use thiserror::Error;
 use super::api::Api;
 use super::apis::fetch::TopicNameLookup;
 use super::apis::{
-    create_topics, delete_topics, describe_cluster, describe_configs, describe_groups,
-    describe_log_dirs, elect_leaders, fetch, find_coordinator, heartbeat,
-    incremental_alter_configs, init_producer_id, join_group, leave_group, list_groups,
-    list_offsets, metadata, offset_commit, offset_fetch, offset_for_leader_epoch, produce,
-    sync_group,
+    create_topics, delete_topics, describe_configs, describe_groups, describe_log_dirs,
+    elect_leaders, fetch, find_coordinator, heartbeat, incremental_alter_configs, init_producer_id,
+    join_group, leave_group, list_groups, list_offsets, metadata, offset_commit, offset_fetch,
+    offset_for_leader_epoch, produce, sync_group,
 };
 use super::reader::{Reader, WireError};
 use super::unsupported::Unsupported;
@@ -166,9 +165,6 @@ fn decode_body(
         Api::ElectLeaders => ClientRequest::ElectLeaders(elect_leaders::decode(reader, version)?),
         Api::IncrementalAlterConfigs => {
             ClientRequest::AlterConfigs(incremental_alter_configs::decode(reader)?)
-        }
-        Api::DescribeCluster => {
-            ClientRequest::DescribeCluster(describe_cluster::decode(reader, version)?)
         }
     };
     Ok(Decoded::Core(request))

@@ -6,9 +6,9 @@ use thiserror::Error;
 
 use super::api::Api;
 use super::apis::{
-    api_versions, consumer_group_heartbeat, create_topics, delete_topics, describe_cluster,
-    describe_configs, describe_groups, describe_log_dirs, elect_leaders, fetch, find_coordinator,
-    heartbeat, incremental_alter_configs, init_producer_id, join_group, leave_group, list_groups,
+    api_versions, consumer_group_heartbeat, create_topics, delete_topics, describe_configs,
+    describe_groups, describe_log_dirs, elect_leaders, fetch, find_coordinator, heartbeat,
+    incremental_alter_configs, init_producer_id, join_group, leave_group, list_groups,
     list_offsets, metadata, offset_commit, offset_fetch, offset_for_leader_epoch, produce,
     sync_group,
 };
@@ -71,9 +71,6 @@ pub fn response(header: &Header, response: ClientResponse) -> Encoded {
         }
         ClientResponse::AlterConfigs(results) => {
             frame(header, &incremental_alter_configs::encode(results))
-        }
-        ClientResponse::DescribeCluster(result) => {
-            frame(header, &describe_cluster::encode(version, result))
         }
         ClientResponse::FindCoordinator(keys, found) => {
             let message = "the controller quorum has no leader, or no broker is live";

@@ -45,7 +45,7 @@ pub fn estimate(request: &ClientRequest, topics: &TopicNames) -> usize {
         },
         ClientRequest::FindCoordinator(groups) => groups.len(),
         ClientRequest::ConsumerGroup(request) => return estimate_group_request(request),
-        ClientRequest::InitProducerId | ClientRequest::DescribeCluster(_) => 0,
+        ClientRequest::InitProducerId => 0,
     };
     results * RESULT_BYTES
 }

@@ -20,10 +20,10 @@ use kafka_protocol::messages::offset_for_leader_epoch_request::{
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{
     ApiKey, ApiVersionsRequest, ConsumerGroupHeartbeatRequest, CreateTopicsRequest,
-    DeleteTopicsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeGroupsRequest,
-    DescribeLogDirsRequest, ElectLeadersRequest, FetchRequest, FindCoordinatorRequest,
-    HeartbeatRequest, IncrementalAlterConfigsRequest, InitProducerIdRequest, JoinGroupRequest,
-    LeaveGroupRequest, ListGroupsRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest,
+    DeleteTopicsRequest, DescribeConfigsRequest, DescribeGroupsRequest, DescribeLogDirsRequest,
+    ElectLeadersRequest, FetchRequest, FindCoordinatorRequest, HeartbeatRequest,
+    IncrementalAlterConfigsRequest, InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest,
+    ListGroupsRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest,
     OffsetFetchRequest, OffsetForLeaderEpochRequest, ProduceRequest, RequestHeader,
     SyncGroupRequest, TopicName,
 };
@@ -172,11 +172,6 @@ fn add_config_requests(all: &mut Vec<Vec<u8>>) {
         .with_configs(vec![change]);
     let body = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
     add(all, ApiKey::IncrementalAlterConfigs, &body);
-    add(
-        all,
-        ApiKey::DescribeCluster,
-        &DescribeClusterRequest::default(),
-    );
     let topic = DescribableLogDirTopic::default()
         .with_topic(log())
         .with_partitions(vec![0]);

@@ -8,9 +8,7 @@ use super::configs::{
 };
 use super::consumer_groups::{GroupRequest, GroupResponse};
 use super::delete_topics::{DeleteTopicResult, DeleteTopicsRequest};
-use super::describe::{
-    ClusterDescription, DescribeClusterRequest, DescribeLogDirsRequest, LogDirDescription,
-};
+use super::describe::{DescribeLogDirsRequest, LogDirDescription};
 use super::elect_leaders::{ElectLeadersRequest, ElectLeadersResponse};
 use super::fetch::{FetchRequest, FetchResponse};
 use crate::core::errors::ErrorCode;
@@ -43,8 +41,6 @@ pub enum ClientRequest {
     ElectLeaders(ElectLeadersRequest),
     /// IncrementalAlterConfigs (key 44).
     AlterConfigs(AlterConfigsRequest),
-    /// DescribeCluster (key 60).
-    DescribeCluster(DescribeClusterRequest),
     /// FindCoordinator (key 10) for these groups.
     FindCoordinator(Vec<String>),
     /// A request to the group coordinator.
@@ -85,8 +81,6 @@ pub enum ClientResponse {
     ElectLeaders(ElectLeadersResponse),
     /// One result per resource, in request order.
     AlterConfigs(Vec<AlteredResource>),
-    /// The responding node's view of the cluster.
-    DescribeCluster(ClusterDescription),
     /// The requested groups and their coordinator, if one is available.
     FindCoordinator(Vec<String>, Option<(NodeId, Addr)>),
     /// The group coordinator's response.

@@ -27,13 +27,9 @@ impl Node {
                 .map(|topic| self.topic_metadata(topic))
                 .collect(),
         };
-        let brokers = self.brokers_for_clients(false);
         let response = MetadataResponse {
             cluster: self.image.cluster,
-            brokers: brokers
-                .into_iter()
-                .map(|(node, addr, _)| (node, addr))
-                .collect(),
+            brokers: self.brokers_for_clients(),
             controller: self.controller_for_clients(),
             topics,
         };
@@ -46,13 +42,13 @@ impl Node {
         }
     }
 
-    /// Returns brokers as `(ID, client address, fenced)`. This node is included even if fenced.
-    pub(super) fn brokers_for_clients(&self, with_fenced: bool) -> Vec<(NodeId, Addr, bool)> {
+    /// Returns brokers as `(ID, client address)`. This node is included even if fenced.
+    fn brokers_for_clients(&self) -> Vec<(NodeId, Addr)> {
         self.image
             .brokers
             .iter()
-            .filter(|(node, broker)| with_fenced || !broker.fenced || **node == self.config.node_id)
-            .map(|(node, broker)| (*node, broker.client_addr.clone(), broker.fenced))
+            .filter(|(node, broker)| !broker.fenced || **node == self.config.node_id)
+            .map(|(node, broker)| (*node, broker.client_addr.clone()))
             .collect()
     }
 
@@ -60,7 +56,7 @@ impl Node {
     ///
     /// Every broker forwards controller requests, and the client can evidently reach this one,
     /// while the quorum leader may be down. KRaft similarly advertises any live broker (KIP-590).
-    pub(super) fn controller_for_clients(&self) -> NodeId {
+    fn controller_for_clients(&self) -> NodeId {
         self.config.node_id
     }
 

@@ -378,9 +378,6 @@ impl Node {
             Request::Client(ClientRequest::DescribeConfigs(request)) => {
                 self.describe_configs(requester, request, out);
             }
-            Request::Client(ClientRequest::DescribeCluster(request)) => {
-                self.describe_cluster(requester, request, out);
-            }
             Request::Client(ClientRequest::DescribeLogDirs(request)) => {
                 self.describe_log_dirs(requester, request, out);
             }

@@ -12,7 +12,6 @@ use crate::core::messages::configs::{
     AlterConfigsRequest, ConfigChange, ConfigSource, DescribeConfigsRequest, Resource, TOPIC,
 };
 use crate::core::messages::delete_topics::{DeleteTopicsRequest, TopicToDelete};
-use crate::core::messages::describe::DescribeClusterRequest;
 use crate::core::messages::elect_leaders::{ElectLeadersRequest, Election};
 use crate::core::messages::fetch::{FetchPartition, FetchRequest};
 use crate::core::messages::peer::Registration;
@@ -476,24 +475,6 @@ fn unneeded_election_is_reported_only_for_explicit_partitions() {
         fixture.elect(Election::Preferred, Some(vec![nowhere])),
         [unknown]
     );
-}
-
-#[test]
-fn describe_cluster_accepts_only_broker_endpoint_type() {
-    let mut fixture = Fixture::new();
-    let mut send = |endpoint_type| {
-        let request = DescribeClusterRequest {
-            endpoint_type,
-            include_fenced: false,
-        };
-        match fixture.round_trip(ClientRequest::DescribeCluster(request)) {
-            ClientResponse::DescribeCluster(response) => (response.error, response.brokers.len()),
-            other => panic!("{other:?}"),
-        }
-    };
-    assert_eq!(send(1), (ErrorCode::NONE, 1));
-    assert_eq!(send(2), (ErrorCode::MISMATCHED_ENDPOINT_TYPE, 0));
-    assert_eq!(send(3), (ErrorCode::UNSUPPORTED_ENDPOINT_TYPE, 0));
 }
 
 #[test]

@@ -109,7 +109,7 @@ fn encode_topic(version: i16, topic: TopicMetadata) -> metadata_response::Metada
 }
 
 /// Formats an ID as Kafka does: 22 characters of URL-safe base64 (KIP-78).
-pub(super) fn base64_id(id: u128) -> StrBytes {
+fn base64_id(id: u128) -> StrBytes {
     StrBytes::from_string(URL_SAFE_NO_PAD.encode(id.to_be_bytes()))
 }
 

@@ -5,7 +5,6 @@ mod by_topic;
 pub mod consumer_group_heartbeat;
 pub mod create_topics;
 pub mod delete_topics;
-pub mod describe_cluster;
 pub mod describe_configs;
 pub mod describe_groups;
 pub mod describe_log_dirs;

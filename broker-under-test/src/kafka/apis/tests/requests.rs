@@ -2,10 +2,10 @@
 
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::{
-    ApiKey, DeleteTopicsRequest, DescribeClusterRequest, DescribeConfigsRequest,
-    DescribeLogDirsRequest, ElectLeadersRequest, FetchRequest, IncrementalAlterConfigsRequest,
-    MetadataRequest, ProduceRequest, RequestHeader, TopicName, delete_topics_request,
-    describe_configs_request, describe_log_dirs_request, elect_leaders_request, fetch_request,
+    ApiKey, DeleteTopicsRequest, DescribeConfigsRequest, DescribeLogDirsRequest,
+    ElectLeadersRequest, FetchRequest, IncrementalAlterConfigsRequest, MetadataRequest,
+    ProduceRequest, RequestHeader, TopicName, delete_topics_request, describe_configs_request,
+    describe_log_dirs_request, elect_leaders_request, fetch_request,
     incremental_alter_configs_request, metadata_request, produce_request,
 };
 use kafka_protocol::protocol::{Encodable, StrBytes};
@@ -185,20 +185,7 @@ fn decodes_every_describe_configs_and_alter_configs_version() {
 }
 
 #[test]
-fn decodes_every_describe_cluster_describe_log_dirs_and_elect_leaders_version() {
-    for version in 0..=2 {
-        let body = match version {
-            0 => DescribeClusterRequest::default(),
-            1 => DescribeClusterRequest::default().with_endpoint_type(2),
-            _ => DescribeClusterRequest::default().with_include_fenced_brokers(true),
-        };
-        let read = read(ApiKey::DescribeCluster, version, &body);
-        let ClientRequest::DescribeCluster(read) = read else {
-            panic!("version {version}");
-        };
-        assert_eq!(read.endpoint_type, if version == 1 { 2 } else { 1 });
-        assert_eq!(read.include_fenced, version == 2);
-    }
+fn decodes_every_describe_log_dirs_and_elect_leaders_version() {
     for version in 1..=4 {
         let topic = describe_log_dirs_request::DescribableLogDirTopic::default()
             .with_topic(TopicName(text("log")))

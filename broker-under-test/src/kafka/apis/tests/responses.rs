@@ -8,7 +8,7 @@ use crate::core::messages::configs::{
     AlteredResource, ConfigSource, DescribedConfig, DescribedResource, Resource, TOPIC,
 };
 use crate::core::messages::delete_topics::DeleteTopicResult;
-use crate::core::messages::describe::{ClusterDescription, LogDirDescription, ReplicaSize};
+use crate::core::messages::describe::{LogDirDescription, ReplicaSize};
 use crate::core::messages::elect_leaders::{ElectLeadersResponse, ElectionResult};
 use crate::core::messages::fetch::{FetchPartition, FetchResponse, FetchedPartition};
 use crate::kafka::api::Api;
@@ -174,17 +174,6 @@ fn admin_responses() -> Vec<(Api, ClientResponse)> {
                 error: ErrorCode::INVALID_CONFIG,
                 message: message(),
             }]),
-        ),
-        (
-            Api::DescribeCluster,
-            ClientResponse::DescribeCluster(ClusterDescription {
-                cluster: 7,
-                error: ErrorCode::NONE,
-                message: message(),
-                endpoint_type: 1,
-                controller: 1,
-                brokers: vec![(1, "127.0.0.1:9092".into(), true)],
-            }),
         ),
         (
             Api::DescribeLogDirs,
