@@ -1,143 +1,93 @@
 //! The Kafka APIs and versions that the broker supports.
 
-use super::apis::{
-    api_versions, consumer_group_heartbeat, create_topics, delete_topics, describe_configs,
-    describe_groups, describe_log_dirs, elect_leaders, fetch, find_coordinator, heartbeat,
-    incremental_alter_configs, init_producer_id, join_group, leave_group, list_groups,
-    list_offsets, metadata, offset_commit, offset_fetch, offset_for_leader_epoch, produce,
-    sync_group,
-};
-use super::versions::Versions;
+use std::ops::RangeInclusive;
 
-/// A supported Kafka API.
+use kafka_protocol::messages::ApiKey;
+
+/// A supported Kafka API. Its value is its key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names are those of the protocol guide")]
 pub enum Api {
-    /// Key 0.
-    Produce,
-    /// Key 1.
-    Fetch,
-    /// Key 2.
-    ListOffsets,
-    /// Key 3.
-    Metadata,
-    /// Key 10.
-    FindCoordinator,
-    /// Key 18.
-    ApiVersions,
-    /// Key 19.
-    CreateTopics,
-    /// Key 22.
-    InitProducerId,
-    /// Key 23.
-    OffsetForLeaderEpoch,
-    /// Key 20.
-    DeleteTopics,
-    /// Key 32.
-    DescribeConfigs,
-    /// Key 35.
-    DescribeLogDirs,
-    /// Key 43.
-    ElectLeaders,
-    /// Key 44.
-    IncrementalAlterConfigs,
-    /// Key 8.
-    OffsetCommit,
-    /// Key 9.
-    OffsetFetch,
-    /// Key 11.
-    JoinGroup,
-    /// Key 12.
-    Heartbeat,
-    /// Key 13.
-    LeaveGroup,
-    /// Key 14.
-    SyncGroup,
-    /// Key 15.
-    DescribeGroups,
-    /// Key 16.
-    ListGroups,
-    /// Key 68. The broker always refuses it.
-    ConsumerGroupHeartbeat,
+    Produce = 0,
+    Fetch = 1,
+    ListOffsets = 2,
+    Metadata = 3,
+    OffsetCommit = 8,
+    OffsetFetch = 9,
+    FindCoordinator = 10,
+    JoinGroup = 11,
+    Heartbeat = 12,
+    LeaveGroup = 13,
+    SyncGroup = 14,
+    DescribeGroups = 15,
+    ListGroups = 16,
+    ApiVersions = 18,
+    CreateTopics = 19,
+    DeleteTopics = 20,
+    InitProducerId = 22,
+    OffsetForLeaderEpoch = 23,
+    DescribeConfigs = 32,
+    DescribeLogDirs = 35,
+    ElectLeaders = 43,
+    IncrementalAlterConfigs = 44,
+    /// The broker always refuses it.
+    ConsumerGroupHeartbeat = 68,
 }
 
-/// The supported APIs, in the order of the ApiVersions response.
-const SUPPORTED: [Api; 23] = [
-    Api::Produce,
-    Api::Fetch,
-    Api::ListOffsets,
-    Api::Metadata,
-    Api::FindCoordinator,
-    Api::ApiVersions,
-    Api::CreateTopics,
-    Api::DeleteTopics,
-    Api::InitProducerId,
-    Api::OffsetForLeaderEpoch,
-    Api::DescribeConfigs,
-    Api::DescribeLogDirs,
-    Api::ElectLeaders,
-    Api::IncrementalAlterConfigs,
-    Api::OffsetCommit,
-    Api::OffsetFetch,
-    Api::JoinGroup,
-    Api::Heartbeat,
-    Api::LeaveGroup,
-    Api::SyncGroup,
-    Api::DescribeGroups,
-    Api::ListGroups,
-    Api::ConsumerGroupHeartbeat,
+/// The supported APIs and their versions, in the order of the ApiVersions response.
+const SUPPORTED: &[(Api, RangeInclusive<i16>)] = &[
+    // Version 0 is advertised although only versions 3 and later work. Otherwise librdkafka assumes
+    // that the broker predates Kafka 0.10.
+    (Api::Produce, 0..=12),
+    (Api::Fetch, 4..=17),
+    (Api::ListOffsets, 1..=10),
+    (Api::Metadata, 0..=13),
+    (Api::FindCoordinator, 0..=6),
+    (Api::ApiVersions, 0..=4),
+    (Api::CreateTopics, 2..=7),
+    (Api::DeleteTopics, 1..=6),
+    (Api::InitProducerId, 0..=5),
+    (Api::OffsetForLeaderEpoch, 2..=4),
+    (Api::DescribeConfigs, 1..=4),
+    (Api::DescribeLogDirs, 1..=4),
+    (Api::ElectLeaders, 0..=2),
+    (Api::IncrementalAlterConfigs, 0..=1),
+    (Api::OffsetCommit, 2..=9),
+    (Api::OffsetFetch, 1..=7),
+    (Api::JoinGroup, 0..=8),
+    (Api::Heartbeat, 0..=4),
+    (Api::LeaveGroup, 0..=5),
+    (Api::SyncGroup, 0..=5),
+    (Api::DescribeGroups, 0..=5),
+    (Api::ListGroups, 0..=4),
+    (Api::ConsumerGroupHeartbeat, 0..=1),
 ];
 
 impl Api {
     /// Returns the API with this key, or `None` if it is not supported.
     #[must_use]
     pub fn from_key(key: i16) -> Option<Self> {
-        SUPPORTED.into_iter().find(|api| api.versions().key == key)
+        let mut apis = SUPPORTED.iter().map(|(api, _)| *api);
+        apis.find(|api| *api as i16 == key)
     }
 
     /// Returns the key, minimum version and maximum version of every supported API.
     pub fn supported() -> impl Iterator<Item = (i16, i16, i16)> {
-        let versions = SUPPORTED.into_iter().map(Self::versions);
-        versions.map(|supported| (supported.key, supported.min, supported.max))
+        let apis = SUPPORTED.iter();
+        apis.map(|(api, versions)| (*api as i16, *versions.start(), *versions.end()))
     }
 
     /// Returns whether `version` is supported.
     #[must_use]
     pub fn supports(self, version: i16) -> bool {
-        let supported = self.versions();
-        (supported.min..=supported.max).contains(&version)
+        let mut apis = SUPPORTED.iter();
+        apis.any(|(api, versions)| *api == self && versions.contains(&version))
     }
 
     /// Returns whether `version` uses compact lengths and tagged fields (KIP-482).
     #[must_use]
     pub fn is_flexible(self, version: i16) -> bool {
-        version >= self.versions().flexible_from
-    }
-
-    fn versions(self) -> Versions {
-        match self {
-            Api::Produce => produce::VERSIONS,
-            Api::Fetch => fetch::VERSIONS,
-            Api::ListOffsets => list_offsets::VERSIONS,
-            Api::Metadata => metadata::VERSIONS,
-            Api::FindCoordinator => find_coordinator::VERSIONS,
-            Api::ApiVersions => api_versions::VERSIONS,
-            Api::CreateTopics => create_topics::VERSIONS,
-            Api::DeleteTopics => delete_topics::VERSIONS,
-            Api::InitProducerId => init_producer_id::VERSIONS,
-            Api::OffsetForLeaderEpoch => offset_for_leader_epoch::VERSIONS,
-            Api::DescribeConfigs => describe_configs::VERSIONS,
-            Api::DescribeLogDirs => describe_log_dirs::VERSIONS,
-            Api::ElectLeaders => elect_leaders::VERSIONS,
-            Api::IncrementalAlterConfigs => incremental_alter_configs::VERSIONS,
-            Api::OffsetCommit => offset_commit::VERSIONS,
-            Api::OffsetFetch => offset_fetch::VERSIONS,
-            Api::JoinGroup => join_group::VERSIONS,
-            Api::Heartbeat => heartbeat::VERSIONS,
-            Api::LeaveGroup => leave_group::VERSIONS,
-            Api::SyncGroup => sync_group::VERSIONS,
-            Api::DescribeGroups => describe_groups::VERSIONS,
-            Api::ListGroups => list_groups::VERSIONS,
-            Api::ConsumerGroupHeartbeat => consumer_group_heartbeat::VERSIONS,
-        }
+        // Exactly the flexible requests have header version 2.
+        ApiKey::try_from(self as i16).is_ok_and(|key| key.request_header_version(version) == 2)
     }
 }

@@ -6,7 +6,6 @@ pub mod decode;
 pub mod encode;
 mod reader;
 mod unsupported;
-mod versions;
 
 pub use apis::fetch::TopicNameLookup;
 pub use reader::WireError;

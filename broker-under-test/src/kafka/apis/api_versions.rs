@@ -3,14 +3,6 @@
 use kafka_protocol::messages::{ApiVersionsResponse, api_versions_response};
 
 use crate::core::errors::ErrorCode;
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 18,
-    min: 0,
-    max: 4,
-    flexible_from: 3,
-};
 
 /// Builds the response from `(key, minimum version, maximum version)` tuples.
 pub(in crate::kafka) fn encode(

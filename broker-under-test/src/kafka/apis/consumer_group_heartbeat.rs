@@ -3,14 +3,6 @@
 use kafka_protocol::messages::ConsumerGroupHeartbeatResponse;
 
 use crate::core::errors::ErrorCode;
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 68,
-    min: 0,
-    max: 1,
-    flexible_from: 0,
-};
 
 pub(in crate::kafka) fn encode(
     error: ErrorCode,

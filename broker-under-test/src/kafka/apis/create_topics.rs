@@ -7,14 +7,6 @@ use uuid::Uuid;
 use super::by_topic::topic_name;
 use crate::core::messages::client::{CreateTopicResult, CreateTopicsRequest, NewTopic};
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 19,
-    min: 2,
-    max: 7,
-    flexible_from: 5,
-};
 
 pub(in crate::kafka) fn decode(reader: &mut Reader) -> Result<CreateTopicsRequest, WireError> {
     let topics = reader.array("topics", |reader| {

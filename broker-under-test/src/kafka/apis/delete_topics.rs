@@ -7,14 +7,6 @@ use uuid::Uuid;
 
 use crate::core::messages::delete_topics::{DeleteTopicResult, DeleteTopicsRequest, TopicToDelete};
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 20,
-    min: 1,
-    max: 6,
-    flexible_from: 4,
-};
 
 pub(in crate::kafka) fn decode(
     reader: &mut Reader,

@@ -10,14 +10,6 @@ use crate::core::messages::configs::{
     DescribeConfigsRequest, DescribedConfig, DescribedResource, Resource,
 };
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 32,
-    min: 1,
-    max: 4,
-    flexible_from: 4,
-};
 
 pub(in crate::kafka) fn decode(
     reader: &mut Reader,

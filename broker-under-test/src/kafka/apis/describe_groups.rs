@@ -7,14 +7,6 @@ use crate::core::errors::ErrorCode;
 use crate::core::messages::consumer_groups::GroupRequest;
 use crate::core::metadata::consumer_groups::{GroupMetadata, GroupState};
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 15,
-    min: 0,
-    max: 5,
-    flexible_from: 5,
-};
 
 pub(in crate::kafka) fn decode(reader: &mut Reader) -> Result<GroupRequest, WireError> {
     let ids = reader.array("groups", |reader| reader.string("group_id"))?;

@@ -9,14 +9,6 @@ use kafka_protocol::protocol::StrBytes;
 use super::by_topic::{by_topic, partitions_or_all, topic_name};
 use crate::core::messages::describe::{DescribeLogDirsRequest, LogDirDescription};
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 35,
-    min: 1,
-    max: 4,
-    flexible_from: 2,
-};
 
 pub(in crate::kafka) fn decode(reader: &mut Reader) -> Result<DescribeLogDirsRequest, WireError> {
     let partitions = partitions_or_all(reader)?;

@@ -7,14 +7,6 @@ use kafka_protocol::protocol::StrBytes;
 use super::by_topic::{by_topic, partitions_or_all, topic_name};
 use crate::core::messages::elect_leaders::{ElectLeadersRequest, ElectLeadersResponse, Election};
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 43,
-    min: 0,
-    max: 2,
-    flexible_from: 2,
-};
 
 /// Decodes the request. Version 0 supports only preferred leader elections.
 pub(in crate::kafka) fn decode(

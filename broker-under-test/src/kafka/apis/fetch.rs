@@ -11,14 +11,6 @@ use crate::core::errors::ErrorCode;
 use crate::core::ids::{TopicId, TopicPartition};
 use crate::core::messages::fetch::{FetchPartition, FetchRequest, FetchedPartition};
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 1,
-    min: 4,
-    max: 17,
-    flexible_from: 12,
-};
 
 /// Maximum size of a fetch response, like Kafka's broker setting `fetch.max.bytes`.
 const FETCH_BYTES_MAX: u32 = 16 << 20;

@@ -7,14 +7,6 @@ use super::metadata::host_and_port;
 use crate::core::errors::ErrorCode;
 use crate::core::ids::{Addr, NodeId};
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 10,
-    min: 0,
-    max: 6,
-    flexible_from: 3,
-};
 
 /// The key type of a group ID.
 pub(in crate::kafka) const GROUP: i8 = 0;

@@ -6,14 +6,6 @@ use super::group_fields::sender;
 use crate::core::errors::ErrorCode;
 use crate::core::messages::consumer_groups::GroupRequest;
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 12,
-    min: 0,
-    max: 4,
-    flexible_from: 4,
-};
 
 pub(in crate::kafka) fn decode(
     reader: &mut Reader,

@@ -8,14 +8,6 @@ use crate::core::messages::configs::{
     AlterConfigsRequest, AlteredResource, ConfigChange, Resource,
 };
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 44,
-    min: 0,
-    max: 1,
-    flexible_from: 1,
-};
 
 pub(in crate::kafka) fn decode(reader: &mut Reader) -> Result<AlterConfigsRequest, WireError> {
     let resources = reader.array("resources", |reader| {

@@ -4,14 +4,6 @@ use kafka_protocol::messages::{InitProducerIdResponse, ProducerId};
 
 use crate::core::errors::ErrorCode;
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 22,
-    min: 0,
-    max: 5,
-    flexible_from: 2,
-};
 
 /// Returns the producer's transactional ID, if it has one.
 pub(in crate::kafka) fn decode(reader: &mut Reader) -> Result<Option<String>, WireError> {

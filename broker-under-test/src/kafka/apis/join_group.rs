@@ -7,14 +7,6 @@ use super::group_fields::{identity, named_bytes};
 use crate::core::messages::consumer_groups::{GroupRequest, JoinRequest, JoinResponse};
 use crate::core::metadata::consumer_groups::Member;
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 11,
-    min: 0,
-    max: 8,
-    flexible_from: 6,
-};
 
 /// Decodes the request. The server adds the client's host.
 pub(in crate::kafka) fn decode(

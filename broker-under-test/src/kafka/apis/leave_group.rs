@@ -7,14 +7,6 @@ use super::group_fields::identity;
 use crate::core::errors::ErrorCode;
 use crate::core::messages::consumer_groups::{GroupRequest, MemberIdentity};
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 13,
-    min: 0,
-    max: 5,
-    flexible_from: 4,
-};
 
 /// The maximum number of members per request. Each may require a scan of the group.
 const MEMBERS_MAX: usize = 1_000;

@@ -7,14 +7,6 @@ use crate::core::errors::ErrorCode;
 use crate::core::messages::consumer_groups::GroupRequest;
 use crate::core::metadata::consumer_groups::GroupState;
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 16,
-    min: 0,
-    max: 4,
-    flexible_from: 3,
-};
 
 pub(in crate::kafka) fn decode(
     reader: &mut Reader,

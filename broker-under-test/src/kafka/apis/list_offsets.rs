@@ -5,14 +5,6 @@ use kafka_protocol::messages::{ListOffsetsResponse, list_offsets_response};
 use super::by_topic::{by_partition, by_topic, topic_name};
 use crate::core::messages::client::{ListOffset, ListOffsetResult};
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 2,
-    min: 1,
-    max: 10,
-    flexible_from: 6,
-};
 
 pub(in crate::kafka) fn decode(
     reader: &mut Reader,

@@ -9,14 +9,6 @@ use uuid::Uuid;
 use super::by_topic::topic_name;
 use crate::core::messages::client::{self, MetadataRequest, TopicMetadata, TopicRef};
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 3,
-    min: 0,
-    max: 13,
-    flexible_from: 9,
-};
 
 pub(in crate::kafka) fn decode(
     reader: &mut Reader,

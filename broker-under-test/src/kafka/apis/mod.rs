@@ -1,4 +1,4 @@
-//! One module per API, with its version range, request decoder and response builder.
+//! One module per API, with its request decoder and response builder.
 
 pub mod api_versions;
 mod by_topic;

@@ -12,14 +12,6 @@ use crate::core::ids::TopicPartition;
 use crate::core::messages::consumer_groups::GroupRequest;
 use crate::core::metadata::consumer_groups::CommittedOffset;
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 8,
-    min: 2,
-    max: 9,
-    flexible_from: 8,
-};
 
 pub(in crate::kafka) fn decode(
     reader: &mut Reader,

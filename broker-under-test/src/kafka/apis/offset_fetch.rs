@@ -11,14 +11,6 @@ use crate::core::ids::TopicPartition;
 use crate::core::messages::consumer_groups::GroupRequest;
 use crate::core::metadata::consumer_groups::CommittedOffset;
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 9,
-    min: 1,
-    max: 7,
-    flexible_from: 6,
-};
 
 pub(in crate::kafka) fn decode(reader: &mut Reader) -> Result<GroupRequest, WireError> {
     let group = reader.string("group_id")?;

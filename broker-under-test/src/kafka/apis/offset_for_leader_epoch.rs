@@ -5,14 +5,6 @@ use kafka_protocol::messages::{OffsetForLeaderEpochResponse, offset_for_leader_e
 use super::by_topic::{by_partition, by_topic, topic_name};
 use crate::core::messages::client::{EpochEndOffset, EpochQuery};
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 23,
-    min: 2,
-    max: 4,
-    flexible_from: 4,
-};
 
 pub(in crate::kafka) fn decode(
     reader: &mut Reader,

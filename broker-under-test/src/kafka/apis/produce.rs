@@ -7,16 +7,6 @@ use kafka_protocol::protocol::StrBytes;
 use super::by_topic::{by_partition, by_topic, topic_name};
 use crate::core::messages::client::{ProduceRequest, ProduceResult};
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-/// Version 0 is advertised although only versions 3 and later work. Otherwise librdkafka assumes
-/// that the broker predates Kafka 0.10.
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 0,
-    min: 0,
-    max: 12,
-    flexible_from: 9,
-};
 
 pub(in crate::kafka) fn decode(reader: &mut Reader) -> Result<ProduceRequest, WireError> {
     reader.nullable_string("transactional_id")?;

@@ -7,14 +7,6 @@ use super::group_fields::{named_bytes, sender};
 use crate::core::errors::ErrorCode;
 use crate::core::messages::consumer_groups::GroupRequest;
 use crate::kafka::reader::{Reader, WireError};
-use crate::kafka::versions::Versions;
-
-pub(in crate::kafka) const VERSIONS: Versions = Versions {
-    key: 14,
-    min: 0,
-    max: 5,
-    flexible_from: 4,
-};
 
 pub(in crate::kafka) fn decode(
     reader: &mut Reader,
