@@ -1,13 +1,14 @@
 //! Encoding of the core's responses with the `kafka-protocol` crate.
 
 use bytes::{BufMut, Bytes, BytesMut};
+use kafka_protocol::messages::FetchResponse;
 use kafka_protocol::protocol::Encodable;
 use thiserror::Error;
 
 use super::api::Api;
 use super::apis::{
     api_versions, consumer_group_heartbeat, create_topics, delete_topics, describe_configs,
-    describe_groups, describe_log_dirs, elect_leaders, fetch, find_coordinator, heartbeat,
+    describe_groups, describe_log_dirs, elect_leaders, fetch_response, find_coordinator, heartbeat,
     incremental_alter_configs, init_producer_id, join_group, leave_group, list_groups,
     list_offsets, metadata, offset_commit, offset_fetch, offset_for_leader_epoch, produce,
     sync_group,
@@ -37,10 +38,9 @@ pub fn response(header: &Header, response: ClientResponse) -> Encoded {
     let version = header.version;
     match response {
         ClientResponse::Produce(results) => frame(header, &produce::encode(results)),
-        ClientResponse::Fetch(result) => frame(
-            header,
-            &fetch::encode(version, result.partitions, ErrorCode::NONE),
-        ),
+        ClientResponse::Fetch(result) => Ok(fetch_response::encode(header, result.partitions)
+            .concat()
+            .into()),
         ClientResponse::ListOffsets(results) => {
             frame(header, &list_offsets::encode(version, results))
         }
@@ -61,7 +61,7 @@ pub fn response(header: &Header, response: ClientResponse) -> Encoded {
             frame(header, &delete_topics::encode(version, results))
         }
         ClientResponse::DescribeConfigs(results) => {
-            frame(header, &describe_configs::encode(version, results))
+            frame(header, &describe_configs::encode(results))
         }
         ClientResponse::DescribeLogDirs(result) => {
             frame(header, &describe_log_dirs::encode(result))
@@ -106,7 +106,10 @@ fn group_response(header: &Header, response: GroupResponse) -> Encoded {
 /// See [`response`].
 pub fn unknown_fetch_session(header: &Header) -> Encoded {
     let rejected = ErrorCode::FETCH_SESSION_ID_NOT_FOUND;
-    frame(header, &fetch::encode(header.version, Vec::new(), rejected))
+    frame(
+        header,
+        &FetchResponse::default().with_error_code(rejected.0),
+    )
 }
 
 /// Encodes the refusal of an unsupported request.

@@ -39,17 +39,11 @@ pub(in crate::kafka) fn encode(
             None if version < 6 => Some(String::new()),
             name => name,
         };
-        let response = DeletableTopicResult::default()
+        DeletableTopicResult::default()
             .with_name(name.map(text).map(TopicName))
-            .with_error_code(result.error.0);
-        let response = match version {
-            5.. => response.with_error_message(result.message.map(text)),
-            _ => response,
-        };
-        match version {
-            6.. => response.with_topic_id(Uuid::from_u128(result.id)),
-            _ => response,
-        }
+            .with_topic_id(Uuid::from_u128(result.id))
+            .with_error_code(result.error.0)
+            .with_error_message(result.message.map(text))
     });
     DeleteTopicsResponse::default().with_responses(responses.collect())
 }

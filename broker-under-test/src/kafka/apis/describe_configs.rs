@@ -34,15 +34,9 @@ pub(in crate::kafka) fn decode(
     })
 }
 
-pub(in crate::kafka) fn encode(
-    version: i16,
-    results: Vec<DescribedResource>,
-) -> DescribeConfigsResponse {
+pub(in crate::kafka) fn encode(results: Vec<DescribedResource>) -> DescribeConfigsResponse {
     let results = results.into_iter().map(|result| {
-        let configs = result
-            .configs
-            .into_iter()
-            .map(|config| encode_config(version, config));
+        let configs = result.configs.into_iter().map(encode_config);
         DescribeConfigsResult::default()
             .with_error_code(result.error.0)
             .with_error_message(result.message.map(StrBytes::from_string))
@@ -53,23 +47,19 @@ pub(in crate::kafka) fn encode(
     DescribeConfigsResponse::default().with_results(results.collect())
 }
 
-fn encode_config(version: i16, config: DescribedConfig) -> DescribeConfigsResourceResult {
+fn encode_config(config: DescribedConfig) -> DescribeConfigsResourceResult {
     let synonyms = config.synonyms.into_iter().map(|(name, value, source)| {
         DescribeConfigsSynonym::default()
             .with_name(StrBytes::from_static_str(name))
             .with_value(Some(StrBytes::from_string(value)))
             .with_source(source as i8)
     });
-    let response = DescribeConfigsResourceResult::default()
+    DescribeConfigsResourceResult::default()
         .with_name(StrBytes::from_static_str(config.name))
         .with_value(Some(StrBytes::from_string(config.value)))
         .with_read_only(config.read_only)
         .with_config_source(config.source as i8)
-        .with_synonyms(synonyms.collect());
-    match version {
-        3.. => response
-            .with_config_type(config.kind)
-            .with_documentation(config.documentation.map(StrBytes::from_static_str)),
-        _ => response,
-    }
+        .with_synonyms(synonyms.collect())
+        .with_config_type(config.kind)
+        .with_documentation(config.documentation.map(StrBytes::from_static_str))
 }

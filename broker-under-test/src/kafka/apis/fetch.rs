@@ -1,15 +1,10 @@
 //! Fetch (key 1). Fetch sessions (KIP-227) are not supported, so every request is a full fetch.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kafka_protocol::messages::{BrokerId, FetchResponse, fetch_response};
-use uuid::Uuid;
-
-use super::by_topic::{PartitionSet, topic_name};
-use crate::core::errors::ErrorCode;
+use super::by_topic::PartitionSet;
 use crate::core::ids::{TopicId, TopicPartition};
-use crate::core::messages::fetch::{FetchPartition, FetchRequest, FetchedPartition};
+use crate::core::messages::fetch::{FetchPartition, FetchRequest};
 use crate::kafka::reader::{Reader, WireError};
 
 /// Maximum size of a fetch response, like Kafka's broker setting `fetch.max.bytes`.
@@ -106,37 +101,4 @@ fn topic(
 
 fn bytes(raw: i32) -> u32 {
     u32::try_from(raw).unwrap_or(0)
-}
-
-pub(in crate::kafka) fn encode(
-    version: i16,
-    results: Vec<FetchedPartition>,
-    error: ErrorCode,
-) -> FetchResponse {
-    let mut topics: BTreeMap<(String, u128), Vec<fetch_response::PartitionData>> = BTreeMap::new();
-    for result in results {
-        let key = (result.tp.topic.to_string(), result.topic_id);
-        topics.entry(key).or_default().push(
-            fetch_response::PartitionData::default()
-                .with_partition_index(result.tp.partition)
-                .with_error_code(result.error.0)
-                .with_high_watermark(result.high_watermark)
-                .with_last_stable_offset(result.high_watermark)
-                .with_log_start_offset(result.log_start)
-                .with_aborted_transactions(None)
-                .with_preferred_read_replica(BrokerId(-1))
-                .with_records(Some(result.records)),
-        );
-    }
-    let responses = topics.into_iter().map(|((name, id), partitions)| {
-        let topic = fetch_response::FetchableTopicResponse::default().with_partitions(partitions);
-        if version >= 13 {
-            topic.with_topic_id(Uuid::from_u128(id))
-        } else {
-            topic.with_topic(topic_name(&name))
-        }
-    });
-    FetchResponse::default()
-        .with_error_code(error.0)
-        .with_responses(responses.collect())
 }

@@ -135,12 +135,15 @@ fn with_length(mut parts: ResponseWriter) -> Vec<Bytes> {
 
 #[cfg(test)]
 mod tests {
+    use kafka_protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
+    use kafka_protocol::messages::{FetchResponse, ResponseHeader};
+    use kafka_protocol::protocol::{Encodable, HeaderVersion};
+    use uuid::Uuid;
+
     use super::*;
     use crate::core::errors::ErrorCode;
     use crate::core::ids::TopicPartition;
-    use crate::core::messages::ClientResponse;
-    use crate::core::messages::fetch::FetchResponse;
-    use crate::kafka::encode::response;
+    use crate::kafka::apis::by_topic::topic_name;
 
     fn fetched(topic: &str, partition: i32, records: Bytes) -> FetchedPartition {
         FetchedPartition {
@@ -155,6 +158,23 @@ mod tests {
         }
     }
 
+    /// Returns the crate's form of the partitions of one topic.
+    fn topic(results: &[&FetchedPartition]) -> FetchableTopicResponse {
+        let partitions = results.iter().map(|result| {
+            PartitionData::default()
+                .with_partition_index(result.tp.partition)
+                .with_high_watermark(9)
+                .with_last_stable_offset(9)
+                .with_log_start_offset(3)
+                .with_aborted_transactions(None)
+                .with_records(Some(result.records.clone()))
+        });
+        FetchableTopicResponse::default()
+            .with_topic(topic_name(&results[0].tp.topic))
+            .with_topic_id(Uuid::from_u128(results[0].topic_id))
+            .with_partitions(partitions.collect())
+    }
+
     #[test]
     fn matches_the_kafka_protocol_crate_in_every_version() {
         let results = vec![
@@ -162,16 +182,22 @@ mod tests {
             fetched("a", 0, Bytes::new()),
             fetched("b", 0, Bytes::from_static(b"some")),
         ];
+        let topics = vec![topic(&[&results[1]]), topic(&[&results[0], &results[2]])];
+        let body = FetchResponse::default().with_responses(topics);
         for version in (0..18).filter(|version| Api::Fetch.supports(*version)) {
             let header = Header {
                 api: Api::Fetch,
                 version,
                 correlation_id: 11,
             };
-            let body = FetchResponse {
-                partitions: results.clone(),
-            };
-            let whole = response(&header, ClientResponse::Fetch(body)).expect("encoded");
+            let mut expected = BytesMut::new();
+            ResponseHeader::default()
+                .with_correlation_id(11)
+                .encode(&mut expected, FetchResponse::header_version(version))
+                .and_then(|()| body.encode(&mut expected, version))
+                .expect("encoded");
+            let length = i32::try_from(expected.len()).expect("a small response");
+            let whole = [&length.to_be_bytes()[..], &expected[..]].concat();
             let parts = encode(&header, results.clone()).concat();
             assert_eq!(parts, whole, "version {version}");
         }

@@ -53,51 +53,35 @@ pub(in crate::kafka) fn encode(
         .topics
         .into_iter()
         .map(|topic| encode_topic(version, topic));
-    let body = MetadataResponse::default()
+    MetadataResponse::default()
         .with_brokers(brokers.collect())
         .with_controller_id(BrokerId(response.controller))
-        .with_topics(topics.collect());
-    if version >= 2 {
-        body.with_cluster_id(Some(base64_id(response.cluster)))
-    } else {
-        body
-    }
+        .with_topics(topics.collect())
+        .with_cluster_id(Some(base64_id(response.cluster)))
 }
 
 fn encode_topic(version: i16, topic: TopicMetadata) -> metadata_response::MetadataResponseTopic {
     let ids = |nodes: Vec<i32>| nodes.into_iter().map(BrokerId).collect();
     let partitions = topic.partitions.into_iter().map(|partition| {
-        let response = metadata_response::MetadataResponsePartition::default()
+        metadata_response::MetadataResponsePartition::default()
             .with_error_code(partition.error.0)
             .with_partition_index(partition.partition)
             .with_leader_id(BrokerId(partition.leader))
             .with_replica_nodes(ids(partition.replicas))
-            .with_isr_nodes(ids(partition.isr));
-        let response = if version >= 7 {
-            response.with_leader_epoch(partition.leader_epoch)
-        } else {
-            response
-        };
-        if version >= 5 {
-            response.with_offline_replicas(ids(partition.offline))
-        } else {
-            response
-        }
+            .with_isr_nodes(ids(partition.isr))
+            .with_leader_epoch(partition.leader_epoch)
+            .with_offline_replicas(ids(partition.offline))
     });
     let name = match topic.name {
         Some(name) => Some(TopicName(StrBytes::from_string(name))),
         None if version >= 12 => None,
         None => Some(topic_name("")),
     };
-    let response = metadata_response::MetadataResponseTopic::default()
+    metadata_response::MetadataResponseTopic::default()
         .with_error_code(topic.error.0)
         .with_name(name)
-        .with_partitions(partitions.collect());
-    if version >= 10 {
-        response.with_topic_id(Uuid::from_u128(topic.id))
-    } else {
-        response
-    }
+        .with_partitions(partitions.collect())
+        .with_topic_id(Uuid::from_u128(topic.id))
 }
 
 /// Formats an ID as Kafka does: 22 characters of URL-safe base64 (KIP-78).
