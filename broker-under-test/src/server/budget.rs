@@ -198,10 +198,7 @@ impl Reservation {
 
     /// Wraps `bytes` so that dropping their last reference releases this reservation.
     pub fn attach_to(self, bytes: Bytes) -> Bytes {
-        Bytes::from_owner(ReservedBytes {
-            bytes,
-            _reservation: self,
-        })
+        with_guard(bytes, self)
     }
 }
 
@@ -211,15 +208,17 @@ impl Drop for Reservation {
     }
 }
 
-struct ReservedBytes {
-    /// Declared first, so that the memory is freed before the reservation is released.
-    bytes: Bytes,
-    _reservation: Reservation,
+/// Wraps `bytes` so that dropping their last reference drops `guard`.
+pub fn with_guard(bytes: Bytes, guard: impl Send + 'static) -> Bytes {
+    Bytes::from_owner(GuardedBytes(bytes, guard))
 }
 
-impl AsRef<[u8]> for ReservedBytes {
+/// The bytes come first, so that the memory is freed before the guard is released.
+struct GuardedBytes<G>(Bytes, G);
+
+impl<G> AsRef<[u8]> for GuardedBytes<G> {
     fn as_ref(&self) -> &[u8] {
-        &self.bytes
+        &self.0
     }
 }
 
@@ -251,6 +250,14 @@ impl Lease {
     /// Waits until the lease is evicted.
     pub async fn evicted(&self) {
         self.eviction.notified().await;
+    }
+}
+
+/// Waits until `lease` is evicted, or forever if there is none.
+pub async fn evicted(lease: Option<&Lease>) {
+    match lease {
+        Some(lease) => lease.evicted().await,
+        None => std::future::pending().await,
     }
 }
 

@@ -19,7 +19,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::budget::{Budget, Lease, Reservation};
+use super::budget::{Budget, Reservation, evicted};
 use super::guards::ConnectionPermit;
 use super::limits::{Plane, PlaneLimits};
 use super::registry::ConnectionRegistry;
@@ -161,13 +161,6 @@ async fn buffer_body(
             StatusCode::REQUEST_TIMEOUT,
             "timed out reading the request body",
         )),
-    }
-}
-
-async fn evicted(lease: Option<&Lease>) {
-    match lease {
-        Some(lease) => lease.evicted().await,
-        None => std::future::pending().await,
     }
 }
 

@@ -1,7 +1,6 @@
 //! Framing of the peer protocol: a magic number, the body length, the call ID and a postcard body.
 
-use bytes::BufMut;
-use postcard::ser_flavors::Flavor;
+use bytes::{Buf, BufMut};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::io::{AsyncRead, AsyncReadExt};
@@ -20,7 +19,7 @@ pub fn append<T: Serialize>(frames: &mut Vec<u8>, call: CallId, message: &T) -> 
     frames.put_u32(MAGIC);
     frames.put_u32(0);
     frames.put_u64(call);
-    let encoded = postcard::serialize_with_flavor(message, AppendTo(frames)).is_ok();
+    let encoded = postcard::to_io(message, &mut *frames).is_ok();
     let body = frames.len() - begin - HEADER_BYTES;
     let length = u32::try_from(body)
         .ok()
@@ -30,27 +29,6 @@ pub fn append<T: Serialize>(frames: &mut Vec<u8>, call: CallId, message: &T) -> 
         None => frames.truncate(begin),
     }
     length.is_some()
-}
-
-/// A postcard output that appends to an existing buffer.
-struct AppendTo<'a>(&'a mut Vec<u8>);
-
-impl Flavor for AppendTo<'_> {
-    type Output = ();
-
-    fn try_extend(&mut self, data: &[u8]) -> postcard::Result<()> {
-        self.0.extend_from_slice(data);
-        Ok(())
-    }
-
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
-        self.0.push(byte);
-        Ok(())
-    }
-
-    fn finalize(self) -> postcard::Result<()> {
-        Ok(())
-    }
 }
 
 /// The header of a frame.
@@ -97,9 +75,9 @@ pub async fn read_header(
     }
     let mut fields = &header[..];
     let (magic, length, call) = (
-        bytes::Buf::get_u32(&mut fields),
-        bytes::Buf::get_u32(&mut fields) as usize,
-        bytes::Buf::get_u64(&mut fields),
+        fields.get_u32(),
+        fields.get_u32() as usize,
+        fields.get_u64(),
     );
     if magic != MAGIC || length > FRAME_BYTES_MAX {
         return Err(invalid_data(format!(

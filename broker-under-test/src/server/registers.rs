@@ -26,7 +26,7 @@ use tokio::net::TcpStream;
 
 use super::core_handle::CoreHandle;
 use super::guards::{ConnectionPermit, ReplyChannel};
-use super::http::{BODY_BYTES_MAX, HttpService, LocalIp};
+use super::http::{BODY_BYTES_MAX, HttpService, LocalIp, rejection};
 use super::limits::Plane;
 use super::registry::{ConnectionCommand, ConnectionRegistry};
 use crate::core::io::Input;
@@ -143,15 +143,8 @@ async fn role(State(service): State<Service>, Path(topic): Path<String>) -> Http
 }
 
 #[derive(Deserialize)]
-#[serde(rename_all = "kebab-case")]
-enum Level {
-    Newest,
-    Local,
-}
-
-#[derive(Deserialize)]
 struct ReadQuery {
-    read: Option<Level>,
+    read: Option<ReadLevel>,
 }
 
 async fn read(
@@ -159,10 +152,7 @@ async fn read(
     Path((topic, key)): Path<(String, String)>,
     Query(query): Query<ReadQuery>,
 ) -> HttpResponse {
-    let level = match query.read {
-        Some(Level::Local) => ReadLevel::Local,
-        Some(Level::Newest) | None => ReadLevel::Newest,
-    };
+    let level = query.read.unwrap_or(ReadLevel::Newest);
     service
         .call_core(topic, key, RegisterOperation::Read(level))
         .await
@@ -188,10 +178,7 @@ async fn write(
         context,
     }) = match body {
         Ok(body) => body,
-        Err(error) => {
-            let body = json!({ "error": error.body_text(), "certain": true });
-            return (error.status(), Json(body)).into_response();
-        }
+        Err(error) => return rejection(error.status(), &error.body_text()),
     };
     let operation = match from {
         Some(from) => RegisterOperation::Cas { from, to: value },

@@ -13,7 +13,7 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::budget::{Budget, Lease, Reservation};
+use super::budget::{Budget, Lease, Reservation, evicted, with_guard};
 
 /// Messages up to this size count as connection overhead and need no reservation.
 pub const SMALL_BYTES: usize = 16 << 10;
@@ -109,7 +109,7 @@ impl RequestPool {
             let reading = timeout_at(read_deadline, limited.read_buf(&mut frame));
             let read = tokio::select! {
                 read = reading => read.map_err(|_| ReadError::Stalled)??,
-                () = buffer.evicted() => return Err(ReadError::Evicted),
+                () = evicted(buffer.lease.as_ref()) => return Err(ReadError::Evicted),
             };
             if read == 0 {
                 return Ok(None);
@@ -125,24 +125,9 @@ impl RequestPool {
             None => frame,
         };
         Ok(Some(match buffer.overflow.take() {
-            Some(overflow) => Bytes::from_owner(OverflowBytes {
-                bytes: frame,
-                _permit: overflow,
-            }),
+            Some(overflow) => with_guard(frame, overflow),
             None => frame,
         }))
-    }
-}
-
-/// A request that occupies the overflow area until it is dropped.
-struct OverflowBytes {
-    bytes: Bytes,
-    _permit: OwnedSemaphorePermit,
-}
-
-impl AsRef<[u8]> for OverflowBytes {
-    fn as_ref(&self) -> &[u8] {
-        &self.bytes
     }
 }
 
@@ -172,7 +157,7 @@ impl RequestBuffer<'_> {
                 let overflow = Arc::clone(&self.pool.overflow).acquire_owned();
                 tokio::select! {
                     // The request may have been evicted just before it started to wait.
-                    () = self.evicted() => return Err(ReadError::Evicted),
+                    () = evicted(self.lease.as_ref()) => return Err(ReadError::Evicted),
                     more = budget.reserve(step, MEMORY_TIMEOUT) => self.add(more.ok_or(ReadError::OutOfMemory)?, step),
                     Ok(overflow) = overflow => {
                         self.overflow = Some(overflow);
@@ -191,13 +176,6 @@ impl RequestBuffer<'_> {
         match &mut self.reservation {
             Some(reservation) => reservation.merge(more),
             None => self.reservation = Some(more),
-        }
-    }
-
-    async fn evicted(&self) {
-        match &self.lease {
-            Some(lease) => lease.evicted().await,
-            None => std::future::pending().await,
         }
     }
 }

@@ -41,6 +41,7 @@ pub enum RegisterOperation {
 
 /// The consistency level of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum ReadLevel {
     /// Read through the leader or a read quorum, to observe earlier acknowledged writes.
     Newest,

@@ -84,8 +84,6 @@ pub struct ReplicaSnapshot {
     pub partition_epoch: i32,
     /// Whether an ISR change is pending.
     pub has_pending_isr: bool,
-    /// The size of the ISR known to this replica.
-    pub isr_len: usize,
     /// The number of truncations since the replica started.
     pub truncations: u64,
     /// The log end offset, including pending writes.
@@ -369,7 +367,6 @@ impl Replica {
             leader_epoch: self.partition.leader_epoch,
             partition_epoch: self.partition.partition_epoch,
             has_pending_isr,
-            isr_len: self.partition.isr.len(),
             truncations: self.generation,
             next_offset: self.end,
             high_watermark: self.hw,
