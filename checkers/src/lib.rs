@@ -58,7 +58,7 @@ pub use fault_description::{DataLoss, FaultDescription, FaultEffect};
 pub use finding::Finding;
 pub use measures::{
     Availability, Downtime, FaultWindowMeasures, Lag, Latency, LocationAvailability, LostRecord,
-    Measures, RemovedRecords, UnseenCounts, realtime_lag, stalled_ns, unseen_series,
+    Measures, RemovedRecords, realtime_lag, stalled_ns,
 };
 pub use models::Anomaly;
 pub use rulings::EvaluatedFinding;

@@ -8,7 +8,6 @@ mod lost;
 mod outages;
 mod realtime_lag;
 mod stalls;
-mod unseen;
 mod windows;
 
 use std::collections::BTreeSet;
@@ -25,7 +24,6 @@ pub(crate) use lost::list as list_lost;
 pub(crate) use outages::OutageTracker;
 pub use realtime_lag::{Lag, realtime_lag};
 pub use stalls::stalled_ns;
-pub use unseen::{UnseenCounts, unseen_series};
 pub use windows::FaultWindowMeasures;
 pub(crate) use windows::{CumulativeCount, by_window};
 

@@ -2,7 +2,7 @@
 
 use plimsoll_checkers::history::{History, HistoryReader};
 use plimsoll_checkers::models::{Model, ModelOptions, check_model};
-use plimsoll_checkers::{check, realtime_lag, unseen_series};
+use plimsoll_checkers::{check, realtime_lag};
 use serde_json::Value as Json;
 
 use super::select_cases;
@@ -54,24 +54,6 @@ fn realtime_lag_matches_jepsen() {
         let measures = check(&read(&case)).measures;
         let worst = serde_json::to_value(measures.worst_realtime_lag).unwrap();
         assert_eq!(worst, case["expected"]["worst-realtime-lag"]);
-    }
-}
-
-#[test]
-#[ignore = "requires the third-party corpus in PLIMSOLL_CORPUS"]
-fn unseen_counts_match_jepsen() {
-    let cases = select_cases(|expected| expected["function"] == "unseen");
-    for case in cases {
-        let series = unseen_series(&read(&case));
-        let expected = case["expected"]["series"].as_array().unwrap();
-        assert_eq!(series.len(), expected.len());
-        for (actual, expected) in series.iter().zip(expected) {
-            assert_eq!(Json::from(actual.time), expected["time"]);
-            assert_eq!(
-                serde_json::to_value(&actual.unseen).unwrap(),
-                expected["unseen"]
-            );
-        }
     }
 }
 

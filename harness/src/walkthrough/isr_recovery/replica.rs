@@ -8,8 +8,6 @@ use tabled::settings::Style;
 /// One record of a log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 pub struct LogRecord {
-    pub offset: i64,
-    pub epoch: i32,
     pub value: String,
 }
 
