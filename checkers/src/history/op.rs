@@ -289,13 +289,12 @@ impl<'de> Visitor<'de> for OpVisitor {
         let mut line = ParsedOp::new();
         while let Some(FieldName(name)) = map.next_key()? {
             match &*name {
-                "index" => line.index = map.next_value::<number::Index>()?.0,
-                "time" => line.time = map.next_value::<number::Time>()?.0,
-                "process" => line.set_process(map.next_value()?),
-                "type" => {
-                    line.op.kind = map.next_value()?;
-                    line.has_type = true;
+                "index" => {
+                    line.index = number::index(&map.next_value()?).map_err(de::Error::custom)?
                 }
+                "time" => line.time = number::time(&map.next_value()?),
+                "process" => line.set_process(map.next_value()?),
+                "type" => line.set_kind(map.next_value()?),
                 "f" => line.op.f = map.next_value::<OpName>()?.0,
                 "value" => line.op.value = read_value(&mut map)?,
                 "error" => line.op.error = error_text(map.next_value()?),

@@ -329,38 +329,14 @@ impl<'de> Deserialize<'de> for Mop {
 
 fn read_send<'de, A: SeqAccess<'de>>(seq: &mut A) -> Result<Mop, A::Error> {
     let missing = || de::Error::custom("a send needs a key and a value");
-    let Key(key) = seq.next_element()?.ok_or_else(missing)?;
+    let key = match seq.next_element()?.ok_or_else(missing)? {
+        serde_json::Value::String(key) => key,
+        // Third-party histories also use numbers.
+        serde_json::Value::Number(key) if !key.is_f64() => key.to_string(),
+        _ => return Err(de::Error::custom("expected a partition key")),
+    };
     let SendPayload { offset, value } = seq.next_element()?.ok_or_else(missing)?;
     Ok(Mop::Send(SendMop { key, offset, value }))
-}
-
-/// A partition key. Third-party histories also use numbers.
-struct Key(String);
-
-impl<'de> Deserialize<'de> for Key {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct KeyVisitor;
-        impl Visitor<'_> for KeyVisitor {
-            type Value = Key;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a partition key")
-            }
-
-            fn visit_str<E: de::Error>(self, key: &str) -> Result<Key, E> {
-                Ok(Key(key.to_owned()))
-            }
-
-            fn visit_i64<E: de::Error>(self, key: i64) -> Result<Key, E> {
-                Ok(Key(key.to_string()))
-            }
-
-            fn visit_u64<E: de::Error>(self, key: u64) -> Result<Key, E> {
-                Ok(Key(key.to_string()))
-            }
-        }
-        deserializer.deserialize_any(KeyVisitor)
-    }
 }
 
 /// `v` or `[offset, v]`.
