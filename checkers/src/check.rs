@@ -8,9 +8,10 @@ use crate::consistency;
 use crate::exercised::FaultCoverage;
 use crate::facts::Facts;
 use crate::finding::FindingSink;
+use crate::history::events::Unchecked;
 use crate::history::{History, Process};
 use crate::measures::{Measures, measure};
-use crate::run_status::{UNCHECKED, faults_incomplete, harness_failure, recorded_reason, stopped};
+use crate::run_status::{faults_incomplete, harness_failure, recorded_reason, stopped};
 use crate::stream::{Accuracy, Excerpts, LogStream};
 
 /// Checks a log history for every anomaly.
@@ -79,7 +80,7 @@ pub fn check_full(history: &History) -> Findings {
 
 fn unknown_reasons(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
     let mut unknown_reasons = Vec::from_iter(faults_incomplete(facts.history));
-    if let Some(reason) = recorded_reason(facts.history, UNCHECKED) {
+    if let Some(reason) = recorded_reason(facts.history, |it: Unchecked| it.reason) {
         unknown_reasons.push(reason);
         return unknown_reasons;
     }
@@ -91,7 +92,7 @@ fn unknown_reasons(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
     } else if measures.acked == 0 && !read_unacknowledged_record(facts) {
         unknown_reasons.push("nothing was acknowledged, so nothing was tested".to_owned());
     }
-    if let Some(settled) = facts.settled.as_ref().filter(|settled| !settled.settled) {
+    if let Some((_, settled)) = facts.settled.as_ref().filter(|(_, it)| !it.settled) {
         unknown_reasons.push(format!(
             "not recovered at the settle limit: {}",
             settled.unsettled.join(", ")

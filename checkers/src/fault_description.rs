@@ -5,8 +5,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::history::{Op, Value};
-
 /// The properties of a kind of fault.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -61,17 +59,6 @@ pub enum DataLoss {
 }
 
 impl FaultDescription {
-    /// Returns the description recorded in a nemesis op, or else [`Self::from_name`] of its `f`.
-    pub fn from_op(op: &Op) -> Self {
-        let recorded = match &op.value {
-            Value::Other(value) => value.get("description"),
-            _ => None,
-        };
-        recorded
-            .and_then(|value| Self::deserialize(value).ok())
-            .unwrap_or_else(|| Self::from_name(&op.f))
-    }
-
     /// Describes a fault in an older or third-party history, which records only its name.
     ///
     /// New faults record their description and need no entry here.
@@ -132,11 +119,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::history::{OpType, Process};
+    use crate::FaultWindow;
+    use crate::history::{Op, OpType, Process, Value};
 
-    fn describe(name: &str, value: serde_json::Value) -> FaultDescription {
+    fn describe(name: &str, mut value: serde_json::Value) -> FaultDescription {
+        value["phase"] = "installed".into();
         let op = Op::new(Process::Nemesis, OpType::Info, name, Value::Other(value));
-        FaultDescription::from_op(&op)
+        FaultWindow::from_op(&op).unwrap().description
     }
 
     #[test]

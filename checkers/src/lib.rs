@@ -62,7 +62,6 @@ pub use measures::{
 };
 pub use models::Anomaly;
 pub use rulings::EvaluatedFinding;
-pub use run_status::{HARNESS_FAILED, LOG_END, NODE_EXIT, SCENARIO_INCOMPLETE, UNCHECKED};
 pub use statistics::{quantile, with_separators};
 pub use stored::{Stored, StoredFinding, StoredVerdict};
 pub use totals::Totals;

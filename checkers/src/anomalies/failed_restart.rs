@@ -7,7 +7,7 @@ use super::{AnomalyCheck, Detector};
 use crate::facts::Facts;
 use crate::finding::{Finding, FindingSink};
 use crate::guarantees::Scope;
-use crate::run_status::FailedRestart;
+use crate::run_status::{describe_failed_restart, failed_restart};
 
 pub(crate) const NAME: &str = "failed-restart";
 
@@ -18,17 +18,21 @@ pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
 };
 
 fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
-    for failed in facts.nemesis_ops().filter_map(FailedRestart::from_op) {
+    for op in facts.nemesis_ops() {
+        let Some(exit) = failed_restart(op) else {
+            continue;
+        };
+        let description = describe_failed_restart(&exit);
         sink.add(
             true,
             Finding {
                 anomaly: NAME,
-                key: failed.node.to_owned(),
+                key: exit.node,
                 offset: None,
                 values: Vec::new(),
-                ops: vec![failed.op.index],
-                time_ns: failed.op.time,
-                sentence: format!("{}.", failed.description.trim_end_matches('.')),
+                ops: vec![op.index],
+                time_ns: op.time,
+                sentence: format!("{}.", description.trim_end_matches('.')),
                 scope: Scope::Any,
             },
         );

@@ -16,10 +16,9 @@ pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
 };
 
 fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
-    let Some(settled) = facts.settled.as_ref().filter(|settled| !settled.settled) else {
+    let Some((op, settled)) = facts.settled.as_ref().filter(|(_, it)| !it.settled) else {
         return;
     };
-    let op = facts.op(settled.position);
     for key in &settled.unsettled {
         sink.add(
             true,

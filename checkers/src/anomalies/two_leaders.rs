@@ -16,10 +16,9 @@ pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
 };
 
 fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
-    let Some(settled) = &facts.settled else {
+    let Some((op, settled)) = &facts.settled else {
         return;
     };
-    let op = facts.op(settled.position);
     for claim in &settled.two_leaders {
         sink.add(
             claim.leader_epoch < claim.newest_epoch,

@@ -11,11 +11,12 @@ use crate::anomalies::{failed_restart, not_recovered, producer_order};
 use crate::causes::{Permission, Ruling};
 use crate::facts::Facts;
 use crate::facts::copies::{self, Copies, StoredCopy};
+use crate::facts::faults::FaultWindow;
 use crate::facts::records::Send;
-use crate::fault_description::{DataLoss, FaultDescription};
+use crate::fault_description::DataLoss;
 use crate::finding::Finding;
 use crate::guarantees::{Guarantees, Scope};
-use crate::history::{Op, Outcome};
+use crate::history::Outcome;
 
 /// Anomalies that some Kafka configuration permits.
 const CONFIGURABLE: [&str; 4] = [
@@ -72,7 +73,7 @@ impl Provenance {
         let cited = findings.iter().flat_map(|finding| &finding.ops);
         Self {
             sender: sender(facts),
-            lacks_volume: lacks_volume(facts.nemesis_ops()),
+            lacks_volume: lacks_volume(&facts.windows),
             after_failure: duplicates_after_failure(facts),
             copies: copies.collect(),
             sends: cited.copied().filter(is_send).collect(),
@@ -200,16 +201,10 @@ fn duplicates_after_failure(facts: &Facts<'_>) -> BTreeSet<i64> {
 }
 
 /// A recreated node reports 0 bytes lost only if all of its data was on volumes.
-pub(crate) fn lacks_volume<'h>(mut nemesis: impl Iterator<Item = &'h Op>) -> bool {
-    nemesis.any(|op| {
-        let fields = op.value.to_json();
-        let mut targets = fields["targets"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .filter_map(|node| node.as_str());
-        FaultDescription::from_op(op).data_loss == DataLoss::Volatile
-            && targets.any(|node| fields["bytes_lost"][node] != 0)
+pub(crate) fn lacks_volume(faults: &[FaultWindow]) -> bool {
+    faults.iter().any(|fault| {
+        let lost_data = |node| fault.injection.bytes_lost.get(node) != Some(&0);
+        fault.description.data_loss == DataLoss::Volatile && fault.targets.iter().any(lost_data)
     })
 }
 

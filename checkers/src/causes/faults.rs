@@ -2,12 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
-
 use super::{Cause, CauseKind, Permission, Timeline, and_list};
-use crate::facts::faults::{FAULT_MARGIN_NS, FaultWindow, nemesis_value};
+use crate::facts::faults::{FAULT_MARGIN_NS, FaultWindow};
 use crate::fault_description::DataLoss;
-use crate::history::Op;
 use crate::statistics::seconds;
 
 /// The most faults that one sentence lists.
@@ -21,30 +18,16 @@ pub(super) struct Faults {
     windows: Vec<FaultWindow>,
     /// The latest end of each window and those before it.
     latest_end_ns: Vec<u64>,
-    /// The links that each fault blocked or degraded, by fault id.
-    links: BTreeMap<u64, Vec<[String; 2]>>,
 }
 
 impl Faults {
-    pub fn new<'h>(nemesis: impl Iterator<Item = &'h Op> + Clone) -> Self {
-        let windows = FaultWindow::from_ops(nemesis.clone());
+    pub fn new(windows: Vec<FaultWindow>) -> Self {
         let ends = windows.iter().scan(0, |latest, window| {
             *latest = window.end_ns().max(*latest);
             Some(*latest)
         });
-        let links = nemesis.filter_map(|op| {
-            let fields = nemesis_value(op).filter(|it| it.contains_key("phase"))?;
-            let list = |name| Vec::deserialize(fields.get(name)?).ok();
-            let links: Vec<[String; 2]> = ["cuts", "impaired"]
-                .into_iter()
-                .filter_map(list)
-                .flatten()
-                .collect();
-            Some((fields.get("id")?.as_u64()?, links)).filter(|(_, links)| !links.is_empty())
-        });
         Self {
             latest_end_ns: ends.collect(),
-            links: links.collect(),
             windows,
         }
     }
@@ -71,12 +54,6 @@ impl Faults {
             from_ns.saturating_sub(FAULT_MARGIN_NS),
             to_ns.saturating_add(FAULT_MARGIN_NS),
         )
-    }
-
-    /// Returns whether `fault` blocked or degraded a link between the two nodes.
-    pub fn separates(&self, fault: &FaultWindow, a: &str, b: &str) -> bool {
-        let mut links = self.links.get(&fault.id).into_iter().flatten();
-        links.any(|link| *link == [a, b] || *link == [b, a])
     }
 }
 

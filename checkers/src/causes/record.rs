@@ -444,7 +444,7 @@ impl Search<'_> {
         let stops_replication = |fault: &&FaultWindow| {
             let effect = fault.description.effect;
             fault.from_ns <= seen_ns
-                && (faults.separates(fault, &old, &new)
+                && (fault.separates(&old, &new)
                     || fault.has_target(&old) && effect != FaultEffect::Clock)
         };
         let from_ns = self.trace.sent_ns.min(election.term.from_ns);

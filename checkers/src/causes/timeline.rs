@@ -4,12 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Map, Value as Json};
-
 use super::faults::Faults;
-use crate::facts::faults::nemesis_value;
-use crate::fault_description::FaultDescription;
-use crate::history::{History, Op, Process};
+use crate::facts::faults::FaultWindow;
+use crate::history::events::{NodePoll, NodeStart, ReplicaPoll};
+use crate::history::{History, Observation, Op};
 
 /// The longest that a poll can take, including the timeouts of the requests before it.
 pub(super) const MONITOR_LAG_NS: u64 = 3_000_000_000;
@@ -82,12 +80,8 @@ pub(super) struct Sample {
 struct View {
     requested_ns: u64,
     time_ns: u64,
-    epoch: i64,
-    leader: Option<i64>,
-    is_leader: bool,
-    isr: Vec<i64>,
-    log_end: Option<i64>,
-    high_watermark: Option<i64>,
+    /// Its ISR is sorted.
+    state: ReplicaPoll,
 }
 
 impl View {
@@ -95,39 +89,22 @@ impl View {
         Some(Sample {
             requested_ns: self.requested_ns,
             time_ns: self.time_ns,
-            log_end: self.log_end?,
-            high_watermark: self.high_watermark,
+            log_end: self.state.log_end?,
+            high_watermark: self.state.high_watermark,
         })
-    }
-
-    fn parse(state: &Json, requested_ns: u64, time_ns: u64) -> Self {
-        let known = |name: &str| state[name].as_i64().filter(|number| *number >= 0);
-        let members = state["isr"].as_array().into_iter().flatten();
-        let mut isr = Vec::from_iter(members.filter_map(Json::as_i64));
-        isr.sort_unstable();
-        Self {
-            requested_ns,
-            time_ns,
-            epoch: known("leader_epoch").unwrap_or(-1),
-            leader: known("leader"),
-            is_leader: state["role"] == "leader",
-            isr,
-            log_end: known("leo"),
-            high_watermark: known("hw"),
-        }
     }
 }
 
 impl Timeline {
     pub(crate) fn new(history: &History) -> Self {
         let mut timeline = Self::default();
-        nemesis_ops(history).for_each(|op| timeline.observe(op));
+        history.ops().iter().for_each(|op| timeline.observe(op));
         timeline.finish(history)
     }
 
     /// Ends the observations, and adds the faults in `history`.
     pub(crate) fn finish(mut self, history: &History) -> Self {
-        self.faults = Faults::new(nemesis_ops(history));
+        self.faults = Faults::new(FaultWindow::from_ops(history.ops().iter()));
         self.is_shared = (history.header()).is_some_and(|it| it.external.is_some());
         let lag_ms = history.header().and_then(|it| it.isr_report_lag_ms);
         self.isr_lag_ns = lag_ms.unwrap_or(0).saturating_mul(1_000_000);
@@ -142,44 +119,44 @@ impl Timeline {
         known.unwrap_or_else(|| format!("n{id}"))
     }
 
-    /// Processes one nemesis operation.
+    /// Processes one operation.
     pub(crate) fn observe(&mut self, op: &Op) {
-        let Some(fields) = nemesis_value(op) else {
-            return;
-        };
-        let text = |name: &str| fields.get(name).and_then(Json::as_str);
-        match (op.f.as_str(), text("node")) {
-            ("observe", Some(node)) => self.observe_node(node, fields, op.time),
-            ("start", Some(node)) => self.mark_down(node, op.time),
-            _ if text("phase") == Some("installed")
-                && FaultDescription::from_op(op).stops_node() =>
-            {
-                let targets = list(fields, "targets").filter_map(Json::as_str);
-                targets.for_each(|node| self.mark_down(node, op.time));
+        if let Some(poll) = NodePoll::from_op(op) {
+            self.observe_node(poll, op.time);
+        } else if let Some(start) = NodeStart::from_op(op) {
+            self.mark_down(&start.node, op.time);
+        } else if let Some(fault) =
+            FaultWindow::from_op(op).filter(|it| it.description.stops_node())
+        {
+            for node in &fault.targets {
+                self.mark_down(node, op.time);
             }
-            _ => {}
         }
     }
 
-    fn observe_node(&mut self, node: &str, fields: &Map<String, Json>, time_ns: u64) {
-        let number = |name: &str| fields.get(name).and_then(Json::as_i64);
-        let took_ms = number("took_ms").and_then(|ms| u64::try_from(ms).ok());
-        let took_ns = took_ms.map_or(MONITOR_LAG_NS, |ms| ms.saturating_mul(1_000_000));
-        for state in list(fields, "partitions") {
-            let Some(key) = state["key"].as_str() else {
-                continue;
-            };
-            let view = View::parse(state, time_ns.saturating_sub(took_ns), time_ns);
-            if let Some(id) = number("id").or(view.leader.filter(|_| view.is_leader)) {
+    fn observe_node(&mut self, poll: NodePoll, time_ns: u64) {
+        let node = poll.node.as_str();
+        let took_ns = poll
+            .took_ms
+            .map_or(MONITOR_LAG_NS, |ms| ms.saturating_mul(1_000_000));
+        let requested_ns = time_ns.saturating_sub(took_ns);
+        for mut state in poll.partitions {
+            state.isr.sort_unstable();
+            if let Some(id) = poll.id.or(state.leader_id.filter(|_| state.is_leader())) {
                 self.names.entry(id).or_insert_with(|| node.to_owned());
             }
-            let leader = view.leader.map(|id| self.name(id));
+            let leader = state.leader_id.map(|id| self.name(id));
             let id = self.id(node);
-            let partition = self.partitions.entry(key.to_owned()).or_default();
+            let partition = self.partitions.entry(state.key.clone()).or_default();
             partition.close(time_ns, |term| {
-                let has_moved_on = term.epoch < view.epoch || !view.is_leader;
-                term.leader == id && term.epoch <= view.epoch && has_moved_on
+                let has_moved_on = term.epoch < state.epoch || !state.is_leader();
+                term.leader == id && term.epoch <= state.epoch && has_moved_on
             });
+            let view = View {
+                requested_ns,
+                time_ns,
+                state,
+            };
             partition.add(node, leader.as_deref(), view);
         }
     }
@@ -210,7 +187,7 @@ impl Partition {
 
     fn add(&mut self, node: &str, leader: Option<&str>, view: View) {
         // Without epochs, a stale report can be told only from the leader's own.
-        if view.epoch >= 0 || view.is_leader {
+        if view.state.epoch >= 0 || view.state.is_leader() {
             let known = self
                 .terms
                 .iter()
@@ -218,14 +195,16 @@ impl Partition {
             let index = known.unwrap_or_else(|| self.begin_term(leader, &view));
             // A follower can lag, so only a change in its view is news. The leader may be dead by then.
             let before = self.views.get(node);
-            let is_news = before.is_some_and(|it| it.epoch == view.epoch && it.isr != view.isr);
-            if known.is_none() || view.is_leader || is_news {
+            let is_news = before.is_some_and(|it| {
+                it.state.epoch == view.state.epoch && it.state.isr != view.state.isr
+            });
+            if known.is_none() || view.state.is_leader() || is_news {
                 self.terms[index].add(&view, is_news);
             }
             let term = &mut self.terms[index];
             if let Some(sample) = view
                 .sample()
-                .filter(|_| !view.is_leader && view.requested_ns >= term.closed_ns)
+                .filter(|_| !view.state.is_leader() && view.requested_ns >= term.closed_ns)
             {
                 term.orphans.entry(node.to_owned()).or_insert(sample);
             }
@@ -237,10 +216,11 @@ impl Partition {
     fn begin_term(&mut self, leader: Option<&str>, view: &View) -> usize {
         let earlier = leader.and_then(|leader| self.views.get(leader));
         let not_yet_ns = earlier.map_or(0, |earlier| earlier.requested_ns);
-        self.open.extend(view.leader.map(|_| self.terms.len()));
+        self.open
+            .extend(view.state.leader_id.map(|_| self.terms.len()));
         self.terms.push(Term {
-            epoch: view.epoch,
-            leader: view.leader,
+            epoch: view.state.epoch,
+            leader: view.state.leader_id,
             from_ns: not_yet_ns.max(view.requested_ns.saturating_sub(MONITOR_LAG_NS)),
             seen_ns: view.time_ns,
             closed_ns: u64::MAX,
@@ -255,29 +235,34 @@ impl Partition {
 impl Term {
     fn is_reported_by(&self, view: &View) -> bool {
         let last_end = self.samples.last().map(|sample| sample.log_end);
-        let has_shrunk = view.log_end.is_some() && view.log_end < last_end;
-        let has_restarted = view.is_leader && (view.requested_ns > self.closed_ns || has_shrunk);
-        (self.epoch, self.leader) == (view.epoch, view.leader) && !has_restarted
+        let has_shrunk = view.state.log_end.is_some() && view.state.log_end < last_end;
+        let has_restarted =
+            view.state.is_leader() && (view.requested_ns > self.closed_ns || has_shrunk);
+        (self.epoch, self.leader) == (view.state.epoch, view.state.leader_id) && !has_restarted
     }
 
     fn add(&mut self, view: &View, is_news: bool) {
         let may_be_stale = !is_news && !self.samples.is_empty();
-        match self.isrs.last_mut().filter(|isr| isr.members == view.isr) {
+        match self
+            .isrs
+            .last_mut()
+            .filter(|isr| isr.members == view.state.isr)
+        {
             Some(isr) => {
                 isr.may_be_stale &= !is_news;
-                if view.is_leader {
+                if view.state.is_leader() {
                     isr.confirmed_ns = view.requested_ns;
                 }
             }
             None => self.isrs.push(Isr {
-                members: view.isr.clone(),
+                members: view.state.isr.clone(),
                 seen_ns: view.time_ns,
                 confirmed_ns: view.requested_ns,
                 may_be_stale,
             }),
         }
         self.samples
-            .extend(view.sample().filter(|_| view.is_leader));
+            .extend(view.sample().filter(|_| view.state.is_leader()));
     }
 
     /// Returns whether the leader began with a log that was too short to contain `offset`.
@@ -290,16 +275,4 @@ impl Term {
         let samples = &self.samples;
         samples.get(samples.partition_point(|it| it.requested_ns <= time_ns))
     }
-}
-
-fn nemesis_ops(history: &History) -> impl Iterator<Item = &Op> + Clone {
-    (history.ops().iter()).filter(|op| op.process == Process::Nemesis)
-}
-
-fn list<'j>(fields: &'j Map<String, Json>, name: &str) -> impl Iterator<Item = &'j Json> {
-    fields
-        .get(name)
-        .and_then(Json::as_array)
-        .into_iter()
-        .flatten()
 }

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use super::merge::add_unknown_reason;
 use crate::exercised::FaultCoverage;
 use crate::facts::cluster::ClusterTracker;
-use crate::facts::faults::{FaultTracker, FaultWindow, nemesis_value};
+use crate::facts::faults::FaultWindow;
+use crate::history::events::{Phase, PhaseStart, Settled};
 use crate::history::pipeline::FEEDER;
-use crate::history::{History, Op, OpType, Operation, Outcome, Process};
+use crate::history::{History, Observation, Op, OpType, Operation, Outcome, Process};
 use crate::measures::{LatencyHistogram, OutageTracker};
 use crate::models::{Level, Model, ModelVerdict, key_of};
 use crate::run_status::{faults_incomplete, harness_failure, stopped};
@@ -34,9 +35,9 @@ pub(super) fn discard_findings_if_harness_failed(verdict: &mut ModelVerdict, his
 
 /// Fills in the totals, and makes the verdict unknown if the run could not have shown a violation.
 pub(super) fn apply(verdict: &mut ModelVerdict, history: &History) {
-    let faults = FaultTracker::collect(nemesis_ops(history));
+    let faults = FaultWindow::from_ops(history.ops().iter());
     let mut monitor = ClusterTracker::default();
-    nemesis_ops(history).for_each(|op| monitor.observe(op));
+    history.ops().iter().for_each(|op| monitor.observe(op));
     let cluster = monitor.cluster;
     verdict.seed = history.header().map(|header| header.seed);
     verdict.stopped = stopped(history);
@@ -50,9 +51,7 @@ pub(super) fn apply(verdict: &mut ModelVerdict, history: &History) {
     let exercised = FaultCoverage {
         faults: faults.len() as u64,
         instance_faults: count_instance_faults(history, &faults),
-        working_faults: (nemesis_ops(history).filter_map(nemesis_value))
-            .filter(|fault| fault.get("was_working") == Some(&true.into()))
-            .count() as u64,
+        working_faults: faults.iter().filter(|it| it.injection.was_working).count() as u64,
         longest_fault_ms: durations.max().unwrap_or(0) / 1_000_000,
         leader_changes: cluster.leader_changes,
         isr_shrinks: cluster.isr_shrinks,
@@ -77,7 +76,7 @@ pub(super) fn apply(verdict: &mut ModelVerdict, history: &History) {
 /// Withdraws the losses of a run whose final read did not finish, because the missing elements may
 /// still be stored. A third-party history has no phases, and keeps Jepsen's rule.
 pub(super) fn require_final_read(verdict: &mut ModelVerdict, history: &History) {
-    let is_recorded = nemesis_ops(history).any(|op| op.f == "phase");
+    let is_recorded = history.ops().iter().any(PhaseStart::is);
     let is_undrained = verdict.model == Model::TotalQueue && !was_drained(history);
     let reason = unfinished(history)
         .or(is_undrained
@@ -141,28 +140,15 @@ fn count_instance_faults(history: &History, faults: &[FaultWindow]) -> u64 {
         .count() as u64
 }
 
-fn nemesis_ops(history: &History) -> impl Iterator<Item = &Op> {
-    history
-        .ops()
-        .iter()
-        .filter(|op| op.process == Process::Nemesis)
-}
-
 /// Explains why the history does not cover a complete run, if it does not.
 fn unfinished(history: &History) -> Option<&'static str> {
-    let values = |f: &'static str| {
-        let ops = nemesis_ops(history).filter(move |op| op.f == f);
-        ops.map(|op| op.value.to_json())
-    };
-    let has_phases = values("phase").next().is_some();
+    let has_phases = history.ops().iter().any(PhaseStart::is);
+    let settled = history.observations::<Settled>().next_back();
     if history.is_partial() {
         Some("the history is truncated")
-    } else if has_phases && !values("phase").any(|phase| phase["name"] == "done") {
+    } else if has_phases && history.phase_start(Phase::Done).is_none() {
         Some("the run ended before its final reads")
-    } else if values("settled")
-        .last()
-        .is_some_and(|last| last["settled"] == false)
-    {
+    } else if settled.is_some_and(|(_, last)| !last.settled) {
         Some("the cluster did not recover after its faults were healed")
     } else {
         None

@@ -5,7 +5,6 @@ use serde_json::{Value as Json, json};
 use super::*;
 use crate::history::{Header, Op, OpType, Process};
 use crate::models::Anomaly;
-use crate::run_status::HARNESS_FAILED;
 use crate::validity::Validity;
 
 impl Checker for AnyVerdict {
@@ -136,7 +135,7 @@ fn register_run_is_valid_only_if_it_was_read() {
 
 #[test]
 fn harness_failure_discards_findings() {
-    let failure = nemesis(HARNESS_FAILED, json!({"reason": "disk full"}));
+    let failure = nemesis("harness-failed", json!({"reason": "disk full"}));
     let verdict = check_all(&[invalid(), invalid()], &history(&[write(), failure])).unwrap();
     assert_eq!(verdict.reason(), Some("the harness failed: disk full"));
     assert!(verdict.violations().is_empty());

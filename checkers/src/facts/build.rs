@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use super::faults::FaultWindow;
 use super::producers::ProducerInstances;
 use super::records::{Barrier, Event, NEVER, Read, Send};
-use super::{Facts, Partition, faults, holes};
+use super::{Facts, Partition, holes};
+use crate::history::events::{LogEnd, Settled, TopicGone};
 use crate::history::txn::POLL_UNCOMMITTED;
-use crate::history::{History, Op, OpType, Outcome, Process, SendMop};
+use crate::history::{History, Observation, Op, OpType, Outcome, Process, SendMop};
 
 pub(super) fn facts<'h>(
     history: &'h History,
@@ -33,32 +35,40 @@ pub(super) fn facts<'h>(
     let nemesis = std::mem::take(&mut builder.nemesis);
     let assigns = std::mem::take(&mut builder.assigns);
     let (may_cycle, subscribes) = (builder.may_cycle, builder.subscribes);
+    let nemesis_ops = || nemesis.iter().map(|&at| &history.ops()[at as usize]);
+    let topic_gone = nemesis
+        .iter()
+        .zip(nemesis_ops())
+        .find_map(|(&position, op)| {
+            let gone = TopicGone::from_op(op).filter(|it| it.is_whole_topic)?;
+            Some((position, gone.keys))
+        });
     let mut facts = Facts {
         history,
         has_final_reads: false,
         has_producer_instances: builder.producers.are_recorded(),
-        windows: faults::FaultTracker::collect(
-            nemesis.iter().map(|&at| &history.ops()[at as usize]),
-        ),
-        settled: faults::settled(history, &nemesis),
+        windows: FaultWindow::from_ops(nemesis_ops()),
+        settled: nemesis_ops()
+            .rev()
+            .find_map(|op| Some((op, Settled::from_op(op)?))),
         nemesis,
         assigns,
         may_cycle,
         subscribes,
         partitions: builder.finish(last_offset),
     };
-    if let Some(settled) = &facts.settled {
+    if let Some((_, settled)) = &facts.settled {
         for partition in &mut facts.partitions {
             if let Some(left) = settled.replicas_left.get(partition.key) {
                 partition.replication_factor = Some(*left);
             }
         }
     }
-    let topic_gone = faults::topic_gone(history, &facts.nemesis);
     for partition in &mut facts.partitions {
         partition.topic_gone = topic_gone
+            .as_ref()
             .filter(|(_, keys)| keys.iter().any(|key| key == partition.key))
-            .map(|(position, _)| position);
+            .map(|(position, _)| *position);
     }
     facts.has_final_reads = facts
         .partitions
@@ -98,8 +108,8 @@ impl<'h> Builder<'h, '_> {
         let op = &self.history.ops()[position];
         let Process::Client(process) = op.process else {
             self.nemesis.push(position as u32);
-            if op.f == crate::LOG_END {
-                self.end_log(position, op);
+            if let Some(log) = LogEnd::from_op(op) {
+                self.end_log(position, &log);
             }
             return;
         };
@@ -117,11 +127,10 @@ impl<'h> Builder<'h, '_> {
         }
     }
 
-    fn end_log(&mut self, position: usize, op: &'h Op) -> Option<()> {
-        let fields = faults::nemesis_value(op)?;
-        let partition = *self.by_key.get(fields.get("key")?.as_str()?)?;
+    fn end_log(&mut self, position: usize, log: &LogEnd) -> Option<()> {
+        let partition = *self.by_key.get(log.key.as_str())?;
         self.partitions[partition as usize].barrier = Some(Barrier {
-            offset: fields.get("end")?.as_i64()?.checked_sub(1)?,
+            offset: log.end.checked_sub(1)?,
             value: None,
             invoke: Some(position as u32),
         });

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value as Json;
-
 use super::Facts;
-use super::faults::nemesis_value;
-use crate::history::Op;
+use crate::history::events::{MemberChange, Membership, NodePoll, Phase, PhaseStart, ReplicaPoll};
+use crate::history::{Observation, Op};
 
 /// The leadership history that the brokers reported.
 #[derive(Debug, Default)]
@@ -64,51 +62,28 @@ pub(crate) struct ClusterTracker {
 impl ClusterTracker {
     /// Processes one nemesis operation.
     pub(crate) fn observe(&mut self, op: &Op) {
-        let has = |name, value: &str| {
-            nemesis_value(op)
-                .and_then(|it| it.get(name))
-                .is_some_and(|it| it == value)
-        };
         let total = |cluster: &Cluster| cluster.leader_changes + cluster.isr_shrinks;
         let before = total(&self.cluster);
-        self.have_clients_stopped |= op.f == "phase" && has("name", "heal");
-        if op.f == "observe" {
-            self.observe_partitions(op);
+        self.have_clients_stopped |=
+            PhaseStart::from_op(op).is_some_and(|it| it.name == Phase::Heal);
+        for replica in NodePoll::from_op(op).unwrap_or_default().partitions {
+            self.observe_replica(replica);
         }
         if !self.have_clients_stopped {
-            let has_left = op.f == "member" && has("change", "left");
+            let has_left =
+                Membership::from_op(op).is_some_and(|it| it.change == MemberChange::Left);
             self.cluster.changes_under_load += total(&self.cluster) - before + u64::from(has_left);
         }
     }
 
-    fn observe_partitions(&mut self, op: &Op) {
-        let partitions = nemesis_value(op)
-            .and_then(|fields| fields.get("partitions"))
-            .and_then(Json::as_array);
-        for partition in partitions.into_iter().flatten() {
-            self.observe_partition(partition);
-        }
-    }
-
-    fn observe_partition(&mut self, partition: &Json) {
-        let number = |name: &str| partition.get(name).and_then(Json::as_i64);
-        let (Some(key), Some(epoch)) = (
-            partition.get("key").and_then(Json::as_str),
-            number("leader_epoch"),
-        ) else {
-            return;
-        };
-        let leader = number("leader").filter(|&leader| leader >= 0);
+    fn observe_replica(&mut self, replica: ReplicaPoll) {
+        let (epoch, leader, is_leader) = (replica.epoch, replica.leader_id, replica.is_leader());
         if let Some(leader) = leader {
-            self.cluster.leaders.insert((key.to_owned(), epoch), leader);
+            self.cluster
+                .leaders
+                .insert((replica.key.clone(), epoch), leader);
         }
-        if !self.newest.contains_key(key) {
-            self.newest
-                .insert(key.to_owned(), PartitionState::default());
-        }
-        let Some(newest) = self.newest.get_mut(key) else {
-            return;
-        };
+        let newest = self.newest.entry(replica.key).or_default();
         if newest.leader_epoch.is_some_and(|newest| epoch < newest) {
             return;
         }
@@ -117,11 +92,9 @@ impl ClusterTracker {
             let before = newest.leader.replace(leader);
             self.cluster.leader_changes += u64::from(before.is_some_and(|old| old != leader));
         }
-        let is_leader = partition.get("role").and_then(Json::as_str) == Some("leader");
-        let isr = partition.get("isr").and_then(Json::as_array);
-        if let Some(isr) = isr.filter(|_| is_leader) {
-            let before = newest.isr.replace(isr.len());
-            let shrank = before.is_some_and(|before| isr.len() < before);
+        if is_leader {
+            let before = newest.isr.replace(replica.isr.len());
+            let shrank = before.is_some_and(|before| replica.isr.len() < before);
             self.cluster.isr_shrinks += u64::from(shrank);
         }
     }
@@ -129,17 +102,19 @@ impl ClusterTracker {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
-    use crate::history::{OpType, Process, Value};
 
     #[test]
     fn only_a_change_before_the_clients_stop_counts_as_under_load() {
-        let op = |f, value| Op::new(Process::Nemesis, OpType::Info, f, Value::Other(value));
-        let left = op("member", json!({"change": "left"}));
+        let left = Membership {
+            node: "n1".to_owned(),
+            id: 1,
+            change: MemberChange::Left,
+            address: None,
+        }
+        .to_op();
         let mut tracker = ClusterTracker::default();
-        for op in [&left, &op("phase", json!({"name": "heal"})), &left] {
+        for op in [&left, &PhaseStart { name: Phase::Heal }.to_op(), &left] {
             tracker.observe(op);
         }
         assert_eq!(tracker.cluster.changes_under_load, 1);

@@ -1,12 +1,12 @@
-//! Extracts fault windows and the result of the settle phase from nemesis operations.
+//! Extracts fault windows from nemesis operations.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
 
 use crate::fault_description::FaultDescription;
-use crate::history::{History, Op, Process, Value};
+use crate::history::Op;
+use crate::history::events::{FaultEvent, FaultPhase, Injection};
 
 /// The uncertainty of the start and end of a fault, in nanoseconds.
 ///
@@ -32,6 +32,9 @@ pub struct FaultWindow {
     pub to_ns: Option<u64>,
     /// The properties of this kind of fault.
     pub description: FaultDescription,
+    /// What this fault did. A stored verdict does not have it.
+    #[serde(skip)]
+    pub injection: Box<Injection>,
 }
 
 /// A [`FaultWindow`] in a stored verdict. Older verdicts have no description.
@@ -57,6 +60,7 @@ impl From<StoredFaultWindow> for FaultWindow {
             detail: stored.detail,
             from_ns: stored.from_ns,
             to_ns: stored.to_ns,
+            injection: Box::default(),
         }
     }
 }
@@ -64,7 +68,31 @@ impl From<StoredFaultWindow> for FaultWindow {
 impl FaultWindow {
     /// Returns the windows of the verified faults in `ops`, ordered by start time.
     pub fn from_ops<'h>(ops: impl Iterator<Item = &'h Op>) -> Vec<Self> {
-        FaultTracker::collect(ops)
+        let mut tracker = FaultTracker::default();
+        ops.for_each(|op| _ = tracker.observe(op));
+        tracker.windows
+    }
+
+    /// Returns the window that begins with `op`, if it records that a fault was installed.
+    pub fn from_op(op: &Op) -> Option<Self> {
+        let event = FaultEvent::from_op(op)?;
+        let FaultPhase::Installed {
+            description,
+            injection,
+        } = event.phase
+        else {
+            return None;
+        };
+        Some(Self {
+            id: event.id,
+            fault: op.f.clone(),
+            targets: event.targets,
+            detail: event.detail,
+            from_ns: op.time,
+            to_ns: None,
+            description: description.unwrap_or_else(|| FaultDescription::from_name(&op.f)),
+            injection,
+        })
     }
 
     /// Returns the heal time, or the maximum if the fault was never healed.
@@ -77,37 +105,15 @@ impl FaultWindow {
         self.targets.iter().any(|target| target == node)
     }
 
+    /// Returns whether the fault blocked or degraded a link between the two nodes.
+    pub(crate) fn separates(&self, a: &str, b: &str) -> bool {
+        let mut links = self.injection.cuts.iter().chain(&self.injection.impaired);
+        links.any(|(from, to)| (from == a && to == b) || (from == b && to == a))
+    }
+
     /// Returns whether the fault was active at `time_ns`. Both bounds are inclusive.
     pub fn contains(&self, time_ns: u64) -> bool {
         self.from_ns <= time_ns && self.to_ns.is_none_or(|to| time_ns <= to)
-    }
-}
-
-/// The result of waiting for the cluster to recover.
-#[derive(Debug, Clone)]
-pub(crate) struct SettleResult {
-    pub position: u32,
-    pub settled: bool,
-    pub unsettled: Vec<String>,
-    /// The number of readable replicas of each partition that permanently lost some.
-    pub replicas_left: BTreeMap<String, usize>,
-    pub two_leaders: Vec<StaleLeader>,
-}
-
-/// A broker that claims leadership in an old leader epoch.
-#[derive(Debug, Clone)]
-pub(crate) struct StaleLeader {
-    pub key: String,
-    pub node: String,
-    pub leader_epoch: i64,
-    pub newest_epoch: i64,
-}
-
-/// Returns the fields of a nemesis operation whose value is a JSON object.
-pub(crate) fn nemesis_value(op: &Op) -> Option<&serde_json::Map<String, Json>> {
-    match (&op.process, &op.value) {
-        (Process::Nemesis, Value::Other(Json::Object(fields))) => Some(fields),
-        _ => None,
     }
 }
 
@@ -122,38 +128,18 @@ pub(crate) struct FaultTracker {
 }
 
 impl FaultTracker {
-    /// Returns the fault windows of a complete sequence of nemesis operations.
-    pub(crate) fn collect<'h>(nemesis: impl Iterator<Item = &'h Op>) -> Vec<FaultWindow> {
-        let mut tracker = Self::default();
-        nemesis.for_each(|op| _ = tracker.observe(op));
-        tracker.windows
-    }
-
     /// Processes one nemesis operation, and returns whether it starts or ends a fault.
     pub(crate) fn observe(&mut self, op: &Op) -> bool {
-        let Some(fields) = nemesis_value(op) else {
-            return false;
-        };
-        let id = fields.get("id").and_then(Json::as_u64).unwrap_or(op.index);
-        match text(fields, "phase") {
-            "started" => {
+        if let Some(window) = FaultWindow::from_op(op) {
+            self.insert(window);
+            return true;
+        }
+        match FaultEvent::from_op(op).map(|event| (event.id, event.phase)) {
+            Some((id, FaultPhase::Started)) => {
                 self.started_ns.insert(id, op.time);
                 true
             }
-            "installed" => {
-                let from_ns = self.started_ns.remove(&id).unwrap_or(op.time);
-                let row = self
-                    .windows
-                    .partition_point(|window| window.from_ns <= from_ns);
-                self.open
-                    .values_mut()
-                    .filter(|later| **later >= row)
-                    .for_each(|later| *later += 1);
-                self.open.insert(id, row);
-                self.windows.insert(row, window(id, from_ns, op, fields));
-                true
-            }
-            "healed" => {
+            Some((id, FaultPhase::Healed { .. })) => {
                 let row = self.open.remove(&id);
                 let healed = row.and_then(|row| self.windows.get_mut(row));
                 healed.map(|window| window.to_ns = Some(op.time)).is_some()
@@ -161,81 +147,16 @@ impl FaultTracker {
             _ => false,
         }
     }
-}
 
-fn window(id: u64, from_ns: u64, op: &Op, fields: &serde_json::Map<String, Json>) -> FaultWindow {
-    FaultWindow {
-        id,
-        fault: op.f.clone(),
-        description: FaultDescription::from_op(op),
-        targets: texts(fields, "targets"),
-        detail: text(fields, "detail").to_owned(),
-        from_ns,
-        to_ns: None,
+    fn insert(&mut self, mut window: FaultWindow) {
+        window.from_ns = self.started_ns.remove(&window.id).unwrap_or(window.from_ns);
+        let row = self
+            .windows
+            .partition_point(|it| it.from_ns <= window.from_ns);
+        for later in self.open.values_mut().filter(|later| **later >= row) {
+            *later += 1;
+        }
+        self.open.insert(window.id, row);
+        self.windows.insert(row, window);
     }
-}
-
-/// Returns the position of the first proof that the cluster had lost the whole topic, and the
-/// topic's partitions.
-pub(super) fn topic_gone<'h>(
-    history: &'h History,
-    nemesis: &[u32],
-) -> Option<(u32, &'h Vec<Json>)> {
-    nemesis.iter().find_map(|&position| {
-        let op = &history.ops()[position as usize];
-        let fields = nemesis_value(op).filter(|_| op.f == "topic-gone")?;
-        let keys = fields.get("keys")?.as_array()?;
-        (fields.get("is_whole_topic")? == true).then_some((position, keys))
-    })
-}
-
-/// Returns the last recorded result of the settle phase.
-pub(super) fn settled(history: &History, nemesis: &[u32]) -> Option<SettleResult> {
-    let (position, op) = nemesis
-        .iter()
-        .rev()
-        .map(|&position| (position, &history.ops()[position as usize]))
-        .find(|(_, op)| op.f == "settled" && nemesis_value(op).is_some())?;
-    let fields = nemesis_value(op)?;
-    let claims = fields.get("two_leaders").and_then(Json::as_array);
-    Some(SettleResult {
-        position,
-        settled: fields
-            .get("settled")
-            .and_then(Json::as_bool)
-            .unwrap_or(false),
-        unsettled: texts(fields, "unsettled"),
-        replicas_left: replicas_left(fields).collect(),
-        two_leaders: claims.into_iter().flatten().filter_map(claim).collect(),
-    })
-}
-
-/// Returns the number of remaining replicas of each partition that permanently lost some.
-pub(crate) fn replicas_left(
-    fields: &serde_json::Map<String, Json>,
-) -> impl Iterator<Item = (String, usize)> + '_ {
-    let left = fields.get("replicas_left").and_then(Json::as_object);
-    left.into_iter()
-        .flatten()
-        .filter_map(|(key, count)| Some((key.clone(), usize::try_from(count.as_u64()?).ok()?)))
-}
-
-fn claim(value: &Json) -> Option<StaleLeader> {
-    let fields = value.as_object()?;
-    Some(StaleLeader {
-        key: text(fields, "key").to_owned(),
-        node: text(fields, "node").to_owned(),
-        leader_epoch: fields.get("leader_epoch")?.as_i64()?,
-        newest_epoch: fields.get("newest_epoch")?.as_i64()?,
-    })
-}
-
-fn text<'a>(fields: &'a serde_json::Map<String, Json>, name: &str) -> &'a str {
-    fields.get(name).and_then(Json::as_str).unwrap_or("")
-}
-
-fn texts(fields: &serde_json::Map<String, Json>, name: &str) -> Vec<String> {
-    let list = fields.get(name).and_then(Json::as_array);
-    let texts = list.into_iter().flatten().filter_map(Json::as_str);
-    texts.map(str::to_owned).collect()
 }

@@ -19,9 +19,9 @@ pub(crate) mod records;
 pub(crate) use final_log::FinalLog;
 pub(crate) use partition::Partition;
 
+use crate::history::events::Settled;
 use crate::history::{History, Op};
-pub(crate) use faults::replicas_left;
-use faults::{FaultWindow, SettleResult};
+use faults::FaultWindow;
 
 /// A history and the tables derived from it.
 pub(crate) struct Facts<'h> {
@@ -33,7 +33,8 @@ pub(crate) struct Facts<'h> {
     /// Positions of `assign` and `subscribe` completions.
     pub assigns: Vec<u32>,
     pub windows: Vec<FaultWindow>,
-    pub settled: Option<SettleResult>,
+    /// The last result of the settle phase, and its event.
+    pub settled: Option<(&'h Op, Settled)>,
     /// Whether any read is marked as final.
     pub has_final_reads: bool,
     /// Whether the header maps clients to producer instances.

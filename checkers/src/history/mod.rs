@@ -10,11 +10,13 @@ use std::borrow::Cow;
 
 mod cleanup;
 mod error;
+pub mod events;
 mod header;
 mod input_description;
 mod lines;
 pub mod member;
 mod number;
+mod observation;
 mod op;
 mod operation;
 pub(crate) mod partition_map;
@@ -25,6 +27,7 @@ mod reader;
 mod reference;
 mod stored_batch;
 pub mod txn;
+mod upgrade;
 mod validate;
 mod value;
 pub mod words;
@@ -37,6 +40,7 @@ pub use header::{
 };
 pub(crate) use lines::Lines;
 pub use lines::MAX_LINE_BYTES;
+pub use observation::Observation;
 pub(crate) use op::ParsedOp;
 pub use op::{Attempt, Op, OpType, Outcome};
 pub use operation::Operation;
@@ -183,6 +187,17 @@ impl History {
     /// Returns all events in recorded order.
     pub fn ops(&self) -> &[Op] {
         &self.ops
+    }
+
+    /// Returns the well-formed observations of one type with their events, in recorded order.
+    pub fn observations<T: Observation>(&self) -> impl DoubleEndedIterator<Item = (&Op, T)> {
+        self.ops.iter().filter_map(|op| Some((op, T::from_op(op)?)))
+    }
+
+    /// Returns the event with which the run entered `phase`, if it did.
+    pub fn phase_start(&self, phase: events::Phase) -> Option<&Op> {
+        let mut starts = self.observations::<events::PhaseStart>();
+        starts.find(|(_, it)| it.name == phase).map(|(op, _)| op)
     }
 
     /// Returns each client invocation with its completion, in invocation order.

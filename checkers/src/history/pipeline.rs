@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+pub use super::Observation;
+use super::Outcome;
 pub use super::input_description::InputDescription;
 pub use super::reference::{Output, Reference, Shape};
-use super::{Op, OpType, Outcome, Process, Value};
 use crate::guarantees::Delivery;
 
 /// Offsets by partition.
@@ -61,26 +61,6 @@ impl PipelineInfo {
         partition
             .rsplit_once('-')
             .is_some_and(|(topic, _)| self.input.split(',').any(|it| it == topic))
-    }
-}
-
-/// The value of a nemesis entry with a fixed name.
-pub trait Observation: Serialize + DeserializeOwned {
-    /// The entry's `f`.
-    const NAME: &str;
-
-    /// Returns `None` if `op` is another kind of entry or is malformed.
-    fn from_op(op: &Op) -> Option<Self> {
-        if op.process != Process::Nemesis || op.f != Self::NAME {
-            return None;
-        }
-        Self::deserialize(op.value.to_json().as_ref()).ok()
-    }
-
-    /// Returns the history entry.
-    fn to_op(&self) -> Op {
-        let value = Value::Other(serde_json::to_value(self).unwrap_or_default());
-        Op::new(Process::Nemesis, OpType::Info, Self::NAME, value)
     }
 }
 
@@ -278,15 +258,7 @@ pub struct TableRead {
     pub removed_tombstones: u64,
 }
 
-macro_rules! observations {
-    ($($type:ty = $name:literal,)*) => {
-        $(impl Observation for $type {
-            const NAME: &str = $name;
-        })*
-    };
-}
-
-observations! {
+super::observation::observations! {
     Consuming = "consuming",
     CommittedOffsets = "committed-offsets",
     EndOffsets = "end-offsets",

@@ -44,7 +44,8 @@ impl LatencyHistogram {
     #[cold]
     fn record_out_of_range(&mut self, us: u64) {
         if us >= HISTOGRAM_LIMIT_US {
-            return self.long_us.push(us);
+            self.long_us.push(us);
+            return;
         }
         let len = (us as usize + 1).next_power_of_two();
         self.counts.resize(len, 0);

@@ -31,6 +31,8 @@ use crate::causes::{Cause, Timeline};
 use crate::facts::Facts;
 use crate::facts::cluster::Cluster;
 use crate::facts::records::Send;
+use crate::history::Observation;
+use crate::history::events::{LogEnd, Unchecked};
 
 /// Raw counts of a log run. Fields that are skipped in JSON are reported through [`crate::Totals`], which
 /// distinguishes zero from not measured.
@@ -130,12 +132,12 @@ pub(crate) fn measure(facts: &Facts<'_>, timeline: &Timeline) -> Measures {
     measures.leaders_observed = cluster.has_leaders();
     measures.is_from_proxy = facts
         .nemesis_ops()
-        .any(|op| op.f == crate::LOG_END || op.f == crate::UNCHECKED);
+        .any(|op| LogEnd::is(op) || Unchecked::is(op));
     measures.final_read_incomplete = final_read_incomplete(facts, &measures);
     measures.isr_shrinks = cluster.isr_shrinks;
     measures.changes_under_load = cluster.changes_under_load;
     measures.faults = facts.windows.len() as u64;
-    measures.settled = facts.settled.as_ref().map(|settled| settled.settled);
+    measures.settled = facts.settled.as_ref().map(|(_, it)| it.settled);
     measures.worst_realtime_lag = realtime_lag::worst(facts.history);
     // A proxy sees neither the wait in a client's buffer, nor the times of an earlier run's records.
     if !measures.is_from_proxy {

@@ -80,7 +80,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::facts::faults::FaultTracker;
     use crate::history::{Op, OpType, Process, Value};
 
     const S: u64 = 1_000_000_000;
@@ -89,7 +88,7 @@ mod tests {
         let installed = Value::Other(json!({"phase": "installed"}));
         let mut op = Op::new(Process::Nemesis, OpType::Info, "pause", installed);
         op.time = time;
-        FaultTracker::collect([op].iter())
+        FaultWindow::from_ops([op].iter())
     }
 
     #[test]

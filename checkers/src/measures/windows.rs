@@ -111,6 +111,7 @@ mod tests {
             targets: Vec::new(),
             detail: String::new(),
             from_ns,
+            injection: Box::default(),
             to_ns,
         }
     }

@@ -12,12 +12,12 @@ use crate::history::pipeline::{
     CommittedOffsets, Consuming, Drain, EndOffsets, FEEDER, FINAL_READER, GroupState, Observation,
     PartitionRead, PipelineInfo,
 };
-use crate::history::{Header, History, HistoryError, Op, OpType, Outcome, Process};
+use crate::history::{Header, History, HistoryError, Op, OpType, Outcome};
 
 /// An operation that takes this long has exceeded the timeouts that the workloads set.
 const BLOCKED_NS: u64 = 30_000_000_000;
-/// Part of the reason for an unknown verdict, if a call to a client library never returned.
-pub const BLOCKED_IN_LIBRARY: &str = "waiting for its client library";
+/// The count that a verdict has if a call to a client library never returned.
+pub const BLOCKED_COUNT: &str = "blocked_count";
 
 /// The reason for a permission that makes the verdict unknown.
 pub(super) const MAY_BE_BROKER_LOSS: &str = "the brokers may have lost committed records of a topic whose leaders and ISRs were not observed";
@@ -120,7 +120,7 @@ impl<'h, T: Observation> Observed<'h, T> {
     pub fn all(history: &'h History) -> Result<Vec<Self>, CheckError> {
         let mut all = Vec::new();
         for (position, op) in history.ops().iter().enumerate() {
-            if op.process == Process::Nemesis && op.f == T::NAME {
+            if T::is(op) {
                 let value = T::deserialize(op.value.to_json().as_ref()).map_err(|error| {
                     let reason = format!("malformed {}: {error}", T::NAME);
                     HistoryError::new(history.line_of(position), reason)
@@ -237,7 +237,7 @@ impl<'h> Facts<'h> {
         };
         if !drain.drained {
             let reason = drain.reason.as_deref().unwrap_or("no reason was recorded");
-            let blocked = self.blocked_member(drain.op).unwrap_or_default();
+            let blocked = self.blocked_member().unwrap_or_default();
             return Some(format!(
                 "the input was not fully processed: {reason}{blocked}"
             ));
@@ -246,8 +246,9 @@ impl<'h> Facts<'h> {
         self.input_log.failure().or_else(|| output?.failure())
     }
 
-    /// Describes the oldest operation that a member was blocked in at the end of the drain.
-    fn blocked_member(&self, drain: &Op) -> Option<String> {
+    /// Describes the oldest operation that a member was blocked in at the end of a failed drain.
+    pub(super) fn blocked_member(&self) -> Option<String> {
+        let drain = self.drain.as_ref().filter(|it| !it.drained)?.op;
         self.history.operations().find_map(|operation| {
             let Op {
                 client, f, time, ..
@@ -260,7 +261,7 @@ impl<'h> Facts<'h> {
                 .as_ref()
                 .filter(|name| is_blocked && self.is_instance(name))?;
             Some(format!(
-                ", and {member} had been {BLOCKED_IN_LIBRARY} in one {f} since {}",
+                ", and {member} had been waiting for its client library in one {f} since {}",
                 super::seconds(*time)
             ))
         })

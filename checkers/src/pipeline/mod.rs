@@ -17,11 +17,11 @@ mod txn;
 mod verdict;
 
 pub use app::{
-    BROKEN_INVARIANT, Expected, MALFORMED_INPUTS, SINK, describe_reference, is_reproduced,
+    BROKEN_INVARIANT, Expected, MALFORMED_COUNT, SINK, describe_reference, is_reproduced,
     learn_reference,
 };
 pub use end_to_end::Expectation;
-pub use facts::{BLOCKED_IN_LIBRARY, Facts, FinalRead, Input, Observed, StoredRecord};
+pub use facts::{BLOCKED_COUNT, Facts, FinalRead, Input, Observed, StoredRecord};
 pub use lag::lag_series;
 pub use verdict::VerdictBuilder;
 
@@ -42,6 +42,9 @@ impl Checker for PipelineChecker {
         let mut verdict = VerdictBuilder::new(&facts.info.workload);
         if let Some(reason) = facts.incomplete_reason() {
             verdict.unknown(reason);
+        }
+        if facts.blocked_member().is_some() {
+            verdict.count(BLOCKED_COUNT, 1);
         }
         input::check(&facts, &mut verdict);
         match facts.info.workload.as_str() {

@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::findings::{Description, FindingCollector, Subject};
-use super::indexed::{HistoryIndex, NEVER, Round, texts};
+use super::indexed::{HistoryIndex, NEVER, Round};
 
 /// Whether and when the replicas converged.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,7 +61,7 @@ pub(super) fn find(
 }
 
 /// Returns the keys with a write that had not completed when the round began.
-fn written_late<'r>(indexed: &'r HistoryIndex<'_>, round: &Round<'_>) -> Vec<&'r str> {
+fn written_late<'r>(indexed: &'r HistoryIndex<'_>, round: &Round) -> Vec<&'r str> {
     let (first, _) = round.span();
     let writes = indexed
         .accesses
@@ -85,19 +85,19 @@ fn took_ms(indexed: &HistoryIndex<'_>) -> Option<u64> {
 }
 
 /// Verifies from the raw history that two replicas reported different values for `key`.
-fn verify(round: &Round<'_>, key: &str) -> bool {
+fn verify(round: &Round, key: &str) -> bool {
     let reports: Vec<_> = round.reports.values().collect();
     reports.windows(2).any(|pair| {
-        let [first, other] = [pair[0], pair[1]].map(|report| texts(report.values, key));
+        let [first, other] = [pair[0], pair[1]].map(|report| report.texts(key));
         let misses =
             |first: &[String], other: &[String]| first.iter().any(|text| !other.contains(text));
         misses(&first, &other) || misses(&other, &first)
     })
 }
 
-fn describe(indexed: &HistoryIndex<'_>, round: &Round<'_>, key: &str) -> Description {
+fn describe(indexed: &HistoryIndex<'_>, round: &Round, key: &str) -> Description {
     let final_values = round.reports.iter().map(|(&node, report)| {
-        let texts = texts(report.values, key);
+        let texts = report.texts(key);
         let texts = match texts.is_empty() {
             true => "nothing".to_owned(),
             false => super::truncate(&texts.join(" and ")),

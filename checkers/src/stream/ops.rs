@@ -1,11 +1,10 @@
 //! Converts history operations to streaming events.
 
-use serde_json::Value as Json;
-
 use super::event::{Event, EventKind, FetchResponse};
 use super::{LogStream, NO_PARTITION, Pass, client_number};
-use crate::history::{Op, OpType, Process};
-use crate::run_status::{HARNESS_FAILED, OLD_HARNESS_FAILED};
+use crate::history::events::{HarnessFailed, ScenarioIncomplete, Settled, Stopped};
+use crate::history::{Observation, Op, OpType, Process};
+use crate::run_status::failed_restart;
 
 impl LogStream {
     /// Processes one operation. Unsupported operations, such as transactions, raise a suspicion.
@@ -109,36 +108,31 @@ impl LogStream {
     }
 
     fn nemesis(&mut self, op: &Op) {
-        let crate::history::Value::Other(Json::Object(fields)) = &op.value else {
-            return;
-        };
-        if op.f == "stopped" {
+        if Stopped::is(op) {
             self.stop.get_or_insert_with(|| op.clone());
         }
-        if op.f == crate::run_status::SCENARIO_INCOMPLETE {
+        if ScenarioIncomplete::is(op) {
             self.require_full_check("a scenario that did not finish");
         }
-        if crate::run_status::FailedRestart::from_op(op).is_some() {
+        if failed_restart(op).is_some() {
             self.require_full_check("a node that did not restart");
         }
-        if op.f == HARNESS_FAILED || op.f == OLD_HARNESS_FAILED {
+        if HarnessFailed::is(op) {
             self.require_full_check("a run in which the harness failed");
         }
         if let Pass::Excerpt(kept) = &mut self.pass {
             kept.1.observe(op);
         }
         self.cluster.observe(op, &mut self.tally.acks);
-        if op.f == "settled" {
-            let settled = fields.get("settled").and_then(Json::as_bool);
-            self.cluster.settled = Some((op.time, settled.unwrap_or(false)));
-            for (key, left) in crate::facts::replicas_left(fields) {
+        if let Some(result) = Settled::from_op(op) {
+            self.cluster.settled = Some((op.time, result.settled));
+            for (key, left) in result.replicas_left {
                 let number = self.partition(&key);
                 if let Some(partition) = self.partitions.get_mut(number as usize) {
                     partition.replication_factor = Some(left);
                 }
             }
-            let claims = fields.get("two_leaders").and_then(Json::as_array);
-            if claims.is_some_and(|claims| !claims.is_empty()) {
+            if !result.two_leaders.is_empty() {
                 self.suspect(
                     Some("two-leaders"),
                     "",

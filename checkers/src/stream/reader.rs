@@ -6,8 +6,10 @@
 use super::scan::{self, ScannedLine};
 use super::survey::{Places, Survey};
 use super::{EventKind, LogStream, Pass, StreamResult, at_line};
+use crate::history::events::NodePoll;
 use crate::history::{
-    HistoryError, Lines, Op, Process, estimated_size, looks_like_header, read_header, read_op,
+    HistoryError, Lines, Observation, Op, Process, estimated_size, looks_like_header, read_header,
+    read_op,
 };
 
 /// The memory limit for retained nemesis operations, which suffices for a run of about an hour.
@@ -39,14 +41,14 @@ struct NemesisOps {
 
 impl NemesisOps {
     fn push(&mut self, op: Op) {
-        if self.is_full && op.f == "observe" {
+        if self.is_full && NodePoll::is(&op) {
             return;
         }
         self.bytes += estimated_size(&op);
         self.ops.push(op);
         if !self.is_full && self.bytes > MAX_NEMESIS_BYTES {
             self.is_full = true;
-            self.ops.retain(|op| op.f != "observe");
+            self.ops.retain(|op| !NodePoll::is(op));
         }
     }
 }

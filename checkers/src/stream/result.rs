@@ -6,6 +6,7 @@ use crate::causes::{LossEvidence, Timeline};
 use crate::check_result::Findings;
 use crate::consistency::Consistency;
 use crate::exercised::FaultCoverage;
+use crate::facts::faults::FaultWindow;
 use crate::history::{Header, History, Op};
 use crate::level::Level;
 use crate::measures::Measures;
@@ -70,7 +71,7 @@ impl StreamResult {
         if let Some(missing) = self.missing {
             (excerpts, loss_evidence.timeline) = (missing.0, missing.1.finish(&history));
             excerpts.header.clone_from(&self.header);
-            excerpts.lacks_volume = lacks_volume(history.ops().iter());
+            excerpts.lacks_volume = lacks_volume(&FaultWindow::from_ops(history.ops().iter()));
         }
         let missed_goal = FaultCoverage::from_log(&self.measures).missed_goal(self.header.as_ref());
         let missed_goal = missed_goal.filter(|_| self.measures.lost_acked == 0);

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::history::{History, Op, OpType, Process};
-use plimsoll_checkers::{Latency, SCENARIO_INCOMPLETE, Totals, quantile, stalled_ns};
-use plimsoll_engine::session::Phase;
+use plimsoll_checkers::history::events::{Phase, ScenarioIncomplete, StepDone, StepOutcome};
+use plimsoll_checkers::history::{History, OpType};
+use plimsoll_checkers::{Latency, Totals, quantile, stalled_ns};
 use plimsoll_nemesis::schedule::script::Condition;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::json;
 
 const MS: u64 = 1_000_000;
 /// The part of the reference incident's warm-up that counts. A JVM is slow at first.
@@ -41,40 +41,45 @@ impl ScenarioMeasures {
             writes_stalled_ms: stalled_ms(history, &Condition::Writes),
             consumers_stalled_ms: stalled_ms(history, &Condition::Consumed),
             incident_ms: incident_ms(history),
-            is_unrecovered: nemesis_ops(history, SCENARIO_INCOMPLETE)
-                .any(|(_, value)| value["is_unrecovered"] == true),
+            is_unrecovered: history
+                .observations::<ScenarioIncomplete>()
+                .any(|(_, it)| it.is_unrecovered),
         }
     }
 }
 
-fn nemesis_ops<'h>(history: &'h History, name: &'h str) -> impl Iterator<Item = (&'h Op, Value)> {
-    let ops = history.ops().iter();
-    ops.filter(move |op| op.process == Process::Nemesis && op.f == name)
-        .map(|op| (op, op.value.to_json().into_owned()))
-}
-
-/// Returns the longest wait for `condition` that timed out during a fault. A timeout before the
+/// Returns the longest wait for `awaited` that timed out during a fault. A timeout before the
 /// first fault shows that the subject never meets it, as with an application that does not commit.
-fn stalled_ms(history: &History, condition: &Condition) -> Option<u64> {
-    let (goal, mut has_fault, mut longest) = (condition.to_string(), false, None);
-    for (_, step) in nemesis_ops(history, "step") {
-        has_fault |= step.get("inject").is_some();
-        if step["waited_for"] == goal && step.get("timed_out").is_some() {
-            has_fault.then_some(())?;
-            longest = longest.max(step["waited_ms"].as_u64());
+fn stalled_ms(history: &History, awaited: &Condition) -> Option<u64> {
+    let (awaited, mut has_fault, mut longest) = (json!(awaited), false, None);
+    for (_, step) in history.observations::<StepDone>() {
+        match step.outcome {
+            StepOutcome::Injected { .. } => has_fault = true,
+            StepOutcome::Waited {
+                condition,
+                waited_ms,
+                timed_out: Some(_),
+                ..
+            } if condition == awaited => {
+                if !has_fault {
+                    return None;
+                }
+                longest = longest.max(Some(waited_ms));
+            }
+            _ => {}
         }
     }
     longest
 }
 
 fn first_fault_ns(history: &History) -> Option<u64> {
-    let (op, _) = nemesis_ops(history, "step").find(|(_, step)| step.get("inject").is_some())?;
+    let mut steps = history.observations::<StepDone>();
+    let (op, _) = steps.find(|(_, step)| matches!(step.outcome, StepOutcome::Injected { .. }))?;
     Some(op.time)
 }
 
 fn phase_ns(history: &History, phase: Phase) -> Option<u64> {
-    let start = nemesis_ops(history, "phase").find(|(_, value)| value["name"] == phase.name());
-    Some(start.map(|(op, _)| op).or(history.ops().last())?.time)
+    Some(history.phase_start(phase).or(history.ops().last())?.time)
 }
 
 /// Returns the time from the first fault until the cluster had recovered.
@@ -96,7 +101,9 @@ fn delivery_downtime_ms(history: &History) -> Option<u64> {
             let (seen, times_ns) = partitions.entry(key).or_default();
             let known = seen.len();
             seen.extend(records.iter().map(|(_, value)| value));
-            times_ns.extend((seen.len() > known).then_some(op.time));
+            if seen.len() > known {
+                times_ns.push(op.time);
+            }
         }
     }
     let stalls = partitions

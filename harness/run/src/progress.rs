@@ -63,12 +63,12 @@ impl Drop for Progress {
 impl Watcher for Progress {
     fn watch(&mut self, session: &dyn Driver, elapsed: Duration) {
         let phase = match session.phase() {
-            Phase::Faults if self.is_watching => "watching",
-            phase => phase.name(),
+            Phase::Faults if self.is_watching => "watching".to_owned(),
+            phase => phase.to_string(),
         };
         if let Some(bar) = &self.bar {
             bar.set_position(u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX));
-            bar.set_prefix(phase);
+            bar.set_prefix(phase.clone());
             bar.set_message(state(session.stats(), elapsed));
         } else if let Some(last) = &mut self.last
             && elapsed >= *last + STATUS_INTERVAL

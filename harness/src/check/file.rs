@@ -2,7 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use plimsoll_checkers::history::{History, HistoryError, Process};
+use plimsoll_checkers::history::events::PhaseStart;
+use plimsoll_checkers::history::{History, HistoryError, Observation};
 use plimsoll_checkers::models::{
     Model, ModelOptions, ModelSelection, SettingSource, check_model, require_log_ops,
 };
@@ -123,7 +124,7 @@ fn verdict(
 /// Returns whether the harness recorded the history, as opposed to another tool.
 fn is_recorded_run(history: &History) -> bool {
     let mut ops = history.ops().iter();
-    history.header().is_some() && ops.any(|op| op.process == Process::Nemesis && op.f == "phase")
+    history.header().is_some() && ops.any(PhaseStart::is)
 }
 
 /// Rejects an `--html` path that would overwrite the history or a file in a run directory.

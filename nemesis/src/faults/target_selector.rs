@@ -123,7 +123,10 @@ impl TargetSelector {
             {
                 Ok(vec![name.clone()])
             }
-            TargetRole::Node(name) => Err(format!("unknown node {name}")),
+            TargetRole::Node(name) => Err(format!(
+                "unknown node {name}; the brokers are {}",
+                view.brokers.join(", ")
+            )),
         }
     }
 

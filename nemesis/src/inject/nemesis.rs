@@ -87,6 +87,8 @@ pub struct HealReport {
     pub links: Vec<ImpairedLink>,
     /// The requests that a request fault or a disk fault hit.
     pub requests: Vec<String>,
+    /// The number of held requests that a broker accepted after their planned release.
+    pub applied_late: u64,
 }
 
 /// Statistics for one impaired link.

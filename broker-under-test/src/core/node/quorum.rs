@@ -255,7 +255,8 @@ impl Node {
                  cluster {:032x}; check --controllers and --data-dir",
                 self.cluster
             );
-            return out.push(Output::Event(Event::Fatal(message)));
+            out.push(Output::Event(Event::Fatal(message)));
+            return;
         }
         self.cluster = formed;
         let bytes = postcard::to_stdvec(&formed).unwrap_or_default().into();

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{MALFORMED_INPUTS, describe_reference};
+use super::{MALFORMED_COUNT, describe_reference};
 use crate::checker::CheckError;
 use crate::history::History;
 use crate::history::pipeline::{Diverted, Malformed, Outputs, Reference, Shape};
@@ -140,7 +140,8 @@ impl Expected {
         };
         let malformed = count_sent(&self.malformed);
         if malformed > 0 {
-            verdict.metric(MALFORMED_INPUTS, Some(malformed), Unit::Count);
+            verdict.count(MALFORMED_COUNT, malformed);
+            verdict.metric("malformed inputs", Some(malformed), Unit::Count);
         }
         for (topic, ids) in &self.diverted {
             let count = count_sent(ids);

@@ -7,6 +7,7 @@ use super::crashes;
 use super::difference::is_total;
 use crate::causes::and_list;
 use crate::checker::CheckError;
+use crate::history::events::InstanceStart;
 use crate::history::pipeline::{Consuming, Output, Reference, Shape};
 use crate::history::{History, Outcome};
 use crate::pipeline::{Facts, Observed, seconds};
@@ -284,15 +285,11 @@ fn has_ids(outputs: &[Output], inputs: i64) -> bool {
 }
 
 fn start_ms(facts: &Facts<'_>) -> Result<Option<u64>, CheckError> {
-    let start = facts
-        .history
-        .ops()
-        .iter()
-        .find(|op| op.f == "instance-start");
+    let start = facts.history.observations::<InstanceStart>().next();
     let consuming = Observed::<Consuming>::all(facts.history)?.pop();
     Ok(start
         .zip(consuming)
-        .map(|(start, end)| end.op.time.saturating_sub(start.time) / MS))
+        .map(|((start, _), end)| end.op.time.saturating_sub(start.time) / MS))
 }
 
 fn commit_interval_ms(facts: &Facts<'_>) -> Option<u64> {
@@ -308,7 +305,9 @@ fn commit_interval_ms(facts: &Facts<'_>) -> Option<u64> {
             .offsets
             .values()
             .fold(0_i64, |sum, it| sum.saturating_add(*it.max(&0)));
-        times_ns.extend((sum > total).then_some(commit.op.time));
+        if sum > total {
+            times_ns.push(commit.op.time);
+        }
         total = total.max(sum);
     }
     if let [_] = times_ns[..] {

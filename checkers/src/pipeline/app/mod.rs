@@ -11,16 +11,14 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use serde_json::Value as Json;
-
 pub use self::contents::is_reproduced;
 pub use self::expected::Expected;
 pub use self::learn::{describe_reference, learn_reference};
 use super::{Expectation, Facts, Observed, Unit, VerdictBuilder, end_to_end};
 use crate::attribution::Component;
 use crate::checker::CheckError;
-use crate::facts::faults::nemesis_value;
 use crate::history::Op;
+use crate::history::events::InstanceExit;
 use crate::history::pipeline::{Eviction, Invariant, Shape};
 use crate::models::Anomaly;
 
@@ -32,8 +30,8 @@ pub const BROKEN_INVARIANT: &str = "broken-invariant";
 /// The anomaly of an output that the reference or an idempotency key rules out.
 const WRONG_OUTPUT: &str = "wrong-output";
 
-/// The label of the number of unreadable inputs that were sent.
-pub const MALFORMED_INPUTS: &str = "malformed inputs";
+/// The count that a verdict has if unreadable inputs were sent.
+pub const MALFORMED_COUNT: &str = "malformed_count";
 
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(), CheckError> {
     let settings = facts.require(facts.header.app.as_ref())?;
@@ -83,17 +81,10 @@ fn check_invariant(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<()
     Ok(())
 }
 
-/// Returns the exits that no fault caused, with their fields.
-fn crashes<'h>(facts: &Facts<'h>) -> Vec<(&'h Op, &'h serde_json::Map<String, Json>)> {
-    let exits = facts
-        .history
-        .ops()
-        .iter()
-        .filter(|op| op.f == "instance-exit");
-    let exits = exits.filter_map(|op| Some((op, nemesis_value(op)?)));
-    exits
-        .filter(|(_, it)| it.get("expected") == Some(&false.into()))
-        .collect()
+/// Returns the exits that no fault caused, with their events.
+fn crashes<'h>(facts: &Facts<'h>) -> Vec<(&'h Op, InstanceExit)> {
+    let exits = facts.history.observations::<InstanceExit>();
+    exits.filter(|(_, exit)| !exit.expected).collect()
 }
 
 /// Instances are restarted, so an application that crashes can still deliver everything.
@@ -108,11 +99,8 @@ fn report_instances(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
 }
 
 fn report_dependencies(facts: &Facts<'_>, dependencies: &[String], verdict: &mut VerdictBuilder) {
-    let faults = facts.history.ops().iter().filter_map(nemesis_value);
-    let links = faults
-        .filter_map(|fault| fault.get("impaired")?.as_array())
-        .flatten();
-    let faulted = BTreeSet::from_iter(links.filter_map(|link| link[1].as_str()));
+    let links = facts.faults.iter().flat_map(|it| &it.injection.impaired);
+    let faulted = BTreeSet::from_iter(links.map(|(_, to)| to.as_str()));
     for name in dependencies
         .iter()
         .filter(|it| !faulted.contains(it.as_str()))

@@ -11,9 +11,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::crashes;
 use crate::attribution::Component;
 use crate::checker::CheckError;
-use crate::facts::faults::nemesis_value;
 use crate::fault_description::FaultEffect;
 use crate::history::Op;
+use crate::history::events::{InstanceExit, InstanceStart};
 use crate::history::pipeline::{GroupMember, InstanceLog};
 use crate::models::Anomaly;
 use crate::pipeline::{Facts, Input, Observed, VerdictBuilder, seconds};
@@ -42,7 +42,7 @@ struct Plateau<'h> {
 
 impl Plateau<'_> {
     /// Returns when the offset advanced, if it did without any disturbance after `calm_ns`.
-    fn resumed_ns(&self, calm_ns: u64, disturbances: &[Disturbance<'_>]) -> Option<u64> {
+    fn resumed_ns(&self, calm_ns: u64, disturbances: &[Disturbance]) -> Option<u64> {
         self.moved_ns.filter(|moved_ns| {
             // A rebalance can be seen after the commit that it caused.
             let window = calm_ns..=moved_ns.saturating_add(IN_FLIGHT_NS);
@@ -52,12 +52,12 @@ impl Plateau<'_> {
 }
 
 /// A time after which the application may need a while to recover.
-struct Disturbance<'h> {
+struct Disturbance {
     from_ns: u64,
     to_ns: u64,
     recovery_ns: u64,
     /// The starting instance, if that is all. It does not disturb the partitions of the others.
-    instance: Option<&'h str>,
+    instance: Option<String>,
 }
 
 struct Search<'f, 'h> {
@@ -145,7 +145,7 @@ fn plateaus<'f>(facts: &'f Facts<'_>) -> Vec<Plateau<'f>> {
     all
 }
 
-fn disturbances<'h>(facts: &Facts<'h>) -> Vec<Disturbance<'h>> {
+fn disturbances(facts: &Facts<'_>) -> Vec<Disturbance> {
     let span = |from_ns, to_ns, recovery_ns| Disturbance {
         from_ns,
         to_ns,
@@ -189,37 +189,27 @@ fn disturbances<'h>(facts: &Facts<'h>) -> Vec<Disturbance<'h>> {
         )
     });
     // Without a group to join, an instance may take as long to start as it did at first.
-    let starts = facts
-        .history
-        .ops()
-        .iter()
-        .filter(|op| op.f == "instance-start");
+    let starts = facts.history.observations::<InstanceStart>();
     let has_members = states.iter().any(|it| !it.members.is_empty());
     let start_ms = facts.expected.reference.as_ref().and_then(|it| it.start_ms);
     let start_ns = start_ms.map_or(STUCK_NS, |ms| ms.saturating_mul(1_000_000));
-    let starts = starts.map(|op| match has_members {
-        true => Disturbance {
-            instance: instance(op),
-            ..span(op.time, started_ns(facts, op).unwrap_or(u64::MAX), STUCK_NS)
-        },
+    let starts = starts.map(|(op, InstanceStart { instance, .. })| match has_members {
+        true => {
+            let until_ns = started_ns(facts, op, &instance).unwrap_or(u64::MAX);
+            Disturbance {
+                instance: Some(instance),
+                ..span(op.time, until_ns, STUCK_NS)
+            }
+        }
         false => span(op.time, op.time, STUCK_NS.saturating_add(start_ns)),
     });
     faults.chain(changes).chain(starts).collect()
 }
 
-fn instance(op: &Op) -> Option<&str> {
-    nemesis_value(op)?.get("instance")?.as_str()
-}
-
-/// Returns when the process of `start` joined the group or exited. Until then it may only be slow.
-fn started_ns(facts: &Facts<'_>, start: &Op) -> Option<u64> {
-    let name = instance(start)?;
-    let mut later = facts
-        .history
-        .ops()
-        .iter()
-        .filter(|op| op.index > start.index);
-    let exit = later.find(|op| op.f == "instance-exit" && instance(op) == Some(name));
+/// Returns when instance `name` joined the group or exited after `start`. Until then it may only be slow.
+fn started_ns(facts: &Facts<'_>, start: &Op, name: &str) -> Option<u64> {
+    let mut exits = facts.history.observations::<InstanceExit>();
+    let exit = exits.find(|(op, exit)| op.index > start.index && exit.instance == name);
     let states = &facts.group_states;
     let (before, after) = states.split_at(states.partition_point(|it| it.op.time <= start.time));
     let is_new = |member: &GroupMember| {
@@ -232,7 +222,7 @@ fn started_ns(facts: &Facts<'_>, start: &Op) -> Option<u64> {
     joined
         .map(|it| it.op)
         .into_iter()
-        .chain(exit)
+        .chain(exit.map(|(op, _)| op))
         .map(|op| op.time)
         .min()
 }
@@ -265,7 +255,7 @@ impl<'f, 'h> Search<'f, 'h> {
     }
 
     /// Returns the first part of `plateau` that is undisturbed for long enough.
-    fn calm(&self, plateau: &Plateau<'_>, disturbances: &[Disturbance<'_>]) -> Option<(u64, u64)> {
+    fn calm(&self, plateau: &Plateau<'_>, disturbances: &[Disturbance]) -> Option<(u64, u64)> {
         let since_ns = plateau
             .first
             .time
@@ -280,7 +270,12 @@ impl<'f, 'h> Search<'f, 'h> {
                 .owner(plateau, to_ns)
                 .and_then(|it| it.instance.as_deref());
             let earlier = disturbances.iter().filter(|it| {
-                it.from_ns < to_ns && it.instance.zip(owner).is_none_or(|(a, b)| a == b)
+                it.from_ns < to_ns
+                    && it
+                        .instance
+                        .as_deref()
+                        .zip(owner)
+                        .is_none_or(|(a, b)| a == b)
             });
             let recovered = earlier
                 .clone()
@@ -412,8 +407,7 @@ impl<'f, 'h> Search<'f, 'h> {
             .fold(plateau.first.time, u64::max);
         let mut crashes = crashes(facts);
         crashes.retain(|(op, _)| (calm_ns..drain.op.time).contains(&op.time));
-        let (last, fields) = crashes.last().filter(|_| crashes.len() >= CRASHES_MIN)?;
-        let text = |name| fields.get(name).and_then(|it| it.as_str());
+        let (last, exit) = crashes.last().filter(|_| crashes.len() >= CRASHES_MIN)?;
         let message = format!(
             "The application exited {} times at offset {} of {}{}; the last exit was that of {} ({}).{}",
             crashes.len(),
@@ -422,9 +416,9 @@ impl<'f, 'h> Search<'f, 'h> {
             malformed(plateau).map_or(String::new(), |at| format!(
                 ", which has a malformed input at offset {at}"
             )),
-            text("instance")?,
-            text("status")?,
-            self.log(text("instance"), u64::MAX)
+            exit.instance,
+            exit.status,
+            self.log(Some(&exit.instance), u64::MAX)
         );
         let finding = Anomaly::from_events(CRASH_LOOP, message, [plateau.first, *last]);
         let evidence =

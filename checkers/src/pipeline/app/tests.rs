@@ -1,6 +1,6 @@
 //! Each check of an application, with a history that violates it and one that does not.
 
-use serde_json::json;
+use serde_json::{Value as Json, json};
 
 use super::*;
 use crate::history::History;

@@ -245,7 +245,7 @@ fn a_harness_failure_discards_the_findings() {
     let failure = Op::new(
         Process::Nemesis,
         OpType::Info,
-        crate::HARNESS_FAILED,
+        "harness-failed",
         Default::default(),
     );
     let verdict = run("at-least-once")

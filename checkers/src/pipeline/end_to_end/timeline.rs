@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::tally::InputRange;
-use crate::facts::faults::{FaultWindow, nemesis_value};
-use crate::history::Op;
+use crate::facts::faults::FaultWindow;
+use crate::history::events::InstanceExit;
+use crate::history::{Observation, Op};
 use crate::pipeline::Facts;
 
 /// A fault that stops an instance is recorded only after the exit, but within this time.
@@ -114,25 +115,21 @@ impl<'f> Disruption<'f> {
     }
 
     fn from_exit(facts: &'f Facts<'_>, op: &Op) -> Option<Self> {
-        let fields = nemesis_value(op).filter(|_| op.f == "instance-exit")?;
-        let name = fields.get("instance")?.as_str()?;
-        let is_expected = fields.get("expected")?.as_bool()?;
+        let exit = InstanceExit::from_op(op)?;
+        let (name, is_expected) = (exit.instance.as_str(), exit.expected);
         let verified_by_ns = op.time.saturating_add(VERIFICATION_NS);
         let describes_exit = |fault: &FaultWindow| {
             let follows = is_expected && (op.time..=verified_by_ns).contains(&fault.from_ns);
             fault.description.stops_node()
                 && (follows || fault.contains(op.time))
-                && fault.targets.iter().any(|target| target == name)
+                && fault.has_target(name)
         };
         if facts.faults.iter().any(describes_exit) {
             return None;
         }
         let text = match is_expected {
             true => format!("instance {name} was stopped"),
-            false => format!(
-                "instance {name} exited ({})",
-                fields.get("status")?.as_str()?
-            ),
+            false => format!("instance {name} exited ({})", exit.status),
         };
         Some(Self {
             text,

@@ -6,11 +6,12 @@ use serde::Deserialize;
 
 use super::partition::{Assignment, Batch, Commit, Partition, Reading};
 use super::{SECOND_NS, member};
+use crate::history::events::Settled;
 use crate::history::member::{
     ASSIGNED, AssignmentChange, COMMIT, CONNECT, DISCONNECT, LOST, PROCESS, REVOKED, STALL,
     commit_offsets,
 };
-use crate::history::{HistoryError, Op, OpType};
+use crate::history::{HistoryError, Observation, Op, OpType};
 use crate::pipeline::Facts;
 
 /// A member whose operation takes this long may have been evicted in the meantime.
@@ -46,7 +47,7 @@ pub(super) fn replay<'a>(facts: &'a Facts<'a>) -> Result<Group<'a>, HistoryError
     let mut group = Group::new(facts);
     let mut members: BTreeMap<&str, Member<'_>> = BTreeMap::new();
     for (position, op) in history.ops().iter().enumerate() {
-        if op.f == "settled" {
+        if Settled::is(op) {
             group.last_change_ns = op.time;
         }
         if op.f == CONNECT {

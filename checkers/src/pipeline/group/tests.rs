@@ -390,6 +390,10 @@ fn a_failed_drain_names_a_member_that_is_blocked_in_its_library() {
         let mut run = start("after").commit(A, 3);
         run.0.ops.pop();
         let verdict = run.wait(seconds).0.drain(false).read(KEY, &IDS).check();
+        assert_eq!(
+            verdict.counts.contains_key(crate::pipeline::BLOCKED_COUNT),
+            is_named
+        );
         let reason = verdict.reason.unwrap();
         assert_eq!(
             reason.contains("app-1 had been waiting"),

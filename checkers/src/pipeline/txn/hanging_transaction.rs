@@ -5,6 +5,7 @@
 
 use super::transactions::Transactions;
 use crate::attribution::Component;
+use crate::history::events::Settled;
 use crate::history::txn::TxnSettings;
 use crate::models::Anomaly;
 use crate::pipeline::{Facts, VerdictBuilder, seconds};
@@ -60,6 +61,6 @@ pub(super) fn check(
 }
 
 fn recovered_ns(facts: &Facts<'_>) -> Option<u64> {
-    let op = facts.history.ops().iter().rfind(|op| op.f == "settled")?;
-    (op.value.to_json()["settled"] == true).then_some(op.time)
+    let (op, last) = facts.history.observations::<Settled>().next_back()?;
+    last.settled.then_some(op.time)
 }

@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 
 pub(super) use faults::Fault;
 use names::Interner;
-pub(super) use replicas::{Replicas, Round, texts};
+pub(super) use replicas::{Replicas, Round};
 
 use crate::facts::cluster::{Cluster, ClusterTracker};
 use crate::history::{History, HistoryError, Op, OpType, Process, Value};
@@ -96,7 +96,7 @@ pub(super) struct HistoryIndex<'h> {
     pub nodes: Interner,
     /// In invocation order.
     pub accesses: Vec<Access>,
-    pub replicas: Replicas<'h>,
+    pub replicas: Replicas,
     pub faults: Vec<Fault>,
     /// Leaders as the monitor saw them.
     pub cluster: Cluster,
@@ -183,15 +183,8 @@ impl<'h> HistoryIndex<'h> {
     pub fn final_values(&self, key: u32) -> Vec<Vec<Json>> {
         let (round, key) = (self.replicas.last(), self.keys.name(key));
         let reports = round.into_iter().flat_map(|round| round.reports.values());
-        let texts = reports.map(|report| report.values.get(key).and_then(Json::as_array));
-        texts
-            .map(|texts| {
-                texts
-                    .into_iter()
-                    .flatten()
-                    .map(replicas::parse_embedded_json)
-                    .collect()
-            })
+        reports
+            .map(|report| report.siblings(key).collect())
             .collect()
     }
 

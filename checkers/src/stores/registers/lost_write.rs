@@ -28,7 +28,7 @@ use super::order::{Evidence, Order};
 use super::table::{Register, Write};
 use super::verification;
 use crate::stores::findings::{Description, FindingCollector};
-use crate::stores::indexed::{HistoryIndex, NEVER, Round, texts};
+use crate::stores::indexed::{HistoryIndex, NEVER, Round};
 
 /// A replica's final version and its predecessors through cas operations.
 struct Lineage {
@@ -153,12 +153,12 @@ fn verify(
     order: &Order,
     lineages: &[Lineage],
     write: &Write,
-    round: &Round<'_>,
+    round: &Round,
 ) -> bool {
     let name = register.name(write.to);
     let key = indexed.keys.name(register.key);
     let is_stored = round.reports.values().any(|report| {
-        let final_values = texts(report.values, key);
+        let final_values = report.texts(key);
         final_values.iter().any(|text| name.is_text(text))
     });
     let is_before = |lineage: &Lineage| {
@@ -180,7 +180,7 @@ fn describe(
     order: &Order,
     lineages: &[Lineage],
     write: &Write,
-    round: &Round<'_>,
+    round: &Round,
 ) -> Description {
     let key = indexed.key_name(register.key);
     let final_values: Vec<String> = lineages

@@ -7,7 +7,7 @@ use super::table::{NONE, Register, Versions};
 use super::verification;
 use crate::history::{Op, OpType};
 use crate::stores::findings::{Description, FindingCollector, Subject};
-use crate::stores::indexed::{HistoryIndex, texts};
+use crate::stores::indexed::HistoryIndex;
 
 pub(super) fn find(
     indexed: &HistoryIndex<'_>,
@@ -33,7 +33,7 @@ pub(super) fn find(
     };
     for (report, final_values) in round.reports.values().zip(&register.final_values) {
         for version in unwritten_values(register, final_values, report.position) {
-            let texts = texts(report.values, indexed.keys.name(register.key));
+            let texts = report.texts(indexed.keys.name(register.key));
             let name = register.name(version);
             let is_stored = texts.iter().any(|text| name.is_text(text));
             let op = indexed.op(report.position);

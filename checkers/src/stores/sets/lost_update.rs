@@ -5,7 +5,7 @@ use super::describe;
 use super::table::Set;
 use super::verification;
 use crate::stores::findings::FindingCollector;
-use crate::stores::indexed::{HistoryIndex, NEVER, texts};
+use crate::stores::indexed::{HistoryIndex, NEVER};
 
 /// Reports lost elements and returns their number.
 pub(super) fn find(indexed: &HistoryIndex<'_>, set: &Set, findings: &mut FindingCollector) -> u64 {
@@ -33,7 +33,7 @@ pub(super) fn find(indexed: &HistoryIndex<'_>, set: &Set, findings: &mut Finding
         let key = indexed.keys.name(set.key);
         let mut reports = round.reports.values();
         let verified = verification::has(indexed, add.access, &add.name)
-            && !reports.any(|report| texts(report.values, key).iter().any(is_named));
+            && !reports.any(|report| report.texts(key).iter().any(is_named));
         let overtaken_ns = || {
             let mut later = set.elements.iter().zip(&is_stored).skip(element as usize);
             let survivor =

@@ -177,7 +177,7 @@ fn split_run(indexed: &HistoryIndex<'_>, thresholds: Thresholds) -> Vec<StoreWin
         windows.extend(fault_free(when, free_from, from_ns.min(end)));
         windows.push(StoreWindow {
             fault: Some(fault.window.clone()),
-            is_partition: !fault.blocked_links.is_empty(),
+            is_partition: fault.is_partition(),
             evidence: Some(thresholds.evidence(fault, to_ns.saturating_sub(from_ns))),
             ..window(WindowKind::Fault, from_ns, to_ns)
         });

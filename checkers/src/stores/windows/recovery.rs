@@ -7,42 +7,45 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value as Json;
-
-use crate::facts::faults::nemesis_value;
+use crate::history::Observation;
+use crate::history::events::{NodePoll, NodeStart};
 use crate::stores::indexed::{Access, HistoryIndex, NEVER};
 
 /// Without a success, operations have stopped failing only after this long.
 const QUIET_NS: u64 = 1_000_000_000;
 
 /// One restart of a node. Times are in nanoseconds since the start of the run.
-pub(super) struct Restart<'h> {
-    node: &'h str,
+pub(super) struct Restart {
+    node: String,
     at_ns: u64,
     monitor_up_ns: Option<u64>,
     first_success_ns: Option<u64>,
 }
 
 /// Returns all restarts, in order.
-pub(super) fn restarts<'h>(indexed: &HistoryIndex<'h>) -> Vec<Restart<'h>> {
+pub(super) fn restarts(indexed: &HistoryIndex<'_>) -> Vec<Restart> {
     let mut restarts = Vec::new();
     let mut is_up = BTreeMap::new();
     for op in indexed.history.ops() {
-        let field = |name: &str| nemesis_value(op)?.get(name);
-        let Some(node) = field("node").and_then(Json::as_str) else {
-            continue;
-        };
-        if op.f == "start" && field("incarnation").and_then(Json::as_u64) > Some(1) {
-            let success = on_node(indexed, node, op.time, u64::MAX).find(|entry| entry.is_served());
+        if let Some(NodeStart {
+            node,
+            incarnation: 2..,
+        }) = NodeStart::from_op(op)
+        {
+            let success =
+                on_node(indexed, &node, op.time, u64::MAX).find(|entry| entry.is_served());
             restarts.push(Restart {
-                node,
                 at_ns: op.time,
                 // The monitor records only changes, and can miss a quick restart.
-                monitor_up_ns: (is_up.get(node) != Some(&false)).then_some(op.time),
+                monitor_up_ns: (is_up.get(&node) != Some(&false)).then_some(op.time),
                 first_success_ns: success.map(|access| indexed.op(access.end).time),
+                node,
             });
-        } else if let ("observe", Some(up)) = (op.f.as_str(), field("up").and_then(Json::as_bool)) {
-            let came_up = is_up.insert(node, up) == Some(false) && up;
+        } else if let Some(NodePoll {
+            node, up: Some(up), ..
+        }) = NodePoll::from_op(op)
+        {
+            let came_up = is_up.insert(node.clone(), up) == Some(false) && up;
             for restart in restarts
                 .iter_mut()
                 .filter(|entry| came_up && entry.node == node)
@@ -58,26 +61,27 @@ pub(super) fn restarts<'h>(indexed: &HistoryIndex<'h>) -> Vec<Restart<'h>> {
 /// end.
 pub(super) fn all_serving_ns(
     indexed: &HistoryIndex<'_>,
-    restarts: &[Restart<'_>],
+    restarts: &[Restart],
     (from_ns, to_ns): (u64, u64),
 ) -> u64 {
     let earlier = restarts.iter().filter(|restart| restart.at_ns < to_ns);
-    let latest: BTreeMap<_, _> = earlier.map(|restart| (restart.node, restart)).collect();
+    let latest: BTreeMap<_, _> = earlier.map(|restart| (&restart.node, restart)).collect();
     let serving = latest
         .values()
         .map(|restart| restart.serving_ns(indexed, from_ns, to_ns));
     serving.fold(from_ns, u64::max).min(to_ns)
 }
 
-impl Restart<'_> {
+impl Restart {
     fn serving_ns(&self, indexed: &HistoryIndex<'_>, from_ns: u64, to_ns: u64) -> u64 {
         if let Some(success_ns) = self.first_success_ns.filter(|time| *time < to_ns) {
             return success_ns;
         }
-        let failures = on_node(indexed, self.node, from_ns, to_ns).map(|access| match access.end {
-            NEVER => to_ns,
-            end => indexed.op(end).time,
-        });
+        let failures =
+            on_node(indexed, &self.node, from_ns, to_ns).map(|access| match access.end {
+                NEVER => to_ns,
+                end => indexed.op(end).time,
+            });
         match (self.monitor_up_ns, failures.max()) {
             (Some(up_ns), None) => up_ns,
             (Some(up_ns), Some(failed_ns)) if to_ns.saturating_sub(failed_ns) >= QUIET_NS => {

@@ -46,10 +46,7 @@ pub(super) fn build(indexed: &HistoryIndex<'_>, locations: &[String], is_stale: 
     let fits = WIDTHS_MS.into_iter().find(|width| *width >= wanted);
     let width_ms = fits.unwrap_or(wanted);
     let count = (end_ns / 1_000_000 / width_ms) as usize + 1;
-    let blocked_links = indexed
-        .faults
-        .iter()
-        .filter(|fault| !fault.blocked_links.is_empty());
+    let blocked_links = indexed.faults.iter().filter(|fault| fault.is_partition());
     let blocked_links: Vec<Sides> = match blocked_links.clone().count() {
         0 => vec![Sides::new(indexed, None)],
         _ => blocked_links

@@ -11,6 +11,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Evidence, StoreWindow};
+use crate::history::events::Phase;
 use crate::statistics::quantile;
 use crate::stores::indexed::{Access, AccessOutcome, HistoryIndex, NEVER};
 use crate::stores::share;
@@ -69,13 +70,7 @@ pub(super) fn span(indexed: &HistoryIndex<'_>) -> Option<(u64, u64)> {
     let ends = indexed.accesses.iter().filter(|access| access.end != NEVER);
     let end = ends.map(|access| access.end).max();
     let end = end.map_or(last, |end| indexed.op(end).time);
-    let phases = indexed.history.ops().iter().filter(|op| op.f == "phase");
-    let named = |op: &&crate::history::Op| {
-        let fields = crate::facts::faults::nemesis_value(op);
-        let name = fields.and_then(|fields| fields.get("name").or_else(|| fields.get("phase")));
-        name.is_some_and(|name| name == "faults")
-    };
-    let warm = phases.clone().find(named).map(|op| op.time);
+    let warm = indexed.history.phase_start(Phase::Faults).map(|op| op.time);
     let fault = indexed
         .faults
         .first()

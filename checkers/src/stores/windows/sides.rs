@@ -51,12 +51,7 @@ pub(super) fn nearest_partition<'r>(
     indexed: &'r HistoryIndex<'_>,
     window: &StoreWindow,
 ) -> Option<&'r Fault> {
-    let blocked_links = || {
-        indexed
-            .faults
-            .iter()
-            .filter(|fault| !fault.blocked_links.is_empty())
-    };
+    let blocked_links = || indexed.faults.iter().filter(|fault| fault.is_partition());
     let own = blocked_links().find(|fault| Some(&fault.window) == window.fault.as_ref());
     let before = blocked_links().rfind(|fault| fault.window.from_ns < window.from_ns);
     own.or(before).or_else(|| blocked_links().next())
@@ -80,7 +75,7 @@ impl Sides {
             .into_iter()
             .flat_map(|it| &it.nodes);
         let nodes = BTreeSet::from_iter(nodes.cloned());
-        let components = components(&nodes, &network_partition.blocked_links);
+        let components = components(&nodes, &network_partition.window.injection.cuts);
         let majority = components
             .into_iter()
             .find(|part| 2 * part.len() > nodes.len());

@@ -71,9 +71,7 @@ impl AuditPlan<'_> {
         let text = text.ok_or_else(|| {
             unsupported("the containers do not take their settings from KAFKA_ variables")
         })?;
-        let name = change::describe(changes)
-            .replace(", ", "+")
-            .replace(" and ", "+");
+        let name = Vec::from_iter(changes.iter().map(ToString::to_string)).join("+");
         let name = format!("{name:.200}.override.yml");
         self.dir.write(&name, &text)?;
         let file = self.dir.path().join(name).display().to_string();

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::models::Unit;
-use plimsoll_checkers::pipeline::MALFORMED_INPUTS;
+use plimsoll_checkers::pipeline::MALFORMED_COUNT;
 use plimsoll_checkers::{Latency, StoredVerdict, Totals, Validity};
 use plimsoll_report::ORDER_ANOMALIES;
 use plimsoll_run::{ClusterFacts, Finished, Situation};
@@ -91,12 +91,16 @@ pub struct WorkloadFigures {
     pub missing_unacknowledged: Option<u64>,
     #[serde(default)]
     pub metrics: Vec<Metric>,
+    /// The number of unreadable inputs that were sent. An older log has only their metric.
+    pub malformed_count: Option<u64>,
 }
 
 impl WorkloadFigures {
     /// Returns whether an unreadable input took the place of a fault.
     pub fn has_malformed_input(&self) -> bool {
-        self.metrics.iter().any(|it| it.label == MALFORMED_INPUTS)
+        // Frozen: this is what older logs contain, whatever the label is today.
+        const OLD_LABEL: &str = "malformed inputs";
+        self.malformed_count.is_some() || self.metrics.iter().any(|it| it.label == OLD_LABEL)
     }
 }
 
@@ -121,6 +125,7 @@ impl Measurements {
         let finding =
             finding.map(|it| format!("{}: {}", it.kind, it.message.trim_end_matches('.')));
         let (mut totals, mut detail) = (verdict.totals, verdict.detail.0);
+        detail.malformed_count = verdict.counts.get(MALFORMED_COUNT).copied();
         if let Some(steps) = steps {
             totals.reads_unavailable_ms = steps.consumer_downtime_ms;
             totals.latency_ms = steps.healthy_latency_ms;

@@ -42,7 +42,10 @@ fn read_partition(key: &str, dir: &Path, disk: &mut NodeDisk) {
         Ok(segments) => segments,
         // The node is not a replica of this partition.
         Err(error) if error.kind() == io::ErrorKind::NotFound => return,
-        Err(error) => return disk.unreadable.push(format!("{key}: {error}")),
+        Err(error) => {
+            disk.unreadable.push(format!("{key}: {error}"));
+            return;
+        }
     };
     let mut records = Vec::new();
     for segment in segments {

@@ -128,6 +128,7 @@ impl Nemesis for RequestNemesis {
         let rule = self.rules.lock().remove(&id);
         Ok(HealReport {
             requests: rule.iter().flat_map(Rule::evidence).collect(),
+            applied_late: rule.map_or(0, |it| it.applied_late),
             ..self.kills.heal(id, targets)?
         })
     }

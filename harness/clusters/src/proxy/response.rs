@@ -41,6 +41,11 @@ impl Outcome {
             .find_map(ResponseError::try_from_code)
     }
 
+    /// Returns whether the response was decoded and has no error.
+    pub fn is_accepted(&self) -> bool {
+        !self.codes.is_empty() && self.error().is_none()
+    }
+
     /// Collects the results. With `error`, also returns the response with each of them failed.
     fn visit(
         &mut self,

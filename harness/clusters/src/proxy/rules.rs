@@ -48,6 +48,8 @@ pub struct Rule {
     pub fault: RequestFault,
     /// The connection of the first hit.
     pub first_hit: Option<Route>,
+    /// The number of held requests that the broker accepted after their planned release.
+    pub applied_late: u64,
     apis: Vec<Api>,
     /// The brokers or clients to select.
     targets: Vec<String>,
@@ -64,6 +66,7 @@ impl Rule {
     pub fn new(fault: RequestFault, targets: Vec<String>) -> Self {
         Self {
             first_hit: None,
+            applied_late: 0,
             apis: fault.selected_apis(),
             targets,
             armed: Instant::now(),

@@ -132,6 +132,7 @@ impl Tap {
                         }),
                         trigger,
                         result: "never released".to_owned(),
+                        is_applied_late: false,
                     })))
                 }
                 _ => None,
@@ -189,6 +190,8 @@ pub struct HeldRequest {
     trigger: Option<oneshot::Receiver<Release>>,
     delay: Delay,
     result: String,
+    /// Whether the broker accepted it after its planned release.
+    is_applied_late: bool,
 }
 
 impl HeldRequest {
@@ -201,7 +204,10 @@ impl HeldRequest {
         let (is_planned, _release) = self.released().await;
         let held_ms = self.request.received.elapsed().as_millis();
         let outcome = match tokio::time::timeout(DELIVERY_TIMEOUT, self.exchange(from, to)).await {
-            Ok(Ok(outcome)) => outcome.to_string(),
+            Ok(Ok(outcome)) => {
+                self.is_applied_late = is_planned && outcome.is_accepted();
+                outcome.to_string()
+            }
             Ok(Err(_)) => "the broker closed the connection".to_owned(),
             Err(_) => "the broker did not respond".to_owned(),
         };
@@ -244,6 +250,7 @@ impl Drop for HeldRequest {
     fn drop(&mut self) {
         if let Some(rule) = self.tap.rules.lock().get_mut(&self.fault_id) {
             rule.end_hold(&self.tap.route.client, self.hit, &self.result);
+            rule.applied_late += u64::from(self.is_applied_late);
         }
     }
 }

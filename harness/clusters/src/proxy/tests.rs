@@ -13,7 +13,7 @@ use kafka_protocol::protocol::{Encodable, HeaderVersion, Request};
 use plimsoll_nemesis::faults::{
     Api, ClusterView, Fault, RequestAction, RequestFault, TargetSelector,
 };
-use plimsoll_nemesis::inject::{Injection, Targets};
+use plimsoll_nemesis::inject::{HealReport, Injection, Targets};
 use plimsoll_nemesis::schedule::PlannedFault;
 
 use super::*;
@@ -186,13 +186,12 @@ impl Fixture {
         matches!(injection.unwrap(), Injection::Installed(_))
     }
 
+    fn heal_report(&self) -> HealReport {
+        self.proxy.nemesis().heal(1, &mut Targets::new()).unwrap()
+    }
+
     fn heal(&self) -> String {
-        self.proxy
-            .nemesis()
-            .heal(1, &mut Targets::new())
-            .unwrap()
-            .requests
-            .join("\n")
+        self.heal_report().requests.join("\n")
     }
 }
 
@@ -306,7 +305,7 @@ fn a_held_abort_arrives_inside_the_next_transaction() {
     first.broker.send(&[&ended(2, 0)]);
     assert_eq!(second.client.receive(), Some(produced(7, 0)));
     assert_eq!(first.broker.receive(), None);
-    assert!(fixture.heal().contains("released as planned"));
+    assert_eq!(fixture.heal_report().applied_late, 1);
 }
 
 #[test]
@@ -319,7 +318,9 @@ fn healing_releases_a_request_that_was_never_retried() {
         assert_eq!(link.broker.receive(), Some(produce(1, -1)));
         link.broker.send(&[&produced(1, 0)]);
     });
-    let evidence = fixture.heal();
+    let report = fixture.heal_report();
+    assert_eq!(report.applied_late, 0);
+    let evidence = report.requests.join("\n");
     assert!(
         evidence.contains("by the heal") && evidence.ends_with("offset 42)"),
         "{evidence}"

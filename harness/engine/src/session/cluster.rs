@@ -3,16 +3,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::history::Op;
+use plimsoll_checkers::history::events::{NodePoll, ReplicaPoll, StaleLeader};
+use plimsoll_checkers::history::{Observation, Op};
 use plimsoll_nemesis::faults::{ClusterView, PartitionView};
-use serde_json::json;
 
 use super::config::{NodeIndex, NodeInfo, key};
 use super::group::{ApplicationOrders, ApplicationReport};
 use super::group::{GroupReport, GroupTracker};
 use super::membership::MemberEvent;
 use super::messages::{NodeReport, ReplicaReport};
-use super::record;
 use crate::client::{ClientError, NodeRole};
 
 /// The minimum interval between recorded observations that differ only in offsets.
@@ -626,20 +625,20 @@ impl Cluster {
         self.nodes.get(node).is_some_and(|node| node.is_lost)
     }
 
-    /// Returns the nodes that claim leadership in a stale epoch, as JSON for the history.
-    pub fn older_leaders(&self) -> Vec<serde_json::Value> {
+    /// Returns the nodes that claim leadership in a stale epoch.
+    pub fn older_leaders(&self) -> Vec<StaleLeader> {
         let mut found = Vec::new();
         for partition in self.numbers() {
             let epochs = self.replicas_of(partition).map(|(_, r)| r.leader_epoch);
             let newest = epochs.max().unwrap_or_default();
             for (index, replica) in self.replicas_of(partition) {
                 if replica.role == "leader" && replica.leader_epoch < newest {
-                    found.push(json!({
-                        "key": self.key(partition),
-                        "node": self.name(index),
-                        "leader_epoch": replica.leader_epoch,
-                        "newest_epoch": newest,
-                    }));
+                    found.push(StaleLeader {
+                        key: self.key(partition),
+                        node: self.name(index).to_owned(),
+                        leader_epoch: replica.leader_epoch.into(),
+                        newest_epoch: newest.into(),
+                    });
                 }
             }
         }
@@ -670,32 +669,26 @@ fn roles<'r>(
 }
 
 fn observation(node: &str, report: Option<&NodeReport>, updates: &[(i32, &ReplicaReport)]) -> Op {
-    let Some(report) = report else {
-        return record::nemesis("observe", json!({ "node": node, "up": false }));
-    };
-    let partitions: Vec<_> = updates
-        .iter()
-        .map(|(_, r)| {
-            let mut partition = json!({
-                "key": key(&r.topic, r.partition), "role": r.role, "leader": r.leader,
-                "leader_epoch": r.leader_epoch, "leo": r.leo, "hw": r.hw, "isr": r.isr,
-            });
-            if let Some(bytes) = r.bytes {
-                partition["bytes"] = bytes.into();
-            }
-            partition
-        })
-        .collect();
-    let mut value = json!({
-        "node": node,
-        "id": report.node_id,
-        "up": true, "took_ms": report.took_ms,
-        "controller": report.controller_leader, "partitions": partitions,
+    let replicas = updates.iter().map(|(_, replica)| ReplicaPoll {
+        key: key(&replica.topic, replica.partition),
+        role: replica.role.clone(),
+        leader_id: Some(replica.leader.into()),
+        epoch: replica.leader_epoch.into(),
+        log_end: Some(replica.leo),
+        high_watermark: Some(replica.hw),
+        isr: replica.isr.iter().map(|id| i64::from(*id)).collect(),
+        bytes: replica.bytes.and_then(|it| it.try_into().ok()),
     });
-    if !report.failed_dirs.is_empty() {
-        value["failed_dirs"] = json!(report.failed_dirs);
-    }
-    record::nemesis("observe", value)
+    let poll = NodePoll {
+        node: node.to_owned(),
+        id: report.map(|it| it.node_id.into()),
+        up: Some(report.is_some()),
+        took_ms: report.map(|it| it.took_ms),
+        controller: report.and_then(|it| it.controller_leader).map(i64::from),
+        partitions: replicas.collect(),
+        failed_dirs: report.map_or(Vec::new(), |it| it.failed_dirs.clone()),
+    };
+    poll.to_op()
 }
 
 #[cfg(test)]
@@ -764,7 +757,7 @@ mod tests {
         ];
         let cluster = cluster(reports);
         assert!(cluster.agreement().is_empty());
-        assert_eq!(cluster.older_leaders()[0]["node"], "n1");
+        assert_eq!(cluster.older_leaders()[0].node, "n1");
         assert_eq!(
             cluster.view().partitions["log-0"].leader.as_deref(),
             Some("n2")

@@ -2,14 +2,12 @@
 
 use std::marker::PhantomData;
 
-use plimsoll_checkers::history::Op;
-use serde_json::json;
+use plimsoll_checkers::history::events::{Phase, PhaseStart};
+use plimsoll_checkers::history::{Observation, Op};
 
 use super::cluster::Cluster;
 use super::config::{NodeIndex, SessionSettings};
 use super::messages::{ClientId, Command, StepResult};
-use super::phase::Phase;
-use super::record;
 use super::stats::Stats;
 use super::timers::Timers;
 
@@ -93,6 +91,6 @@ impl<R: Send + 'static> Context<R> {
 
     pub(super) fn enter(&mut self, phase: Phase) {
         self.phase = phase;
-        self.record(record::nemesis("phase", json!({ "name": phase.name() })));
+        self.record(PhaseStart { name: phase }.to_op());
     }
 }

@@ -2,9 +2,9 @@
 
 use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::Header;
+use plimsoll_checkers::history::events::Phase;
 
 use super::messages::{Command, Event};
-use super::phase::Phase;
 use super::placement::Side;
 use super::stats::Stats;
 

@@ -3,19 +3,18 @@
 //! Active faults are healed when the clients stop. A restarted node counts as down until it serves
 //! again.
 
-use plimsoll_checkers::NODE_EXIT;
-use plimsoll_nemesis::faults::{Fault, FaultKind, GrudgeShape, OperationKind, Plane};
+use plimsoll_checkers::history::events::{AfterExit, FaultPhase, NodeExit, NodeStart};
+use plimsoll_nemesis::faults::{FaultKind, OperationKind};
 use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_nemesis::schedule::{PlannedFault, Schedule, UNTIL_HEALED_MS};
-use serde_json::json;
 
 use super::active_faults::{ActiveFault, ActiveFaults, FaultContext, FaultState, Restarting};
 use super::cluster::Cluster;
 use super::instance_lane::InstanceLane;
-use super::messages::{AfterExit, Command, FaultStep, NodeExit, StepResult};
+use super::messages::{Command, FaultStep, StepResult};
 use super::script::ScriptRunner;
 use super::timers::TimerKind;
-use super::{MS, Out, record};
+use super::{MS, Out, fault_events, record};
 
 /// How often a delayed fault checks whether it can start.
 const RETRY_INTERVAL_NS: u64 = 50 * MS;
@@ -220,11 +219,9 @@ impl Faults {
             return;
         };
         let fault = active.planned.fault.clone();
-        let line = |value| record::command(fault.name(), value);
-        let plane = fault.plane().map(Plane::name);
         match step {
             FaultStep::Started => {
-                out.push(line(json!({ "id": id, "phase": "started" })));
+                out.push(fault_events::record(&active, FaultPhase::Started));
                 active.effective_ns = (!fault.is_shutdown()).then_some(context.now_ns);
                 self.active.by_id.insert(id, active);
             }
@@ -235,47 +232,29 @@ impl Faults {
                 self.active.by_id.insert(id, active);
             }
             FaultStep::Skipped { reason } => {
-                let value = json!({ "id": id, "phase": "skipped", "targets": [],
-                    "plane": plane, "detail": detail(&fault), "reason": reason });
-                out.push(line(value));
+                let phase = FaultPhase::Skipped {
+                    reason: reason.clone(),
+                };
+                out.push(fault_events::record(&active, phase));
                 if let Some(script) = &mut self.script {
                     script.fault_skipped(id, fault.kind().is_operation(), &reason, out);
                 }
             }
             FaultStep::Installed(verified) => {
-                let lasts_ms = Some(active.planned.lasts_ms).filter(|ms| *ms < UNTIL_HEALED_MS);
-                let mut value = json!({ "id": id, "phase": "installed", "targets": verified.targets,
-                    "plane": plane, "detail": detail(&fault), "cuts": verified.cuts,
-                    "description": fault.spec(),
-                    "impaired": verified.impaired, "proof": verified.proof,
-                    "lasts_ms": lasts_ms });
-                if context.cluster.group.application.is_some() {
-                    // An added instance takes partitions from those that are working.
-                    let is_hit = |name| {
-                        fault.kind() == FaultKind::RESCALE || verified.targets.contains(name)
-                    };
-                    value["was_working"] = active.working.iter().any(is_hit).into();
-                }
-                if !verified.bytes_lost.is_empty() {
-                    value["bytes_lost"] = json!(verified.bytes_lost);
-                }
-                out.push(line(value));
+                active.targets.clone_from(&verified.targets);
+                // An added instance takes partitions from those that are working.
+                let is_hit =
+                    |name| fault.kind() == FaultKind::RESCALE || active.targets.contains(name);
+                let was_working = context.cluster.group.application.is_some()
+                    && active.working.iter().any(is_hit);
+                let phase = fault_events::installed(&active.planned, verified, was_working);
+                out.push(fault_events::record(&active, phase));
                 if active.state != FaultState::Healing {
                     active.state = FaultState::Installed;
                 }
-                active.targets = verified.targets;
                 self.installed(active, context, out);
             }
-            FaultStep::Healed {
-                started,
-                links,
-                requests,
-            } => {
-                let mut value = json!({ "id": id, "phase": "healed", "targets": active.targets,
-                    "plane": plane, "detail": detail(&fault), "links": links });
-                if !requests.is_empty() {
-                    value["requests"] = requests.into();
-                }
+            FaultStep::Healed { started, report } => {
                 self.acked_at_last_heal = context.stats.acked;
                 if let Some(application) = &mut context.cluster.group.application {
                     application
@@ -292,7 +271,7 @@ impl Faults {
                 context.cluster.invalidate(&nodes, context.now_ns);
                 self.active.restarting.push(Restarting {
                     nodes,
-                    healed: line(value),
+                    healed: fault_events::record(&active, fault_events::healed(report)),
                     operation: fault.kind().is_operation().then(|| (id, fault.name())),
                 });
             }
@@ -306,7 +285,7 @@ impl Faults {
 
     /// Records the exit of a node with damaged storage.
     pub fn node_exited(&mut self, exit: &NodeExit, context: &mut FaultContext<'_>, out: Out<'_>) {
-        out.push(record::command(NODE_EXIT, json!(exit)));
+        out.push(record::command(exit));
         let node = std::slice::from_ref(&exit.node);
         context.cluster.invalidate(node, context.now_ns);
         match exit.next {
@@ -376,47 +355,16 @@ impl Faults {
 
 fn note_start(node: &str, incarnation: u64, cluster: &mut Cluster, out: Out<'_>) {
     cluster.started(node, incarnation);
-    let value = json!({ "node": node, "incarnation": incarnation });
-    out.push(record::command("start", value));
-}
-
-/// Describes a fault's strength, shape and target for reports.
-fn detail(fault: &Fault) -> String {
-    if matches!(fault, Fault::Operation(operation) if !operation.kind.has_target()) {
-        return fault.selector().partition.clone().unwrap_or_default();
-    }
-    let mut target = format!("target: {}", fault.selector().role);
-    if let Some(when) = fault.selector().trigger {
-        target = format!("{target}, {when}");
-    }
-    match fault {
-        Fault::Partition(partition) => {
-            format!("{}, {target}", links(partition.shape, partition.plane))
-        }
-        Fault::Impair(impair) => {
-            let links = links(impair.shape, impair.plane);
-            format!("{}, {links}, {target}", impair.impairment)
-        }
-        Fault::Request(fault) if !fault.apis.is_empty() => {
-            format!("{}, {target}", fault.api_list())
-        }
-        _ => target,
-    }
-}
-
-fn links(shape: GrudgeShape, plane: Plane) -> String {
-    let shape = serde_json::to_value(shape).unwrap_or_default();
-    let shape = shape.as_str().unwrap_or("cut").to_owned();
-    match plane {
-        Plane::All => shape,
-        plane => format!("{shape} on the {} plane", plane.name()),
-    }
+    let node = node.to_owned();
+    out.push(record::command(&NodeStart { node, incarnation }));
 }
 
 #[cfg(test)]
 mod tests {
-    use plimsoll_nemesis::faults::{FaultKind, TargetRole};
+    use plimsoll_nemesis::faults::{FaultKind, Plane, TargetRole};
+    use plimsoll_nemesis::inject::HealReport;
     use plimsoll_nemesis::schedule::{ScheduleSettings, Timers as BrokerTimers};
+    use serde_json::json;
 
     use super::*;
     use crate::session::{NodeInfo, NodeReport, ReplicaReport, Stats, Timers};
@@ -499,12 +447,8 @@ mod tests {
                         continue;
                     };
                     let (id, started) = (planned.id, vec![("n1".to_owned(), 2)]);
-                    let links = Vec::new();
-                    let healed = FaultStep::Healed {
-                        started,
-                        links,
-                        requests: Vec::new(),
-                    };
+                    let report = HealReport::default();
+                    let healed = FaultStep::Healed { started, report };
                     self.with(|faults, context, out| faults.step(id, healed, context, out));
                     return Some(id);
                 }

@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::history::Op;
+use plimsoll_checkers::history::events::{InstanceExit, InstanceStart};
+use plimsoll_checkers::history::pipeline::GroupMember;
+use plimsoll_checkers::history::{Observation, Op};
 use plimsoll_nemesis::schedule::script::Feed;
-use serde_json::json;
-
-use super::record;
 
 /// A partition counts as being processed for at least this long after a commit.
 const RECENT_NS_MIN: u64 = 1_000_000_000;
@@ -24,24 +23,15 @@ pub struct InstanceEvent {
     pub exit: Option<InstanceExit>,
 }
 
-/// The end of an incarnation.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct InstanceExit {
-    /// The exit code or signal, such as `exit status: 1`.
-    pub status: String,
-    /// Whether the harness caused the exit.
-    pub expected: bool,
-}
-
 impl InstanceEvent {
     pub(super) fn to_op(&self) -> Op {
-        let mut value = json!({ "instance": self.instance, "incarnation": self.incarnation });
-        let Some(exit) = &self.exit else {
-            return record::nemesis("instance-start", value);
+        let start = InstanceStart {
+            instance: self.instance.clone(),
+            incarnation: self.incarnation,
         };
-        value["status"] = json!(exit.status);
-        value["expected"] = json!(exit.expected);
-        record::nemesis("instance-exit", value)
+        self.exit
+            .as_ref()
+            .map_or(start.to_op(), InstanceExit::to_op)
     }
 }
 
@@ -56,17 +46,6 @@ pub struct GroupReport {
     pub members: Vec<GroupMember>,
     /// Committed offsets by partition name.
     pub committed: BTreeMap<String, i64>,
-}
-
-/// A member of a consumer group.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct GroupMember {
-    /// The member id that the coordinator knows.
-    pub id: String,
-    /// The instance that runs the member, if known.
-    pub instance: Option<String>,
-    /// The names of the assigned partitions.
-    pub partitions: Vec<String>,
 }
 
 /// The commits of one partition.

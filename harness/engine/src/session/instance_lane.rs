@@ -131,7 +131,9 @@ mod tests {
     use plimsoll_nemesis::faults::{Kill, KillMode, Pause, TargetSelector};
 
     use super::*;
-    use crate::session::{GroupMember, GroupReport, InstanceEvent};
+    use plimsoll_checkers::history::pipeline::GroupMember;
+
+    use crate::session::{GroupReport, InstanceEvent};
 
     const SECOND: u64 = 1_000 * MS;
 

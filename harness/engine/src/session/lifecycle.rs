@@ -1,9 +1,9 @@
 //! Moves a workload through the phases of a run. Every run heals its faults before it ends.
 
-use plimsoll_checkers::history::Header;
-use plimsoll_checkers::{Checker, HARNESS_FAILED};
+use plimsoll_checkers::Checker;
+use plimsoll_checkers::history::events::{HarnessFailed, NodeStart, Phase, Stopped};
+use plimsoll_checkers::history::{Header, Observation};
 use plimsoll_nemesis::schedule::Schedule;
-use serde_json::json;
 
 use super::active_faults::FaultContext;
 use super::config::{SessionSettings, UNTIL_STOPPED_MS};
@@ -11,7 +11,6 @@ use super::context::Context;
 use super::driver::Driver;
 use super::faults::Faults;
 use super::messages::{Command, Event};
-use super::phase::Phase;
 use super::placement::Side;
 use super::stats::Stats;
 use super::timers::TimerKind;
@@ -102,7 +101,7 @@ impl<W: Workload> Session<W> {
                 self.stopping = true;
                 // Without a time limit, this is the planned end.
                 if cx.settings.time_limit_ms != UNTIL_STOPPED_MS {
-                    cx.record(record::nemesis("stopped", json!({})));
+                    cx.record(Stopped {}.to_op());
                 }
             }
         }
@@ -163,8 +162,11 @@ impl<W: Workload> Session<W> {
         let cx = &mut self.cx;
         cx.enter(Phase::Setup);
         for node in cx.settings.nodes.iter().filter(|node| !node.is_spare) {
-            let value = json!({ "node": node.name, "incarnation": 1 });
-            cx.commands.push(record::command("start", value));
+            let start = NodeStart {
+                node: node.name.clone(),
+                incarnation: 1,
+            };
+            cx.commands.push(record::command(&start));
         }
         let deadline_ns = cx.now_ns + cx.settings.setup_limit_ms * MS;
         self.setup_deadline_ns = Some(deadline_ns);
@@ -201,7 +203,8 @@ impl<W: Workload> Driver for Session<W> {
         let error = "the harness failed before the response arrived";
         self.workload.abandon(error, &mut self.cx);
         out.append(&mut self.cx.commands);
-        out.push(record::command(HARNESS_FAILED, json!({ "reason": reason })));
+        let reason = reason.to_owned();
+        out.push(record::command(&HarnessFailed { reason }));
     }
 
     fn phase(&self) -> Phase {

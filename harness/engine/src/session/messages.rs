@@ -2,8 +2,9 @@
 //! and simulated runs.
 
 use plimsoll_checkers::history::Op;
+use plimsoll_checkers::history::events::{NodeExit, StepOutcome};
 use plimsoll_nemesis::faults::ClusterView;
-use plimsoll_nemesis::inject::{ImpairedLink, VerifiedFault};
+use plimsoll_nemesis::inject::{HealReport, VerifiedFault};
 use plimsoll_nemesis::schedule::PlannedFault;
 use plimsoll_nemesis::schedule::script::Step;
 use serde::{Deserialize, Serialize};
@@ -81,41 +82,13 @@ pub enum FaultStep {
     Healed {
         /// The name and new incarnation of each restarted node.
         started: Vec<(String, u64)>,
-        /// The measured effect of an impairment on each link.
-        links: Vec<ImpairedLink>,
-        /// The requests that a request fault or a disk fault hit.
-        requests: Vec<String>,
+        /// What the fault had hit.
+        report: HealReport,
     },
 }
 
-/// An exit of a node that a storage fault has hit.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct NodeExit {
-    /// The node's name.
-    pub node: String,
-    /// The line of its log that best explains the exit.
-    pub cause: String,
-    /// What the harness did about it.
-    pub next: AfterExit,
-    /// How many times the node has been started, including any restart after this exit.
-    #[serde(skip)]
-    pub incarnation: u64,
-}
-
-/// The harness's reaction to a [`NodeExit`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum AfterExit {
-    /// The node was started again.
-    Restarted,
-    /// The node stays down until its disk is healed.
-    AwaitsHeal,
-    /// The node has exited too often, and stays down.
-    GaveUp,
-}
-
-/// The history line of a verified step, or the reason that the step failed.
-pub type StepResult = Result<serde_json::Value, String>;
+/// What a verified step did, or the reason that it failed.
+pub type StepResult = Result<StepOutcome, String>;
 
 /// An input to a session.
 #[derive(Debug)]

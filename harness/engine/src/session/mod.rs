@@ -10,13 +10,13 @@ mod condition;
 mod config;
 mod context;
 mod driver;
+mod fault_events;
 mod faults;
 mod group;
 mod instance_lane;
 mod lifecycle;
 mod membership;
 mod messages;
-mod phase;
 mod placement;
 pub mod record;
 mod script;
@@ -28,17 +28,14 @@ pub use cluster::{AgreedState, Agreement, Cluster, PartitionState};
 pub use config::{NodeIndex, NodeInfo, SessionSettings, UNTIL_STOPPED_MS, key};
 pub use context::Context;
 pub use driver::Driver;
-pub use group::{
-    ApplicationOrders, ApplicationReport, GroupMember, GroupReport, InstanceEvent, InstanceExit,
-};
+pub use group::{ApplicationOrders, ApplicationReport, GroupReport, InstanceEvent};
 pub use lifecycle::Session;
-pub use membership::{MemberChange, MemberEvent};
+pub use membership::MemberEvent;
 pub use messages::{
-    AfterExit, ClientId, Command, Event, FaultStep, NodeExit, NodeReport, Payload, ReplicaReport,
-    StepResult,
+    ClientId, Command, Event, FaultStep, NodeReport, Payload, ReplicaReport, StepResult,
 };
-pub use phase::Phase;
 pub use placement::{ClientPlan, Placement, Role, Side, plan_clients};
+pub use plimsoll_checkers::history::events::Phase;
 pub use stats::Stats;
 pub use timers::{TimerKind, Timers};
 pub use workload::Workload;

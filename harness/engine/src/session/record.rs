@@ -1,6 +1,6 @@
 //! Builds history entries. The journal adds their index and time.
 
-use plimsoll_checkers::history::{Op, OpType, Outcome, Process, Value};
+use plimsoll_checkers::history::{Observation, OpType, Outcome};
 
 use super::Command;
 
@@ -13,12 +13,7 @@ pub fn kind_of(outcome: Outcome) -> OpType {
     }
 }
 
-/// Returns an entry that belongs to no client: a fault, a phase or an observation.
-pub fn nemesis(f: &str, value: serde_json::Value) -> Op {
-    Op::new(Process::Nemesis, OpType::Info, f, Value::Other(value))
-}
-
-/// Returns the command that records a [`nemesis`] entry.
-pub(super) fn command(f: &str, value: serde_json::Value) -> Command {
-    Command::Record(Box::new(nemesis(f, value)))
+/// Returns the command that records `observation`.
+pub(super) fn command(observation: &impl Observation) -> Command {
+    Command::Record(Box::new(observation.to_op()))
 }

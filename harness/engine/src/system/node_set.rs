@@ -7,12 +7,12 @@ use std::thread::Builder;
 use std::time::Duration;
 
 use anyhow::Context;
+use plimsoll_checkers::history::events::NodeExit;
 use plimsoll_nemesis::inject::{Target, Targets};
 use plimsoll_nemesis::lab::Lab;
 
 use super::process::Node;
 use super::{Instances, Layout, MachineSetup, Supervisor, System};
-use crate::session::NodeExit;
 
 const CONTAINER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 

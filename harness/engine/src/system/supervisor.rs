@@ -6,7 +6,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::session::{AfterExit, NodeExit};
+use plimsoll_checkers::history::events::{AfterExit, NodeExit};
 
 /// A node stays down after this many exits without a response in between.
 const EXITS_MAX: u32 = 3;

@@ -3,23 +3,19 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::Op;
-use plimsoll_checkers::{FaultDescription, FaultEffect, FaultWindow};
+use plimsoll_checkers::history::events::FaultEvent;
+use plimsoll_checkers::{FaultDescription, FaultWindow};
 use serde_json::Value as Json;
 
 use crate::numbers::counted;
 use crate::text::{join, truncate};
 
 const MAX_DETAIL_CHARS: usize = 80;
-const MAX_INTENSITY_CHARS: usize = 12;
 
 /// Returns a label such as "kill n1, n2" or "delay n1 150ms".
 pub(crate) fn fault_label(fault: &FaultWindow) -> String {
-    // The detail of a link impairment starts with its intensity, as in "150ms/40ms, one-way".
-    let first = fault.detail.split([',', '/']).next().unwrap_or("").trim();
-    let is_intensity = fault.description.effect == FaultEffect::Impair
-        && first.len() <= MAX_INTENSITY_CHARS
-        && first.starts_with(|c: char| c.is_ascii_digit());
-    let intensity = if is_intensity { first } else { "" };
+    // Of a strength such as 150ms/40ms, only the first value fits.
+    let intensity = fault.injection.strength.split('/').next().unwrap_or("");
     let targets = fault.targets.join(", ");
     join([&fault.description.label, &targets, intensity], " ")
 }
@@ -45,13 +41,12 @@ pub(crate) fn summarize_faults(faults: &[FaultWindow], leader_changes: Option<u6
 
 /// Returns whether `fault` stops or freezes `node`.
 pub(crate) fn halts(fault: &FaultWindow, node: &str) -> bool {
-    (fault.description.stops_node() || fault.description.freezes_node())
-        && fault.targets.iter().any(|target| target == node)
+    (fault.description.stops_node() || fault.description.freezes_node()) && fault.has_target(node)
 }
 
 /// Returns the injected faults, ordered by start time.
-pub(super) fn windows(ops: &[(&Op, &Json)], is_third_party: bool) -> Vec<FaultWindow> {
-    let mut windows = FaultWindow::from_ops(ops.iter().map(|(op, _)| *op));
+pub(super) fn windows(ops: &[&Op], is_third_party: bool) -> Vec<FaultWindow> {
+    let mut windows = FaultWindow::from_ops(ops.iter().copied());
     if is_third_party {
         windows.extend(jepsen_windows(ops));
         windows.sort_by_key(|window| window.from_ns);
@@ -62,11 +57,11 @@ pub(super) fn windows(ops: &[(&Op, &Json)], is_third_party: bool) -> Vec<FaultWi
 /// Pairs the operations with which Jepsen's nemeses start and stop a fault.
 ///
 /// Jepsen records each operation twice, on invocation and on completion. The first one counts.
-fn jepsen_windows(ops: &[(&Op, &Json)]) -> Vec<FaultWindow> {
+fn jepsen_windows(ops: &[&Op]) -> Vec<FaultWindow> {
     let mut healed = Vec::new();
     let mut active: BTreeMap<&str, FaultWindow> = BTreeMap::new();
     let mut has_kills = false;
-    for (op, value) in ops.iter().filter(|(_, value)| value["phase"].is_null()) {
+    for op in ops.iter().filter(|op| FaultEvent::from_op(op).is_none()) {
         has_kills |= op.f == "kill";
         if let Some(name) = stopped_fault(&op.f, has_kills) {
             if let Some(mut window) = active.remove(name) {
@@ -74,7 +69,7 @@ fn jepsen_windows(ops: &[(&Op, &Json)]) -> Vec<FaultWindow> {
                 healed.push(window);
             }
         } else if let Some(name) = started_fault(&op.f) {
-            active.entry(name).or_insert(jepsen_window(name, op, value));
+            active.entry(name).or_insert(jepsen_window(name, op));
         }
     }
     healed.into_iter().chain(active.into_values()).collect()
@@ -99,19 +94,21 @@ fn stopped_fault(f: &str, has_kills: bool) -> Option<&str> {
     }
 }
 
-fn jepsen_window(name: &str, op: &Op, value: &Json) -> FaultWindow {
+fn jepsen_window(name: &str, op: &Op) -> FaultWindow {
+    let value = op.value.to_json();
     let targets = value.as_array().into_iter().flatten();
     FaultWindow {
         id: op.index,
         fault: name.to_owned(),
         description: FaultDescription::from_name(name),
         targets: targets.filter_map(Json::as_str).map(Into::into).collect(),
-        detail: match value {
+        detail: match &*value {
             Json::Null | Json::Array(_) => String::new(),
             Json::String(text) => truncate(text, MAX_DETAIL_CHARS),
             other => truncate(&other.to_string(), MAX_DETAIL_CHARS),
         },
         from_ns: op.time,
         to_ns: None,
+        injection: Box::default(),
     }
 }

@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers::history::events::{MemberChange, Membership, Phase, PhaseStart};
 use serde::Serialize;
-use serde_json::Value as Json;
 
 use crate::events::{ReplicaState, RunEvents, fault_label};
 use crate::numbers::counted;
@@ -111,8 +111,8 @@ impl Changes {
         }
     }
 
-    fn add_partition(&mut self, state: &mut PartitionState, replica: &ReplicaState<'_>) {
-        let number = partition_number(replica.key);
+    fn add_partition(&mut self, state: &mut PartitionState, replica: &ReplicaState) {
+        let number = partition_number(&replica.key);
         let mut add = |kind, id: i64| self.add(replica.time_ns, kind, format!("n{id}"), number);
         match (state.leader, replica.leader_id) {
             (before, now) if before == now => {}
@@ -122,7 +122,7 @@ impl Changes {
             _ => {}
         }
         // Followers learn of ISR changes at different times, so only the leader's report counts.
-        if replica.is_leader {
+        if replica.is_leader() {
             let isr = BTreeSet::from_iter(replica.isr.iter().copied());
             state
                 .isr
@@ -145,7 +145,7 @@ pub(super) fn observed(events: &RunEvents<'_>) -> Vec<Change> {
     let mut changes = Changes::default();
     let (mut is_up, mut partitions) = (BTreeMap::new(), BTreeMap::new());
     for observation in &events.observations {
-        let (time_ns, node) = (observation.time_ns, observation.node);
+        let (time_ns, node) = (observation.time_ns, &observation.node);
         let mut add = |kind| changes.add(time_ns, kind, node.to_owned(), None);
         match (is_up.insert(node, observation.is_up), observation.is_up) {
             (Some(Some(true)), Some(false)) => add(ChangeKind::Unresponsive),
@@ -154,22 +154,22 @@ pub(super) fn observed(events: &RunEvents<'_>) -> Vec<Change> {
         }
         for replica in &observation.replicas {
             let state = partitions
-                .entry(replica.key)
+                .entry(&replica.key)
                 .or_insert_with(|| PartitionState {
                     epoch: replica.epoch,
                     leader: replica.leader_id,
                     isr: replica.isr.iter().copied().collect(),
                 });
             // Without epochs, a stale report can be told only from the leader's own.
-            if replica.epoch > state.epoch || replica.epoch == state.epoch && replica.is_leader {
+            if replica.epoch > state.epoch || replica.epoch == state.epoch && replica.is_leader() {
                 changes.add_partition(state, replica);
             }
         }
     }
     let mut changes = changes.0;
-    changes.extend(events.named("member").filter_map(membership_change));
-    let mut phases = events.named("phase");
-    let warm_up = phases.find(|(_, phase)| phase["name"] == "warm-up");
+    changes.extend(events.all().filter_map(membership_change));
+    let mut phases = events.all::<PhaseStart>();
+    let warm_up = phases.find(|(_, phase)| phase.name == Phase::WarmUp);
     changes.retain(|change| warm_up.is_some_and(|(start_ns, _)| change.time_ns >= start_ns));
     changes.sort_by_key(|change| change.time_ns);
     for change in &mut changes {
@@ -178,18 +178,18 @@ pub(super) fn observed(events: &RunEvents<'_>) -> Vec<Change> {
     changes
 }
 
-fn membership_change((time_ns, value): (u64, &Json)) -> Option<Change> {
+fn membership_change((time_ns, member): (u64, Membership)) -> Option<Change> {
     Some(Change {
         time_ns,
-        kind: match value["change"].as_str()? {
-            "joined" => ChangeKind::Joined,
-            "left" => ChangeKind::Left,
-            "moved" => ChangeKind::Moved,
-            _ => return None,
+        kind: match member.change {
+            MemberChange::Joined => ChangeKind::Joined,
+            MemberChange::Left => ChangeKind::Left,
+            MemberChange::Moved => ChangeKind::Moved,
+            MemberChange::Offline => return None,
         },
-        node: value["node"].as_str()?.to_owned(),
+        node: member.node,
         partitions: BTreeSet::new(),
-        address: value["address"].as_str().map(str::to_owned),
+        address: member.address,
         during_fault: None,
     })
 }

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::history::events::NodeStart;
 use plimsoll_checkers::history::{History, OpType};
 use plimsoll_checkers::{FAULT_MARGIN_NS, FaultWindow, FaultWindowMeasures, Verdict};
 use serde::Serialize;
@@ -109,11 +110,7 @@ pub(super) fn measure(
 ) -> Vec<Recovery> {
     let replicas = replication_factor(history, partitions);
     let faults = &verdict.measures.fault_windows;
-    let starts = Vec::from_iter(
-        events
-            .named("start")
-            .map(|(ns, start)| (ns, start["node"].as_str())),
-    );
+    let starts = Vec::from_iter(events.all::<NodeStart>());
     let has_acks = !verdict.unmeasured.contains(&TO_FIRST_ACK);
     let recovery = |measures: &FaultWindowMeasures| {
         let fault = &measures.window;
@@ -169,11 +166,9 @@ fn replication_factor(history: &History, partitions: &Partitions<'_>) -> usize {
 ///
 /// The window of a fault that stops a node ends only when the node serves requests again. It may
 /// have rejoined the ISR by then, so this uses the time of the restart instead.
-fn heal_ns(starts: &[(u64, Option<&str>)], fault: &FaultWindow) -> Option<u64> {
-    let restart = starts.iter().rfind(|(time_ns, node)| {
-        fault.description.stops_node()
-            && fault.contains(*time_ns)
-            && node.is_some_and(|node| fault.has_target(node))
+fn heal_ns(starts: &[(u64, NodeStart)], fault: &FaultWindow) -> Option<u64> {
+    let restart = starts.iter().rfind(|(time_ns, start)| {
+        fault.description.stops_node() && fault.contains(*time_ns) && fault.has_target(&start.node)
     });
     Some(restart.map_or(fault.to_ns?, |(time_ns, _)| *time_ns))
 }
@@ -226,7 +221,7 @@ fn full_isr_ns(partitions: &Partitions<'_>, from_ns: u64, replicas: usize) -> Op
         let mut full_since = None;
         let known = (partition.current).partition_point(|state| state.time_ns <= from_ns);
         for state in &partition.current[known.saturating_sub(1)..] {
-            let is_full = state.is_leader && state.isr.len() >= replicas;
+            let is_full = state.is_leader() && state.isr.len() >= replicas;
             full_since = is_full.then(|| full_since.unwrap_or(state.time_ns));
             if is_full && state.time_ns > from_ns {
                 break;

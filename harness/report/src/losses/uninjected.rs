@@ -1,6 +1,7 @@
 //! Finds the kinds of fault that were requested but never injected, and so were not tested.
 
 use plimsoll_checkers::history::History;
+use plimsoll_checkers::history::events::{FaultEvent, FaultPhase};
 use plimsoll_checkers::{FaultDescription, FaultEffect};
 use serde::Serialize;
 
@@ -39,12 +40,15 @@ pub(crate) fn uninjected_faults(history: &History, events: &RunEvents<'_>) -> Ve
                 || (allows_shutdown && fault.description.effect == FaultEffect::Shutdown)
         });
         if !was_injected {
-            let first = events.named(kind).next();
-            let reason = first.and_then(|(_, value)| value["detail"].as_str());
+            let ops = events.ops.iter().filter(|op| op.f == kind);
+            let first = ops.copied().find_map(FaultEvent::from_op);
             uninjected.push(UninjectedFault {
                 fault: kind.to_owned(),
                 was_scheduled: first.is_some(),
-                reason: reason.unwrap_or("").to_owned(),
+                reason: match first.map(|event| event.phase) {
+                    Some(FaultPhase::Skipped { reason }) => reason,
+                    _ => String::new(),
+                },
             });
         }
     }

@@ -120,13 +120,18 @@ impl<'h> RunReport<'h> {
 
     /// Returns the summary for a terminal. It names the HTML page if one has been written.
     pub fn terminal(&self, screen: Screen) -> String {
+        self.terminal_with_replay(screen, self.verdict.replay())
+    }
+
+    /// Like [`Self::terminal`], but with another command that repeats the run, or without one.
+    pub fn terminal_with_replay(&self, screen: Screen, replay: Option<&str>) -> String {
         let context = self.context(Medium::Terminal);
         let mut document = self.document(&context);
         let command = |label: &str, text: &str| Block::Command(label.to_owned(), text.to_owned());
         let commands = vec![
             command("Report", &self.page),
             command("Next", &log::next_step(&context).unwrap_or_default()),
-            command("Repeat", self.verdict.replay().unwrap_or("")),
+            command("Repeat", replay.unwrap_or("")),
         ];
         document.sections.push(Section::new("", commands));
         render::terminal(&document, screen)

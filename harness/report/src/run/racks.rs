@@ -10,7 +10,7 @@ use crate::text::and_list;
 pub(super) fn section(context: &Context<'_>) -> Section {
     let mut hit: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     let faults = context.events.faults.iter();
-    for fault in faults.filter(|fault| fault.detail.ends_with("target: rack")) {
+    for fault in faults.filter(|fault| fault.injection.role == "rack") {
         let targets = fault.targets.iter().map(String::as_str);
         hit.entry(&fault.fault).or_default().extend(targets);
     }

@@ -1,7 +1,7 @@
 //! Lists the steps that a scenario completed, with the evidence for each fault and operation.
 
 use plimsoll_checkers::FaultWindow;
-use serde_json::Value as Json;
+use plimsoll_checkers::history::events::{FaultPlan, StepDone, StepOutcome};
 
 use super::context::{Context, Medium, omission_note, time_link};
 use crate::document::{Block, NarrowLayout, Section, Table};
@@ -26,7 +26,7 @@ struct StepRow {
 /// Builds the section, which is empty unless the run had a scenario with steps. The terminal shows
 /// only faults and operations.
 pub(super) fn section(context: &Context<'_>) -> Section {
-    let steps = context.events.named("step");
+    let steps = context.events.all::<StepDone>();
     let mut rows =
         Vec::from_iter(steps.filter_map(|(time_ns, step)| describe(context, time_ns, step)));
     let is_brief = context.medium == Medium::Terminal;
@@ -61,54 +61,65 @@ fn table(rows: Vec<StepRow>) -> Table {
 }
 
 /// Describes the history line of a step, which is written when the step completes.
-fn describe(context: &Context<'_>, end_ns: u64, step: &Json) -> Option<StepRow> {
-    let window = |id: &Json| context.events.faults.iter().find(|fault| *id == fault.id);
+fn describe(context: &Context<'_>, end_ns: u64, step: StepDone) -> Option<StepRow> {
+    let window = |id: u64| context.events.faults.iter().find(|fault| fault.id == id);
+    let began_ns = |ms: u64| end_ns.saturating_sub(ms.saturating_mul(1_000_000));
+    let is_operation = matches!(step.outcome, StepOutcome::Operated { .. });
     let mut row = StepRow {
-        number: step["step"].as_str()?.to_owned(),
+        number: step.step,
         time_ns: end_ns,
         ..StepRow::default()
     };
-    if let Some(id) = step.get("fault").or(step["inject"].get("id")) {
-        let fault = window(id)?;
-        (row.time_ns, row.action, row.is_disruptive) = (fault.from_ns, fault_label(fault), true);
-        row.result = fault_result(context, fault, step.get("operation").is_some());
-    } else if let Some(reason) = step["skipped"].as_str() {
-        step["operation"].as_str()?.clone_into(&mut row.action);
-        (row.result, row.is_disruptive) = (format!("skipped, because {reason}"), true);
-    } else if let Some(ids) = step["heal"].as_array() {
-        let labels = ids.iter().filter_map(window).map(fault_label);
-        row.action = format!("heal {}", join(labels, "; "));
-    } else if let Some(roles) = step["assign"].as_object() {
-        let each = roles
-            .iter()
-            .filter_map(|(name, node)| Some(format!("{name} = {}", node.as_str()?)));
-        row.action = format!("assign {}", join(each, ", "));
-    } else {
-        let ms = step["waited_ms"].as_u64().or(step["slept_ms"].as_u64())?;
-        row.time_ns = end_ns.saturating_sub(ms.saturating_mul(1_000_000));
-        row.action = step["waited_for"]
-            .as_str()
-            .map_or("sleep".to_owned(), |goal| format!("wait for {goal}"));
-        let took = duration_ms(ms as f64);
-        row.result = match step["timed_out"].as_str() {
-            Some(state) => format!("timed out after {took}: {state}"),
-            None => format!("took {took}"),
-        };
+    match step.outcome {
+        StepOutcome::Injected {
+            inject: FaultPlan { id, .. },
+        }
+        | StepOutcome::Operated { fault: id, .. } => {
+            let fault = window(id)?;
+            (row.time_ns, row.action, row.is_disruptive) =
+                (fault.from_ns, fault_label(fault), true);
+            row.result = fault_result(context, fault, is_operation);
+        }
+        StepOutcome::Skipped { operation, skipped } => {
+            (row.action, row.is_disruptive) = (operation, true);
+            row.result = format!("skipped, because {skipped}");
+        }
+        StepOutcome::Healed { heal } => {
+            let labels = heal.into_iter().filter_map(window).map(fault_label);
+            row.action = format!("heal {}", join(labels, "; "));
+        }
+        StepOutcome::Assigned { assign } => {
+            let each = assign.iter().map(|(name, node)| format!("{name} = {node}"));
+            row.action = format!("assign {}", join(each, ", "));
+        }
+        StepOutcome::Waited {
+            waited_for,
+            waited_ms,
+            timed_out,
+            ..
+        } => {
+            (row.time_ns, row.action) = (began_ns(waited_ms), format!("wait for {waited_for}"));
+            row.result = wait_result(waited_ms, timed_out);
+        }
+        StepOutcome::Slept { slept_ms } => {
+            (row.time_ns, row.action) = (began_ns(slept_ms), "sleep".to_owned());
+            row.result = wait_result(slept_ms, None);
+        }
+        StepOutcome::Other(_) => return None,
     }
     Some(row)
 }
 
-/// Returns what the nemesis observed when it verified `fault`.
-pub(super) fn evidence<'c>(context: &'c Context<'_>, fault: &'c FaultWindow) -> &'c str {
-    let mut lines = context.events.named(&fault.fault).map(|(_, value)| value);
-    let installed = lines.find(|value| value["id"] == fault.id && value["phase"] == "installed");
-    installed
-        .and_then(|value| value["proof"].as_str())
-        .unwrap_or_default()
+fn wait_result(ms: u64, timed_out: Option<String>) -> String {
+    let took = duration_ms(ms as f64);
+    match timed_out {
+        Some(state) => format!("timed out after {took}: {state}"),
+        None => format!("took {took}"),
+    }
 }
 
 fn fault_result(context: &Context<'_>, fault: &FaultWindow, is_operation: bool) -> String {
-    let proof = evidence(context, fault);
+    let proof = fault.injection.proof.as_str();
     let duration = match fault.to_ns.map(|to_ns| elapsed(fault.from_ns, to_ns)) {
         None => String::new(),
         Some(time) if is_operation => format!("took {time}"),

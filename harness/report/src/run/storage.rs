@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::{FaultEffect, NODE_EXIT};
+use plimsoll_checkers::FaultEffect;
+use plimsoll_checkers::history::events::{AfterExit, NodeExit};
 
 use super::context::{Context, Medium, omission_note, time_link};
-use super::steps;
 use crate::document::{Block, Section, Table};
 use crate::numbers::{count, timestamp};
 use crate::row;
@@ -42,7 +42,7 @@ fn effects(context: &Context<'_>, effect: FaultEffect) -> [Block; 2] {
     let faults = context.events.faults.iter();
     let faults = faults.filter(|fault| fault.description.effect == effect);
     let lines = faults.filter_map(|fault| {
-        let evidence = Some(steps::evidence(context, fault)).filter(|it| !it.is_empty())?;
+        let evidence = Some(&fault.injection.proof).filter(|it| !it.is_empty())?;
         let time = timestamp(fault.from_ns);
         Some(format!("At {time}, {}: {evidence}", fault.fault).into())
     });
@@ -57,13 +57,10 @@ fn effects(context: &Context<'_>, effect: FaultEffect) -> [Block; 2] {
 
 fn bytes_lost(context: &Context<'_>) -> Table {
     let mut losses: BTreeMap<(&str, &str), Vec<u64>> = BTreeMap::new();
-    for (op, value) in &context.events.ops {
-        let label = value["description"]["label"].as_str().unwrap_or(&op.f);
-        for (node, bytes) in value["bytes_lost"].as_object().into_iter().flatten() {
-            losses
-                .entry((node, label))
-                .or_default()
-                .extend(bytes.as_u64());
+    for fault in &context.events.faults {
+        for (node, bytes) in &fault.injection.bytes_lost {
+            let label = &fault.description.label;
+            losses.entry((node, label)).or_default().push(*bytes);
         }
     }
     let mut table =
@@ -78,11 +75,11 @@ fn bytes_lost(context: &Context<'_>) -> Table {
 }
 
 fn exits(context: &Context<'_>) -> [Block; 2] {
-    let mut all = Vec::from_iter(context.events.named(NODE_EXIT));
+    let mut all = Vec::from_iter(context.events.all::<NodeExit>());
     if context.medium == Medium::Terminal {
         // Of a series of failed starts, keep the last.
         all.reverse();
-        all.dedup_by_key(|(_, exit)| (&exit["node"], &exit["cause"]));
+        all.dedup_by(|(_, a), (_, b)| a.node == b.node && a.cause == b.cause);
         all.reverse();
     }
     let shown = &all[all
@@ -92,13 +89,12 @@ fn exits(context: &Context<'_>) -> [Block; 2] {
     let mut table = Table::new(&["node exited", "time", "outcome", "cause in its log"]);
     let mut lines = Vec::new();
     for (time_ns, exit) in shown {
-        let text = |name| exit[name].as_str().unwrap_or_default();
-        let outcome = match text("next") {
-            "gave-up" => "stayed down",
-            "awaits-heal" => "down until the disk was healed",
-            _ => "restarted",
+        let outcome = match exit.next {
+            AfterExit::GaveUp => "stayed down",
+            AfterExit::AwaitsHeal => "down until the disk was healed",
+            AfterExit::Restarted => "restarted",
         };
-        let (node, cause) = (text("node"), text("cause"));
+        let (node, cause) = (exit.node.as_str(), exit.cause.as_str());
         let time = timestamp(*time_ns);
         lines.push(format!("{node} exited at {time} ({outcome}): {cause}").into());
         table.push(row![node, time_link(*time_ns), outcome, cause]);

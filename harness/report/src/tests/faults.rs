@@ -38,14 +38,13 @@ fn recorded_faults_are_paired_by_id() {
 }
 
 #[test]
-fn only_link_impairments_are_labeled_with_an_intensity() {
-    for (f, detail, label) in [
-        ("delay", "150ms/40ms, one-way", "delay n1 150ms"),
-        ("loss", "1%, bridge", "packet loss n1 1%"),
-        ("kill", "4 processes", "kill n1"),
-        ("delay", "free text", "delay n1"),
+fn a_label_has_the_first_value_of_a_strength() {
+    for (f, strength, label) in [
+        ("delay", "150ms/40ms", "delay n1 150ms"),
+        ("loss", "1%", "packet loss n1 1%"),
+        ("kill", "", "kill n1"),
     ] {
-        let value = json!({"id": 1, "phase": "installed", "targets": ["n1"], "detail": detail});
+        let value = json!({"id": 1, "phase": "installed", "targets": ["n1"], "strength": strength});
         let history = Script::new().nemesis(1, f, value).history();
         assert_eq!(fault_label(&RunEvents::new(&history).faults[0]), label);
     }
@@ -55,7 +54,8 @@ fn only_link_impairments_are_labeled_with_an_intensity() {
 fn requested_faults_that_were_never_injected_are_listed() {
     let formats = |mut script: Script| {
         script.header["fault_kinds"] = json!(["kill", "pause", "partition"]);
-        let skipped = json!({"id": 2, "phase": "skipped", "detail": "no leader"});
+        let skipped =
+            json!({"id": 2, "phase": "skipped", "detail": "target: leader", "reason": "no leader"});
         readable_formats(&log_report(
             &script.nemesis(1300, "partition", skipped).history(),
         ))

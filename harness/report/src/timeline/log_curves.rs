@@ -17,9 +17,9 @@ pub(super) struct PartitionCurves<'e> {
     /// The high watermark according to the leader of the newest epoch.
     pub high_watermark: Curve,
     /// The first observation of each epoch's leader.
-    pub leaders: Vec<&'e ReplicaState<'e>>,
+    pub leaders: Vec<&'e ReplicaState>,
     /// Each observation of a shortened log, with the previous and the new log end offset.
-    pub truncations: Vec<(&'e ReplicaState<'e>, i64, i64)>,
+    pub truncations: Vec<(&'e ReplicaState, i64, i64)>,
 }
 
 /// Returns the curves of the partitions whose log end offsets were observed.
@@ -27,11 +27,12 @@ pub(super) fn collect<'e>(events: &'e RunEvents<'e>) -> BTreeMap<&'e str, Partit
     let mut partitions: BTreeMap<&str, PartitionCurves<'_>> = BTreeMap::new();
     for observation in &events.observations {
         for state in &observation.replicas {
-            partitions.entry(state.key).or_default().add(state);
+            partitions.entry(&state.key).or_default().add(state);
         }
         if observation.is_up == Some(false) {
             let all = partitions.values_mut();
-            for curve in all.filter_map(|curves| curves.log_ends.get_mut(observation.node)) {
+            for curve in all.filter_map(|curves| curves.log_ends.get_mut(observation.node.as_str()))
+            {
                 curve.push((observation.time_ns, None));
             }
         }
@@ -49,9 +50,9 @@ pub(super) fn collect<'e>(events: &'e RunEvents<'e>) -> BTreeMap<&'e str, Partit
 }
 
 impl<'e> PartitionCurves<'e> {
-    fn add(&mut self, state: &'e ReplicaState<'e>) {
+    fn add(&mut self, state: &'e ReplicaState) {
         if let Some(end) = state.log_end {
-            let curve = self.log_ends.entry(state.node).or_default();
+            let curve = self.log_ends.entry(&state.node).or_default();
             let previous = curve.iter().rev().find_map(|(_, offset)| *offset);
             if let Some(previous) = previous.filter(|previous| *previous > end) {
                 self.truncations.push((state, previous, end));
@@ -59,10 +60,10 @@ impl<'e> PartitionCurves<'e> {
             curve.push((state.time_ns, Some(end)));
         }
         let newest = self.leaders.last().map(|leader| leader.epoch);
-        if state.is_leader && Some(state.epoch) > newest {
+        if state.is_leader() && Some(state.epoch) > newest {
             self.leaders.push(state);
         }
-        if state.is_leader && Some(state.epoch) >= newest && state.high_watermark.is_some() {
+        if state.is_leader() && Some(state.epoch) >= newest && state.high_watermark.is_some() {
             let point = (state.time_ns, state.high_watermark);
             self.high_watermark.push(point);
         }

@@ -94,7 +94,7 @@ impl PartitionPlot<'_> {
                 @for (leader, to_ns) in curves.leaders.iter().zip(ends.chain([axis.0])) {
                     @let label = format!("{} epoch {}", leader.node, leader.epoch);
                     span.epoch style=(axis.span(leader.time_ns, to_ns)) title=(label) {
-                        span { (longest_fitting(&label, leader.node)) }
+                        span { (longest_fitting(&label, &leader.node)) }
                     }
                 }
                 (self.truncation_notes(top, axis))

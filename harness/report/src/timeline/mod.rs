@@ -25,6 +25,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, PreEscaped, html};
 use plimsoll_checkers::AnyVerdict;
 use plimsoll_checkers::history::History;
+use plimsoll_checkers::history::events::PhaseStart;
 
 use crate::events::RunEvents;
 use crate::losses::LostRange;
@@ -152,13 +153,14 @@ fn canvas(events: &RunEvents<'_>, lanes: &[Lane]) -> Markup {
 
 /// Returns the name, start and end of each phase that took any time.
 fn phases(events: &RunEvents<'_>) -> Vec<(String, u64, u64)> {
-    let ends = events.named("phase").skip(1).map(|(time_ns, _)| time_ns);
+    let ends = events
+        .all::<PhaseStart>()
+        .skip(1)
+        .map(|(time_ns, _)| time_ns);
     events
-        .named("phase")
+        .all::<PhaseStart>()
         .zip(ends.chain([events.end_ns]))
-        .filter_map(|((from_ns, phase), to_ns)| {
-            let name = phase["name"].as_str()?.replace('-', " ");
-            (to_ns > from_ns).then_some((name, from_ns, to_ns))
-        })
+        .filter(|((from_ns, _), to_ns)| to_ns > from_ns)
+        .map(|((from_ns, phase), to_ns)| (phase.name.to_string().replace('-', " "), from_ns, to_ns))
         .collect()
 }

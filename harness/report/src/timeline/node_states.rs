@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::events::{Observation, ReplicaState, RunEvents, halts};
+use plimsoll_checkers::history::events::{InstanceExit, InstanceStart};
+
+use crate::events::{Poll, ReplicaState, RunEvents, halts};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NodeState {
@@ -30,7 +32,7 @@ pub(super) struct NodeHistory<'e> {
     /// The log directories that the node ever reported as failed.
     pub failed_dirs: BTreeSet<&'e str>,
     /// The latest state of each replica, by partition.
-    pub replicas: BTreeMap<&'e str, &'e ReplicaState<'e>>,
+    pub replicas: BTreeMap<&'e str, &'e ReplicaState>,
     is_up: Option<bool>,
     broker_id: Option<i64>,
     /// Whether this is a client instance whose process has ended.
@@ -40,24 +42,24 @@ pub(super) struct NodeHistory<'e> {
 /// An event that may change a state.
 enum NodeEvent<'e> {
     Fault,
-    Poll(&'e Observation<'e>),
+    Poll(&'e Poll),
     /// A client instance's name, and whether it now runs.
-    Instance(&'e str, bool),
+    Instance(String, bool),
 }
 
 /// The most authoritative state of each partition: that of the newest epoch, from its leader.
-type NewestStates<'e> = BTreeMap<&'e str, &'e ReplicaState<'e>>;
+type NewestStates<'e> = BTreeMap<&'e str, &'e ReplicaState>;
 
 /// Returns the history of every node. Leadership and ISR membership require `with_roles`.
 pub(super) fn track<'e>(
     events: &'e RunEvents<'e>,
     with_roles: bool,
-) -> Vec<(&'e str, NodeHistory<'e>)> {
-    let mut nodes: BTreeMap<&str, NodeHistory<'_>> = BTreeMap::new();
+) -> Vec<(String, NodeHistory<'e>)> {
+    let mut nodes: BTreeMap<String, NodeHistory<'_>> = BTreeMap::new();
     let mut steps = Vec::new();
     for fault in &events.faults {
         for target in fault.targets.iter().filter(|target| halts(fault, target)) {
-            nodes.entry(target).or_default();
+            nodes.entry(target.clone()).or_default();
             steps.push((fault.from_ns, NodeEvent::Fault));
             steps.extend(fault.to_ns.map(|to_ns| (to_ns, NodeEvent::Fault)));
         }
@@ -65,11 +67,11 @@ pub(super) fn track<'e>(
     for observation in &events.observations {
         steps.push((observation.time_ns, NodeEvent::Poll(observation)));
     }
-    for (f, is_running) in [("instance-start", true), ("instance-exit", false)] {
-        for (time_ns, value) in events.named(f) {
-            let name = value["instance"].as_str();
-            steps.extend(name.map(|name| (time_ns, NodeEvent::Instance(name, is_running))));
-        }
+    for (time_ns, start) in events.all::<InstanceStart>() {
+        steps.push((time_ns, NodeEvent::Instance(start.instance, true)));
+    }
+    for (time_ns, exit) in events.all::<InstanceExit>() {
+        steps.push((time_ns, NodeEvent::Instance(exit.instance, false)));
     }
     steps.sort_by_key(|(time_ns, _)| *time_ns);
     let mut newest = NewestStates::new();
@@ -77,7 +79,7 @@ pub(super) fn track<'e>(
         match step {
             NodeEvent::Fault => {}
             NodeEvent::Poll(poll) => nodes
-                .entry(poll.node)
+                .entry(poll.node.clone())
                 .or_default()
                 .observe(poll, &mut newest),
             NodeEvent::Instance(name, is_running) => {
@@ -111,24 +113,25 @@ pub(super) fn track<'e>(
 }
 
 impl<'e> NodeHistory<'e> {
-    fn observe(&mut self, observation: &'e Observation<'e>, newest: &mut NewestStates<'e>) {
+    fn observe(&mut self, observation: &'e Poll, newest: &mut NewestStates<'e>) {
         self.is_up = observation.is_up;
-        self.failed_dirs.extend(&observation.failed_dirs);
+        self.failed_dirs
+            .extend(observation.failed_dirs.iter().map(String::as_str));
         for state in &observation.replicas {
-            if state.is_leader {
+            if state.is_leader() {
                 self.broker_id = state.leader_id;
             }
-            let known = newest.entry(state.key).or_insert(state);
-            if state.epoch > known.epoch || (state.epoch == known.epoch && state.is_leader) {
+            let known = newest.entry(&state.key).or_insert(state);
+            if state.epoch > known.epoch || (state.epoch == known.epoch && state.is_leader()) {
                 *known = state;
             }
-            self.replicas.insert(state.key, state);
+            self.replicas.insert(&state.key, state);
         }
     }
 
     fn role(&self, name: &str, newest: &NewestStates<'_>) -> NodeState {
-        let claims = || self.replicas.values().filter(|state| state.is_leader);
-        let stale = claims().filter(|state| state.epoch < newest[state.key].epoch);
+        let claims = || self.replicas.values().filter(|state| state.is_leader());
+        let stale = claims().filter(|state| state.epoch < newest[state.key.as_str()].epoch);
         // Until a node has led, assume that it is named after its id: n1, n2 and so on.
         let digits = name.trim_start_matches(|c: char| !c.is_ascii_digit());
         let id = self.broker_id.or(digits.parse().ok()).unwrap_or(-1);

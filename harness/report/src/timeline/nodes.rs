@@ -50,11 +50,11 @@ pub(super) fn lanes(events: &RunEvents<'_>, with_roles: bool) -> Vec<Lane> {
     let changes = nodes.iter().flat_map(|(_, node)| &node.changes);
     let led = changes.filter_map(|(_, state)| partitions_led(*state));
     let max_led = led.max().unwrap_or(1);
-    let lane = |(name, node): &(&str, NodeHistory<'_>)| {
+    let lane = |(name, node): &(String, NodeHistory<'_>)| {
         let changes = || node.changes.iter().copied();
         Lane {
             class: "node",
-            title: (*name).to_owned(),
+            title: name.clone(),
             subtitle: disk_summary(node),
             readout: changes().map(|(ns, state)| (ns, labels(state).0)).collect(),
             plot: plot(name, &node.changes, max_led, TimeAxis(events.end_ns)),

@@ -2,7 +2,7 @@
 
 use maud::html;
 use plimsoll_checkers::history::Header;
-use plimsoll_checkers::history::pipeline::{Coordinator, GroupState, Observation, PipelineInfo};
+use plimsoll_checkers::history::pipeline::{Coordinator, GroupState, PipelineInfo};
 
 use super::labels::longest_fitting;
 use super::lane::{Lane, TimeAxis};
@@ -20,12 +20,14 @@ const UNOWNED: Symbol = ("unowned", "no owner");
 
 /// Returns a lane for the coordinator and one for each input partition.
 pub(super) fn lanes(header: &Header, info: &PipelineInfo, events: &RunEvents<'_>) -> Vec<Lane> {
-    let states = Vec::from_iter(observed::<GroupState>(events));
+    let states = Vec::from_iter(events.all::<GroupState>());
     if states.is_empty() {
         return Vec::new();
     }
     let axis = TimeAxis(events.end_ns);
-    let coordinators = observed::<Coordinator>(events).filter(|(_, it)| !it.transactional);
+    let coordinators = events
+        .all::<Coordinator>()
+        .filter(|(_, it)| !it.transactional);
     let coordinators = coordinators.map(|(ns, it)| (ns, (OWNED, it.node)));
     let mut lanes = vec![lane(
         "Group coordinator".to_owned(),
@@ -46,13 +48,6 @@ pub(super) fn lanes(header: &Header, info: &PipelineInfo, events: &RunEvents<'_>
         last.subtitle = format!("{more} more not shown");
     }
     lanes
-}
-
-fn observed<T: Observation>(events: &RunEvents<'_>) -> impl Iterator<Item = (u64, T)> {
-    events
-        .ops
-        .iter()
-        .filter_map(|(op, _)| Some((op.time, T::from_op(op)?)))
 }
 
 fn owner(state: &GroupState, partition: &String) -> (Symbol, String) {

@@ -1,7 +1,9 @@
 //! Abbreviates operations to the part that a finding concerns, such as one offset of a long poll.
 
 use plimsoll_checkers::Finding;
+use plimsoll_checkers::history::events::ReplicaValues;
 use plimsoll_checkers::history::{Mop, Op, OpType, Records, SendMop, Value, words};
+use serde::Deserialize;
 use serde_json::Value as Json;
 
 use crate::text::{join, text_if, truncate};
@@ -169,9 +171,8 @@ fn replica_values(value: &Value, focus: Focus<'_>) -> Option<String> {
     let (Value::Other(fields), Some(key)) = (value, focus.key) else {
         return None;
     };
-    let node = fields.get("node")?.as_str()?;
-    let values = fields.get("values")?.as_object()?.get(key);
-    let texts = values.and_then(Json::as_array).into_iter().flatten();
+    let ReplicaValues { node, values, .. } = ReplicaValues::deserialize(fields).ok()?;
+    let texts = values.get(key).into_iter().flatten();
     let texts: Vec<&str> = texts.filter_map(Json::as_str).collect();
     Some(match texts.is_empty() {
         true => format!("{node} holds nothing"),

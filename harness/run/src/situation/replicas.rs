@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
+use plimsoll_checkers::history::events::ReplicaPoll;
 
 use super::Situation;
 
@@ -10,7 +10,7 @@ use super::Situation;
 struct Leadership {
     node: String,
     id: i64,
-    epoch: Option<i64>,
+    epoch: i64,
     isr: Vec<i64>,
 }
 
@@ -62,42 +62,35 @@ impl Replicas {
     pub fn observe(
         &mut self,
         (node, id): (&str, Option<i64>),
-        report: &Value,
+        report: &ReplicaPoll,
         reached: &mut BTreeSet<Situation>,
     ) {
-        if !self.by_node.contains_key(node) {
-            self.by_node.insert(node.to_owned(), Replica::default());
-        }
-        let is_leader = report["role"] == "leader";
-        let (leader, epoch) = (report["leader"].as_i64(), report["leader_epoch"].as_i64());
-        let leader = leader.unwrap_or(-1);
+        let (is_leader, epoch) = (report.is_leader(), report.epoch);
+        let leader = report.leader_id.unwrap_or(-1);
         let is_follower = !is_leader && leader != -1 && Some(leader) != id;
-        if let Some(replica) = self.by_node.get_mut(node) {
-            replica.id = id;
-            replica.observe_log_end(report["leo"].as_i64(), is_follower, reached);
+        let replica = self.by_node.entry(node.to_owned()).or_default();
+        replica.id = id;
+        if let Some(end) = report.log_end {
+            replica.observe_log_end(end, is_follower, reached);
         }
         if let Some(last) = &self.leader {
             // Brokers report an old leader until their metadata catches up.
             if epoch < last.epoch {
-                let is_stale = is_leader && leader != last.id;
-                return reached.extend(is_stale.then_some(Situation::StaleLeader));
+                if is_leader && leader != last.id {
+                    reached.insert(Situation::StaleLeader);
+                }
+                return;
             }
-            let is_elected = leader != last.id && leader != -1;
-            let is_unclean = leader != last.id && !last.isr.contains(&leader);
-            let found = [
-                is_elected.then_some(Situation::Failover),
-                is_unclean.then_some(Situation::NoInSyncReplica),
-                (is_elected && last.isr.len() == 1).then_some(Situation::LastReplicaLost),
-            ];
-            reached.extend(found.into_iter().flatten());
+            if leader != last.id {
+                last.observe_successor(leader, reached);
+            }
         }
         if is_leader {
-            let isr = report["isr"].as_array().into_iter().flatten();
             let next = Leadership {
                 node: node.to_owned(),
                 id: leader,
                 epoch,
-                isr: isr.filter_map(Value::as_i64).collect(),
+                isr: report.isr.clone(),
             };
             self.replace_leader(next, reached);
         }
@@ -122,20 +115,29 @@ impl Replicas {
     }
 }
 
+impl Leadership {
+    /// Takes the next leader's id, which is -1 if the partition is offline.
+    fn observe_successor(&self, leader: i64, reached: &mut BTreeSet<Situation>) {
+        if !self.isr.contains(&leader) {
+            reached.insert(Situation::NoInSyncReplica);
+        }
+        if leader != -1 {
+            reached.insert(Situation::Failover);
+            if self.isr.len() == 1 {
+                reached.insert(Situation::LastReplicaLost);
+            }
+        }
+    }
+}
+
 impl Replica {
-    fn observe_log_end(
-        &mut self,
-        end: Option<i64>,
-        is_follower: bool,
-        reached: &mut BTreeSet<Situation>,
-    ) {
-        let Some(end) = end.filter(|it| *it >= 0) else {
-            return;
-        };
+    fn observe_log_end(&mut self, end: i64, is_follower: bool, reached: &mut BTreeSet<Situation>) {
         if self.log_end.replace(end) > Some(end) && is_follower {
             self.truncations += 1;
             reached.insert(Situation::Truncation);
-            reached.extend((self.truncations > 1).then_some(Situation::RepeatedTruncation));
+            if self.truncations > 1 {
+                reached.insert(Situation::RepeatedTruncation);
+            }
         }
     }
 }

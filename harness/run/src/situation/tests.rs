@@ -31,10 +31,10 @@ fn kill(id: u64, node: &str) -> Op {
     fault(id, node, "crash", "none")
 }
 
-fn heal(id: u64, request: &str) -> Op {
+fn heal(id: u64, applied_late: u64) -> Op {
     event(
         "fault",
-        json!({"id": id, "phase": "healed", "requests": [request]}),
+        json!({"id": id, "phase": "healed", "applied_late": applied_late}),
     )
 }
 
@@ -82,7 +82,7 @@ fn a_situation_needs_its_last_event() {
         ),
         (
             OverlappingFaults,
-            vec![kill(1, "n1"), heal(1, ""), kill(2, "n2"), kill(3, "n3")],
+            vec![kill(1, "n1"), heal(1, 0), kill(2, "n2"), kill(3, "n3")],
         ),
         (
             AllNodesDown,
@@ -102,13 +102,7 @@ fn a_situation_needs_its_last_event() {
             FaultDuringRebalance,
             vec![kill(1, "n1"), group("PreparingRebalance"), kill(2, "n2")],
         ),
-        (
-            AppliedLate,
-            vec![
-                heal(1, "released by the heal after 9 ms; the broker accepted it"),
-                heal(2, "released as planned after 9 ms; the broker accepted it"),
-            ],
-        ),
+        (AppliedLate, vec![heal(1, 0), heal(2, 1)]),
     ] {
         assert!(reaches(&ops, situation), "{situation:?}");
         assert!(!reaches(&ops[..ops.len() - 1], situation), "{situation:?}");
@@ -124,7 +118,7 @@ fn a_recovery_in_between_is_not_a_second_failure() {
     ));
     let power = |id, node| fault(id, node, "crash", "unsynced");
     assert!(!reaches(
-        &[power(1, "n1"), heal(1, ""), back, power(2, "n2")],
+        &[power(1, "n1"), heal(1, 0), back, power(2, "n2")],
         SeveralNodesLostData
     ));
     assert!(!reaches(

@@ -2,37 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers::history::events::{
+    FaultEvent, FaultPhase, NodePoll, NodeStart, Phase, PhaseStart, StepDone, StepOutcome,
+};
 use plimsoll_checkers::history::pipeline::{
     Coordinator, GroupState, Observation, TableRead, TableWrite,
 };
 use plimsoll_checkers::history::{Op, OpType, Outcome, Process, member, txn};
-use serde_json::Value;
+use plimsoll_checkers::{DataLoss, FaultEffect, FaultWindow};
 
 use super::Situation::{self, *};
 use super::replicas::Replicas;
-
-/// A fault that is in effect.
-struct Active {
-    effect: String,
-    targets: Vec<String>,
-}
-
-impl Active {
-    fn stops(&self) -> bool {
-        matches!(self.effect.as_str(), "crash" | "shutdown")
-    }
-
-    fn silences(&self) -> bool {
-        matches!(self.effect.as_str(), "freeze" | "partition")
-    }
-}
 
 #[derive(Default)]
 pub(crate) struct Tracker {
     pub reached: BTreeSet<Situation>,
     partitions: BTreeMap<String, Replicas>,
     nodes: BTreeSet<String>,
-    faults: BTreeMap<u64, Active>,
+    faults: BTreeMap<u64, FaultWindow>,
     operations: BTreeSet<u64>,
     /// The nodes that have lost data since every replica was last in sync.
     damaged: BTreeSet<String>,
@@ -45,32 +32,30 @@ pub(crate) struct Tracker {
 impl Tracker {
     pub fn push(&mut self, op: &Op) {
         if op.process != Process::Nemesis {
-            return self.client(op);
-        }
-        let value = op.value.to_json();
-        match (op.f.as_str(), value["phase"].as_str(), value["id"].as_u64()) {
-            ("observe", ..) => self.observe(&value),
-            ("start", ..) => self.nodes.extend(value["node"].as_str().map(str::to_owned)),
-            ("phase", ..) => self.has_healed |= value["name"] == "heal",
-            ("step", ..) if value.get("operation").is_some() => {
-                self.operations.extend(value["fault"].as_u64());
-            }
-            (name, Some("installed"), Some(id)) => self.installed(name, id, &value),
-            (_, Some("healed" | "skipped"), Some(id)) => {
-                self.faults.remove(&id);
-                self.operations.remove(&id);
-                let mut requests = value["requests"].as_array().into_iter().flatten();
-                self.reach(
-                    AppliedLate,
-                    requests.any(|it| it.as_str().is_some_and(is_applied_late)),
-                );
-            }
-            _ => self.pipeline(op),
+            self.client(op);
+        } else if let Some(poll) = NodePoll::from_op(op) {
+            self.observe(poll);
+        } else if let Some(start) = NodeStart::from_op(op) {
+            self.nodes.insert(start.node);
+        } else if let Some(phase) = PhaseStart::from_op(op) {
+            self.has_healed |= phase.name == Phase::Heal;
+        } else if let Some(StepOutcome::Operated { fault, .. }) =
+            StepDone::from_op(op).map(|it| it.outcome)
+        {
+            self.operations.insert(fault);
+        } else if let Some(fault) = FaultWindow::from_op(op) {
+            self.installed(fault);
+        } else if let Some(event) = FaultEvent::from_op(op) {
+            self.ended(&event);
+        } else {
+            self.pipeline(op);
         }
     }
 
     fn reach(&mut self, situation: Situation, is_reached: bool) {
-        self.reached.extend(is_reached.then_some(situation));
+        if is_reached {
+            self.reached.insert(situation);
+        }
     }
 
     fn client(&mut self, op: &Op) {
@@ -90,17 +75,14 @@ impl Tracker {
         let is_node = |name: &String| self.nodes.contains(name);
         if let Some(state) = GroupState::from_op(op) {
             self.is_rebalancing = !matches!(state.state.as_str(), "Stable" | "Empty" | "Dead");
-            let mut silenced = self.faults.values().filter(|it| it.silences());
+            let mut silenced = self.faults.values().filter(|it| silences(it));
             let is_evicted = silenced.any(|it| it.targets.iter().any(|name| is_instance(name)));
             self.reach(MemberEvicted, is_evicted);
         } else if let Some(Coordinator { key, node, .. }) = Coordinator::from_op(op) {
             let previous = self.coordinators.insert(key, node.clone());
             self.reach(CoordinatorMoved, previous.is_some_and(|it| it != node));
         } else if let Some(write) = TableWrite::from_op(op) {
-            let mut away = self
-                .faults
-                .values()
-                .filter(|it| it.stops() || it.silences());
+            let mut away = self.faults.values().filter(|it| disables(it));
             let is_away = away.any(|it| it.targets.iter().any(is_node));
             self.reach(
                 DeletedWhileAway,
@@ -111,44 +93,31 @@ impl Tracker {
         }
     }
 
-    fn observe(&mut self, report: &Value) {
-        let node = report["node"].as_str().unwrap_or_default();
-        if !self.nodes.contains(node) {
-            self.nodes.insert(node.to_owned());
-        }
-        if let Some(id) = report["controller"].as_i64().filter(|it| *it >= 0) {
+    fn observe(&mut self, poll: NodePoll) {
+        if let Some(id) = poll.controller {
             let previous = self.controller.replace(id);
             self.reach(ControllerFailover, previous.is_some_and(|it| it != id));
         }
-        for replica in report["partitions"].as_array().into_iter().flatten() {
-            let key = replica["key"].as_str().unwrap_or_default();
-            let partition = self.partitions.entry(key.to_owned()).or_default();
-            partition.observe((node, report["id"].as_i64()), replica, &mut self.reached);
+        for replica in &poll.partitions {
+            let partition = self.partitions.entry(replica.key.clone()).or_default();
+            partition.observe((&poll.node, poll.id), replica, &mut self.reached);
         }
+        self.nodes.insert(poll.node);
         let mut partitions = self.partitions.values();
         if self.faults.is_empty() && partitions.all(|it| it.out_of_sync().next().is_none()) {
             self.damaged.clear();
         }
     }
 
-    fn installed(&mut self, name: &str, id: u64, value: &Value) {
-        let targets = value["targets"].as_array().into_iter().flatten();
-        let description = &value["description"];
-        let fault = Active {
-            effect: description["effect"]
-                .as_str()
-                .unwrap_or_default()
-                .to_owned(),
-            targets: targets
-                .filter_map(|it| Some(it.as_str()?.to_owned()))
-                .collect(),
-        };
-        self.reached.extend(match (name, fault.effect.as_str()) {
+    fn installed(&mut self, fault: FaultWindow) {
+        let (id, name) = (fault.id, fault.fault.as_str());
+        let (effect, loss) = (fault.description.effect, fault.description.data_loss);
+        self.reached.extend(match (name, effect) {
             ("drop-response" | "error-response", _) => Some(ResponseLost),
             ("force-election", _) => Some(ForcedElection),
             ("bit-flip", _) => Some(Corruption),
-            (_, "disk") => Some(DiskError),
-            (_, "clock") => Some(ClockChange),
+            (_, FaultEffect::Disk) => Some(DiskError),
+            (_, FaultEffect::Clock) => Some(ClockChange),
             _ => None,
         });
         self.reach(FaultDuringRebalance, self.is_rebalancing);
@@ -157,18 +126,28 @@ impl Tracker {
         self.reach(FaultDuringOperation, has_operation);
         self.reach(
             MemberCrashed,
-            fault.effect == "crash" && fault.targets.iter().any(|it| is_instance(it)),
+            effect == FaultEffect::Crash && fault.targets.iter().any(|it| is_instance(it)),
         );
-        if let Some(loss @ ("unsynced" | "any")) = description["data_loss"].as_str() {
-            self.reach(PowerLoss, loss == "unsynced");
-            self.reach(DiskLoss, loss == "any" && name != "bit-flip");
+        if matches!(loss, DataLoss::Unsynced | DataLoss::Any) {
+            self.reach(PowerLoss, loss == DataLoss::Unsynced);
+            self.reach(DiskLoss, loss == DataLoss::Any && name != "bit-flip");
             self.lose_data(&fault.targets);
         }
-        if fault.stops() || fault.silences() {
+        if disables(&fault) {
             self.fail(&fault);
         }
         self.faults.insert(id, fault);
         self.count_faulted_nodes();
+    }
+
+    fn ended(&mut self, event: &FaultEvent) {
+        if let FaultPhase::Healed { applied_late, .. } = event.phase {
+            self.reach(AppliedLate, applied_late > 0);
+        }
+        if event.phase != FaultPhase::Started {
+            self.faults.remove(&event.id);
+            self.operations.remove(&event.id);
+        }
     }
 
     fn lose_data(&mut self, nodes: &[String]) {
@@ -176,32 +155,31 @@ impl Tracker {
         self.reach(SeveralNodesLostData, self.damaged.len() > 1);
         for partition in self.partitions.values_mut() {
             nodes.iter().for_each(|it| partition.forget_log_end(it));
-            let is_last = partition.is_led_by(nodes) && partition.has_one_in_sync();
-            self.reached.extend(is_last.then_some(LastReplicaLost));
+            if partition.is_led_by(nodes) && partition.has_one_in_sync() {
+                self.reached.insert(LastReplicaLost);
+            }
         }
     }
 
-    fn fail(&mut self, fault: &Active) {
+    fn fail(&mut self, fault: &FaultWindow) {
         let is_healthy = |node: &String| {
             let mut faults = self.faults.values().chain([fault]);
-            !faults.any(|it| it.targets.contains(node) && (it.stops() || it.silences()))
+            !faults.any(|it| it.has_target(node) && disables(it))
         };
-        for partition in self
-            .partitions
-            .values()
-            .filter(|it| it.is_led_by(&fault.targets))
-        {
-            let is_last =
-                fault.effect == "crash" && partition.has_one_in_sync() && partition.count() > 1;
-            let is_catching_up = partition.out_of_sync().any(is_healthy);
-            self.reached.extend(is_last.then_some(LastReplicaCrashed));
-            self.reached
-                .extend(is_catching_up.then_some(FailureDuringCatchUp));
+        let is_crash = fault.description.effect == FaultEffect::Crash;
+        let partitions = self.partitions.values();
+        for partition in partitions.filter(|it| it.is_led_by(&fault.targets)) {
+            if is_crash && partition.has_one_in_sync() && partition.count() > 1 {
+                self.reached.insert(LastReplicaCrashed);
+            }
+            if partition.out_of_sync().any(is_healthy) {
+                self.reached.insert(FailureDuringCatchUp);
+            }
         }
     }
 
     fn count_faulted_nodes(&mut self) {
-        let nodes_with = |selects: fn(&Active) -> bool| {
+        let nodes_with = |selects: fn(&FaultWindow) -> bool| {
             let targets = self
                 .faults
                 .values()
@@ -210,8 +188,8 @@ impl Tracker {
             BTreeSet::from_iter(targets.filter(|it| self.nodes.contains(*it))).len()
         };
         let (faulted, down) = (
-            nodes_with(|it| it.effect != "other"),
-            nodes_with(Active::stops),
+            nodes_with(|it| it.description.effect != FaultEffect::Other),
+            nodes_with(|it| it.description.stops_node()),
         );
         self.reach(OverlappingFaults, faulted > 1);
         self.reach(AllNodesDown, down > 0 && down == self.nodes.len());
@@ -222,7 +200,13 @@ fn is_instance(name: &str) -> bool {
     name.starts_with("app-")
 }
 
-/// Reads the proxy's description of a request.
-fn is_applied_late(request: &str) -> bool {
-    request.contains("released as planned") && request.contains("the broker accepted it")
+fn silences(fault: &FaultWindow) -> bool {
+    matches!(
+        fault.description.effect,
+        FaultEffect::Freeze | FaultEffect::Partition
+    )
+}
+
+fn disables(fault: &FaultWindow) -> bool {
+    fault.description.stops_node() || silences(fault)
 }

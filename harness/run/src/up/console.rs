@@ -124,10 +124,9 @@ impl Console {
             self.ledger.borrow_mut().forget(record.value);
             lost.extend(protocol::lost_record(record));
         }
-        let summary = report.terminal(Screen::PLAIN);
-        // That command starts the cluster, but does not repeat the caller's test.
-        let summary =
-            Vec::from_iter(summary.lines().filter(|it| !it.starts_with("Repeat:"))).join("\n");
+        // The run's command starts the cluster, but does not repeat the caller's test.
+        let summary = report.terminal_with_replay(Screen::PLAIN, None);
+        let summary = summary.trim_end().to_owned();
         let mut violation = self.violation.borrow_mut();
         if verdict.valid == Validity::Invalid {
             violation.get_or_insert_with(|| summary.clone());

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::num::{NonZeroU8, NonZeroU16};
 
 use plimsoll_checkers::LostRecord;
+use plimsoll_checkers::history::events::StepOutcome;
 use plimsoll_checkers::{Measures, Validity};
 use plimsoll_engine::session::PartitionState;
 use plimsoll_nemesis::faults::{ClusterView, TargetRole};
@@ -135,6 +136,21 @@ pub fn check_targets(action: &Action, view: &ClusterView) -> Result<(), String> 
     Ok(())
 }
 
+pub fn step_response(outcome: StepOutcome) -> Value {
+    match outcome {
+        StepOutcome::Assigned { assign } => json!({ "assign": assign }),
+        StepOutcome::Waited {
+            waited_ms,
+            timed_out,
+            ..
+        } => match timed_out {
+            Some(state) => json!({ "waited_ms": waited_ms, "timed_out": state }),
+            None => json!({ "waited_ms": waited_ms }),
+        },
+        _ => json!({}),
+    }
+}
+
 pub fn verdict_name(validity: Validity) -> &'static str {
     match validity {
         Validity::Valid => "valid",
@@ -164,15 +180,15 @@ pub fn timeline(measures: &Measures) -> Vec<String> {
             seconds(it.from_ns),
             it.to_ns.map_or(" the end".to_owned(), seconds),
         );
-        let detail = it
-            .detail
-            .rsplit_once(", target: ")
-            .map(|(it, _)| format!(" ({it})"));
+        let detail = match (it.injection.strength.as_str(), it.injection.scope.as_str()) {
+            (_, "") => String::new(),
+            ("", scope) => format!(" ({scope})"),
+            (strength, scope) => format!(" ({strength}, {scope})"),
+        };
         format!(
-            "{from} to {to}  {} {}{}",
+            "{from} to {to}  {} {}{detail}",
             it.fault,
             it.targets.join(", "),
-            detail.unwrap_or_default()
         )
     });
     lines.collect()

@@ -228,19 +228,7 @@ impl Server {
             let view = topics.observe(|it| Some(it.view())).await;
             protocol::check_targets(&step.action, &view.unwrap_or_default())?;
         }
-        let prefix = format!("step {} ", step.number);
-        let mut line = topics.tasks.step(step).await.map_err(|reason| {
-            let reason = reason.replacen(&prefix, "the step ", 1);
-            match reason.contains("unknown node") {
-                true => format!("{reason}; the brokers are {}", self.greeting["brokers"]),
-                false => reason,
-            }
-        })?;
-        // The other fields are for the history.
-        if let Some(fields) = line.as_object_mut() {
-            fields.retain(|name, _| matches!(name.as_str(), "assign" | "timed_out" | "waited_ms"));
-        }
-        Ok(line)
+        topics.tasks.step(step).await.map(protocol::step_response)
     }
 
     fn admit(&self, action: &Action, enabled: &[FaultKind]) -> Result<(), String> {

@@ -3,11 +3,9 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
-use plimsoll_checkers::history::{Op, OpType, Process, ReadInfo, Value};
-use plimsoll_checkers::{LOG_END, UNCHECKED};
-use plimsoll_engine::session::record::nemesis;
+use plimsoll_checkers::history::events::{LogEnd, Settled, Unchecked};
+use plimsoll_checkers::history::{Observation, Op, OpType, Process, ReadInfo, Value};
 use plimsoll_engine::session::{Cluster, NodeIndex, NodeInfo, key};
-use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::topics::POLL_INTERVAL;
@@ -39,14 +37,20 @@ pub async fn final_read(
     is_healthy: bool,
 ) -> BTreeMap<String, TopicSettings> {
     let (tasks, mut settings) = (&topics.tasks, BTreeMap::new());
-    let give_up = |reason: &str| tasks.record(nemesis(UNCHECKED, json!({ "reason": reason })));
+    let give_up = |reason: &str| {
+        let reason = reason.to_owned();
+        tasks.record(Unchecked { reason }.to_op());
+    };
     let settled = move |cluster: &mut Cluster| {
         let unsettled = cluster
             .partitions()
             .filter(|it| !is_healthy && cluster.agreed(it.0).is_none());
-        json!({ "settled": is_healthy, "unsettled": Vec::from_iter(unsettled.map(|it| it.1)) })
+        Settled {
+            unsettled: unsettled.map(|it| it.1).collect(),
+            ..Settled::new(is_healthy)
+        }
     };
-    tasks.record(nemesis("settled", tasks.with_cluster(settled).await));
+    tasks.record(tasks.with_cluster(settled).await.to_op());
     tasks.begin_final_read();
     let partitions = ledger.partitions();
     if ledger.has_undecodable {
@@ -133,9 +137,8 @@ async fn read_partition(
         });
     }
     let name = key(&partition.0, index);
-    topics
-        .tasks
-        .record(nemesis(LOG_END, json!({ "key": name, "end": end })));
+    let key = name.clone();
+    topics.tasks.record(LogEnd { key, end }.to_op());
     for log in &logs {
         let polls = log.polls(&name, &ledger.identify(partition, &log.records));
         polls.into_iter().for_each(|op| topics.tasks.record(op));

@@ -1,13 +1,14 @@
 //! Runs the setup, generated and final operations in their phases.
 
 use plimsoll_checkers::Checker;
-use plimsoll_checkers::history::{Header, Op, OpType, Outcome};
+use plimsoll_checkers::history::events::Settled;
+use plimsoll_checkers::history::{Header, Observation, Op, OpType, Outcome};
 use plimsoll_checkers::models::Model;
 use plimsoll_engine::session::{ClientId, Context, NodeIndex, Phase, Side, TimerKind, record};
 use plimsoll_engine::{ClientError, NodeRole, Workload};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{GeneratedWorkload, Request};
 use crate::pacing::next_due_ns;
@@ -155,7 +156,7 @@ impl GeneratedWorkload {
 
     fn finish(&mut self, settled: bool, cx: &mut Cx) {
         self.abandon("the settle limit was reached", cx);
-        cx.record(record::nemesis("settled", json!({ "settled": settled })));
+        cx.record(Settled::new(settled).to_op());
         cx.finish();
     }
 }

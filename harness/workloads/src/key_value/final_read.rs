@@ -6,8 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_engine::session::{NodeIndex, Phase, TimerKind, record};
-use serde_json::json;
+use plimsoll_checkers::history::Observation;
+use plimsoll_checkers::history::events::{Disagreement, ReplicaValues, Settled};
+use plimsoll_engine::session::{NodeIndex, Phase, TimerKind};
+use serde_json::Value as Json;
 
 use super::{Cx, KeyValueWorkload, MS, Reply};
 use crate::clients::registers::{ReadLevel, RegisterOp, RegisterRequest, RegisterResponse};
@@ -182,8 +184,7 @@ impl KeyValueWorkload {
         let agree = is_confirmed || replicas_agreed && is_last;
         self.record_round(is_last, replicas_agreed, cx);
         if is_last {
-            let value = json!({ "settled": agree, "unsettled": [], "two_leaders": [] });
-            cx.record(record::nemesis("settled", value));
+            cx.record(Settled::new(agree).to_op());
             return cx.finish();
         }
         let client = self.setup_client() + 1;
@@ -196,16 +197,21 @@ impl KeyValueWorkload {
     fn record_round(&self, is_last: bool, agreed: bool, cx: &mut Cx) {
         let round = self.final_read.round;
         if !is_last && (round > 1 || agreed) {
-            let line = record::nemesis("disagree", json!({ "round": round }));
-            return cx.record(line);
+            cx.record(Disagreement { round }.to_op());
+            return;
         }
         for (node, replica) in &self.final_read.replicas {
-            let mut value = json!({ "node": cx.cluster.name(*node), "round": round,
-                "values": replica.values });
-            if !replica.is_complete {
-                value["incomplete"] = json!(true);
-            }
-            cx.record(record::nemesis("replica", value));
+            let to_json = |texts: &[String]| texts.iter().cloned().map(Json::String).collect();
+            let values = replica.values.iter();
+            let contents = ReplicaValues {
+                node: cx.cluster.name(*node).to_owned(),
+                round,
+                values: values
+                    .map(|(key, texts)| (key.clone(), to_json(texts)))
+                    .collect(),
+                incomplete: !replica.is_complete,
+            };
+            cx.record(contents.to_op());
         }
     }
 }

@@ -3,10 +3,11 @@
 //! Such a cluster may keep a broker down, or let only leaders serve reads. The final read then
 //! covers the replicas that can be read, and the history names the others.
 
+use plimsoll_checkers::history::Observation;
+use plimsoll_checkers::history::events::ReplicaUnread;
 use plimsoll_engine::session::{ClientId, NodeIndex, Phase, TimerKind};
-use serde_json::json;
 
-use super::{Cx, LogWorkload, MS, record};
+use super::{Cx, LogWorkload, MS};
 
 /// How long the reads of a follower must fail before it is left out.
 const UNREADABLE_NS: u64 = 5_000 * MS;
@@ -93,8 +94,11 @@ impl LogWorkload {
     }
 
     fn record_unread(&self, partition: i32, node: NodeIndex, reason: &str, cx: &mut Cx) {
-        let value = json!({ "key": self.key(partition),
-            "node": cx.cluster.name(node), "reason": reason });
-        cx.record(record::nemesis("replica-unread", value));
+        let unread = ReplicaUnread {
+            key: self.key(partition),
+            node: cx.cluster.name(node).to_owned(),
+            reason: reason.to_owned(),
+        };
+        cx.record(unread.to_op());
     }
 }

@@ -3,10 +3,11 @@
 //! This happens when in-memory brokers are killed, or when a NATS cluster forgets a stream.
 //! Recreating the topic lets the final read complete, so that the missing records are reported as lost.
 
+use plimsoll_checkers::history::Observation;
+use plimsoll_checkers::history::events::TopicGone;
 use plimsoll_engine::session::Phase;
-use serde_json::json;
 
-use super::{Cx, LogWorkload, Reply, record};
+use super::{Cx, LogWorkload, Reply};
 use crate::clients::{Request, Response};
 
 /// How long the topic must be missing. A restarted broker needs time to load its replicas.
@@ -56,9 +57,12 @@ impl LogWorkload {
         );
         if was_absent && cx.phase() == Phase::Settle {
             let keys = &self.final_phases.recreated;
-            let value = json!({ "topic": self.config.topic.name, "keys": keys,
-                "is_whole_topic": keys.len() == self.partitions() });
-            cx.record(record::nemesis("topic-gone", value));
+            let gone = TopicGone {
+                topic: self.config.topic.name.clone(),
+                keys: keys.clone(),
+                is_whole_topic: keys.len() == self.partitions(),
+            };
+            cx.record(gone.to_op());
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Builds history entries for sends and polls. The journal assigns their index and time.
 
 use plimsoll_checkers::history::{Op, OpType, Process, ReadInfo, SendMop, Value};
-pub use plimsoll_engine::session::record::{kind_of, nemesis};
+pub use plimsoll_engine::session::record::kind_of;
 
 use crate::clients::Fetched;
 

@@ -3,10 +3,11 @@
 //! The cluster has settled when all brokers report the same leaders and epochs, with full ISRs, for
 //! one second.
 
+use plimsoll_checkers::history::Observation;
+use plimsoll_checkers::history::events::Settled;
 use plimsoll_engine::session::Phase;
-use serde_json::json;
 
-use super::{Cx, LogWorkload, record};
+use super::{Cx, LogWorkload};
 
 /// How long the brokers' reports must stay unchanged.
 const STABLE_NS: u64 = 1_000_000_000;
@@ -39,9 +40,11 @@ impl LogWorkload {
         // For an existing cluster, the checker expects no particular number of replicas.
         let mut replicas_left = cx.cluster.replicas_left();
         replicas_left.retain(|_, _| !self.is_external);
-        let value = json!({ "settled": true, "unsettled": [], "two_leaders": [],
-            "replicas_left": replicas_left });
-        cx.record(record::nemesis("settled", value));
+        let result = Settled {
+            replicas_left,
+            ..Settled::new(true)
+        };
+        cx.record(result.to_op());
         for partition in 0..self.config.topic.partitions {
             self.send_barrier(partition, cx);
         }
@@ -51,9 +54,11 @@ impl LogWorkload {
     pub(super) fn record_unsettled(&mut self, cx: &mut Cx) {
         let agreement = cx.cluster.agreement();
         let unsettled = (0..self.config.topic.partitions).filter(|it| !agreement.contains_key(it));
-        let unsettled = Vec::from_iter(unsettled.map(|partition| self.key(partition)));
-        let value = json!({ "settled": false, "unsettled": unsettled,
-            "two_leaders": cx.cluster.older_leaders() });
-        cx.record(record::nemesis("settled", value));
+        let result = Settled {
+            unsettled: unsettled.map(|partition| self.key(partition)).collect(),
+            two_leaders: cx.cluster.older_leaders(),
+            ..Settled::new(false)
+        };
+        cx.record(result.to_op());
     }
 }

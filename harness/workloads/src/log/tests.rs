@@ -278,8 +278,7 @@ fn drive_until(
                 }
                 Command::Heal { id } => {
                     let step = FaultStep::Healed {
-                        links: Vec::new(),
-                        requests: Vec::new(),
+                        report: Default::default(),
                         started: vec![("n1".to_owned(), 2)],
                     };
                     put(&mut queue, now + MS, Event::Fault { id, step });

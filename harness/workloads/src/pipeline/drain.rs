@@ -6,9 +6,8 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use plimsoll_checkers::history::events::Settled;
 use plimsoll_checkers::history::pipeline::{Drain, EndOffsets, Observation, Offsets};
-use plimsoll_engine::session::record;
-use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::feeder::{Feeder, Missing};
@@ -30,8 +29,7 @@ const CRASHES_MAX: u64 = 5;
 pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
     let start = Instant::now();
     let settled = timeout(cx.settle_limit(), settle(cx, feeder)).await.is_ok();
-    cx.tasks
-        .record(record::nemesis("settled", json!({ "settled": settled })));
+    cx.tasks.record(Settled::new(settled).to_op());
     let reason = match settled {
         true => await_subject(cx, feeder).await?.err(),
         false => Some("the cluster did not recover".to_owned()),

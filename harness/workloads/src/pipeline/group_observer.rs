@@ -5,7 +5,7 @@ use std::time::Duration;
 use plimsoll_checkers::history::pipeline::{
     CommittedOffsets, GroupMember, GroupState, Observation, Offsets,
 };
-use plimsoll_engine::session::{self, GroupReport, NodeIndex};
+use plimsoll_engine::session::{GroupReport, NodeIndex};
 
 use super::PipelineContext;
 use crate::PipelineKind;
@@ -104,16 +104,10 @@ async fn observe_members(cx: &PipelineContext, node: NodeIndex, group: &str) {
     }
     let state = cx.group_state();
     let is_rebalancing = state.as_ref().is_some_and(is_rebalancing);
-    let members = state.unwrap_or_default().members.into_iter();
-    let members = members.map(|member| session::GroupMember {
-        id: member.id,
-        instance: member.instance,
-        partitions: member.partitions,
-    });
     let report = GroupReport {
         coordinator: Some(cx.tasks.settings().nodes[targeted_coordinator(cx, node)].id),
         is_rebalancing,
-        members: members.collect(),
+        members: state.unwrap_or_default().members,
         committed: cx.committed(),
     };
     let now_ns = cx.tasks.now_ns();

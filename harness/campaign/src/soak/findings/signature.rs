@@ -6,7 +6,7 @@
 
 use std::path::Path;
 
-use plimsoll_checkers::pipeline::BLOCKED_IN_LIBRARY;
+use plimsoll_checkers::pipeline::BLOCKED_COUNT;
 use plimsoll_checkers::{Cause, Permission, StoredVerdict};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_run::{Finished, Situation};
@@ -49,10 +49,7 @@ pub struct Symptoms {
 
 impl Symptoms {
     pub fn new(run: &Finished, verdict: &StoredVerdict) -> Self {
-        let is_blocked = verdict
-            .reason
-            .iter()
-            .any(|it| it.contains(BLOCKED_IN_LIBRARY));
+        let is_blocked = verdict.counts.contains_key(BLOCKED_COUNT);
         let anomaly = NO_RECOVERY
             .into_iter()
             .find(|it| verdict.anomaly_counts.contains_key(*it));

@@ -218,15 +218,11 @@ impl Worker {
     /// Heals a fault and determines which nodes were restarted.
     fn heal(&mut self, id: u64) -> Result<FaultStep, InjectError> {
         let before = self.nodes.incarnations();
-        let healed = self.nemesis.heal(id, &mut self.targets)?;
+        let report = self.nemesis.heal(id, &mut self.targets)?;
         self.active.remove(&id);
         let mut started = self.nodes.incarnations();
         started.retain(|node| !before.contains(node));
-        Ok(FaultStep::Healed {
-            started,
-            links: healed.links,
-            requests: healed.requests,
-        })
+        Ok(FaultStep::Healed { started, report })
     }
 }
 

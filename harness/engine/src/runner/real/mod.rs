@@ -13,7 +13,8 @@ mod transport;
 
 use std::time::{Duration, Instant};
 
-use plimsoll_checkers::history::{Op, Process};
+use plimsoll_checkers::history::events::{Disagreement, NodePoll, ReplicaValues};
+use plimsoll_checkers::history::{Observation, Op, Process};
 use plimsoll_nemesis::inject::Nemesis;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
@@ -295,11 +296,11 @@ impl Runner {
 }
 
 fn trace(op: &Op) {
-    match (&op.process, &*op.f) {
-        (Process::Nemesis, "observe" | "replica" | "disagree") => {
-            tracing::debug!("{} {}", op.f, op.value.to_json())
-        }
-        (Process::Nemesis, _) => tracing::info!("{} {}", op.f, op.value.to_json()),
-        _ => tracing::trace!(?op),
+    if op.process != Process::Nemesis {
+        tracing::trace!(?op);
+    } else if NodePoll::is(op) || ReplicaValues::is(op) || Disagreement::is(op) {
+        tracing::debug!("{} {}", op.f, op.value.to_json());
+    } else {
+        tracing::info!("{} {}", op.f, op.value.to_json());
     }
 }

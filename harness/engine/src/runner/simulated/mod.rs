@@ -340,7 +340,8 @@ impl Runner<'_> {
         if !self.session.phase().runs_clients() {
             let reason = "the clients stopped before the trigger fired".to_owned();
             let (id, step) = (fault, FaultStep::Skipped { reason });
-            return self.events.push_back(Event::Fault { id, step });
+            self.events.push_back(Event::Fault { id, step });
+            return;
         }
         let view = view::now(&self.cluster, self.nemesis.names(), observed);
         self.inject(&planned, &view, triggered);

@@ -10,7 +10,7 @@ use plimsoll_nemesis::faults::{
     ClusterView, Fault, FaultKind, Grudge, Impairment, ImpairmentFault, Kill, KillMode,
     LinkSelection, MachineFault, MachineFaultKind, NodePair, Partition, Plane,
 };
-use plimsoll_nemesis::inject::VerifiedFault;
+use plimsoll_nemesis::inject::{HealReport, VerifiedFault};
 use plimsoll_nemesis::lab::UNPINNED_NETNS;
 use plimsoll_nemesis::schedule::PlannedFault;
 
@@ -292,8 +292,7 @@ impl Nemesis {
         }
         FaultStep::Healed {
             started,
-            links: Vec::new(),
-            requests: Vec::new(),
+            report: HealReport::default(),
         }
     }
 }

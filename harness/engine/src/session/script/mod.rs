@@ -10,14 +10,14 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use plimsoll_checkers::SCENARIO_INCOMPLETE;
+use plimsoll_checkers::history::events::{ScenarioIncomplete, StepDone, StepOutcome};
 use plimsoll_nemesis::faults::{ClusterView, Fault, Operation, TargetRole, TargetSelector};
 use plimsoll_nemesis::faults::{FaultKind, OperationKind};
 use plimsoll_nemesis::schedule::script::{
     Action, ApplicationState, Condition, NodeGroup, Script, Span, Step, Wait,
 };
 use plimsoll_nemesis::schedule::{PlannedFault, Timers, UNTIL_HEALED_MS};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use self::open::Caller;
 use super::active_faults::{ActiveFaults, FaultContext};
@@ -34,8 +34,7 @@ const TIMEOUT_MARGIN_MS: u64 = 60_000;
 const OPTIONAL_MARGIN_MS: u64 = 15_000;
 
 enum Progress {
-    /// The step is complete. The value holds the fields of its history line.
-    Done(Value),
+    Done(StepOutcome),
     CheckAgainInMs(u64),
 }
 
@@ -117,28 +116,32 @@ impl ScriptRunner {
         while let Some(step) = self.steps.pop_front() {
             let kind = Some(std::mem::discriminant(&step.action));
             if faults.is_changing() && kind != previous {
-                return self.steps.push_front(step);
+                self.steps.push_front(step);
+                return;
             }
             match self.run(&step, faults, context, out) {
-                Ok(Progress::Done(mut line)) => {
+                Ok(Progress::Done(outcome)) => {
                     if let (Action::Feed(feed), Some(application)) =
                         (&step.action, &mut context.cluster.group.application)
                     {
                         application.orders.feeds.push(*feed);
                     }
-                    line["step"] = step.number.into();
                     if let Some(caller) = &mut self.caller {
-                        caller.result.get_or_insert_with(|| Ok(line.clone()));
+                        caller.result.get_or_insert_with(|| Ok(outcome.clone()));
                     }
-                    out.push(record::command("step", line));
+                    let step = step.number;
+                    out.push(record::command(&StepDone { step, outcome }));
                     self.running = None;
                     previous = kind;
                 }
                 Ok(Progress::CheckAgainInMs(ms)) => {
                     context.set_timer_in(TimerKind::Fault, ms.saturating_mul(MS));
-                    return self.steps.push_front(step);
+                    self.steps.push_front(step);
+                    return;
                 }
-                Err(reason) => self.fail(&format!("step {} {reason}", step.number), out),
+                Err(reason) => {
+                    self.fail(&format!("{} {reason}", self.step_name(&step.number)), out)
+                }
             }
         }
         self.respond(faults, context);
@@ -155,7 +158,7 @@ impl ScriptRunner {
                 true => "could not complete its operation",
                 false => "could not inject its fault",
             };
-            let reason = format!("step {step} {failure}: {reason}");
+            let reason = format!("{} {failure}: {reason}", self.step_name(step));
             match &mut self.caller {
                 Some(caller) => caller.fault_skipped(step, name.clone(), reason),
                 None => self.fail(&reason, out),
@@ -188,8 +191,11 @@ impl ScriptRunner {
         if let Some(caller) = &mut self.caller {
             caller.result = Some(Err(reason.to_owned()));
         } else if !std::mem::replace(&mut self.has_failed, true) {
-            let line = json!({ "reason": reason, "is_unrecovered": self.is_unrecovered });
-            out.push(record::command(SCENARIO_INCOMPLETE, line));
+            let end = ScenarioIncomplete {
+                reason: reason.to_owned(),
+                is_unrecovered: self.is_unrecovered,
+            };
+            out.push(record::command(&end));
         }
     }
 
@@ -200,7 +206,7 @@ impl ScriptRunner {
         context: &FaultContext<'_>,
         out: Out<'_>,
     ) -> Result<Progress, String> {
-        let line = match &step.action {
+        let outcome = match &step.action {
             Action::Wait(wait) => return self.wait(wait, faults, context),
             Action::Sleep(span) => return Ok(self.sleep(*span, context)),
             Action::Assign(roles) => self.assign(roles, context)?,
@@ -208,16 +214,19 @@ impl ScriptRunner {
             Action::ForEachDependency(body) => {
                 let steps = std::iter::repeat_n(body, self.dependencies).flatten();
                 self.steps = steps.cloned().chain(self.steps.drain(..)).collect();
-                json!({ "for_each_dependency": self.dependencies })
+                StepOutcome::Other(json!({ "for_each_dependency": self.dependencies }))
             }
-            Action::Feed(feed) => json!({ "feed": feed }),
+            Action::Feed(feed) => StepOutcome::Other(json!({ "feed": feed })),
             // Recording an election that did not happen could excuse a loss.
             Action::Operate { operation, .. }
                 if operation.kind == OperationKind::ForceElection
                     && self.operation.is_none()
                     && context.cluster.view().offline_partitions().next().is_none() =>
             {
-                json!({ "operation": operation.kind, "skipped": "every partition has a leader" })
+                StepOutcome::Skipped {
+                    operation: FaultKind::Operation(operation.kind).name().to_owned(),
+                    skipped: "every partition has a leader".to_owned(),
+                }
             }
             Action::Operate {
                 operation,
@@ -231,7 +240,10 @@ impl ScriptRunner {
                     self.operation = Some(id);
                     return self.await_restart(id, faults, context);
                 }
-                json!({ "operation": operation.kind, "fault": id })
+                StepOutcome::Operated {
+                    operation: FaultKind::Operation(operation.kind).name().to_owned(),
+                    fault: id,
+                }
             }
             Action::Inject {
                 fault,
@@ -241,10 +253,12 @@ impl ScriptRunner {
             } => {
                 let origin = (name.clone(), step.number.clone());
                 let planned = self.plan(fault.clone(), *lasts, origin, faults, context);
-                self.optional.extend(is_optional.then_some(planned.id));
-                let line = json!({ "inject": planned });
+                if *is_optional {
+                    self.optional.insert(planned.id);
+                }
+                let inject = serde_json::from_value(json!(planned)).unwrap_or_default();
                 faults.inject(planned, context, out);
-                line
+                StepOutcome::Injected { inject }
             }
             Action::Heal(wanted) if self.awaits_hit(wanted.as_ref(), faults, context) => {
                 return Ok(Progress::CheckAgainInMs(CHECK_INTERVAL_MS));
@@ -257,10 +271,10 @@ impl ScriptRunner {
                         ids.push(*id);
                     }
                 }
-                json!({ "heal": ids })
+                StepOutcome::Healed { heal: ids }
             }
         };
-        Ok(Progress::Done(line))
+        Ok(Progress::Done(outcome))
     }
 
     fn start_operation(
@@ -357,15 +371,14 @@ impl ScriptRunner {
         &mut self,
         roles: &BTreeMap<String, TargetSelector>,
         context: &FaultContext<'_>,
-    ) -> Result<Value, String> {
+    ) -> Result<StepOutcome, String> {
         let mut assigned = BTreeMap::new();
         for (name, selector) in roles {
             let nodes = self.resolve(&selector.role, selector.partition.as_ref(), context)?;
             assigned.extend(nodes.into_iter().map(|node| (name.clone(), node)));
         }
-        let line = json!({ "assign": assigned });
-        self.roles.extend(assigned);
-        Ok(line)
+        self.roles.extend(assigned.clone());
+        Ok(StepOutcome::Assigned { assign: assigned })
     }
 
     fn unroll(
@@ -374,7 +387,7 @@ impl ScriptRunner {
         group: NodeGroup,
         body: &[Step],
         context: &FaultContext<'_>,
-    ) -> Value {
+    ) -> StepOutcome {
         let view = context.cluster.view();
         let nodes = match group {
             NodeGroup::Brokers => view.brokers,
@@ -390,7 +403,7 @@ impl ScriptRunner {
             self.steps.extend(body.iter().cloned());
         }
         self.steps.extend(rest);
-        json!({ format!("for_each_{}", group.variable()): nodes })
+        StepOutcome::Other(json!({ format!("for_each_{}", group.variable()): nodes }))
     }
 
     /// Returns the duration of the current step so far. The first call starts it.
@@ -402,7 +415,7 @@ impl ScriptRunner {
     fn sleep(&mut self, span: Span, context: &FaultContext<'_>) -> Progress {
         let ms = span.ms(&self.timers);
         match ms.saturating_sub(self.step_elapsed_ms(context)) {
-            0 => Progress::Done(json!({ "slept_ms": ms })),
+            0 => Progress::Done(StepOutcome::Slept { slept_ms: ms }),
             left_ms => Progress::CheckAgainInMs(left_ms),
         }
     }
@@ -442,9 +455,8 @@ impl ScriptRunner {
             && !context.cluster.was_polled_since(running.since_ns);
         let awaited = running.describe(&wait.condition);
         self.running = Some(running);
-        let mut line = json!({ "waited_for": awaited, "waited_ms": waited_ms });
-        match unmet {
-            None if !is_stale => {}
+        let timed_out = match unmet {
+            None if !is_stale => None,
             Some(state) if stalled_ms >= self.timeout_ms(wait, context) => {
                 if !wait.is_optional {
                     self.is_unrecovered = faults.by_id.is_empty() && awaits_recovery(wait);
@@ -453,14 +465,19 @@ impl ScriptRunner {
                         "timed out after {seconds:.1} s waiting for {awaited}: {state}"
                     ));
                 }
-                line["timed_out"] = state.into();
+                Some(state)
             }
             _ => return Ok(Progress::CheckAgainInMs(CHECK_INTERVAL_MS)),
-        }
+        };
         if wait.condition == Condition::Writes {
-            self.lacks_writes = line.get("timed_out").is_some();
+            self.lacks_writes = timed_out.is_some();
         }
-        Ok(Progress::Done(line))
+        Ok(Progress::Done(StepOutcome::Waited {
+            condition: json!(wait.condition),
+            waited_for: awaited,
+            waited_ms,
+            timed_out,
+        }))
     }
 
     fn target_nodes(&self, wait: &Wait, context: &FaultContext<'_>) -> Result<Vec<String>, String> {

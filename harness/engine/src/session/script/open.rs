@@ -38,6 +38,14 @@ impl ScriptRunner {
         self.caller.is_some()
     }
 
+    /// Names a step in an error. The caller of an open script does not number its steps.
+    pub(super) fn step_name(&self, number: &str) -> String {
+        match self.caller.as_ref().and_then(|it| it.pending.as_ref()) {
+            Some(pending) if pending.number == number => "the step".to_owned(),
+            _ => format!("step {number}"),
+        }
+    }
+
     pub fn submit(&mut self, step: Step) {
         if let Some(caller) = &mut self.caller {
             self.steps.push_back(step.clone());

@@ -7,13 +7,14 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
+use plimsoll_checkers::history::events::InstanceExit;
 use plimsoll_nemesis::faults::instance_name;
 use plimsoll_nemesis::inject::Target;
 use plimsoll_nemesis::lab::Netns;
 
 use super::InstanceProcess;
 use crate::runner::real::{Message, Messages};
-use crate::session::{Event, InstanceEvent, InstanceExit};
+use crate::session::{Event, InstanceEvent};
 use crate::system::log_tail;
 
 /// The time from SIGTERM to SIGKILL, as in `docker stop`.
@@ -285,6 +286,8 @@ impl Instance {
         self.report(
             status.incarnation,
             Some(InstanceExit {
+                instance: self.name().to_owned(),
+                incarnation: status.incarnation,
                 status: exit,
                 expected: is_stopping,
             }),

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::history::events::ReplicaUnread;
+
 use crate::document::{NarrowLayout, Section, Table};
 use crate::numbers::counted;
 use crate::row;
@@ -34,10 +36,9 @@ pub(super) fn section(context: &Context<'_>) -> Section {
 
 /// Says which replicas the final read left out. Empty if it read all of them.
 pub(super) fn unread_replicas(context: &Context<'_>) -> String {
-    let mut counts: BTreeMap<(&str, &str), u64> = BTreeMap::new();
-    for (_, replica) in context.events.named("replica-unread") {
-        let text = |name| replica[name].as_str().unwrap_or("?");
-        *counts.entry((text("node"), text("reason"))).or_default() += 1;
+    let mut counts: BTreeMap<(String, String), u64> = BTreeMap::new();
+    for (_, replica) in context.events.all::<ReplicaUnread>() {
+        *counts.entry((replica.node, replica.reason)).or_default() += 1;
     }
     let each = counts.iter().map(|((node, reason), count)| {
         format!("{} on {node} ({reason})", counted(*count, "replica"))

@@ -5,7 +5,7 @@ use plimsoll_checkers::{
     CauseKind, Component, Measures, Permission, Validity, Verdict, anomaly_names,
 };
 
-use super::next_step::durable_options;
+use super::next_step::{Remedy, remedies};
 use crate::document::{Headline, Status};
 use crate::numbers::{count, counted};
 use crate::run::context::Context;
@@ -149,8 +149,8 @@ fn why_permitted(context: &Context<'_>, guarantees: &Guarantees) -> String {
         _ => "the list of guarantees",
     };
     let names = Vec::from_iter(context.losses.causes.keys().map(name));
-    let only_needs_fsync = durable_options(guarantees, context.losses.causes.keys())
-        .is_some_and(|it| it == "--flush batch");
+    let only_needs_fsync =
+        remedies(guarantees, context.losses.causes.keys()) == Some(vec![Remedy::Flush]);
     let remedy = match settings.mode {
         _ if !only_needs_fsync => "",
         Replication::Isr => "; flush.messages=1 prevents it",
@@ -161,11 +161,7 @@ fn why_permitted(context: &Context<'_>, guarantees: &Guarantees) -> String {
         and_list(&names),
         text_if(names.len() == 1, "s")
     );
-    if text.starts_with("acks") {
-        text
-    } else {
-        capitalize(&text)
-    }
+    capitalize(&text)
 }
 
 fn why_forbidden(verdict: &Verdict) -> String {

@@ -5,7 +5,7 @@ use plimsoll_checkers::{AnyVerdict, CauseKind, anomaly_names};
 
 use crate::meta::is_external;
 use crate::run::context::Context;
-use crate::text::text_if;
+use crate::text::{join, text_if};
 
 const FLUSH_PRICE: &str = "; every batch then waits for an fsync";
 
@@ -30,11 +30,12 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
         return None;
     };
     if verdict.has_permitted_loss() {
-        let options = durable_options(&verdict.guarantees, context.losses.causes.keys())?;
-        let price = text_if(options.contains("--flush"), FLUSH_PRICE);
+        let needed = remedies(&verdict.guarantees, context.losses.causes.keys())?;
+        let price = text_if(needed.contains(&Remedy::Flush), FLUSH_PRICE);
+        // The user's own producers and topics take settings, and not our options.
         let options = match verdict.measures.is_from_proxy {
-            true => as_kafka_settings(&options),
-            false => options,
+            true => join(needed.iter().map(|it| it.kafka_setting()), " and "),
+            false => join(needed.iter().map(|it| it.option()), " "),
         };
         return Some(format!("use {options} instead to prevent this loss{price}"));
     }
@@ -50,40 +51,53 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
     can_shrink.then_some(advice)
 }
 
-/// The user's own producers and topics take settings, and not our options.
-fn as_kafka_settings(options: &str) -> String {
-    let settings = [
-        ("--acks", "acks=all"),
-        (
-            "--unclean-elections",
-            "unclean.leader.election.enable=false",
-        ),
-        ("--flush", "flush.messages=1"),
-    ];
-    let needed = settings
-        .into_iter()
-        .filter(|(option, _)| options.contains(option));
-    Vec::from_iter(needed.map(|it| it.1)).join(" and ")
+/// A change that prevents a loss.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Remedy {
+    SynchronousPrimary,
+    AcksAll,
+    CleanElections,
+    Flush,
 }
 
-/// Returns the options that would forbid a loss through the observed `causes`, if there are any.
-pub(super) fn durable_options<'a>(
+impl Remedy {
+    fn option(self) -> &'static str {
+        match self {
+            Self::SynchronousPrimary => "--mode primary-sync",
+            Self::AcksAll => "--acks all",
+            Self::CleanElections => "--unclean-elections=false",
+            Self::Flush => "--flush batch",
+        }
+    }
+
+    fn kafka_setting(self) -> &'static str {
+        match self {
+            Self::SynchronousPrimary => "",
+            Self::AcksAll => "acks=all",
+            Self::CleanElections => "unclean.leader.election.enable=false",
+            Self::Flush => "flush.messages=1",
+        }
+    }
+}
+
+/// Returns the changes that would forbid a loss through the observed `causes`, if there are any.
+pub(super) fn remedies<'a>(
     guarantees: &Guarantees,
     causes: impl IntoIterator<Item = &'a CauseKind>,
-) -> Option<String> {
+) -> Option<Vec<Remedy>> {
     let mut settings = guarantees.settings.clone()?;
-    let mut options = Vec::new();
+    let mut needed = Vec::new();
     if settings.mode == Replication::PrimaryAsync {
         settings.mode = Replication::PrimarySync;
-        options.push("--mode primary-sync");
+        needed.push(Remedy::SynchronousPrimary);
     }
     if settings.mode == Replication::Isr && settings.acks != Acks::All {
         settings.acks = Acks::All;
-        options.push("--acks all");
+        needed.push(Remedy::AcksAll);
     }
     if settings.unclean_elections {
         settings.unclean_elections = false;
-        options.push("--unclean-elections=false");
+        needed.push(Remedy::CleanElections);
     }
     let mut classes = guarantees.classes;
     let is_storage = |kind: &CauseKind| matches!(kind, CauseKind::PowerLoss | CauseKind::DiskLoss);
@@ -92,11 +106,11 @@ pub(super) fn durable_options<'a>(
         (classes.disk, classes.only_unsynced) = (false, false);
     } else if classes.only_unsynced {
         (settings.flush, classes.disk, classes.only_unsynced) = (Flush::Batch, false, false);
-        options.push("--flush batch");
+        needed.push(Remedy::Flush);
     }
     let changed = Guarantees::resolve(&settings, classes, false);
     let is_durable = changed.permits("lost-write", Scope::Any).is_none();
-    (is_durable && !options.is_empty()).then(|| options.join(" "))
+    (is_durable && !needed.is_empty()).then_some(needed)
 }
 
 #[cfg(test)]
@@ -125,7 +139,8 @@ mod tests {
             mode: Replication::Isr,
         };
         change(&mut settings);
-        durable_options(&Guarantees::resolve(&settings, classes, false), [&cause])
+        let needed = remedies(&Guarantees::resolve(&settings, classes, false), [&cause])?;
+        Some(join(needed.iter().map(|it| it.option()), " "))
     }
 
     #[test]

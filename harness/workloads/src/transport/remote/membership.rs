@@ -7,8 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use plimsoll_checkers::history::events::MemberChange;
 use plimsoll_engine::runner::real::{Message, Messages};
-use plimsoll_engine::session::{Event, MemberChange, MemberEvent, NodeIndex, NodeInfo};
+use plimsoll_engine::session::{Event, MemberEvent, NodeIndex, NodeInfo};
 
 use super::{RemoteCluster, broker_name};
 use crate::clients::{Metadata, Request, Response};

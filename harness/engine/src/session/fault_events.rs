@@ -1,0 +1,93 @@
+//! Describes what the nemesis did in the terms of the history.
+
+use plimsoll_checkers::history::events::{FaultEvent, FaultPhase, Injection};
+use plimsoll_nemesis::faults::{Fault, GrudgeShape, Plane};
+use plimsoll_nemesis::inject::{HealReport, VerifiedFault};
+use plimsoll_nemesis::schedule::{PlannedFault, UNTIL_HEALED_MS};
+use serde_json::json;
+
+use super::active_faults::ActiveFault;
+use super::messages::Command;
+
+/// Returns the command that records that `active` has entered `phase`.
+pub(super) fn record(active: &ActiveFault, phase: FaultPhase) -> Command {
+    let fault = &active.planned.fault;
+    let event = FaultEvent {
+        id: active.planned.id,
+        targets: active.targets.clone(),
+        detail: detail(fault),
+        phase,
+    };
+    Command::Record(Box::new(event.to_op(fault.name())))
+}
+
+pub(super) fn installed(
+    planned: &PlannedFault,
+    verified: VerifiedFault,
+    was_working: bool,
+) -> FaultPhase {
+    let fault = &planned.fault;
+    FaultPhase::Installed {
+        description: serde_json::from_value(json!(fault.spec())).ok(),
+        injection: Box::new(Injection {
+            role: fault.selector().role.to_string(),
+            strength: strength(fault),
+            scope: scope(fault),
+            plane: fault.plane().map(|it| it.name().to_owned()),
+            cuts: verified.cuts,
+            impaired: verified.impaired,
+            proof: verified.proof,
+            lasts_ms: Some(planned.lasts_ms).filter(|ms| *ms < UNTIL_HEALED_MS),
+            was_working,
+            bytes_lost: verified.bytes_lost,
+        }),
+    }
+}
+
+pub(super) fn healed(report: HealReport) -> FaultPhase {
+    FaultPhase::Healed {
+        links: report.links.iter().map(|link| json!(link)).collect(),
+        requests: report.requests,
+        applied_late: report.applied_late,
+    }
+}
+
+/// Describes a fault's strength, shape and target for reports.
+fn detail(fault: &Fault) -> String {
+    let selector = fault.selector();
+    if matches!(fault, Fault::Operation(operation) if !operation.kind.has_target()) {
+        return selector.partition.clone().unwrap_or_default();
+    }
+    let mut parts = vec![
+        strength(fault),
+        scope(fault),
+        format!("target: {}", selector.role),
+    ];
+    parts.extend(selector.trigger.map(|when| when.to_string()));
+    parts.retain(|part| !part.is_empty());
+    parts.join(", ")
+}
+
+fn strength(fault: &Fault) -> String {
+    match fault {
+        Fault::Impair(impair) => impair.impairment.to_string(),
+        _ => String::new(),
+    }
+}
+
+fn scope(fault: &Fault) -> String {
+    match fault {
+        Fault::Partition(partition) => links(partition.shape, partition.plane),
+        Fault::Impair(impair) => links(impair.shape, impair.plane),
+        Fault::Request(fault) if !fault.apis.is_empty() => fault.api_list(),
+        _ => String::new(),
+    }
+}
+
+fn links(shape: GrudgeShape, plane: Plane) -> String {
+    let shape = json!(shape).as_str().unwrap_or("cut").to_owned();
+    match plane {
+        Plane::All => shape,
+        plane => format!("{shape} on the {} plane", plane.name()),
+    }
+}
