@@ -61,7 +61,7 @@ pub enum DataLoss {
 impl FaultDescription {
     /// Describes a fault in an older or third-party history, which records only its name.
     ///
-    /// New faults record their description and need no entry here.
+    /// The list is frozen: a new fault records its description and needs no entry here.
     pub fn from_name(name: &str) -> Self {
         use FaultEffect::{Clock, Crash, Disk, Freeze, Impair, Other, Partition, Shutdown};
         let generic = format!("was affected by {name}");

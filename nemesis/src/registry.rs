@@ -5,53 +5,30 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Deserializer};
 
-use crate::faults::{FaultKind, RequestAction};
-use crate::inject::{
-    ClockNemesis, DiskNemesis, KillNemesis, Nemesis, PauseNemesis, RescaleNemesis,
-};
+use crate::faults::{FaultGroup, FaultKind};
+use crate::inject::Nemesis;
 
-/// Names that already have a meaning in `--faults` or as nemesis ops in a history.
+/// Names other than groups that already have a meaning in `--faults` or as nemesis ops in a history.
 const RESERVED_NAMES: &[&str] = &[
     "all",
-    "clock",
-    "dependency",
     "disagree",
     "instance-exit",
     "instance-start",
-    "machine",
-    "network",
     "node-exit",
     "none",
     "observe",
-    "packet",
     "phase",
-    "process",
     "replica",
-    "request",
     "settled",
     "shutdown",
     "start",
     "step",
     "stopped",
-    "storage",
     "topic-gone",
 ];
 
-static KINDS: LazyLock<Mutex<Vec<FaultKind>>> = LazyLock::new(|| {
-    let nemeses = process_nemeses();
-    let declared = nemeses.iter().flat_map(|nemesis| nemesis.kinds());
-    let standard = FaultKind::PROCESS_AND_NETWORK
-        .into_iter()
-        .chain(FaultKind::MACHINE);
-    Mutex::new(
-        standard
-            .chain([FaultKind::Recreate])
-            .chain(FaultKind::DEPENDENCY)
-            .chain(RequestAction::ALL.map(FaultKind::Request))
-            .chain(declared.filter(|kind| kind.is_custom()))
-            .collect(),
-    )
-});
+static KINDS: LazyLock<Mutex<Vec<FaultKind>>> =
+    LazyLock::new(|| Mutex::new(FaultKind::built_in().collect()));
 
 /// An error from registering or looking up a fault name.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -65,19 +42,6 @@ pub enum FaultNameError {
     /// The name is empty or contains an unsupported character.
     #[error("invalid fault name \"{0}\"; use lowercase letters, digits and hyphens")]
     Invalid(&'static str),
-}
-
-/// Returns the built-in nemeses that need no isolated network.
-///
-/// Adding a nemesis to this list makes its faults available in options and scenario files.
-pub fn process_nemeses() -> Vec<Box<dyn Nemesis>> {
-    vec![
-        Box::<KillNemesis>::default(),
-        Box::<PauseNemesis>::default(),
-        Box::<DiskNemesis>::default(),
-        Box::<ClockNemesis>::default(),
-        Box::<RescaleNemesis>::default(),
-    ]
 }
 
 /// Registers the kinds of `nemesis` for this process. Registering a kind again has no effect.
@@ -103,7 +67,8 @@ fn register_kind(kind: FaultKind) -> Result<(), FaultNameError> {
     if kinds.contains(&kind) {
         return Ok(());
     }
-    if RESERVED_NAMES.contains(&name) || kinds.iter().any(|other| other.name() == name) {
+    let is_group = FaultGroup::ALL.map(FaultGroup::name).contains(&name);
+    if is_group || RESERVED_NAMES.contains(&name) || kinds.iter().any(|it| it.name() == name) {
         return Err(FaultNameError::InUse(name));
     }
     kinds.push(kind);
@@ -112,15 +77,7 @@ fn register_kind(kind: FaultKind) -> Result<(), FaultNameError> {
 
 /// Returns the kinds that the running program has added with [`register`].
 pub fn registered() -> Vec<FaultKind> {
-    let nemeses = process_nemeses();
-    let bundled = Vec::from_iter(nemeses.iter().flat_map(|nemesis| nemesis.kinds()));
-    let is_added =
-        |it: &FaultKind| it.is_custom() && !it.affects_dependency() && !bundled.contains(it);
-    kinds()
-        .iter()
-        .copied()
-        .filter(|it| is_added(it) && *it != FaultKind::RESCALE)
-        .collect()
+    Vec::from_iter(kinds().iter().copied().filter(|it| it.is_custom()))
 }
 
 fn kinds() -> MutexGuard<'static, Vec<FaultKind>> {
@@ -183,7 +140,7 @@ mod tests {
 
     #[test]
     fn rejects_conflicting_and_malformed_names() {
-        for name in ["kill", "all", "observe", "", "a,b"] {
+        for name in ["kill", "all", "storage", "observe", "", "a,b"] {
             assert!(register_kind(custom(name)).is_err(), "{name}");
         }
     }

@@ -289,9 +289,7 @@ fn every_impairment_preset_is_verified_and_healed() {
         let switch = lab.switch().expect("a switch");
         let mut nemesis = ImpairmentNemesis::new(switch, &lab, ports(), true);
         let mut targets = Targets::new();
-        let all = FaultKind::PROCESS_AND_NETWORK
-            .into_iter()
-            .flat_map(Impairment::presets);
+        let all = FaultKind::built_in().flat_map(Impairment::presets);
         for (id, impairment) in (1..).zip(all) {
             let planned = impair(id, GrudgeShape::IsolateOne, impairment);
             install(&mut nemesis, &planned, &mut targets);

@@ -9,7 +9,7 @@ use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::session::Placement;
 use plimsoll_engine::system::{Instances, NodeSet};
 use plimsoll_engine::usage::UsageError;
-use plimsoll_nemesis::faults::{FaultKind, Plane, RequestAction, TargetRole};
+use plimsoll_nemesis::faults::{FaultKind, Need, Plane, TargetRole};
 use plimsoll_spec::options::{Key, Options, Setting};
 use plimsoll_spec::{Capabilities, RunSpec};
 use plimsoll_workloads::PipelineKind;
@@ -58,7 +58,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
         "containers share the host's clock; use --system kafka",
     );
     cluster.refuse_faults(
-        |kind| kind == FaultKind::Request(RequestAction::KillClient),
+        |kind| kind.needs(Need::Lab),
         "it requires the lab; use --system kafka",
     );
     if options.app_service.is_some() {
@@ -224,7 +224,7 @@ impl Cluster for Containers {
         if !self.live.is_started() {
             self.attach(&effective.options, dir)?;
         }
-        self.live.nemeses = plimsoll_nemesis::registry::process_nemeses();
+        self.live.nemeses = plimsoll_nemesis::inject::process_nemeses();
         if effective.faults().any(FaultKind::affects_links) {
             self.live.nemeses.push(self.compose.network_nemesis()?);
         }

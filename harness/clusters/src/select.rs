@@ -2,7 +2,7 @@
 
 use anyhow::bail;
 use plimsoll_engine::runner::HarnessError;
-use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_nemesis::faults::Need;
 use plimsoll_spec::options::{Key, Options, Overrides};
 use plimsoll_spec::{Capabilities, RunSpec};
 use plimsoll_systems::SystemChoice;
@@ -72,13 +72,13 @@ pub fn capabilities(options: &Options) -> Capabilities {
     }
     if kind != Kind::Containers {
         cluster.refuse_faults(
-            |kind| kind == FaultKind::Recreate,
+            |kind| kind.needs(Need::Compose),
             "it replaces a container, so it requires --system compose:FILE; for other systems use wipe",
         );
     }
     if !options.system.properties.has_operations() {
         cluster.refuse_faults(
-            FaultKind::needs_kafka,
+            |kind| kind.needs(Need::Kafka),
             "operations require Apache Kafka in KRaft mode; use --system kafka",
         );
     }

@@ -13,7 +13,7 @@ use plimsoll_engine::runner::simulated::{self, Inspector, Journal};
 use plimsoll_engine::runner::{HarnessError, LiveChecker, RunOutcome};
 use plimsoll_engine::session::{Placement, Side};
 use plimsoll_engine::system::NodeSpec;
-use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_nemesis::faults::Need;
 use plimsoll_spec::options::{FlushPolicy, Key, Options};
 use plimsoll_spec::{Capabilities, RunSpec};
 
@@ -87,12 +87,8 @@ pub fn capabilities(options: &Options) -> Capabilities {
         );
     }
     cluster.refuse_faults(
-        FaultKind::affects_requests,
-        "request faults cannot be simulated; remove --simulate",
-    );
-    cluster.refuse_faults(
-        FaultKind::is_custom,
-        "custom faults cannot be simulated; remove --simulate",
+        |kind| kind.needs(Need::Real),
+        "it cannot be simulated; remove --simulate",
     );
     cluster
 }

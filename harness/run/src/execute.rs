@@ -9,7 +9,7 @@ use plimsoll_clusters::{
 };
 use plimsoll_engine::enter::launch;
 use plimsoll_engine::exit::Exit;
-use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_nemesis::faults::{FaultKind, Need};
 use plimsoll_nemesis::lab::{Stage, stage};
 use plimsoll_report::secret;
 use plimsoll_spec::RunSpec;
@@ -86,7 +86,7 @@ pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
     let changes_cluster = |kind: FaultKind| {
         kind.affects_clock()
             || kind.is_impairment()
-            || kind.needs_kafka()
+            || kind.needs(Need::Kafka)
             || kind.affects_requests()
     };
     // Only this workload can start again under a new name, and needs no client instances.

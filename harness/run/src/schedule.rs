@@ -3,7 +3,7 @@
 use plimsoll_checkers::history::{FaultGoal, Requirement};
 use plimsoll_checkers::stores::DEADLINE_MS;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
-use plimsoll_nemesis::faults::{FaultKind, Plane, TargetRole};
+use plimsoll_nemesis::faults::{FaultGroup, FaultKind, Plane, TargetRole};
 use plimsoll_nemesis::schedule::{InstanceSchedule, Schedule, ScheduleSettings};
 use plimsoll_spec::options::{Acks, Key, TIME_LIMIT_FACTOR};
 use plimsoll_spec::scenario::Scenario;
@@ -105,7 +105,7 @@ pub fn fault_goal(run: Run<'_>) -> Option<FaultGoal> {
     let partitions = has(FaultKind::Partition).then_some(options.fault_plane);
     let forces_failover = |kind: &FaultKind| {
         kind.disables_node()
-            && !(run.cluster.capabilities.has_virtual_time && kind.affects_machine())
+            && !(run.cluster.capabilities.has_virtual_time && kind.is_in(FaultGroup::Machine))
             && !kind.affects_requests()
     };
     let requires = match partitions {
@@ -140,7 +140,7 @@ fn instance_fault_kinds(run: Run<'_>) -> Vec<FaultKind> {
     let mut kinds = options.faults.kinds.clone();
     kinds.retain(|kind| match options.fault_target {
         _ if !options.workload.is_pipeline() => false,
-        _ if *kind == FaultKind::RESCALE || kind.affects_dependency() => true,
+        _ if kind.spares_nodes() => true,
         _ if kind.affects_links() && !run.cluster.capabilities.isolates_instances => false,
         TargetRole::App => true,
         TargetRole::Random => !kind.is_custom() && !kind.needs_node(),
@@ -157,9 +157,9 @@ fn divide_faults(run: Run<'_>, seed: u64, mut nodes: ScheduleSettings) -> Schedu
         plane: Plane::All,
         ..nodes.clone()
     };
-    nodes.kinds.retain(|kind| {
-        *kind != FaultKind::RESCALE && !kind.affects_dependency() && nodes.target != TargetRole::App
-    });
+    nodes
+        .kinds
+        .retain(|kind| !kind.spares_nodes() && nodes.target != TargetRole::App);
     // A request fault already involves both an instance and a broker.
     nodes
         .kinds

@@ -1,7 +1,7 @@
 //! What a cluster supports. Other crates consult this instead of asking which kind it is.
 
 use plimsoll_engine::usage::unsupported;
-use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_nemesis::faults::{FaultKind, Need};
 
 use crate::options::{Key, Options, Overrides};
 use crate::planned_faults::PlannedFaults;
@@ -41,7 +41,7 @@ impl Capabilities {
             is_shared: false,
             has_virtual_time: false,
             isolates_instances: true,
-            needs_fuse: FaultKind::needs_fuse,
+            needs_fuse: |kind| kind.needs(Need::Fuse),
             refused_faults: Vec::new(),
             refused_options: Vec::new(),
         }

@@ -8,7 +8,7 @@ use plimsoll_engine::enter::in_lab;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::system::disk_server;
 use plimsoll_nemesis::disk::{self, Disk, DiskConfig};
-use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_nemesis::faults::{FaultGroup, FaultKind, Need};
 use plimsoll_nemesis::inject::usable_fabric;
 use plimsoll_nemesis::lab::{self, Fabric, Lab, LabPlan, Stage, Step};
 
@@ -119,13 +119,18 @@ fn check_network() -> anyhow::Result<Exit> {
         outln!("{:>6}  {step}", "ok");
     }
     outln!("\nThis machine can run tests in isolated namespaces.");
-    outln!("  process faults: kill, pause");
-    outln!("  network faults: partition, {}", impairments());
-    match check_fuse() {
-        Ok(()) => outln!("  storage faults: power, wipe, io-error, disk-full, slow-disk, bit-flip"),
-        Err(error) => outln!("  storage faults: only wipe; the others need FUSE: {error:#}"),
+    outln!("  process faults: {}", names(FaultGroup::Process.kinds()));
+    outln!("  network faults: {}", names(FaultGroup::Network.kinds()));
+    let mut storage = FaultGroup::Storage.kinds();
+    if let Err(error) = check_fuse() {
+        storage.retain(|kind| !kind.needs(Need::Fuse));
+        let usable = names(storage);
+        outln!("  storage faults: only {usable}; the others need FUSE: {error:#}");
+    } else {
+        outln!("  storage faults: {}", names(storage));
     }
-    outln!("  clock faults: clock-drift, clock-jump, on dynamically linked programs");
+    let clock = names(FaultGroup::Clock.kinds());
+    outln!("  clock faults: {clock}, on dynamically linked programs");
     match usable_fabric() {
         (Fabric::Bridge, _) => outln!("  fabric: bridge with nftables; switch is also available"),
         (Fabric::Switch, reason) => outln!(
@@ -145,11 +150,8 @@ fn check_fuse() -> anyhow::Result<()> {
     Ok(())
 }
 
-fn impairments() -> String {
-    let kinds = FaultKind::PROCESS_AND_NETWORK
-        .into_iter()
-        .filter(|kind| kind.is_impairment());
-    kinds.map(FaultKind::name).collect::<Vec<_>>().join(", ")
+fn names(kinds: Vec<FaultKind>) -> String {
+    Vec::from_iter(kinds.into_iter().map(FaultKind::name)).join(", ")
 }
 
 #[cfg(test)]

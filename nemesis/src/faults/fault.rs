@@ -4,14 +4,14 @@ use serde::{Deserialize, Serialize};
 
 use super::impairment::ImpairmentFault;
 use super::kill::{Kill, KillMode};
-use super::kind::FaultKind;
-use super::machine::{MachineFault, MachineFaultKind};
+use super::machine::MachineFault;
 use super::operation::Operation;
 use super::partition::Partition;
 use super::pause::Pause;
 use super::plane::Plane;
 use super::request::RequestFault;
-use super::spec::{Effect, FaultSpec};
+use super::spec::{Effect, FaultGroup, FaultSpec};
+use super::table::FaultKind;
 use super::target_selector::TargetSelector;
 
 /// A fault and the rule for selecting its targets.
@@ -33,7 +33,7 @@ pub enum Fault {
     Request(Box<RequestFault>),
     /// Performs maintenance.
     Operation(Operation),
-    /// Applies a [`FaultKind::Custom`].
+    /// Any other fault whose only parameter is its targets.
     Custom(CustomFault),
 }
 
@@ -54,24 +54,18 @@ impl Fault {
     /// Returns `None` for partitions and impairments, which also need a shape and a plane.
     pub fn on_nodes(kind: FaultKind, selector: TargetSelector) -> Option<Self> {
         let kill = |mode, selector| Self::Kill(Kill { selector, mode });
-        let machine = |kind, selector| Self::Machine(MachineFault { selector, kind });
         Some(match kind {
             FaultKind::Kill => kill(KillMode::Kill, selector),
             FaultKind::Power => kill(KillMode::Power, selector),
             FaultKind::Wipe => kill(KillMode::Wipe, selector),
             FaultKind::Recreate => kill(KillMode::Recreate, selector),
             FaultKind::Pause => Self::Pause(Pause { selector }),
-            FaultKind::IoError => machine(MachineFaultKind::IoError, selector),
-            FaultKind::DiskFull => machine(MachineFaultKind::DiskFull, selector),
-            FaultKind::SlowDisk => machine(MachineFaultKind::SlowDisk, selector),
-            FaultKind::BitFlip => machine(MachineFaultKind::BitFlip, selector),
-            FaultKind::ClockDrift => machine(MachineFaultKind::ClockDrift, selector),
-            FaultKind::ClockJump => machine(MachineFaultKind::ClockJump, selector),
             FaultKind::Request(action) => {
                 Self::Request(RequestFault::random(action, selector).into())
             }
-            FaultKind::Custom(_) => Self::Custom(CustomFault { kind, selector }),
-            _ => return None,
+            _ if kind.is_in(FaultGroup::Network) || kind.is_operation() => return None,
+            _ if kind.is_in(FaultGroup::Machine) => Self::Machine(MachineFault { selector, kind }),
+            _ => Self::Custom(CustomFault { kind, selector }),
         })
     }
 
@@ -87,14 +81,7 @@ impl Fault {
             Self::Pause(_) => FaultKind::Pause,
             Self::Partition(_) => FaultKind::Partition,
             Self::Impair(fault) => fault.impairment.kind(),
-            Self::Machine(fault) => match fault.kind {
-                MachineFaultKind::IoError => FaultKind::IoError,
-                MachineFaultKind::DiskFull => FaultKind::DiskFull,
-                MachineFaultKind::SlowDisk => FaultKind::SlowDisk,
-                MachineFaultKind::BitFlip => FaultKind::BitFlip,
-                MachineFaultKind::ClockDrift => FaultKind::ClockDrift,
-                MachineFaultKind::ClockJump => FaultKind::ClockJump,
-            },
+            Self::Machine(fault) => fault.kind,
             Self::Request(fault) => FaultKind::Request(fault.action),
             Self::Operation(operation) => FaultKind::Operation(operation.kind),
             Self::Custom(fault) => fault.kind,
@@ -174,10 +161,7 @@ mod tests {
 
     #[test]
     fn on_nodes_preserves_the_kind() {
-        for kind in FaultKind::PROCESS_AND_NETWORK
-            .into_iter()
-            .chain(FaultKind::MACHINE)
-        {
+        for kind in FaultKind::built_in() {
             let fault = Fault::on_nodes(kind, TargetSelector::default());
             assert_eq!(
                 fault.map(|fault| fault.kind()),

@@ -1,158 +1,33 @@
-//! Kinds of faults, and the specifications of the built-in ones.
+//! What follows from the row of a fault in the table.
 
 use serde::{Serialize, Serializer};
 
-use super::operation::OperationKind;
-use super::request::RequestAction;
-use super::spec::{DataLoss, Effect, FaultSpec};
-
-/// A kind of fault, as named by `--faults` and scenario files.
-///
-/// Parsing and deserialization look up the name in the [registry](crate::registry).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum FaultKind {
-    /// Kills a node with SIGKILL.
-    Kill,
-    /// Suspends a node.
-    Pause,
-    /// Blocks links.
-    Partition,
-    /// Delays packets.
-    Delay,
-    /// Drops packets.
-    Loss,
-    /// Reorders packets.
-    Reorder,
-    /// Duplicates packets.
-    Duplicate,
-    /// Corrupts packets.
-    Corrupt,
-    /// Limits bandwidth.
-    Bandwidth,
-    /// Takes links down and up repeatedly.
-    Flapping,
-    /// Crashes a node and discards unsynced writes.
-    Power,
-    /// Crashes a node and erases its data disk.
-    Wipe,
-    /// Fails disk writes.
-    IoError,
-    /// Fills the disk.
-    DiskFull,
-    /// Slows disk operations.
-    SlowDisk,
-    /// Flips a bit in stored records.
-    BitFlip,
-    /// Changes the clock rate.
-    ClockDrift,
-    /// Shifts the wall clock.
-    ClockJump,
-    /// Replaces a container. It cannot be simulated.
-    Recreate,
-    /// A maintenance operation, which only a scenario step can start.
-    Operation(OperationKind),
-    /// Disturbs single Kafka requests. It cannot be simulated.
-    Request(RequestAction),
-    /// A kind that is defined by the nemesis that injects it. It cannot be simulated.
-    Custom(&'static FaultSpec),
-}
+use super::spec::{DataLoss, Effect, FaultGroup, FaultTargets, Need};
+use super::table::{FaultKind, OperationKind, RequestAction};
 
 impl FaultKind {
-    /// Adds a client instance, and stops it gracefully when the fault is healed.
-    pub const RESCALE: Self =
-        Self::Custom(&FaultSpec::new("rescale", Effect::Other).with_past_tense("was added"));
-
-    /// Resets every connection from the instances to a dependency when it is used.
-    pub const DEPENDENCY_REFUSES: Self = Self::Custom(
-        &FaultSpec::new("dependency-refuses", Effect::Other)
-            .with_past_tense("was refused by a dependency"),
-    );
-    /// Withholds the instances' requests to a dependency, and discards them when it is healed.
-    pub const DEPENDENCY_HANGS: Self = Self::Custom(
-        &FaultSpec::new("dependency-hangs", Effect::Other)
-            .with_past_tense("got no response from a dependency"),
-    );
-    /// Resets some connections after the dependency has responded, and before the response arrives.
-    pub const DEPENDENCY_DROPS: Self = Self::Custom(
-        &FaultSpec::new("dependency-drops", Effect::Other)
-            .with_past_tense("lost a response from a dependency"),
-    );
-    /// The kinds that act between the client instances and a service that they use.
-    pub const DEPENDENCY: [Self; 3] = [
-        Self::DEPENDENCY_REFUSES,
-        Self::DEPENDENCY_HANGS,
-        Self::DEPENDENCY_DROPS,
-    ];
-
     /// An unclean election that an operator requests.
     pub const FORCE_ELECTION: Self = Self::Operation(OperationKind::ForceElection);
 
-    /// The kinds that act on processes and links.
-    pub const PROCESS_AND_NETWORK: [Self; 10] = [
-        Self::Kill,
-        Self::Pause,
-        Self::Partition,
-        Self::Delay,
-        Self::Loss,
-        Self::Reorder,
-        Self::Duplicate,
-        Self::Corrupt,
-        Self::Bandwidth,
-        Self::Flapping,
-    ];
-
-    /// The kinds that act on disks and clocks.
-    pub const MACHINE: [Self; 8] = [
-        Self::Power,
-        Self::Wipe,
-        Self::IoError,
-        Self::DiskFull,
-        Self::SlowDisk,
-        Self::BitFlip,
-        Self::ClockDrift,
-        Self::ClockJump,
-    ];
-
-    /// Returns the name and properties of this kind.
-    pub fn spec(self) -> FaultSpec {
-        let impairment = |name| FaultSpec::new(name, Effect::Impair);
-        match self {
-            Self::Kill => FaultSpec::new("kill", Effect::Crash),
-            Self::Pause => FaultSpec::new("pause", Effect::Freeze),
-            Self::Partition => FaultSpec::new("partition", Effect::Partition),
-            Self::Delay => impairment("delay"),
-            Self::Loss => impairment("packet-loss").with_label("packet loss"),
-            Self::Reorder => impairment("reorder"),
-            Self::Duplicate => impairment("duplicate"),
-            Self::Corrupt => impairment("corrupt"),
-            Self::Bandwidth => impairment("bandwidth"),
-            Self::Flapping => impairment("flapping"),
-            Self::Power => FaultSpec::new("power", Effect::Crash)
-                .with_label("power loss")
-                .with_past_tense("lost power")
-                .with_data_loss(DataLoss::Unsynced),
-            Self::Wipe => FaultSpec::new("wipe", Effect::Crash)
-                .with_label("disk loss")
-                .with_past_tense("lost its disk")
-                .with_data_loss(DataLoss::Any),
-            Self::IoError => FaultSpec::new("io-error", Effect::Disk),
-            Self::DiskFull => FaultSpec::new("disk-full", Effect::Disk),
-            Self::SlowDisk => FaultSpec::new("slow-disk", Effect::Disk),
-            Self::BitFlip => FaultSpec::new("bit-flip", Effect::Disk).with_data_loss(DataLoss::Any),
-            Self::ClockDrift => FaultSpec::new("clock-drift", Effect::Clock),
-            Self::ClockJump => FaultSpec::new("clock-jump", Effect::Clock),
-            Self::Recreate => FaultSpec::new("recreate", Effect::Crash)
-                .with_past_tense("was recreated")
-                .with_data_loss(DataLoss::Volatile),
-            Self::Operation(kind) => kind.spec(),
-            Self::Request(action) => action.spec(),
-            Self::Custom(spec) => *spec,
-        }
+    /// Iterates over the built-in kinds that `--faults` accepts, in the order of the table.
+    pub fn built_in() -> impl Iterator<Item = Self> {
+        let requests = RequestAction::ROWS.iter().copied().map(Self::Request);
+        Self::ROWS.iter().copied().chain(requests)
     }
 
     /// Returns the name used in options, scenario files and histories.
     pub fn name(self) -> &'static str {
         self.spec().name
+    }
+
+    /// Returns whether the fault requires `need`.
+    pub fn needs(self, need: Need) -> bool {
+        self.spec().needs.contains(&need)
+    }
+
+    /// Returns whether `group` selects the fault.
+    pub fn is_in(self, group: FaultGroup) -> bool {
+        self.spec().group.is_some_and(|own| group.includes(own))
     }
 
     /// Returns whether the target's processes exit, cleanly or not.
@@ -175,14 +50,14 @@ impl FaultKind {
         matches!(self, Self::Request(_))
     }
 
-    /// Returns whether this is one of [`Self::DEPENDENCY`].
+    /// Returns whether the fault acts between the client instances and a service that they use.
     pub fn affects_dependency(self) -> bool {
-        Self::DEPENDENCY.contains(&self)
+        self.needs(Need::Dependency)
     }
 
     /// Returns whether this is a built-in [`Impairment`](crate::faults::Impairment).
     pub fn is_impairment(self) -> bool {
-        self.spec().effect == Effect::Impair && !self.is_custom()
+        self.is_in(FaultGroup::Packet)
     }
 
     /// Returns whether this is a [`FaultKind::Custom`].
@@ -195,34 +70,24 @@ impl FaultKind {
         matches!(self, Self::Operation(_))
     }
 
-    /// Returns whether this is one of [`OperationKind::KAFKA_ONLY`].
-    pub fn needs_kafka(self) -> bool {
-        matches!(self, Self::Operation(kind) if OperationKind::KAFKA_ONLY.contains(&kind))
-    }
-
-    /// Returns whether the fault acts on a node's disk or clock.
-    pub fn affects_machine(self) -> bool {
-        Self::MACHINE.contains(&self)
-    }
-
     /// Returns whether the fault cannot target a client instance.
     pub fn needs_node(self) -> bool {
-        self.affects_machine() || self.is_operation() || self == Self::Recreate
+        self.spec().targets == FaultTargets::Nodes
+    }
+
+    /// Returns whether the fault cannot target a node.
+    pub fn spares_nodes(self) -> bool {
+        self.spec().targets == FaultTargets::Instances
     }
 
     /// Returns whether the fault changes a node's clock.
     pub fn affects_clock(self) -> bool {
-        matches!(self, Self::ClockDrift | Self::ClockJump)
+        self.is_in(FaultGroup::Clock)
     }
 
     /// Returns whether the fault acts on a node's data directory.
     pub fn affects_storage(self) -> bool {
-        self.affects_machine() && !self.affects_clock()
-    }
-
-    /// Returns whether a real node needs the fault-injecting file system for this fault.
-    pub fn needs_fuse(self) -> bool {
-        self.affects_storage() && self != Self::Wipe
+        self.is_in(FaultGroup::Storage)
     }
 
     /// Returns whether a node can lose acknowledged records. `synced` means that it syncs each
@@ -233,6 +98,13 @@ impl FaultKind {
             DataLoss::Unsynced => !synced,
             DataLoss::Any => true,
         }
+    }
+}
+
+impl FaultGroup {
+    /// Returns the kinds that the group selects, in the order of the table.
+    pub fn kinds(self) -> Vec<FaultKind> {
+        FaultKind::built_in().filter(|it| it.is_in(self)).collect()
     }
 }
 

@@ -2,25 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::table::FaultKind;
 use super::target_selector::TargetSelector;
-
-/// A kind of disk or clock fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum MachineFaultKind {
-    /// Writes fail (EIO).
-    IoError,
-    /// The disk is full (ENOSPC).
-    DiskFull,
-    /// Writes and syncs are about 100 times slower.
-    SlowDisk,
-    /// One bit of the stored records is flipped permanently.
-    BitFlip,
-    /// The monotonic and wall clocks run 10% fast or slow.
-    ClockDrift,
-    /// The wall clock jumps by one hour.
-    ClockJump,
-}
 
 /// A disk or clock fault on the target nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,7 +13,7 @@ pub struct MachineFault {
     pub selector: TargetSelector,
     /// The kind of fault.
     #[serde(rename = "with")]
-    pub kind: MachineFaultKind,
+    pub kind: FaultKind,
 }
 
 /// The change that a clock fault makes, in simulation and on real nodes alike.

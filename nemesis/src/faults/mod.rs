@@ -2,7 +2,7 @@
 
 mod fault;
 mod grudge;
-mod impairment;
+pub mod impairment;
 mod kill;
 mod kind;
 mod link_selection;
@@ -15,26 +15,27 @@ mod plane;
 mod request;
 mod spec;
 mod strength;
+mod table;
 mod target_selector;
+#[cfg(test)]
+mod tests;
 mod trigger;
 mod view;
 
 pub use fault::{CustomFault, Fault};
 pub use grudge::{Grudge, GrudgeShape, NodePair};
-pub use impairment::{
-    Bandwidth, Delay, Flapping, Impairment, ImpairmentFault, PacketShare, Reorder,
-};
+pub use impairment::{Impairment, ImpairmentFault};
 pub use kill::{Kill, KillMode};
-pub use kind::FaultKind;
 pub use link_selection::LinkSelection;
-pub use machine::{ClockChange, MachineFault, MachineFaultKind};
-pub use operation::{Operation, OperationKind};
+pub use machine::{ClockChange, MachineFault};
+pub use operation::Operation;
 pub use partition::Partition;
 pub use pause::Pause;
 pub use plane::{Plane, PlanePorts};
-pub use request::{Api, RequestAction, RequestFault, RetriableError};
-pub use spec::{DataLoss, Effect, FaultSpec};
+pub use request::{Api, RequestFault, RetriableError};
+pub use spec::{DataLoss, Effect, FaultGroup, FaultSpec, FaultTargets, Need};
 pub use strength::Percent;
+pub use table::{FaultKind, OperationKind, RequestAction};
 pub use target_selector::{TargetRole, TargetSelector};
 pub use trigger::{Trigger, TriggerEvent};
 pub use view::{ClusterView, PartitionView, instance_name};

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 /// The name and properties of a kind of fault.
 ///
-/// The harness records the properties in the history, where checkers and reports read them.
+/// The harness records the serialized properties in the history, where checkers and reports read them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[non_exhaustive]
 pub struct FaultSpec {
@@ -19,6 +19,113 @@ pub struct FaultSpec {
     pub effect: Effect,
     /// The data that the fault can destroy.
     pub data_loss: DataLoss,
+    /// One sentence about what the fault does. Empty for a custom fault.
+    #[serde(skip)]
+    pub summary: &'static str,
+    /// The smallest group that selects it.
+    #[serde(skip)]
+    pub group: Option<FaultGroup>,
+    /// What it can hit.
+    #[serde(skip)]
+    pub targets: FaultTargets,
+    /// What a run must have in order to inject it.
+    #[serde(skip)]
+    pub needs: &'static [Need],
+    /// Whether healing may restart a node, although the fault does not stop it.
+    #[serde(skip)]
+    pub restarts_node: bool,
+    /// The strengths of a packet fault from which random schedules choose.
+    #[serde(skip)]
+    pub presets: &'static [&'static str],
+    /// The strength of a packet fault in generated scenarios, which leave it out if it has none.
+    #[serde(skip)]
+    pub soak_strength: Option<&'static str>,
+}
+
+/// A name that selects several faults in `--faults`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum FaultGroup {
+    /// Signals.
+    Process,
+    /// Partitions and [`Self::Packet`].
+    Network,
+    /// Impairments of links.
+    Packet,
+    /// The request faults that a client should survive.
+    Request,
+    /// Faults of a node's data directory.
+    Storage,
+    /// Faults of a node's clock.
+    Clock,
+    /// [`Self::Storage`] and [`Self::Clock`].
+    Machine,
+    /// Faults between the client instances and a service that they use.
+    Dependency,
+}
+
+impl FaultGroup {
+    /// Every group.
+    pub const ALL: [Self; 8] = [
+        Self::Process,
+        Self::Network,
+        Self::Packet,
+        Self::Request,
+        Self::Storage,
+        Self::Clock,
+        Self::Machine,
+        Self::Dependency,
+    ];
+
+    /// Returns the name used in `--faults`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Process => "process",
+            Self::Network => "network",
+            Self::Packet => "packet",
+            Self::Request => "request",
+            Self::Storage => "storage",
+            Self::Clock => "clock",
+            Self::Machine => "machine",
+            Self::Dependency => "dependency",
+        }
+    }
+
+    pub(super) fn includes(self, other: Self) -> bool {
+        match (self, other) {
+            (Self::Network, Self::Packet) | (Self::Machine, Self::Storage | Self::Clock) => true,
+            _ => self == other,
+        }
+    }
+}
+
+/// What a fault can hit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum FaultTargets {
+    /// Nodes and client instances.
+    Any,
+    /// Only the cluster's nodes.
+    Nodes,
+    /// Only client instances.
+    Instances,
+}
+
+/// A prerequisite of a fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Need {
+    /// A real cluster, because the simulator does not implement the fault.
+    Real,
+    /// The fault-injecting file system, if the nodes are real.
+    Fuse,
+    /// The lab, whose network namespaces tell the clients apart.
+    Lab,
+    /// A compose cluster.
+    Compose,
+    /// Apache Kafka in KRaft mode, and its admin client.
+    Kafka,
+    /// A workload that has client instances.
+    Instances,
+    /// A service that the instances use.
+    Dependency,
 }
 
 /// The effect of a fault on its target nodes.
@@ -58,7 +165,7 @@ pub enum DataLoss {
 }
 
 impl FaultSpec {
-    /// Describes a fault that destroys no data and uses its name as its label.
+    /// Describes a fault that cannot be simulated, destroys no data and uses its name as its label.
     pub const fn new(name: &'static str, effect: Effect) -> Self {
         let past_tense = match effect {
             Effect::Partition => "was partitioned from other nodes",
@@ -76,6 +183,13 @@ impl FaultSpec {
             past_tense,
             effect,
             data_loss: DataLoss::None,
+            summary: "",
+            group: None,
+            targets: FaultTargets::Any,
+            needs: &[Need::Real],
+            restarts_node: false,
+            presets: &[],
+            soak_strength: None,
         }
     }
 
@@ -95,5 +209,28 @@ impl FaultSpec {
     #[must_use]
     pub const fn with_data_loss(self, data_loss: DataLoss) -> Self {
         Self { data_loss, ..self }
+    }
+
+    pub(super) const fn in_group(mut self, group: FaultGroup) -> Self {
+        self.group = Some(group);
+        self
+    }
+
+    pub(super) const fn with_targets(self, targets: FaultTargets) -> Self {
+        Self { targets, ..self }
+    }
+
+    pub(super) const fn with_needs(self, needs: &'static [Need]) -> Self {
+        Self { needs, ..self }
+    }
+
+    pub(super) const fn with_restart(mut self) -> Self {
+        self.restarts_node = true;
+        self
+    }
+
+    pub(super) const fn with_soak_strength(mut self, strength: &'static str) -> Self {
+        self.soak_strength = Some(strength);
+        self
     }
 }

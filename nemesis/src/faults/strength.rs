@@ -14,7 +14,8 @@ const MAX_MS: u32 = 5000;
 pub struct Percent(u16);
 
 impl Percent {
-    pub(crate) const fn whole(percent: u16) -> Percent {
+    /// Returns a whole `percent`, which must be from 1 to 100.
+    pub const fn whole(percent: u16) -> Percent {
         Percent(percent * 100)
     }
 

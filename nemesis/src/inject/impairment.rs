@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 
 use super::error::InjectError;
 use super::nemesis::{HealReport, ImpairedLink, Injection, Nemesis, VerifiedFault, wrong_kind};
-use super::probe::{ProbeLog, ProbePath, Probes};
-use super::probe_criteria::{find_evidence, heal_probes_now, is_healed, probe_bytes, probes_now};
+use super::probe::{ProbePath, Probes};
 use super::target::Targets;
 use super::topology::{Selection, Topology};
-use crate::faults::{ClusterView, Fault, FaultKind, Impairment, PlanePorts};
+use crate::faults::impairment::ProbeLog;
+use crate::faults::{ClusterView, Fault, FaultGroup, FaultKind, Impairment, PlanePorts};
 use crate::lab::Lab;
 use crate::links::{Link, Links};
 use crate::schedule::PlannedFault;
@@ -55,7 +55,8 @@ impl ImpairmentNemesis {
         probes: impl Fn(&ProbeLog) -> usize,
     ) -> Result<Result<Vec<String>, ProbePath>, InjectError> {
         let probing = |e| InjectError::io("probing links", e);
-        let mut batch = Probes::open(&self.topology.namespaces.0, paths, probe_bytes(impairment))?;
+        let bytes = impairment.behavior().probe_bytes();
+        let mut batch = Probes::open(&self.topology.namespaces.0, paths, bytes)?;
         let deadline = Instant::now() + VERIFY_TIMEOUT;
         loop {
             let wanted = |log: &ProbeLog| evidence(log).map_or_else(|| probes(log), |_| 0);
@@ -142,8 +143,8 @@ impl ImpairmentNemesis {
     ) -> Result<String, InjectError> {
         let id = planned.id;
         let paths = self.verifiable_paths(id, links);
-        let evidence = |log: &ProbeLog| find_evidence(&impairment, log, Instant::now());
-        let probes = |log: &ProbeLog| probes_now(&impairment, log, Instant::now());
+        let evidence = |log: &ProbeLog| impairment.behavior().evidence(log, Instant::now());
+        let probes = |log: &ProbeLog| impairment.behavior().probes_now(log, Instant::now());
         match self.await_evidence(paths, &impairment, evidence, probes)? {
             Ok(observations) => Ok(match observations.first() {
                 Some(first) => format!("probed {} links; first link: {first}", observations.len()),
@@ -166,10 +167,7 @@ impl ImpairmentNemesis {
 
 impl Nemesis for ImpairmentNemesis {
     fn kinds(&self) -> Vec<FaultKind> {
-        FaultKind::PROCESS_AND_NETWORK
-            .into_iter()
-            .filter(|kind| kind.is_impairment())
-            .collect()
+        FaultGroup::Packet.kinds()
     }
 
     fn start(
@@ -205,8 +203,8 @@ impl Nemesis for ImpairmentNemesis {
         };
         let reports = self.restore(id)?;
         let paths = self.verifiable_paths(id, &links);
-        let healthy = |log: &ProbeLog| is_healed(&impairment, log).then(String::new);
-        let probes = |log: &ProbeLog| heal_probes_now(log, Instant::now());
+        let healthy = |log: &ProbeLog| impairment.behavior().is_healed(log).then(String::new);
+        let probes = |log: &ProbeLog| log.paced_probes(Instant::now());
         match self.await_evidence(paths, &impairment, healthy, probes)? {
             Ok(_) => Ok(HealReport {
                 links: reports.into_iter().map(|link| self.named(link)).collect(),

@@ -22,7 +22,6 @@ mod partition_probe;
 mod pause;
 mod per_node;
 mod probe;
-mod probe_criteria;
 mod process_tree;
 mod rescale;
 mod target;
@@ -46,3 +45,14 @@ pub use per_node::{FaultResult, NodeFault, PerNode, TargetNode};
 pub use process_tree::process_tree;
 pub use rescale::RescaleNemesis;
 pub use target::{DataDestroyed, Erase, Storage, Target, Targets};
+
+/// Returns the built-in nemeses that need no isolated network.
+pub fn process_nemeses() -> Vec<Box<dyn Nemesis>> {
+    vec![
+        Box::<KillNemesis>::default(),
+        Box::<PauseNemesis>::default(),
+        Box::<DiskNemesis>::default(),
+        Box::<ClockNemesis>::default(),
+        Box::<RescaleNemesis>::default(),
+    ]
+}

@@ -109,7 +109,11 @@ pub struct PerNode<F> {
 }
 
 impl<F: NodeFault> PerNode<F> {
-    const KIND: FaultKind = FaultKind::Custom(&F::SPEC);
+    /// Returns the built-in kind whose row is `F::SPEC`, or else a custom one.
+    fn kind() -> FaultKind {
+        let built_in = FaultKind::built_in().find(|it| it.spec() == F::SPEC);
+        built_in.unwrap_or(FaultKind::Custom(const { &F::SPEC }))
+    }
 
     /// Creates a nemesis for `fault`.
     pub fn new(fault: F) -> Self {
@@ -130,7 +134,7 @@ impl<F: NodeFault> PerNode<F> {
                 .entry(id)
                 .or_default()
                 .push(node.name.to_owned());
-            if Self::KIND.stops_node() {
+            if Self::kind().stops_node() {
                 node.expect_down();
             }
             let operation = format!("injecting {} on {}", F::SPEC.name, node.name);
@@ -163,7 +167,7 @@ impl<F: NodeFault> PerNode<F> {
 
 impl<F: NodeFault> Nemesis for PerNode<F> {
     fn kinds(&self) -> Vec<FaultKind> {
-        vec![Self::KIND]
+        vec![Self::kind()]
     }
 
     fn inject(

@@ -17,6 +17,7 @@ use nix::sys::socket::{
 };
 
 use super::error::InjectError;
+use crate::faults::impairment::{Arrival, ProbeLog};
 use crate::lab::Netns;
 use crate::links::{Link, Links};
 
@@ -29,23 +30,6 @@ const RECEIVE_BYTES: usize = 4 << 20;
 
 /// Batch IDs distinguish current probes from earlier ones that are still in flight.
 static NEXT_BATCH: AtomicU64 = AtomicU64::new(0);
-
-/// The probes sent and received on one path.
-#[derive(Debug, Default)]
-pub(super) struct ProbeLog {
-    /// Send times by sequence number.
-    pub sent: Vec<Instant>,
-    /// Intact probes in arrival order.
-    pub arrivals: Vec<Arrival>,
-    /// The number of corrupted probes. Their sequence numbers are unreliable.
-    pub corrupted: usize,
-}
-
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Arrival {
-    pub number: usize,
-    pub at: Instant,
-}
 
 /// The source and destination of a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -16,7 +16,7 @@ pub struct RescaleNemesis {
 
 impl Nemesis for RescaleNemesis {
     fn kinds(&self) -> Vec<FaultKind> {
-        vec![FaultKind::RESCALE]
+        vec![FaultKind::Rescale]
     }
 
     fn inject(
@@ -52,7 +52,7 @@ impl Nemesis for RescaleNemesis {
                 let reason = format!("{name} is still running");
                 return Err(InjectError::NotHealed {
                     id,
-                    name: FaultKind::RESCALE.name(),
+                    name: FaultKind::Rescale.name(),
                     reason,
                 });
             }

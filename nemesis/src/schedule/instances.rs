@@ -95,7 +95,7 @@ impl Iterator for InstanceSchedule {
         let gap_ms = rng.random_range(settings.interval_ms / 20..=settings.interval_ms / 5);
         let is_silence = matches!(fault, Fault::Pause(_) | Fault::Partition(_));
         let awaits_rebalance =
-            fault.kind() == FaultKind::RESCALE || is_silence && self.rounds % 2 == 1;
+            fault.kind() == FaultKind::Rescale || is_silence && self.rounds % 2 == 1;
         let lasts_ms = match awaits_rebalance {
             true => LONG_MS,
             false => DURATIONS_MS[rng.random_range(0..DURATIONS_MS.len())],

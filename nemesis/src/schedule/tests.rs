@@ -4,11 +4,11 @@ use super::planned::PlannedFault;
 use super::random::{MAX_CONCURRENT_FAULTS, ScheduleSettings};
 use super::source::Schedule;
 use super::timers::Timers;
-use crate::faults::{FaultKind, Plane, TargetRole, Trigger, TriggerEvent};
+use crate::faults::{FaultGroup, FaultKind, Plane, TargetRole, Trigger, TriggerEvent};
 
 fn settings() -> ScheduleSettings {
     ScheduleSettings {
-        kinds: FaultKind::PROCESS_AND_NETWORK.to_vec(),
+        kinds: [FaultGroup::Process.kinds(), FaultGroup::Network.kinds()].concat(),
         impairments: Vec::new(),
         target: TargetRole::Random,
         plane: Plane::All,
@@ -68,14 +68,10 @@ fn every_kind_occurs_before_any_repeats() {
         ..settings()
     };
     let kinds: Vec<_> = all(5, many).iter().map(|p| p.fault.kind()).collect();
-    assert!(kinds.len() >= 2 * FaultKind::PROCESS_AND_NETWORK.len());
-    for round in kinds.chunks_exact(FaultKind::PROCESS_AND_NETWORK.len()) {
+    assert!(kinds.len() >= 2 * settings().kinds.len());
+    for round in kinds.chunks_exact(settings().kinds.len()) {
         let distinct: std::collections::BTreeSet<_> = round.iter().collect();
-        assert_eq!(
-            distinct.len(),
-            FaultKind::PROCESS_AND_NETWORK.len(),
-            "{round:?}"
-        );
+        assert_eq!(distinct.len(), settings().kinds.len(), "{round:?}");
     }
 }
 
@@ -157,7 +153,7 @@ fn instance_faults_start_with_crashes_and_cover_every_kind() {
                 FaultKind::Pause,
                 FaultKind::Kill,
                 FaultKind::Partition,
-                FaultKind::RESCALE,
+                FaultKind::Rescale,
             ],
             target: TargetRole::App,
             end_ms: 120_000,

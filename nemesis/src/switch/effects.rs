@@ -2,22 +2,10 @@
 //!
 //! An effect depends only on the state of its link, the time, and one random number per packet.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use crate::faults::{Bandwidth, Delay, Flapping, Impairment};
-
-/// The maximum queueing delay on a rate-limited link. Packets that would wait longer are dropped.
-const WAIT_MAX: Duration = Duration::from_millis(500);
-
-/// The action to take for one packet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct PacketAction {
-    /// The number of copies to deliver. Zero drops the packet.
-    pub copies: u32,
-    pub due: Instant,
-    /// A random number that selects a bit to flip.
-    pub flipped: Option<u32>,
-}
+use crate::faults::Impairment;
+use crate::faults::impairment::{Packet, PacketAction};
 
 /// An impairment of one directed link.
 #[derive(Debug)]
@@ -39,58 +27,22 @@ impl Effect {
 
     /// Updates `action` for a packet of `bytes` bytes. `random` is uniformly distributed.
     pub fn decide(&mut self, random: u64, bytes: usize, now: Instant, action: &mut PacketAction) {
-        // The halves are independent. One selects the packet, and the other its jitter or bit.
-        let (sample, detail) = (random as u32, (random >> 32) as u32);
-        match self.impairment {
-            Impairment::Delay(delay) => self.delay(delay, detail, action),
-            Impairment::Bandwidth(limit) => self.enqueue(limit, bytes, now, action),
-            Impairment::Flapping(times) if self.is_down(times, now) => action.copies = 0,
-            Impairment::Loss(share) if share.percent.selects(sample) => action.copies = 0,
-            Impairment::Duplicate(share) if share.percent.selects(sample) => action.copies *= 2,
-            Impairment::Corrupt(share) if share.percent.selects(sample) => {
-                action.flipped = Some(detail);
-            }
-            Impairment::Reorder(reorder) if reorder.percent.selects(sample) => {
-                action.due += Duration::from_millis(reorder.late_ms.into());
-            }
-            Impairment::Flapping(_)
-            | Impairment::Loss(_)
-            | Impairment::Duplicate(_)
-            | Impairment::Corrupt(_)
-            | Impairment::Reorder(_) => {}
-        }
-    }
-
-    /// Adds a uniformly distributed delay while preserving packet order.
-    fn delay(&mut self, delay: Delay, random: u32, action: &mut PacketAction) {
-        let minimum = u64::from(delay.delay_ms - delay.jitter_ms) * 1000;
-        let spread = u64::from(delay.jitter_ms) * 2000;
-        let micros = minimum + ((spread * u64::from(random)) >> 32);
-        action.due = (action.due + Duration::from_micros(micros)).max(self.free_at);
-        self.free_at = action.due;
-    }
-
-    /// Limits bandwidth with a tail-drop queue.
-    fn enqueue(&mut self, limit: Bandwidth, bytes: usize, now: Instant, action: &mut PacketAction) {
-        let begins = self.free_at.max(now);
-        if begins - now > WAIT_MAX {
-            action.copies = 0;
-            return;
-        }
-        self.free_at = begins + limit.time_for(bytes);
-        action.due += self.free_at - now;
-    }
-
-    /// A flapping link alternates between down and up, starting with down.
-    fn is_down(&self, times: Flapping, now: Instant) -> bool {
-        let (down_ms, up_ms) = (u128::from(times.down_ms), u128::from(times.up_ms));
-        let elapsed_ms = now.saturating_duration_since(self.since).as_millis();
-        elapsed_ms % (down_ms + up_ms).max(1) < down_ms
+        let packet = Packet {
+            bytes,
+            now,
+            elapsed: now.saturating_duration_since(self.since),
+            sample: random as u32,
+            detail: (random >> 32) as u32,
+        };
+        let behavior = self.impairment.behavior();
+        behavior.apply(&packet, action, &mut self.free_at);
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use rand::rngs::ChaCha8Rng;
     use rand::{Rng, SeedableRng};
 

@@ -13,13 +13,13 @@ use nix::errno::Errno;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
 use nix::sys::eventfd::EventFd;
 
-use super::effects::PacketAction;
 use super::frame::{self, Destination, Mac, Segment, mac_for};
 use super::port::{Port, PortSocket};
 use super::queue::Queue;
 use super::rules::Rules;
 use super::segments::segments;
 use super::shared::SharedState;
+use crate::faults::impairment::PacketAction;
 
 /// The largest frame from the kernel: 64 KiB of coalesced segments plus headers.
 const FRAME_BYTES_MAX: usize = 66 << 10;

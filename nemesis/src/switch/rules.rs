@@ -8,9 +8,10 @@ use rand::rngs::ChaCha8Rng;
 use rand::{Rng, SeedableRng};
 use serde::{Deserialize, Serialize};
 
-use super::effects::{Effect, PacketAction};
+use super::effects::Effect;
 use super::frame::Segment;
 use crate::faults::Impairment;
+use crate::faults::impairment::PacketAction;
 use crate::links::{DropCounts, Link, Links};
 
 /// Packet counts for one impaired link.

@@ -28,7 +28,7 @@ use anyhow::{Context, anyhow, bail, ensure};
 use plimsoll_engine::system::{AttachedNode, InstanceProcess, Layout, NodeSpec};
 use plimsoll_engine::usage::usage_error;
 use plimsoll_nemesis::disk::DiskConfig;
-use plimsoll_nemesis::faults::{FaultKind, instance_name};
+use plimsoll_nemesis::faults::{FaultGroup, instance_name};
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::lab::Attachment;
 use plimsoll_workloads::transport::Security;
@@ -321,10 +321,8 @@ impl ComposeCluster {
         self.helper
             .call::<()>(Request::BuildOverlay(nodes, ports))
             .context("preparing the containers for network faults")?;
-        let kinds = FaultKind::PROCESS_AND_NETWORK
-            .into_iter()
-            .filter(|kind| kind.affects_links());
-        Ok(Box::new(RemoteFaults(self.helper.clone(), kinds.collect())))
+        let kinds = FaultGroup::Network.kinds();
+        Ok(Box::new(RemoteFaults(self.helper.clone(), kinds)))
     }
 
     /// Relays the connections to the application's dependencies through the helper, and returns the
@@ -338,7 +336,7 @@ impl ComposeCluster {
             .context("preparing the application's dependencies for faults")?;
         Ok(Box::new(RemoteFaults(
             self.helper.clone(),
-            FaultKind::DEPENDENCY.into(),
+            FaultGroup::Dependency.kinds(),
         )))
     }
 

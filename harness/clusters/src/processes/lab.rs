@@ -43,7 +43,7 @@ pub fn nemeses(
     effective: &Effective<'_>,
     lab: Option<&Lab>,
 ) -> anyhow::Result<Vec<Box<dyn Nemesis>>> {
-    let mut members = plimsoll_nemesis::registry::process_nemeses();
+    let mut members = plimsoll_nemesis::inject::process_nemeses();
     let Some(lab) = lab else {
         return Ok(members);
     };

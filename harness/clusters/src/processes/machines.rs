@@ -6,7 +6,7 @@ use anyhow::{Context, ensure};
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::usage::{UsageError, unsupported};
 use plimsoll_nemesis::disk;
-use plimsoll_nemesis::faults::{FaultKind, OperationKind};
+use plimsoll_nemesis::faults::{FaultKind, Need, OperationKind};
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_spec::RunSpec;
 use plimsoll_systems::{DEFAULT_VERSION, Kafka, Maintenance, MaintenanceTool};
@@ -43,13 +43,13 @@ pub fn prepare(spec: &RunSpec, system: &mut ResolvedSystem) -> anyhow::Result<()
             )));
         }
     }
-    if let Some(name) = faults.find(FaultKind::needs_fuse) {
+    if let Some(name) = faults.find(|kind| kind.needs(Need::Fuse)) {
         disk::check_support().with_context(|| format!("the {name} fault needs FUSE"))?;
     }
     let Some(kafka) = system
         .kafka
         .as_ref()
-        .filter(|_| faults.any(FaultKind::needs_kafka))
+        .filter(|_| faults.any(|kind| kind.needs(Need::Kafka)))
     else {
         return Ok(());
     };

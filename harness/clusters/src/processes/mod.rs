@@ -12,7 +12,7 @@ use plimsoll_engine::forward::Forwarding;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::system::{Instances, MachineSetup, NodeSet, System};
-use plimsoll_nemesis::faults::{FaultKind, Plane, RequestAction};
+use plimsoll_nemesis::faults::{FaultKind, Need, Plane};
 use plimsoll_nemesis::lab::{Lab, LabError, Stage, stage};
 use plimsoll_spec::options::KAFKA_OTHER_TIMERS;
 use plimsoll_spec::options::{Isolation, Key, Options, Setting};
@@ -56,10 +56,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
 
 fn refuse_without_lab(cluster: &mut Capabilities, reason: &'static str) {
     cluster.refuse_options(&[Key::AppForward], reason);
-    // The proxy identifies the client to kill by its network namespace.
-    let needs_lab = |kind: FaultKind| {
-        kind.affects_links() || kind == FaultKind::Request(RequestAction::KillClient)
-    };
+    let needs_lab = |kind: FaultKind| kind.affects_links() || kind.needs(Need::Lab);
     cluster.refuse_faults(needs_lab, reason);
 }
 

@@ -8,7 +8,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use plimsoll_nemesis::faults::{ClusterView, FaultKind};
+use plimsoll_nemesis::faults::{ClusterView, FaultGroup, FaultKind};
 use plimsoll_nemesis::inject::{
     HealReport, InjectError, Injection, Nemesis, Targets, VerifiedFault,
 };
@@ -42,7 +42,7 @@ struct Armed {
 
 impl Armed {
     fn hit(&mut self, instance: &str, is_response: bool) -> bool {
-        let is_hit = match self.kind == FaultKind::DEPENDENCY_DROPS {
+        let is_hit = match self.kind == FaultKind::DependencyDrops {
             true if is_response => {
                 self.passed += 1;
                 PASSED_RESPONSES
@@ -50,7 +50,7 @@ impl Armed {
                     .is_some_and(|passed| self.passed > *passed)
             }
             // A request that has been applied keeps its response.
-            _ => self.kind != FaultKind::DEPENDENCY_DROPS && !is_response,
+            _ => self.kind != FaultKind::DependencyDrops && !is_response,
         };
         if is_hit {
             (self.hits, self.passed) = (self.hits + 1, 0);
@@ -106,7 +106,7 @@ impl Gate {
                     .and_then(|it| it.hit(&instance()?, is_response).then_some(it.kind));
                 false
             });
-            if hit == Some(FaultKind::DEPENDENCY_HANGS) {
+            if hit == Some(FaultKind::DependencyHangs) {
                 // This cannot fail, because `self` owns the sender.
                 let _ = self.fault.subscribe().wait_for(Option::is_none).await;
             }
@@ -119,7 +119,7 @@ impl Gate {
     }
 }
 
-/// Injects the kinds in [`FaultKind::DEPENDENCY`]. Each kind hits the dependencies in turn.
+/// Injects the kinds in [`FaultGroup::Dependency`]. Each kind hits the dependencies in turn.
 #[derive(Default)]
 pub struct DependencyNemesis {
     gates: Vec<Arc<Gate>>,
@@ -143,7 +143,7 @@ impl DependencyNemesis {
 
 impl Nemesis for DependencyNemesis {
     fn kinds(&self) -> Vec<FaultKind> {
-        FaultKind::DEPENDENCY.into()
+        FaultGroup::Dependency.kinds()
     }
 
     fn start(
@@ -277,15 +277,15 @@ mod tests {
     async fn only_a_dropped_response_has_been_applied() {
         assert_eq!(exchange(None).await, (true, true));
         assert_eq!(
-            exchange(Some(FaultKind::DEPENDENCY_DROPS)).await,
+            exchange(Some(FaultKind::DependencyDrops)).await,
             (true, false)
         );
         assert_eq!(
-            exchange(Some(FaultKind::DEPENDENCY_REFUSES)).await,
+            exchange(Some(FaultKind::DependencyRefuses)).await,
             (false, false)
         );
         assert_eq!(
-            exchange(Some(FaultKind::DEPENDENCY_HANGS)).await,
+            exchange(Some(FaultKind::DependencyHangs)).await,
             (false, false)
         );
     }

@@ -244,7 +244,7 @@ impl Faults {
                 active.targets.clone_from(&verified.targets);
                 // An added instance takes partitions from those that are working.
                 let is_hit =
-                    |name| fault.kind() == FaultKind::RESCALE || active.targets.contains(name);
+                    |name| fault.kind() == FaultKind::Rescale || active.targets.contains(name);
                 let was_working = context.cluster.group.application.is_some()
                     && active.working.iter().any(is_hit);
                 let phase = fault_events::installed(&active.planned, verified, was_working);
@@ -460,10 +460,12 @@ mod tests {
     #[test]
     fn recorded_descriptions_match_the_fallback_for_older_histories() {
         use plimsoll_checkers::FaultDescription;
-        for kind in FaultKind::PROCESS_AND_NETWORK
-            .into_iter()
-            .chain(FaultKind::MACHINE)
-        {
+        // A fault that is newer than recorded descriptions has no fallback.
+        let is_old = |kind: &FaultKind| {
+            FaultDescription::from_name(kind.name()).effect != Default::default()
+        };
+        assert_eq!(FaultKind::built_in().filter(is_old).count(), 18);
+        for kind in FaultKind::built_in().filter(is_old) {
             let recorded: FaultDescription = serde_json::from_value(json!(kind.spec())).unwrap();
             assert_eq!(recorded, FaultDescription::from_name(kind.name()));
         }
@@ -493,10 +495,7 @@ mod tests {
 
     #[test]
     fn only_a_fault_that_destroys_a_replica_waits_for_a_full_isr() {
-        let wipe = FaultKind::MACHINE
-            .into_iter()
-            .find(|kind| kind.name() == "wipe");
-        for (kind, waits) in [(wipe.unwrap(), true), (FaultKind::Pause, false)] {
+        for (kind, waits) in [(FaultKind::Wipe, true), (FaultKind::Pause, false)] {
             let mut run = Kills::of_kind(kind, false);
             let schedule = std::mem::replace(&mut run.faults.schedule, Schedule::fixed(Vec::new()));
             run.faults.schedule = schedule.with_wait_for_full_isr(true);

@@ -226,15 +226,9 @@ declare_options! {
         Compaction compaction: bool = "false" => "compaction", boolean, switch().tuning();
     }
     "Faults" {
-        /// Faults to inject, or none. The group `process` has kill and pause, and `network` has partition
-        /// and the `packet` group: delay, packet-loss, reorder, duplicate, corrupt, bandwidth and flapping. Packet faults
-        /// accept a strength, as in delay=100ms/20ms,packet-loss=5%. The `storage` group has power, wipe,
-        /// io-error, disk-full, slow-disk and bit-flip, `clock` has clock-drift and clock-jump, and
-        /// `machine` has both. Compose clusters add recreate. The app, group and txn workloads add rescale,
-        /// and with --app-forward or --app-service the `dependency` group: dependency-refuses, dependency-hangs and dependency-drops.
-        /// The `request` group has drop-response, error-response, hold-request and
-        /// reset-connection. These and kill-client accept APIs, as in hold-request=Produce/EndTxn.
-        /// reject-request fails a Produce request with an error that is not retriable
+        /// Faults to inject, or none. docs/reference/faults.md lists the faults, and their groups such as
+        /// network, storage and request. Packet faults accept a strength, as in
+        /// delay=100ms/20ms,packet-loss=5%, and request faults accept APIs, as in hold-request=Produce/EndTxn
         Faults faults: FaultSet = "kill,pause,partition"
             => "faults", parse_faults, value("KIND,...").list().common().generic();
         /// Further faults that the steps of `plimsoll up` may inject, such as power or clock. They

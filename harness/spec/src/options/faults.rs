@@ -1,8 +1,6 @@
 //! Parses the options that select random faults.
 
-use plimsoll_nemesis::faults::{
-    FaultKind, Impairment, RequestAction, RequestFault, TargetSelector,
-};
+use plimsoll_nemesis::faults::{FaultGroup, FaultKind, Impairment, RequestFault, TargetSelector};
 
 /// The fault kinds that a random schedule chooses from.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -63,8 +61,7 @@ impl FaultSet {
     }
 }
 
-/// Parses a list such as `kill,delay=50ms`, which may include the groups `process`, `network`,
-/// `packet`, `request`, `storage`, `clock` and `machine`. `none` is the empty set.
+/// Parses a list such as `kill,delay=50ms`, which may include groups. `none` is the empty set.
 pub fn parse_faults(text: &str) -> Result<FaultSet, String> {
     let mut set = FaultSet::default();
     if text == "none" {
@@ -75,35 +72,9 @@ pub fn parse_faults(text: &str) -> Result<FaultSet, String> {
             Some((name, strength)) => (name, Some(strength)),
             None => (item, None),
         };
-        match name {
-            "process" => set.add([FaultKind::Kill, FaultKind::Pause]),
-            "network" => set.add(
-                FaultKind::PROCESS_AND_NETWORK
-                    .into_iter()
-                    .filter(|k| k.affects_links()),
-            ),
-            "packet" => set.add(
-                FaultKind::PROCESS_AND_NETWORK
-                    .into_iter()
-                    .filter(|k| k.is_impairment()),
-            ),
-            "request" => set.add(
-                RequestAction::ALL
-                    .into_iter()
-                    .filter(|it| {
-                        !matches!(it, RequestAction::KillClient | RequestAction::RejectRequest)
-                    })
-                    .map(FaultKind::Request),
-            ),
-            "dependency" => set.add(FaultKind::DEPENDENCY),
-            "machine" => set.add(FaultKind::MACHINE),
-            "storage" => set.add(
-                FaultKind::MACHINE
-                    .into_iter()
-                    .filter(|k| k.affects_storage()),
-            ),
-            "clock" => set.add(FaultKind::MACHINE.into_iter().filter(|k| k.affects_clock())),
-            _ => set.add([parse_kind(name)?]),
+        match FaultGroup::ALL.into_iter().find(|it| it.name() == name) {
+            Some(group) => set.add(group.kinds()),
+            None => set.add([parse_kind(name)?]),
         }
         if let Some(strength) = strength {
             set.configure(parse_kind(name)?, strength)?;
@@ -113,11 +84,9 @@ pub fn parse_faults(text: &str) -> Result<FaultSet, String> {
 }
 
 fn parse_kind(name: &str) -> Result<FaultKind, String> {
-    name.parse().map_err(|error| {
-        format!(
-            "{error}; or one of the groups process, network, packet, request, storage, clock, machine and none"
-        )
-    })
+    let groups = FaultGroup::ALL.map(FaultGroup::name).join(", ");
+    name.parse()
+        .map_err(|error| format!("{error}; or one of the groups {groups} and none"))
 }
 
 /// The roles that random faults can target. Only a scenario can name a node or a rack.
@@ -143,13 +112,19 @@ mod tests {
     fn parses_kinds_strengths_and_groups() {
         let set = parse_faults("kill, delay=100ms/20ms,packet-loss").expect("valid faults");
         assert_eq!(set.join(", "), "kill, delay=100ms/20ms, packet-loss");
-        assert_eq!(parse_faults("packet").expect("a group").kinds.len(), 7);
-        assert_eq!(
-            parse_faults("process,network").expect("a group").kinds,
-            FaultKind::PROCESS_AND_NETWORK
-        );
-        let simulated = parse_faults("machine,kill").expect("a group").kinds;
-        assert_eq!(simulated.len(), FaultKind::MACHINE.len() + 1);
+        for (group, member, other) in [
+            ("process", FaultKind::Pause, FaultKind::Power),
+            ("network", FaultKind::Delay, FaultKind::Kill),
+            ("packet", FaultKind::Delay, FaultKind::Partition),
+            ("storage", FaultKind::Wipe, FaultKind::ClockJump),
+            ("machine", FaultKind::ClockJump, FaultKind::Recreate),
+        ] {
+            let kinds = parse_faults(group).expect(group).kinds;
+            assert!(
+                kinds.contains(&member) && !kinds.contains(&other),
+                "{group}"
+            );
+        }
         let requests = "hold-request=Produce/EndTxn, drop-response";
         assert_eq!(parse_faults(requests).unwrap().join(", "), requests);
         for invalid in [

@@ -3,9 +3,7 @@
 use plimsoll_engine::session::key;
 use plimsoll_engine::system::Layout;
 use plimsoll_engine::usage::unsupported;
-use plimsoll_nemesis::faults::{
-    FaultKind, OperationKind, Plane, RequestAction, TargetRole, instance_name,
-};
+use plimsoll_nemesis::faults::{FaultKind, Need, OperationKind, Plane, TargetRole, instance_name};
 
 use crate::options::{Key, Options};
 use crate::planned_faults::PlannedFaults;
@@ -66,8 +64,7 @@ fn needs_instances(options: &Options, faults: &PlannedFaults) -> Option<String> 
     if let role @ (TargetRole::App | TargetRole::Coordinator) = &options.fault_target {
         return Some(format!("--fault-target {role}"));
     }
-    let kills_client = FaultKind::Request(RequestAction::KillClient);
-    let name = faults.find(|kind| kind == FaultKind::RESCALE || kind == kills_client)?;
+    let name = faults.find(|kind| kind.needs(Need::Instances))?;
     Some(format!("the `{name}` fault"))
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use plimsoll_nemesis::faults::{FaultKind, TargetRole};
+use plimsoll_nemesis::faults::{FaultGroup, FaultKind, TargetRole};
 use plimsoll_workloads::PipelineKind::{self, App, Group, Txn};
 use plimsoll_workloads::WorkloadChoice;
 
@@ -109,9 +109,9 @@ impl Options {
         }
         let hits_instances = matches!(self.fault_target, TargetRole::App | TargetRole::Random);
         if hits_instances && !explicit.contains(Key::Faults) {
-            self.faults.kinds.push(FaultKind::RESCALE);
+            self.faults.kinds.push(FaultKind::Rescale);
             if self.may_have_dependencies() {
-                self.faults.kinds.extend(FaultKind::DEPENDENCY);
+                self.faults.kinds.extend(FaultGroup::Dependency.kinds());
             }
         }
         if !explicit.contains(Key::TimeLimit) {

@@ -161,7 +161,7 @@ fn selector(raw: &RawFault) -> Result<TargetSelector, String> {
 pub(super) fn fault(raw: RawFault) -> Result<Fault, String> {
     let mut selector = selector(&raw)?;
     let kind = raw.kind;
-    if kind == FaultKind::RESCALE {
+    if kind == FaultKind::Rescale {
         if raw.target.is_some() && selector.role != TargetRole::App {
             return Err("a rescale fault adds a new instance; remove `target`".to_owned());
         }

@@ -43,9 +43,7 @@ fn line(step: Table) -> String {
 
 #[cfg(test)]
 mod tests {
-    use plimsoll_nemesis::faults::{
-        Effect, FaultKind, FaultSpec, Plane, RequestAction, TargetRole,
-    };
+    use plimsoll_nemesis::faults::{Effect, FaultKind, FaultSpec, Plane, TargetRole};
     use plimsoll_nemesis::inject::{FaultResult, NodeFault, PerNode, TargetNode};
     use plimsoll_nemesis::schedule::{PlannedFault, Schedule, ScheduleSettings, Timers};
 
@@ -98,13 +96,8 @@ mod tests {
 
     #[test]
     fn random_faults_round_trip_through_toml() {
-        let kinds = FaultKind::PROCESS_AND_NETWORK
-            .into_iter()
-            .chain(FaultKind::MACHINE);
         let settings = ScheduleSettings {
-            kinds: kinds
-                .chain(RequestAction::ALL.map(FaultKind::Request))
-                .collect(),
+            kinds: Vec::from_iter(FaultKind::built_in().filter(|it| !it.spares_nodes())),
             impairments: Vec::new(),
             target: TargetRole::Random,
             plane: Plane::All,

@@ -1,7 +1,11 @@
 //! The `delay` fault.
 
+use std::time::{Duration, Instant};
+
 use serde::{Deserialize, Serialize};
 
+use super::behavior::{Behavior, Packet, PacketAction};
+use super::probe_log::ProbeLog;
 use crate::faults::strength::parse_ms;
 
 /// Delays every packet without reordering.
@@ -15,15 +19,8 @@ pub struct Delay {
 }
 
 impl Delay {
-    /// Models a nearby region, another continent and a barely usable link.
-    pub(super) const PRESETS: [Delay; 3] =
-        [Delay::new(20, 5), Delay::new(150, 40), Delay::new(600, 200)];
-
-    const fn new(delay_ms: u32, jitter_ms: u32) -> Delay {
-        Delay {
-            delay_ms,
-            jitter_ms,
-        }
+    fn minimum(&self) -> Duration {
+        Duration::from_millis((self.delay_ms - self.jitter_ms).into())
     }
 
     pub(super) fn parse(text: &str) -> Result<Delay, String> {
@@ -31,10 +28,44 @@ impl Delay {
         let parsed = parse_ms(delay).zip(parse_ms(jitter));
         parsed
             .filter(|(delay, jitter)| *delay > 0 && jitter <= delay)
-            .map(|(delay, jitter)| Delay::new(delay, jitter))
+            .map(|(delay_ms, jitter_ms)| Delay {
+                delay_ms,
+                jitter_ms,
+            })
             .ok_or_else(|| {
                 "expected a delay from 1ms to 5s and a jitter up to the delay, such as 100ms/20ms"
                     .to_owned()
             })
+    }
+}
+
+impl Behavior for Delay {
+    fn strength(&self) -> String {
+        match self.jitter_ms {
+            0 => format!("{}ms", self.delay_ms),
+            jitter_ms => format!("{}ms/{jitter_ms}ms", self.delay_ms),
+        }
+    }
+
+    fn apply(&self, packet: &Packet, action: &mut PacketAction, free_at: &mut Instant) {
+        let spread_us = u64::from(self.jitter_ms) * 2000;
+        let jitter = Duration::from_micros((spread_us * u64::from(packet.detail)) >> 32);
+        action.due = (action.due + self.minimum() + jitter).max(*free_at);
+        *free_at = action.due;
+    }
+
+    fn evidence(&self, log: &ProbeLog, _: Instant) -> Option<String> {
+        let half = Duration::from_millis(self.delay_ms.into()) / 2;
+        let late = log.latencies().find(|it| *it >= self.minimum().max(half))?;
+        Some(format!("a packet took {} ms", late.as_millis()))
+    }
+
+    fn probes_now(&self, log: &ProbeLog, now: Instant) -> usize {
+        log.paced_probes(now)
+    }
+
+    fn is_healed(&self, log: &ProbeLog) -> bool {
+        let limit = self.minimum().max(Duration::from_millis(1));
+        log.latencies().any(|latency| latency < limit)
     }
 }

@@ -7,8 +7,8 @@ use std::num::NonZeroU32;
 use serde::{Deserialize, Serialize};
 
 pub use self::api::{Api, RetriableError};
-use super::spec::{Effect, FaultSpec};
 use super::strength::Percent;
+use super::table::RequestAction;
 use super::target_selector::TargetSelector;
 use crate::schedule::UNTIL_HEALED_MS;
 
@@ -26,48 +26,6 @@ const DEFAULT_TIMEOUT_MS: u64 = 60_000;
 const RANDOM_TIMEOUT_MS: u64 = 10_000;
 /// Low enough that most retries succeed.
 const RANDOM_CHANCE: Percent = Percent::whole(25);
-
-/// What happens to a selected request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum RequestAction {
-    /// The broker applies the request, and the connection is reset before the response arrives.
-    DropResponse,
-    /// The broker applies the request, and the client receives a retriable error.
-    ErrorResponse,
-    /// The client's connection is reset, and the request reaches the broker later.
-    HoldRequest,
-    /// The connection is reset, and the request never reaches the broker.
-    ResetConnection,
-    /// The broker applies the request, and the client is killed before the response arrives.
-    KillClient,
-    /// A Produce request never reaches the broker, and the client receives TOPIC_AUTHORIZATION_FAILED.
-    RejectRequest,
-}
-
-impl RequestAction {
-    /// Every action.
-    pub const ALL: [Self; 6] = [
-        Self::DropResponse,
-        Self::ErrorResponse,
-        Self::HoldRequest,
-        Self::ResetConnection,
-        Self::KillClient,
-        Self::RejectRequest,
-    ];
-
-    pub(super) fn spec(self) -> FaultSpec {
-        let other = |name, past| FaultSpec::new(name, Effect::Other).with_past_tense(past);
-        match self {
-            Self::DropResponse => other("drop-response", "had a response dropped"),
-            Self::ErrorResponse => other("error-response", "had a response replaced with an error"),
-            Self::HoldRequest => other("hold-request", "had a request delayed"),
-            Self::ResetConnection => other("reset-connection", "had a connection reset"),
-            Self::RejectRequest => other("reject-request", "had a write rejected"),
-            Self::KillClient => FaultSpec::new("kill-client", Effect::Crash),
-        }
-    }
-}
 
 /// A fault that starts when it first hits a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -243,7 +243,7 @@ mod tests {
 
     impl Nemesis for RecordingNemesis {
         fn kinds(&self) -> Vec<FaultKind> {
-            FaultKind::PROCESS_AND_NETWORK.into()
+            FaultKind::built_in().collect()
         }
 
         fn inject(
@@ -298,7 +298,7 @@ mod tests {
 
     impl Nemesis for LoggingNemesis {
         fn kinds(&self) -> Vec<FaultKind> {
-            FaultKind::PROCESS_AND_NETWORK.into()
+            FaultKind::built_in().collect()
         }
 
         fn start(

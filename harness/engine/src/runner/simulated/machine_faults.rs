@@ -1,43 +1,56 @@
-//! Simulated disk and clock faults.
+//! Simulated faults whose only parameter is their nodes, such as disk and clock faults.
 
 use plimsoll_broker::core::ids::NodeId;
 use plimsoll_broker::simulation::Cluster;
 use plimsoll_broker::simulation::disk::{Failure, Loss};
-use plimsoll_nemesis::faults::{ClockChange, MachineFaultKind};
+use plimsoll_nemesis::faults::{ClockChange, FaultKind};
 
+/// The reason to skip a fault that the simulator does not implement.
+pub const NOT_SIMULATED: &str = "it cannot be simulated";
 /// The latency multiplier of a slow disk.
 const SLOW_DISK_FACTOR: u64 = 100;
 
-/// Injects a fault. Returns `false` if a bit flip finds no data to corrupt.
-pub fn inject(cluster: &mut Cluster, node: NodeId, kind: MachineFaultKind, salt: u64) -> bool {
+/// Injects a fault, or returns the reason to skip it.
+pub fn inject(
+    cluster: &mut Cluster,
+    node: NodeId,
+    kind: FaultKind,
+    salt: u64,
+) -> Result<(), &'static str> {
     match kind {
-        MachineFaultKind::IoError => cluster.fail_disk(node, Some(Failure::Io)),
-        MachineFaultKind::DiskFull => cluster.fail_disk(node, Some(Failure::Full)),
-        MachineFaultKind::SlowDisk => cluster.slow_disk(node, SLOW_DISK_FACTOR),
-        MachineFaultKind::BitFlip => {
+        FaultKind::IoError => cluster.fail_disk(node, Some(Failure::Io)),
+        FaultKind::DiskFull => cluster.fail_disk(node, Some(Failure::Full)),
+        FaultKind::SlowDisk => cluster.slow_disk(node, SLOW_DISK_FACTOR),
+        FaultKind::BitFlip => {
             // Otherwise, the partition could stay offline and its remaining records unreadable.
             cluster.accept_losses(node);
-            return cluster.flip_bit(node).is_some();
+            let flipped = cluster.flip_bit(node);
+            flipped.ok_or("the disk does not have enough data to corrupt")?;
         }
-        MachineFaultKind::ClockDrift => change_clock(cluster, node, ClockChange::drift(salt)),
-        MachineFaultKind::ClockJump => change_clock(cluster, node, ClockChange::jump(salt)),
+        FaultKind::ClockDrift => change_clock(cluster, node, ClockChange::drift(salt)),
+        FaultKind::ClockJump => change_clock(cluster, node, ClockChange::jump(salt)),
+        _ => return Err(NOT_SIMULATED),
     }
-    true
+    Ok(())
+}
+
+/// Returns whether a node may exit with a fatal error while it has the fault.
+pub fn is_fatal(kind: FaultKind) -> bool {
+    matches!(kind, FaultKind::IoError | FaultKind::DiskFull)
 }
 
 /// Heals a fault. The caller restarts any stopped nodes. A node with a flipped bit is killed here,
 /// because only recovery at startup detects the corruption.
-pub fn heal(cluster: &mut Cluster, node: NodeId, kind: MachineFaultKind, salt: u64) {
+pub fn heal(cluster: &mut Cluster, node: NodeId, kind: FaultKind, salt: u64) {
     match kind {
-        MachineFaultKind::IoError | MachineFaultKind::DiskFull => cluster.fail_disk(node, None),
-        MachineFaultKind::SlowDisk => cluster.slow_disk(node, 1),
-        MachineFaultKind::BitFlip => {
+        FaultKind::IoError | FaultKind::DiskFull => cluster.fail_disk(node, None),
+        FaultKind::SlowDisk => cluster.slow_disk(node, 1),
+        FaultKind::BitFlip => {
             cluster.kill(node, Loss::Process);
         }
-        MachineFaultKind::ClockDrift => {
-            change_clock(cluster, node, ClockChange::drift(salt).undo())
-        }
-        MachineFaultKind::ClockJump => change_clock(cluster, node, ClockChange::jump(salt).undo()),
+        FaultKind::ClockDrift => change_clock(cluster, node, ClockChange::drift(salt).undo()),
+        FaultKind::ClockJump => change_clock(cluster, node, ClockChange::jump(salt).undo()),
+        _ => {}
     }
 }
 

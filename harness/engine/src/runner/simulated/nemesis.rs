@@ -8,14 +8,14 @@ use plimsoll_broker::simulation::disk::Loss;
 use plimsoll_broker::simulation::{self, ClientEvent, Cluster, Link, LinkImpairment, Side};
 use plimsoll_nemesis::faults::{
     ClusterView, Fault, FaultKind, Grudge, Impairment, ImpairmentFault, Kill, KillMode,
-    LinkSelection, MachineFault, MachineFaultKind, NodePair, Partition, Plane,
+    LinkSelection, NodePair, Partition, Plane,
 };
 use plimsoll_nemesis::inject::{HealReport, VerifiedFault};
 use plimsoll_nemesis::lab::UNPINNED_NETNS;
 use plimsoll_nemesis::schedule::PlannedFault;
 
 use super::election::PendingElection;
-use super::machine_faults;
+use super::machine_faults::{self, NOT_SIMULATED};
 use crate::session::{Event, FaultStep};
 
 /// The state needed to heal a fault.
@@ -24,7 +24,7 @@ enum ActiveFault {
     Down(Vec<String>),
     Paused(Vec<String>),
     Links,
-    Machine(MachineFault, Vec<String>),
+    Machine(Fault, Vec<String>),
 }
 
 /// A shutdown fault whose nodes have not all completed their controlled shutdown.
@@ -95,8 +95,6 @@ impl Nemesis {
             }
             Fault::Partition(partition) => self.partition(cluster, id, partition, view),
             Fault::Impair(impair) => self.impair(cluster, id, impair, view),
-            Fault::Machine(fault) => self.machine_fault(cluster, id, fault, view),
-            Fault::Request(_) => Err("request faults cannot be simulated".to_owned()),
             fault if fault.kind() == FaultKind::FORCE_ELECTION => {
                 let mut brokers = view.brokers.iter().map(|name| self.id(name));
                 let broker =
@@ -105,9 +103,7 @@ impl Nemesis {
                 self.election = Some(PendingElection::start(cluster, broker, id, view));
                 Ok(FaultStep::Started)
             }
-            Fault::Operation(_) | Fault::Custom(_) => {
-                Err(format!("{} cannot be simulated", planned.fault.name()))
-            }
+            fault => self.machine_fault(cluster, id, fault, view),
         }
     }
 
@@ -165,25 +161,27 @@ impl Nemesis {
         &mut self,
         cluster: &mut Cluster,
         id: u64,
-        machine_fault: &MachineFault,
+        fault: &Fault,
         view: &ClusterView,
     ) -> Result<FaultStep, String> {
-        let (kind, salt) = (machine_fault.kind, machine_fault.selector.salt);
-        let mut affected = machine_fault.selector.resolve(view)?;
-        affected.retain(|name| machine_faults::inject(cluster, self.id(name), kind, salt));
+        let (kind, salt) = (fault.kind(), fault.selector().salt);
+        let (mut affected, mut reason) = (fault.selector().resolve(view)?, "");
+        affected.retain(|name| {
+            let result = machine_faults::inject(cluster, self.id(name), kind, salt);
+            result.inspect_err(|it| reason = it).is_ok()
+        });
         if affected.is_empty() {
-            return Err("the disk does not have enough data to corrupt".to_owned());
+            return Err(reason.to_owned());
         }
-        let active = ActiveFault::Machine(machine_fault.clone(), affected.clone());
+        let active = ActiveFault::Machine(fault.clone(), affected.clone());
         self.active.insert(id, active);
         Ok(FaultStep::Installed(verified(affected)))
     }
 
     /// Returns whether an active disk fault explains a fatal error on `node`.
     pub fn explains_exit(&self, node: NodeId) -> bool {
-        use MachineFaultKind::{DiskFull, IoError};
         self.active.values().any(|active| match active {
-            ActiveFault::Machine(fault, names) if matches!(fault.kind, IoError | DiskFull) => {
+            ActiveFault::Machine(fault, names) if machine_faults::is_fatal(fault.kind()) => {
                 names.iter().any(|name| self.id(name) == node)
             }
             _ => false,
@@ -233,7 +231,7 @@ impl Nemesis {
         let selection = self.selection;
         let (targets, grudge) =
             selection.choose(impair.shape, &impair.selector, impair.plane, view)?;
-        if let Some(link_impairment) = link_impairment(impair.impairment) {
+        if let Some(link_impairment) = link_impairment(impair.impairment)? {
             cluster.impair(id, self.links(&grudge, impair.plane), link_impairment);
         }
         self.active.insert(id, ActiveFault::Links);
@@ -269,10 +267,10 @@ impl Nemesis {
         let mut down = Vec::new();
         match self.active.remove(&id) {
             Some(ActiveFault::Down(names)) => down = names,
-            Some(ActiveFault::Machine(machine_fault, names)) => {
-                let salt = machine_fault.selector.salt;
+            Some(ActiveFault::Machine(fault, names)) => {
+                let salt = fault.selector().salt;
                 names.iter().for_each(|name| {
-                    machine_faults::heal(cluster, self.id(name), machine_fault.kind, salt)
+                    machine_faults::heal(cluster, self.id(name), fault.kind(), salt)
                 });
                 down = names;
             }
@@ -316,9 +314,9 @@ fn planes(plane: Plane) -> &'static [simulation::Plane] {
 }
 
 /// Maps a packet impairment to its effect on a TCP stream. Duplication has none.
-fn link_impairment(impairment: Impairment) -> Option<LinkImpairment> {
+fn link_impairment(impairment: Impairment) -> Result<Option<LinkImpairment>, &'static str> {
     let ns = |ms: u32| u64::from(ms) * 1_000_000;
-    Some(match impairment {
+    Ok(Some(match impairment {
         Impairment::Delay(delay) => LinkImpairment::Delay {
             mean_ns: ns(delay.delay_ms),
             jitter_ns: ns(delay.jitter_ms),
@@ -336,6 +334,7 @@ fn link_impairment(impairment: Impairment) -> Option<LinkImpairment> {
             up_ns: ns(flapping.up_ms),
             down_ns: ns(flapping.down_ms),
         },
-        Impairment::Duplicate(_) => return None,
-    })
+        Impairment::Duplicate(_) => return Ok(None),
+        _ => return Err(NOT_SIMULATED),
+    }))
 }

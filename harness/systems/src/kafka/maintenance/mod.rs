@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use plimsoll_engine::system::{Layout, NodeSpec};
 use plimsoll_nemesis::faults::{
-    ClusterView, Fault, FaultKind, Operation, OperationKind, TargetSelector,
+    ClusterView, Fault, FaultKind, Need, Operation, OperationKind, TargetSelector,
 };
 use plimsoll_nemesis::inject::{HealReport, InjectError, Injection, Nemesis, Targets};
 use plimsoll_nemesis::schedule::PlannedFault;
@@ -133,7 +133,10 @@ impl Maintenance {
 
 impl Nemesis for Maintenance {
     fn kinds(&self) -> Vec<FaultKind> {
-        OperationKind::KAFKA_ONLY.map(FaultKind::Operation).into()
+        let kinds = OperationKind::ROWS
+            .iter()
+            .map(|it| FaultKind::Operation(*it));
+        kinds.filter(|it| it.needs(Need::Kafka)).collect()
     }
 
     fn start(
