@@ -4,6 +4,7 @@ use plimsoll_engine::duration::Duration;
 use plimsoll_engine::session::key;
 use plimsoll_nemesis::faults::TargetRole;
 use plimsoll_nemesis::schedule::PlannedFault;
+use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_run::ResolvedRun;
@@ -16,7 +17,7 @@ pub struct Case {
     pub options: Options,
     pub faults: Vec<PlannedFault>,
     /// The steps, if the faults have no fixed times.
-    pub steps: Vec<toml::Table>,
+    pub steps: Vec<Step>,
     pub seed: u64,
     /// The explicit options of the original run.
     pub overrides: Overrides,
@@ -64,7 +65,7 @@ impl Case {
             minimized: true,
             options: overrides,
             faults: self.faults.clone(),
-            source: self.steps.clone(),
+            steps: self.steps.clone(),
             ..Scenario::default()
         }
     }

@@ -1,6 +1,7 @@
 //! The reduction passes, which repeat until none of them makes progress.
 
 use plimsoll_nemesis::faults::{Fault, GrudgeShape, TargetRole};
+use plimsoll_nemesis::schedule::script::Step;
 
 use super::case::Case;
 use super::oracle::Oracle;
@@ -75,7 +76,7 @@ impl Reducer<'_, '_> {
 
     fn reduce_steps(&mut self) -> anyhow::Result<()> {
         let steps = self.case.steps.clone();
-        let mut try_steps = |steps: &[toml::Table]| {
+        let mut try_steps = |steps: &[Step]| {
             let steps = steps.to_vec();
             self.try_candidate(Case {
                 steps,

@@ -6,16 +6,13 @@
 
 use std::ops::Range;
 
-use toml::Table;
+use plimsoll_nemesis::schedule::script::{Action, Step};
 
 /// Returns whether a scenario with these steps reproduces the anomaly.
-pub type Test<'a> = dyn FnMut(&[Table]) -> anyhow::Result<bool> + 'a;
+pub type Test<'a> = dyn FnMut(&[Step]) -> anyhow::Result<bool> + 'a;
 
 /// Returns the fewest steps found for which `reproduces` holds. It must hold for `steps`.
-pub fn reduce_steps(
-    mut steps: Vec<Table>,
-    reproduces: &mut Test<'_>,
-) -> anyhow::Result<Vec<Table>> {
+pub fn reduce_steps(mut steps: Vec<Step>, reproduces: &mut Test<'_>) -> anyhow::Result<Vec<Step>> {
     let episodes = episodes(&steps);
     let warm_up = episodes.first().map_or(0, |it| it.start);
     for episode in episodes.iter().filter(|_| episodes.len() > 1) {
@@ -48,7 +45,7 @@ pub fn reduce_steps(
 
 /// Tries to remove each range, from the last to the first so that the earlier ones stay valid.
 fn remove_each(
-    steps: &mut Vec<Table>,
+    steps: &mut Vec<Step>,
     ranges: Vec<Range<usize>>,
     reproduces: &mut Test<'_>,
 ) -> anyhow::Result<()> {
@@ -61,22 +58,18 @@ fn remove_each(
     Ok(())
 }
 
-fn starts_fault(step: &Table) -> bool {
-    step.contains_key("inject") || step.contains_key("operation")
+fn starts_fault(step: &Step) -> bool {
+    matches!(step.action, Action::Inject { .. } | Action::Operate { .. })
 }
 
-fn healed_name(step: &Table) -> Option<&str> {
-    step.get("heal")?.as_str()
-}
-
-fn episodes(steps: &[Table]) -> Vec<Range<usize>> {
+fn episodes(steps: &[Step]) -> Vec<Range<usize>> {
     let (mut starts, mut is_healed) = (Vec::new(), true);
     for (index, step) in steps.iter().enumerate() {
-        if is_healed && (starts_fault(step) || step.contains_key("assign")) {
+        if is_healed && (starts_fault(step) || matches!(step.action, Action::Assign(_))) {
             starts.push(index);
             is_healed = false;
         }
-        is_healed |= healed_name(step) == Some("all");
+        is_healed |= step.action == Action::Heal(None);
     }
     let ends = starts.iter().skip(1).copied().chain([steps.len()]);
     starts
@@ -87,14 +80,16 @@ fn episodes(steps: &[Table]) -> Vec<Range<usize>> {
 }
 
 /// Returns the selected steps, without those that heal a fault that is no longer injected.
-fn retain(steps: &[Table], keeps: impl Fn(usize) -> bool) -> Vec<Table> {
-    let mut kept: Vec<Table> = Vec::new();
+fn retain(steps: &[Step], keeps: impl Fn(usize) -> bool) -> Vec<Step> {
+    let mut kept: Vec<Step> = Vec::new();
     for (_, step) in steps.iter().enumerate().filter(|(index, _)| keeps(*index)) {
-        let is_injected = |name| {
-            kept.iter()
-                .any(|it| it.get("name").and_then(|it| it.as_str()) == Some(name))
+        let is_needed = match &step.action {
+            Action::Heal(healed @ Some(_)) => kept
+                .iter()
+                .any(|it| matches!(&it.action, Action::Inject { name, .. } if name == healed)),
+            _ => true,
         };
-        if healed_name(step).is_none_or(|name| name == "all" || is_injected(name)) {
+        if is_needed {
             kept.push(step.clone());
         }
     }
@@ -107,9 +102,9 @@ mod tests {
 
     use super::*;
 
-    fn steps(text: &str) -> Vec<Table> {
+    fn steps(text: &str) -> Vec<Step> {
         let text = format!("title = 't'\nsteps = [{text}]");
-        Scenario::parse("t", &text).unwrap().source
+        Scenario::parse("t", &text).unwrap().steps
     }
 
     #[test]
@@ -118,7 +113,7 @@ mod tests {
             "{wait='isr-full'}, {inject='kill'}, {heal='all'}, {wait='writes'},
              {inject='pause', name='a'}, {inject='power', name='b'}, {heal='a'}, {heal='b'}, {heal='all'}",
         );
-        let (needed, mut sizes) = (steps("{inject='power', name='b'}, {heal='b'}"), Vec::new());
+        let (needed, mut sizes) = ([all[5].clone(), all[7].clone()], Vec::new());
         let reduced = reduce_steps(all, &mut |steps| {
             sizes.push(steps.len());
             Ok(needed.iter().all(|it| steps.contains(it)))

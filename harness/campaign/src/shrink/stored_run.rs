@@ -68,7 +68,7 @@ impl StoredRun {
             faults,
             steps: spec
                 .scenario()
-                .map(|it| it.source.clone())
+                .map(|it| it.steps.clone())
                 .unwrap_or_default(),
             seed: self.seed,
             overrides,

@@ -3,18 +3,8 @@
 use std::collections::BTreeMap;
 
 use plimsoll_report::numbers::sum_measured;
-use plimsoll_run::Situation;
-use serde::{Deserialize, Serialize};
 
 use super::record::{Record, RunStatus};
-
-/// The runs that one line of the log stands for. The line has their sums.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Batch {
-    runs: Vec<u64>,
-    permitted_losses: usize,
-    situations: BTreeMap<Situation, usize>,
-}
 
 /// The lines that are not in the log yet, by cell.
 #[derive(Default)]

@@ -6,6 +6,7 @@
 
 mod batch;
 mod coverage;
+mod evidence;
 mod findings;
 mod generate;
 mod index;

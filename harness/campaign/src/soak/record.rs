@@ -6,10 +6,9 @@ use plimsoll_checkers::{StoredVerdict, Totals, Validity};
 use plimsoll_report::ChangedTimers;
 use plimsoll_run::Situation;
 use plimsoll_run::simulated::{Outcome, RunSummary};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
-use super::batch::Batch;
-use super::findings::{Evidence, Triage};
+use super::evidence::{Evidence, Triage};
 use super::generate::Plan;
 
 /// The outcome of a run.
@@ -66,6 +65,14 @@ pub struct CanaryTrial {
     pub trial: u32,
     pub trials_max: u32,
     pub caught: bool,
+}
+
+/// The runs that one line of the log stands for. The line has their sums.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Batch {
+    pub runs: Vec<u64>,
+    pub permitted_losses: usize,
+    pub situations: BTreeMap<Situation, usize>,
 }
 
 /// One run.
@@ -133,6 +140,7 @@ pub struct Record {
     pub needs: Vec<String>,
     /// The whole scenario, if it is new to the corpus or has the first run of a finding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "readable_plan")]
     pub plan: Option<Plan>,
     /// Present if the line is not a run, but the result of shrinking and repeating a finding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -191,6 +199,11 @@ impl Record {
             ),
         };
     }
+}
+
+/// A run still counts if its scenario has a fault that only another program knows.
+fn readable_plan<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Plan>, D::Error> {
+    serde_json::Value::deserialize(deserializer).map(|it| Plan::deserialize(it).ok())
 }
 
 fn violations(verdict: &StoredVerdict) -> BTreeMap<String, u64> {

@@ -8,7 +8,8 @@ use plimsoll_engine::duration::Duration;
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
-use super::findings::{Evidence, Symptoms};
+use super::evidence::Evidence;
+use super::findings::Symptoms;
 use super::manifest::{SoakDir, Source};
 use super::record::{Record, RunStatus};
 use super::simulate::SimulatedTest;

@@ -41,40 +41,31 @@ pub(super) struct RawFault {
     pub timeout: Option<toml::Value>,
 }
 
-impl From<&PlannedFault> for RawFault {
-    fn from(planned: &PlannedFault) -> Self {
+/// Leaves out the fields that have their default.
+impl From<&Fault> for RawFault {
+    fn from(fault: &Fault) -> Self {
         let duration = |ms| toml::Value::from(Duration { ms }.to_string());
-        let selector = planned.fault.selector();
-        let (shape, plane, strength) = match &planned.fault {
-            Fault::Partition(fault) => (Some(fault.shape), Some(fault.plane), None),
-            Fault::Impair(fault) => (
-                Some(fault.shape),
-                Some(fault.plane),
-                Some(fault.impairment.to_string()),
-            ),
-            _ => (None, None, None),
+        let selector = fault.selector();
+        let (shape, strength) = match fault {
+            Fault::Partition(fault) => (Some(fault.shape), None),
+            Fault::Impair(fault) => (Some(fault.shape), Some(fault.impairment.to_string())),
+            _ => (None, None),
         };
         let after_ms = selector.trigger.map_or(0, |trigger| trigger.after_ms);
-        let request = match &planned.fault {
+        let request = match fault {
             Fault::Request(fault) => Some(fault),
             _ => None,
         };
         Self {
-            at: Some(duration(planned.at_ms)),
-            lasts: Some(if planned.is_forever() {
-                "forever".into()
-            } else {
-                duration(planned.lasts_ms)
-            }),
-            kind: planned.fault.kind(),
-            target: Some(selector.role.to_string()),
+            at: None,
+            lasts: None,
+            kind: fault.kind(),
+            target: (selector.role != TargetRole::Random).then(|| selector.role.to_string()),
             partition: selector.partition.as_deref().map(Into::into),
-            how: match &planned.fault {
-                Fault::Kill(kill) if kill.mode == KillMode::Term => Some(kill.mode),
-                _ => None,
-            },
+            how: matches!(fault, Fault::Kill(kill) if kill.mode == KillMode::Term)
+                .then_some(KillMode::Term),
             shape,
-            plane,
+            plane: fault.plane().filter(|it| *it != Plane::default()),
             strength,
             when: selector.trigger.map(|trigger| trigger.event),
             after: (after_ms > 0).then(|| duration(after_ms)),
@@ -83,7 +74,7 @@ impl From<&PlannedFault> for RawFault {
                 .filter(|it| !it.apis.is_empty())
                 .map(|it| apis_value(&it.apis)),
             committed: request.and_then(|it| it.committed),
-            count: request.map(|it| count_value(it.count)),
+            count: request.and_then(|it| count_value(it.count)),
             chance: request.and_then(|it| it.chance).map(|it| it.to_string()),
             error: request.and_then(|it| it.error),
             release_after: request

@@ -39,8 +39,6 @@ pub struct Scenario {
     pub faults: Vec<PlannedFault>,
     /// Steps that run in order and can wait for conditions.
     pub steps: Vec<Step>,
-    /// The same steps as they were written.
-    pub source: Vec<toml::Table>,
 }
 
 #[derive(Deserialize)]
@@ -133,8 +131,7 @@ impl Scenario {
             expect_loss_with,
             options,
             faults,
-            steps: super::steps::parse(raw.steps.clone()).map_err(invalid)?,
-            source: raw.steps,
+            steps: super::steps::parse_steps(raw.steps).map_err(invalid)?,
         })
     }
 

@@ -15,7 +15,8 @@ mod write;
 pub(crate) use bounds::RunBounds;
 pub use bounds::selectors;
 pub use file::Scenario;
-pub use steps::StepParser;
+pub use steps::{StepParser, parse_steps};
+pub use write::step_table;
 
 use std::path::Path;
 

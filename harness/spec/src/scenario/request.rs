@@ -79,8 +79,12 @@ fn count(value: &Value) -> Result<Option<NonZeroU32>, String> {
     count.map_err(|_| format!("`count` must be a positive integer or \"{ALL}\""))
 }
 
-pub(super) fn count_value(count: Option<NonZeroU32>) -> Value {
-    count.map_or(ALL.into(), |count| count.get().into())
+pub(super) fn count_value(count: Option<NonZeroU32>) -> Option<Value> {
+    match count {
+        Some(NonZeroU32::MIN) => None,
+        Some(count) => Some(count.get().into()),
+        None => Some(ALL.into()),
+    }
 }
 
 fn delay(value: &Value) -> Result<u64, String> {

@@ -26,13 +26,13 @@ const CONDITIONS: &str = "serving, isr-full, isr-shrinks, in-isr, out-of-isr, ca
                           leader-changes, leader, not-leader, acknowledged, writes, consumed, operations, \
                           processing, progress, rebalancing, rebalanced, before-commit, commit-interval";
 /// The value of `heal` that means every active fault.
-const ALL_FAULTS: &str = "all";
+pub(super) const ALL_FAULTS: &str = "all";
 
 /// Parses steps.
 ///
 /// # Errors
 /// A message that names the first invalid step.
-pub(super) fn parse(tables: Vec<Table>) -> Result<Vec<Step>, String> {
+pub fn parse_steps(tables: Vec<Table>) -> Result<Vec<Step>, String> {
     StepParser::default().steps(tables, "")
 }
 

@@ -1,10 +1,17 @@
 //! Serializes generated scenarios as TOML.
 
+use std::collections::BTreeMap;
+
+use plimsoll_engine::duration::Duration;
+use plimsoll_nemesis::faults::{Fault, Operation};
+use plimsoll_nemesis::schedule::PlannedFault;
+use plimsoll_nemesis::schedule::script::{Action, Condition, NodeGroup, Span, Step};
+use serde::Serialize;
 use toml::{Table, Value};
 
 use super::fault::RawFault;
 use super::file::Scenario;
-use super::steps::ACTIONS;
+use super::steps::{ACTIONS, ALL_FAULTS};
 
 impl Scenario {
     /// Returns the scenario as TOML, with one step per line. Loss expectations are omitted, because
@@ -17,17 +24,133 @@ impl Scenario {
         if !self.expect.is_empty() {
             text += &format!("expect = {}\n", Value::from(self.expect.as_str()));
         }
-        let timed = self.faults.iter().filter_map(|planned| {
-            let mut step = Table::try_from(RawFault::from(planned)).ok()?;
-            let kind = step.remove("kind")?;
-            step.insert("inject".to_owned(), kind);
-            Some(step)
-        });
-        let steps = String::from_iter(timed.chain(self.source.clone()).map(line));
+        let timed = self.faults.iter().map(timed_table);
+        let steps = String::from_iter(timed.chain(self.steps.iter().map(step_table)).map(line));
         format!(
             "{text}\nsteps = [\n{steps}]\n\n[test]\n{}",
             self.options.to_toml()
         )
+    }
+}
+
+/// The keys of a step that is being written.
+#[derive(Default)]
+struct Fields(Table);
+
+impl Fields {
+    /// Adds a key, unless its value is `None`, which TOML cannot represent.
+    fn with(mut self, key: &str, value: impl Serialize) -> Self {
+        if let Ok(value) = Value::try_from(value) {
+            self.0.insert(key.to_owned(), value);
+        }
+        self
+    }
+
+    fn with_flag(self, key: &str, is_set: bool) -> Self {
+        self.with(key, is_set.then_some(true))
+    }
+
+    fn with_span(self, key: &str, span: Option<Span>) -> Self {
+        let text = |span| match span {
+            Span::Millis(ms) => Duration { ms }.to_string(),
+            Span::PercentOfSession(percent) => format!("{percent}% session"),
+            Span::PercentOfLag(percent) => format!("{percent}% lag"),
+        };
+        self.with(key, span.map(text))
+    }
+}
+
+fn timed_table(planned: &PlannedFault) -> Table {
+    let fields = fault_fields(&planned.fault).with_span("at", Some(Span::Millis(planned.at_ms)));
+    match planned.is_forever() {
+        true => fields.with("lasts", "forever").0,
+        false => {
+            fields
+                .with_span("lasts", Some(Span::Millis(planned.lasts_ms)))
+                .0
+        }
+    }
+}
+
+/// Returns the keys of `step` in a scenario file. It is the inverse of [`parse_steps`](super::parse_steps).
+pub fn step_table(step: &Step) -> Table {
+    let empty = Fields::default();
+    let tables = |body: &[Step]| Vec::from_iter(body.iter().map(step_table));
+    let fields = match &step.action {
+        Action::Inject {
+            fault,
+            name,
+            lasts,
+            is_optional,
+        } => fault_fields(fault)
+            .with("name", name)
+            .with_span("lasts", *lasts)
+            .with_flag("optional", *is_optional),
+        Action::Heal(name) => empty.with("heal", name.as_deref().unwrap_or(ALL_FAULTS)),
+        Action::Sleep(span) => empty.with_span("sleep", Some(*span)),
+        Action::Wait(wait) => condition_fields(&wait.condition)
+            .with("partition", &wait.partition)
+            .with_span("timeout", wait.timeout)
+            .with_flag("optional", wait.is_optional),
+        Action::Assign(names) => {
+            let roles = names.iter().map(|(name, it)| (name, it.role.to_string()));
+            let partition = names.values().find_map(|it| it.partition.as_ref());
+            empty
+                .with("assign", BTreeMap::from_iter(roles))
+                .with("partition", partition)
+        }
+        Action::Operate {
+            operation,
+            in_background,
+        } => operation_fields(operation).with_flag("background", *in_background),
+        Action::ForEach(NodeGroup::Brokers, body) => empty.with("for-each-broker", tables(body)),
+        Action::ForEach(NodeGroup::All, body) => empty.with("for-each-node", tables(body)),
+        Action::ForEachDependency(body) => empty.with("for-each-dependency", tables(body)),
+        Action::Feed(feed) => empty.with("feed", feed),
+    };
+    fields.0
+}
+
+fn fault_fields(fault: &Fault) -> Fields {
+    let mut table = Table::try_from(RawFault::from(fault)).unwrap_or_default();
+    let kind = table.remove("kind");
+    Fields(table).with("inject", kind)
+}
+
+fn operation_fields(operation: &Operation) -> Fields {
+    let Operation {
+        kind,
+        selector,
+        replicas,
+    } = operation;
+    let names = Vec::from_iter(replicas.iter().map(ToString::to_string));
+    Fields::default()
+        .with("operation", kind)
+        .with(
+            "target",
+            kind.has_target().then(|| selector.role.to_string()),
+        )
+        .with("partition", &selector.partition)
+        .with("replicas", (!names.is_empty()).then_some(names))
+}
+
+fn condition_fields(condition: &Condition) -> Fields {
+    let fields = Fields::default().with("target", condition.target().map(ToString::to_string));
+    match condition {
+        Condition::Serving(_) => fields.with("wait", "serving"),
+        Condition::IsrFull => fields.with("wait", "isr-full"),
+        Condition::IsrShrinks(size) => fields.with("wait", "isr-shrinks").with("size", size),
+        Condition::InIsr(_) => fields.with("wait", "in-isr"),
+        Condition::OutOfIsr(_) => fields.with("wait", "out-of-isr"),
+        Condition::CatchingUp(_) => fields.with("wait", "catching-up"),
+        Condition::LeaderChanges => fields.with("wait", "leader-changes"),
+        Condition::Leader(_) => fields.with("wait", "leader"),
+        Condition::NotLeader(_) => fields.with("wait", "not-leader"),
+        Condition::Acknowledged(count) => fields.with("wait", "acknowledged").with("count", count),
+        Condition::Writes => fields.with("wait", "writes"),
+        Condition::Consumed => fields.with("wait", "consumed"),
+        Condition::OperationsDone => fields.with("wait", "operations"),
+        Condition::Application(state) => fields.with("wait", state),
     }
 }
 
@@ -45,9 +168,31 @@ fn line(step: Table) -> String {
 mod tests {
     use plimsoll_nemesis::faults::{Effect, FaultKind, FaultSpec, Plane, TargetRole};
     use plimsoll_nemesis::inject::{FaultResult, NodeFault, PerNode, TargetNode};
-    use plimsoll_nemesis::schedule::{PlannedFault, Schedule, ScheduleSettings, Timers};
+    use plimsoll_nemesis::schedule::{Schedule, ScheduleSettings, Timers};
 
     use super::*;
+    use crate::scenario::{BUILT_IN, INCIDENTS};
+
+    #[test]
+    fn steps_round_trip_through_toml() {
+        let unusual = "title = 't'\nsteps = [{assign = {A = 'leader'}, partition = 1}, \
+            {wait = 'isr-shrinks', size = 1, partition = 'log-1', timeout = '50% lag'}, \
+            {operation = 'reassign', replicas = ['A', 'n2'], partition = 0, background = true}, \
+            {inject = 'drop-response', count = 3}, {wait = 'catching-up', target = 'A'}]";
+        for (name, text) in BUILT_IN
+            .iter()
+            .chain(INCIDENTS)
+            .chain(&[("unusual", unusual)])
+        {
+            let scenario = Scenario::parse(name, text).unwrap();
+            let read = Scenario::parse(name, &scenario.to_toml()).unwrap();
+            assert_eq!(
+                (read.steps, read.faults),
+                (scenario.steps, scenario.faults),
+                "{name}"
+            );
+        }
+    }
 
     #[test]
     fn custom_fault_can_be_selected_scheduled_and_replayed() {

@@ -4,45 +4,13 @@ mod page;
 mod signature;
 mod triage;
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use plimsoll_checkers::StoredVerdict;
-use plimsoll_run::Finished;
-use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 pub use self::page::write_pages;
 pub use self::signature::{Symptoms, read_known};
-pub use self::triage::{Triage, TriageJob};
+pub use self::triage::TriageJob;
+use super::evidence::Triage;
 use super::record::{Record, RunStatus};
-
-const SENTENCES_MAX: usize = 8;
-
-/// What a finding's page needs from its first run, whose directory may be thinned later.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Evidence {
-    system: String,
-    settings: BTreeMap<String, String>,
-    sentences: Vec<String>,
-}
-
-impl Evidence {
-    pub fn new(run: &Finished, verdict: &StoredVerdict) -> Self {
-        let mut anomalies = Vec::from_iter(&verdict.anomalies);
-        anomalies.retain(|it| !it.permitted || verdict.violations.is_empty());
-        // One example of each anomaly says more than several of the first.
-        let mut seen = BTreeSet::new();
-        anomalies.sort_by_cached_key(|it| !seen.insert(&it.kind));
-        let sentences = anomalies
-            .iter()
-            .map(|it| format!("{}: {}", it.kind, it.message));
-        let reason = verdict.reason.clone().into_iter();
-        Self {
-            system: run.system.clone(),
-            settings: run.settings.clone(),
-            sentences: reason.chain(sentences).take(SENTENCES_MAX).collect(),
-        }
-    }
-}
 
 /// The runs with one main signature.
 #[derive(Clone, Debug)]

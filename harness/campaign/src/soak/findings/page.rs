@@ -7,7 +7,7 @@ use plimsoll_report::text::text_if;
 use plimsoll_run::setting_label;
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Setting, shell_quote};
-use plimsoll_spec::scenario::Scenario;
+use plimsoll_spec::scenario::{Scenario, parse_steps};
 
 use super::{Finding, Findings};
 use crate::soak::manifest::{SoakDir, SoakManifest};
@@ -28,18 +28,25 @@ impl Finding {
     /// Returns a scenario that repeats the finding without any other option, if it was generated.
     fn scenario(&self, manifest: &SoakManifest) -> Option<Scenario> {
         let (steps, settings, seed) = match self.triage.as_ref().filter(|it| !it.steps.is_empty()) {
-            Some(triage) => (triage.steps.clone(), &triage.settings, triage.seed),
+            Some(triage) => (
+                parse_steps(triage.steps.clone()).ok()?,
+                &triage.settings,
+                triage.seed,
+            ),
             None => {
                 let plan = self.first.plan.as_ref()?;
-                let steps = Scenario::parse("generated", &plan.to_toml()).ok()?.source;
-                (steps, &plan.settings, self.first.seed)
+                (
+                    plan.steps().cloned().collect(),
+                    &plan.settings,
+                    self.first.seed,
+                )
             }
         };
         let given = manifest.options.clone();
         Some(Scenario {
             title: format!("Found by a soak: {}", self.signature),
             options: given.with_all(settings).with(Setting::Seed(seed)),
-            source: steps,
+            steps,
             ..Scenario::default()
         })
     }

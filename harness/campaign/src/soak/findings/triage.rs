@@ -5,14 +5,15 @@ use std::sync::OnceLock;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_spec::options::{Overrides, Setting};
-use plimsoll_spec::scenario::Scenario;
-use serde::{Deserialize, Serialize};
+use plimsoll_spec::scenario::{Scenario, step_table};
 
 use super::Finding;
 use super::signature::{NO_RECOVERY, anomaly};
 use crate::engine::millis;
 use crate::shrink::reduce_steps;
+use crate::soak::evidence::Triage;
 use crate::soak::generate::Plan;
 use crate::soak::record::{Record, RunStatus};
 use crate::soak::retention::{self, RUNNING, SCENARIOS};
@@ -22,27 +23,6 @@ use crate::soak::runner::Runner;
 const REAL_RUNS: (u64, u64) = (1, 3);
 const SIMULATED_RUNS: (u64, u64) = (4, 20);
 const CANDIDATE: &str = "candidate.toml";
-
-/// The result of a [`TriageJob`].
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Triage {
-    pub signature: String,
-    /// The smallest scenario that hit.
-    pub steps: Vec<toml::Table>,
-    pub settings: Overrides,
-    /// A seed with which it hit.
-    pub seed: u64,
-    pub original_steps: usize,
-    /// Further runs of that scenario, and those that hit.
-    pub trials: u64,
-    pub hits: u64,
-}
-
-impl Triage {
-    pub(super) fn is_better_than(&self, other: &Self) -> bool {
-        (self.hits == 0, self.steps.len()) < (other.hits == 0, other.steps.len())
-    }
-}
 
 pub struct TriageJob<'a> {
     signature: String,
@@ -137,8 +117,7 @@ impl<'a> TriageJob<'a> {
     }
 
     fn unchanged(&self) -> Triage {
-        let scenario = Scenario::parse("generated", &self.plan.to_toml());
-        let steps = scenario.map(|it| it.source).unwrap_or_default();
+        let steps = Vec::from_iter(self.plan.steps().map(step_table));
         Triage {
             signature: self.signature.clone(),
             original_steps: steps.len(),
@@ -158,11 +137,11 @@ impl<'a> TriageJob<'a> {
         };
         let has_time =
             |deadline| Instant::now() < deadline && !runner.interrupted.load(Ordering::Relaxed);
-        reduce_steps(triage.steps.clone(), &mut |steps| {
+        let steps = reduce_steps(self.plan.steps().cloned().collect(), &mut |steps| {
             let first = triage.seed;
             for seed in (0..attempts).map(|it| first.wrapping_add(it)) {
                 if has_time(self.deadlines.0) && self.hits(steps, seed, runner)? == Some(true) {
-                    (triage.steps, triage.seed) = (steps.to_vec(), seed);
+                    (triage.steps, triage.seed) = (steps.iter().map(step_table).collect(), seed);
                     if !is_simulated {
                         say!(
                             "soak: {} still occurs with {} of {} steps",
@@ -177,7 +156,7 @@ impl<'a> TriageJob<'a> {
             Ok(false)
         })?;
         for offset in (1..=trials).take_while(|_| has_time(self.deadlines.1)) {
-            let hit = self.hits(&triage.steps, triage.seed.wrapping_add(offset), runner)?;
+            let hit = self.hits(&steps, triage.seed.wrapping_add(offset), runner)?;
             triage.trials += u64::from(hit.is_some());
             triage.hits += u64::from(hit == Some(true));
         }
@@ -185,18 +164,13 @@ impl<'a> TriageJob<'a> {
     }
 
     /// Returns whether a run shows the finding's anomaly, or `None` if it has no verdict.
-    fn hits(
-        &self,
-        steps: &[toml::Table],
-        seed: u64,
-        runner: &Runner<'_>,
-    ) -> anyhow::Result<Option<bool>> {
+    fn hits(&self, steps: &[Step], seed: u64, runner: &Runner<'_>) -> anyhow::Result<Option<bool>> {
         let scratch = runner.dir.path().join(RUNNING).join("triage");
         retention::remove(&scratch);
         std::fs::create_dir_all(&scratch)?;
         let scenario = Scenario {
             options: self.plan.settings.clone(),
-            source: steps.to_vec(),
+            steps: steps.to_vec(),
             ..Scenario::default()
         };
         let file = scratch.join(CANDIDATE);

@@ -1,51 +1,79 @@
 //! The mechanisms by which requests, group members and their dependencies fail.
 
-use plimsoll_nemesis::faults::Api;
+use plimsoll_nemesis::faults::Api::{
+    AddOffsetsToTxn, EndTxn, Heartbeat, OffsetCommit, Produce, SyncGroup, TxnOffsetCommit,
+};
+use plimsoll_nemesis::faults::RequestAction::{
+    DropResponse, ErrorResponse, HoldRequest, RejectRequest, ResetConnection,
+};
+use plimsoll_nemesis::faults::{
+    Api, Fault, FaultGroup, FaultKind, Percent, RequestAction, RequestFault, TargetSelector,
+};
+use plimsoll_nemesis::schedule::script::Span::Millis;
+use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Feed, Span};
 use plimsoll_workloads::PipelineKind;
 
 use super::episode::Builder;
+use super::failure::{A, Failure, Target};
 
-/// Returns the requests that change state in the run's workload. Repeats are weights.
-fn writes(b: &Builder<'_>) -> &'static [&'static str] {
-    match b.stage.options.workload.pipeline() {
-        None => &["Produce"],
+/// Chooses a request that changes state in the run's workload. Repeats are weights.
+fn choose_write(b: &mut Builder<'_>) -> Api {
+    let api = b.pick(match b.stage.options.workload.pipeline() {
+        None => &[Produce][..],
         Some(PipelineKind::Group) => &[
-            "OffsetCommit",
-            "OffsetCommit",
-            "OffsetCommit",
-            "Heartbeat",
-            "SyncGroup",
+            OffsetCommit,
+            OffsetCommit,
+            OffsetCommit,
+            Heartbeat,
+            SyncGroup,
         ],
-        Some(PipelineKind::App) => &["Produce", "Produce", "OffsetCommit"],
+        Some(PipelineKind::App) => &[Produce, Produce, OffsetCommit],
         Some(PipelineKind::Txn) => &[
-            "Produce",
-            "Produce",
-            "Produce",
-            "EndTxn",
-            "EndTxn",
-            "EndTxn",
-            "TxnOffsetCommit",
-            "AddOffsetsToTxn",
+            Produce,
+            Produce,
+            Produce,
+            EndTxn,
+            EndTxn,
+            EndTxn,
+            TxnOffsetCommit,
+            AddOffsetsToTxn,
         ],
+    });
+    b.label(&api.to_string());
+    api
+}
+
+/// Returns a fault that hits the next request of `api`.
+fn once(action: RequestAction, api: Api) -> RequestFault {
+    RequestFault {
+        apis: vec![api],
+        timeout_ms: 6000,
+        ..RequestFault::once(action, TargetSelector::default())
+    }
+}
+
+/// Returns a fault that hits the requests of `api` until it is healed.
+fn repeated(action: RequestAction, api: Api) -> RequestFault {
+    RequestFault {
+        count: None,
+        ..once(action, api)
     }
 }
 
 /// Injects a request fault. The step ends with the first request that it hits.
-fn intercept(b: &mut Builder<'_>, action: &str, api: &str, fields: &str) {
-    b.need(action);
-    b.step(format!(
-        "inject = \"{action}\", api = \"{api}\"{fields}, timeout = \"6s\", optional = true"
-    ));
+fn intercept(b: &mut Builder<'_>, fault: RequestFault, name: Option<String>) {
+    b.need(fault.action.spec().name);
+    b.start(Some(Fault::Request(fault.into())), name, None);
 }
 
 /// Returns a time by which a send that keeps failing has expired, and others after it.
-fn expiry(b: &Builder<'_>) -> String {
+fn expiry(b: &Builder<'_>) -> Span {
     let timeout_ms = b.stage.options.client_config.delivery_timeout_ms();
-    format!("{}ms", timeout_ms.min(30_000) + 3000)
+    Millis(timeout_ms.min(30_000) + 3000)
 }
 
 fn has_requests(b: &Builder<'_>) -> bool {
-    b.stage.has_request_faults && !b.experience.is_refused("drop-response")
+    b.stage.has_request_faults && !b.experience.is_refused(DropResponse.spec().name)
 }
 
 /// Requests are applied, or not, and the client cannot tell which.
@@ -53,36 +81,29 @@ pub fn lost_response(b: &mut Builder<'_>) {
     if !has_requests(b) {
         return member_fails(b);
     }
-    let api = b.choose(writes(b));
-    let errors = api.parse().map_or(&[][..], Api::errors_after_applying);
-    let actions = [
-        "drop-response",
-        "reset-connection",
-        "error-response",
-        "error-response",
-    ];
-    let action = b.choose(&actions[..if errors.is_empty() { 2 } else { 4 }]);
-    let mut fields = String::new();
-    if action == "error-response" {
+    let api = choose_write(b);
+    let errors = api.errors_after_applying();
+    let actions = [DropResponse, ResetConnection, ErrorResponse, ErrorResponse];
+    let action = b.pick(&actions[..if errors.is_empty() { 2 } else { 4 }]);
+    b.label(action.spec().name);
+    let mut fault = repeated(action, api);
+    if action == ErrorResponse {
         // The first error is the one that a slow replica causes.
-        let error = errors[b.pick(&[0, 0, 1, 2]) % errors.len()];
-        fields += &format!(", error = \"{error}\"");
+        fault.error = Some(errors[b.pick(&[0, 0, 1, 2]) % errors.len()]);
     }
-    if action != "reset-connection" && b.choose(&["slow", "slow", "prompt"]) == "slow" {
-        fields += &format!(", delay = \"{}\"", b.pick(&["1200ms", "1200ms", "2s"]));
+    if action != ResetConnection && b.choose(&[(2, "slow", true), (1, "prompt", false)]) {
+        fault.delay_ms = Some(b.pick(&[1200, 1200, 2000]));
     }
-    let lasts = match b.choose(&["sometimes", "always"]) {
-        "sometimes" => {
-            fields += ", chance = \"20%\"";
-            "5s".to_owned()
-        }
-        _ => expiry(b),
-    };
-    intercept(b, action, api, &format!("{fields}, count = \"all\""));
+    let lasts;
+    (fault.chance, lasts) = b.choose(&[
+        (1, "sometimes", (Some(Percent::whole(20)), Millis(5000))),
+        (1, "always", (None, expiry(b))),
+    ]);
+    intercept(b, fault, None);
     if b.replicas().len() > 1 && b.chance(0.3) {
-        b.fail("A");
+        b.fail(A);
     }
-    b.sleep(&lasts);
+    b.sleep(lasts);
 }
 
 /// A request reaches the broker after the client has moved on.
@@ -91,24 +112,23 @@ pub fn late_request(b: &mut Builder<'_>) {
         return member_fails(b);
     }
     b.label("late");
-    let api = b.choose(writes(b));
-    let fields = match b.choose(&["after its retry", "in the next round", "in the next round"]) {
-        "after its retry" => "chance = \"30%\"".to_owned(),
-        _ => format!("release-after = {:?}", round(b, api)),
-    };
-    intercept(
-        b,
-        "hold-request",
-        api,
-        &format!(", {fields}, count = \"all\""),
-    );
-    b.sleep("8s");
+    let api = choose_write(b);
+    let mut fault = repeated(HoldRequest, api);
+    match b.choose(&[
+        (1, "after its retry", true),
+        (2, "in the next round", false),
+    ]) {
+        true => fault.chance = Some(Percent::whole(30)),
+        false => fault.release_after = Some(round(b, api).into()),
+    }
+    intercept(b, fault, None);
+    b.sleep(Millis(8000));
 }
 
 /// Returns the request that ends a unit of work that includes `api`, and the one that begins the next.
-fn round(b: &Builder<'_>, api: &'static str) -> [&'static str; 2] {
+fn round(b: &Builder<'_>, api: Api) -> [Api; 2] {
     match b.stage.options.workload.pipeline() {
-        Some(PipelineKind::Txn) => ["EndTxn", "Produce"],
+        Some(PipelineKind::Txn) => [EndTxn, Produce],
         _ => [api, api],
     }
 }
@@ -119,41 +139,42 @@ pub fn abandoned_request(b: &mut Builder<'_>) {
         return member_fails(b);
     }
     b.label("abandoned");
-    let [end, begin] = round(b, "Produce");
-    let release = match b.choose(&["after its round", "after its round", "in the next round"]) {
-        "after its round" => vec![end],
-        _ => vec![end, begin],
+    let [end, begin] = round(b, Produce);
+    let release = b.choose(&[
+        (2, "after its round", vec![end]),
+        (1, "in the next round", vec![end, begin]),
+    ]);
+    let held = RequestFault {
+        release_after: Some(release),
+        delay_ms: Some(1000),
+        ..once(HoldRequest, begin)
     };
-    intercept(
-        b,
-        "hold-request",
-        begin,
-        &format!(", release-after = {release:?}, delay = \"1s\""),
-    );
-    intercept(
-        b,
-        "reset-connection",
-        begin,
-        ", count = \"all\", name = \"retries\"",
-    );
-    b.sleep(&expiry(b));
-    b.step("heal = \"retries\"");
-    b.sleep("5s");
+    intercept(b, held, None);
+    let name = Some("retries".to_owned());
+    intercept(b, repeated(ResetConnection, begin), name.clone());
+    b.sleep(expiry(b));
+    b.step(Action::Heal(name));
+    b.sleep(Millis(5000));
 }
 
 /// Members leave and rejoin by themselves, with nothing to excuse a redelivery.
 pub fn calm(b: &mut Builder<'_>) {
     b.label("calm");
-    b.sleep("25s");
+    b.sleep(Millis(25_000));
 }
 
 fn backlog(b: &mut Builder<'_>) {
     if b.stage.options.is_app() {
-        b.step("wait = \"processing\", optional = true");
-        b.step("feed = \"backlog\"");
-        let delay = b.pick(&["50ms", "200ms", "600ms"]);
+        b.allow(Condition::Application(ApplicationState::Processing), None);
+        b.step(Action::Feed(Feed::Backlog));
+        let delay = Millis(b.pick(&[50, 200, 600]));
         b.sleep(delay);
     }
+}
+
+/// Injects a fault that can hit only instances.
+fn disturb_instances(b: &mut Builder<'_>, kind: FaultKind) {
+    b.start(Fault::on_nodes(kind, TargetSelector::default()), None, None);
 }
 
 /// A member fails or joins, and something else fails during the rebalance.
@@ -163,17 +184,31 @@ pub fn member_fails(b: &mut Builder<'_>) {
     }
     b.label("member");
     backlog(b);
-    match b.choose(&["kill", "kill", "shutdown", "pause", "rescale"]) {
-        "rescale" => b.step("inject = \"rescale\", optional = true"),
-        kind => _ = b.inject(kind, "app"),
+    let rescale = Failure::Of(FaultKind::Rescale);
+    let kind = b.pick(&[
+        Failure::KILL,
+        Failure::KILL,
+        Failure::Shutdown,
+        Failure::PAUSE,
+        rescale,
+    ]);
+    b.label(kind.name());
+    match kind == rescale {
+        true => disturb_instances(b, kind.kind()),
+        false => _ = b.inject(kind, Target::App),
     }
-    b.step("wait = \"rebalancing\", timeout = \"9s\", optional = true");
-    match b.choose(&["", "", "and coordinator", "and another member"]) {
-        "and coordinator" => _ = b.fail("coordinator"),
-        "and another member" => _ = b.inject("shutdown", "app"),
-        _ => {}
+    let rebalance = Condition::Application(ApplicationState::Rebalancing);
+    b.allow(rebalance, Some(Millis(9000)));
+    match b.choose(&[
+        (2, "", None),
+        (1, "and coordinator", Some(Target::Coordinator)),
+        (1, "and another member", Some(Target::App)),
+    ]) {
+        Some(Target::App) => _ = b.inject(Failure::Shutdown, Target::App),
+        Some(node) => _ = b.fail(node),
+        None => {}
     }
-    b.sleep("3s");
+    b.sleep(Millis(3000));
     b.restore();
 }
 
@@ -183,28 +218,29 @@ pub fn stalled_output(b: &mut Builder<'_>) {
         return member_fails(b);
     }
     b.label("output");
-    match b.choose(&["stalled", "rejected"]) {
-        "rejected" => intercept(b, "reject-request", "Produce", ""),
-        _ => intercept(b, "reset-connection", "Produce", ", count = \"all\""),
-    }
-    b.step("wait = \"commit-interval\"");
+    let fault = b.choose(&[
+        (1, "stalled", repeated(ResetConnection, Produce)),
+        (1, "rejected", once(RejectRequest, Produce)),
+    ]);
+    intercept(b, fault, None);
+    b.require(Condition::Application(ApplicationState::CommitInterval));
     if b.chance(0.7) {
-        b.inject("kill", "app");
+        b.inject(Failure::KILL, Target::App);
     }
 }
 
 /// A service that the application uses fails, and an instance may fail meanwhile.
 pub fn dependency_fails(b: &mut Builder<'_>) {
-    let kind = b.pick(&["dependency-refuses", "dependency-hangs", "dependency-drops"]);
-    if !b.stage.has_dependencies || b.experience.is_refused(kind) {
+    let kind = b.pick(&FaultGroup::Dependency.kinds());
+    if !b.stage.has_dependencies || b.experience.is_refused(kind.name()) {
         return member_fails(b);
     }
-    b.label(kind);
-    b.need(kind);
+    b.label(kind.name());
+    b.need(kind.name());
     backlog(b);
-    b.step(format!("inject = \"{kind}\", optional = true"));
-    b.sleep("8s");
+    disturb_instances(b, kind);
+    b.sleep(Millis(8000));
     if b.chance(0.3) {
-        b.inject("kill", "app");
+        b.inject(Failure::KILL, Target::App);
     }
 }

@@ -3,76 +3,51 @@
 //! Inside an episode, every fault and every wait is optional, because an earlier fault can make it
 //! impossible. Only the recovery at its end is required.
 
-use plimsoll_spec::options::{KAFKA_REPLICA_LAG_MS, KAFKA_SESSION_MS, Options, Overrides};
+use plimsoll_nemesis::faults::GrudgeShape::{IsolateEach, IsolateOne, OneWay, OneWayDeaf};
+use plimsoll_nemesis::faults::{
+    Fault, FaultKind, Impairment, ImpairmentFault, Kill, KillMode, Partition, Plane, TargetRole,
+    TargetSelector,
+};
+use plimsoll_nemesis::schedule::script::Span::{Millis, PercentOfLag, PercentOfSession};
+use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Span, Step, Wait};
+use plimsoll_spec::options::{KAFKA_REPLICA_LAG_MS, KAFKA_SESSION_MS, Options};
+use plimsoll_workloads::PipelineKind;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
 
-use super::Experience;
+use super::experience::Experience;
+use super::failure::{A, Failure, Target};
 use super::plan::{Episode, FIRST};
-use super::subject::Subject;
 
 /// Adds the faults and waits of one way in which systems fail.
 pub type Mechanism = fn(&mut Builder<'_>);
 
-/// The names of the first partition's leader and followers at the start of an episode.
-const ROLES: [&str; 5] = ["A", "B", "C", "D", "E"];
 /// The time that a reaction may take beyond the timer that triggers it.
 const REACTION_MS: u64 = 3500;
-const REPLICATION_PLANE: &str = "plane";
+/// Long enough for a node to start or for a few hundred writes, even on a busy machine.
+const GENEROUS: Span = Millis(20_000);
 
 /// What the episodes of a run can use.
 pub struct Stage {
     pub options: Options,
     pub is_discovered: bool,
-    has_leaders: bool,
+    pub has_leaders: bool,
     pub has_dependencies: bool,
     pub has_request_faults: bool,
-    can_partition: bool,
-    /// The run's subset of its theme's own kinds of fault, and of the ordinary ones.
-    kinds: [Vec<&'static str>; 2],
-}
-
-impl Stage {
-    pub fn new(
-        subject: &mut Subject,
-        settings: &Overrides,
-        kinds: [Vec<&'static str>; 2],
-    ) -> Option<Self> {
-        Some(Self {
-            options: subject.resolve(settings)?.clone(),
-            is_discovered: subject.is_discovered,
-            has_leaders: subject.has_leaders,
-            has_dependencies: subject.supports(settings, "dependency-refuses"),
-            has_request_faults: subject.supports(settings, "drop-response"),
-            can_partition: subject.supports(settings, "partition"),
-            kinds,
-        })
-    }
+    pub can_partition: bool,
+    /// The run's subset of its theme's own kinds of fault.
+    pub own_kinds: Vec<Failure>,
+    /// Its subset of the ordinary ones.
+    pub ordinary_kinds: Vec<Failure>,
 }
 
 /// A fault that has not been healed.
 #[derive(Clone)]
 pub struct Injected {
     name: String,
-    pub target: &'static str,
-    kind: &'static str,
-}
-
-impl Injected {
-    fn stops_node(&self) -> bool {
-        matches!(
-            self.kind,
-            "kill" | "shutdown" | "power" | "wipe" | "bit-flip" | "io-error" | "disk-full"
-        )
-    }
-
-    fn silences_node(&self) -> bool {
-        matches!(
-            self.kind,
-            "kill" | "shutdown" | "power" | "wipe" | "pause" | "partition"
-        )
-    }
+    target: Target,
+    kind: Failure,
 }
 
 pub struct Builder<'a> {
@@ -102,7 +77,7 @@ impl<'a> Builder<'a> {
         self.assign();
         mechanism(self);
         self.active.clear();
-        self.step("heal = \"all\"");
+        self.step(Action::Heal(None));
         self.ready();
         let mut episode = std::mem::take(&mut self.episode);
         if is_first && !self.stage.options.workload.is_pipeline() {
@@ -114,72 +89,91 @@ impl<'a> Builder<'a> {
     /// Returns `episode` with a short fault at a random point.
     pub fn mutate(&mut self, episode: &Episode) -> Episode {
         self.ready();
-        let mut mutated = episode.clone();
-        mutated
-            .steps
-            .splice(0..0, std::mem::take(&mut self.episode.steps));
-        let is_fault = |step: &String| step.starts_with("inject");
-        let first = mutated.steps.iter().position(is_fault);
-        let last = mutated.steps.iter().rposition(|it| it.starts_with("heal"));
+        self.episode.steps.extend_from_slice(&episode.steps);
+        self.episode.label.clone_from(&episode.label);
+        self.episode.needs.clone_from(&episode.needs);
+        let actions = || self.episode.steps.iter().map(|it| &it.action);
+        let first = actions().position(|it| matches!(it, Action::Inject { .. }));
+        let last = actions().rposition(|it| matches!(it, Action::Heal(_)));
         if let Some((first, last)) = first.zip(last).filter(|(first, last)| first < last) {
             let (target, kind) = (self.any_replica(), self.ordinary_kind());
-            let kind = if kind == "shutdown" { "kill" } else { kind };
-            let lasts = self.pick(&["30% session", "150% session"]);
-            let step = format!("{}, lasts = \"{lasts}\"", self.fault(kind, target));
-            mutated
-                .steps
-                .insert(self.rng.random_range(first..=last), step);
-            mutated.needs.append(&mut self.episode.needs);
+            let lasts = PercentOfSession(self.pick(&[30, 150]));
+            self.inject_for(Failure::Of(kind.kind()), target, lasts);
+            let index = self.rng.random_range(first..=last);
+            self.episode.steps[index..].rotate_right(1);
         }
-        mutated
+        std::mem::take(&mut self.episode)
     }
 
     fn assign(&mut self) {
         let has_leaders = self.stage.has_leaders;
-        let role = |(index, name): (usize, &str)| match (has_leaders, index) {
-            (true, 0) => format!("{name} = \"leader\""),
-            (true, _) => format!("{name} = \"follower-{index}\""),
-            (false, _) => format!("{name} = \"n{}\"", index + 1),
+        let role = |index| match (has_leaders, index) {
+            (true, 0) => TargetRole::Leader,
+            (true, _) => TargetRole::Follower(index),
+            (false, _) => TargetRole::Node(format!("n{}", index + 1)),
         };
-        let mut names = self.replicas();
-        if !self.stage.has_leaders {
-            names.shuffle(self.rng);
+        let mut replicas = self.replicas();
+        if !has_leaders {
+            replicas.shuffle(self.rng);
         }
-        let roles = Vec::from_iter(names.into_iter().enumerate().map(role));
-        self.step(format!("assign = {{ {} }}", roles.join(", ")));
+        let names = replicas.iter().map(|it| it.role().to_string());
+        let selectors = (0..).map(|index| TargetSelector::new(role(index), 0));
+        self.step(Action::Assign(names.zip(selectors).collect()));
     }
 
     /// Waits until the system is healthy and the clients are working.
     fn ready(&mut self) {
         if self.stage.has_leaders {
-            self.step("wait = \"serving\", target = \"all\"");
-            self.step("wait = \"isr-full\"");
+            self.require(Condition::Serving(TargetRole::All));
+            self.require(Condition::IsrFull);
         } else {
-            self.sleep("120% session");
+            self.sleep(PercentOfSession(120));
         }
-        self.step("wait = \"writes\"");
-        match self.stage.options.workload.is_pipeline() {
-            true if self.stage.options.is_app() => self.step("wait = \"progress\""),
-            true => self.step("wait = \"consumed\""),
-            false => self.traffic(50),
+        self.require(Condition::Writes);
+        match self.stage.options.workload.pipeline() {
+            Some(PipelineKind::App) => {
+                self.require(Condition::Application(ApplicationState::Progress))
+            }
+            Some(_) => self.require(Condition::Consumed),
+            None => self.traffic(50),
         }
     }
 
-    pub fn step(&mut self, fields: impl Into<String>) {
-        self.episode.steps.push(fields.into());
+    pub fn step(&mut self, action: Action) {
+        let number = String::new();
+        self.episode.steps.push(Step { number, action });
     }
 
-    pub fn sleep(&mut self, duration: &str) {
-        self.step(format!("sleep = \"{duration}\""));
+    pub fn sleep(&mut self, span: Span) {
+        self.step(Action::Sleep(span));
+    }
+
+    /// Waits for a condition without which the scenario ends.
+    pub fn require(&mut self, condition: Condition) {
+        self.wait(condition, None, false);
+    }
+
+    /// Waits for a condition that may never hold.
+    pub fn allow(&mut self, condition: Condition, timeout: Option<Span>) {
+        self.wait(condition, timeout, true);
+    }
+
+    fn wait(&mut self, condition: Condition, timeout: Option<Span>, is_optional: bool) {
+        self.step(Action::Wait(Wait {
+            condition,
+            partition: None,
+            timeout,
+            is_optional,
+        }));
     }
 
     pub fn chance(&mut self, probability: f64) -> bool {
         self.rng.random_bool(probability)
     }
 
-    /// Returns one of `choices`, or the default if there are none.
-    pub fn pick<T: Clone + Default>(&mut self, choices: &[T]) -> T {
-        choices.choose(self.rng).cloned().unwrap_or_default()
+    /// Returns one of `choices`, which must not be empty.
+    pub fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
+        choices[self.rng.random_range(..choices.len())].clone()
     }
 
     /// Adds a word to the label, by which the search counts what it has tried.
@@ -190,94 +184,122 @@ impl<'a> Builder<'a> {
         self.episode.label += word;
     }
 
-    /// Picks one of `choices`, and adds it to the label.
-    pub fn choose(&mut self, choices: &[&'static str]) -> &'static str {
-        let choice = self.pick(choices);
-        self.label(choice);
-        choice
+    /// Picks one of `choices`, each a weight, a word for the label and a value.
+    pub fn choose<T: Clone>(&mut self, choices: &[(usize, &str, T)]) -> T {
+        let weighted = choices.iter().flat_map(|it| std::iter::repeat_n(it, it.0));
+        let (_, word, value) = self.pick(&Vec::from_iter(weighted));
+        self.label(word);
+        value.clone()
     }
 
     pub fn need(&mut self, feature: &str) {
         self.episode.needs.push(feature.to_owned());
     }
 
-    pub fn replicas(&self) -> Vec<&'static str> {
+    /// Returns the first partition's leader and followers at the start of the episode.
+    pub fn replicas(&self) -> Vec<Target> {
         let count = usize::from(self.stage.options.replication_factor);
-        ROLES[..count.clamp(1, ROLES.len())].to_vec()
+        Vec::from_iter(('A'..='E').take(count.max(1)).map(Target::Replica))
     }
 
     /// Returns the followers in random order.
-    pub fn followers(&mut self) -> Vec<&'static str> {
+    pub fn followers(&mut self) -> Vec<Target> {
         let mut followers = self.replicas().split_off(1);
         followers.shuffle(self.rng);
         followers
     }
 
-    pub fn any_replica(&mut self) -> &'static str {
+    pub fn any_replica(&mut self) -> Target {
         self.pick(&self.replicas())
     }
 
     /// Returns the target for whichever node leads when the step runs.
-    pub fn current_leader(&self) -> &'static str {
+    pub fn current_leader(&self) -> Target {
         match self.stage.has_leaders {
-            true => "leader",
-            false => self.replicas().last().copied().unwrap_or(ROLES[0]),
+            true => Target::Leader,
+            false => self.replicas().pop().unwrap_or(A),
         }
     }
 
-    pub fn ordinary_kind(&mut self) -> &'static str {
-        let kinds = &self.stage.kinds[1];
-        kinds.choose(self.rng).copied().unwrap_or("pause")
+    pub fn ordinary_kind(&mut self) -> Failure {
+        let kind = self.stage.ordinary_kinds.choose(self.rng);
+        kind.copied().unwrap_or(Failure::PAUSE)
     }
 
     /// Returns one of the theme's own kinds of node fault, or else an ordinary one.
-    pub fn own_kind(&mut self) -> &'static str {
-        let kind = self.stage.kinds[0].choose(self.rng).copied();
+    pub fn own_kind(&mut self) -> Failure {
+        let kind = self.stage.own_kinds.choose(self.rng).copied();
         kind.unwrap_or_else(|| self.ordinary_kind())
     }
 
-    /// Returns the fields of a step that injects a fault into a node or an instance.
-    pub fn fault(&mut self, kind: &'static str, target: &str) -> String {
-        self.need(if kind == "lag" {
-            REPLICATION_PLANE
-        } else {
-            kind
-        });
+    /// Chooses the parameters of a fault. Returns `None` for a packet fault without a strength.
+    fn fault(&mut self, failure: Failure, target: Target) -> Option<Fault> {
+        self.need(failure.need());
+        let (kind, mut selector) = (failure.kind(), TargetSelector::new(target.role(), 0));
         let shape = match target {
-            "all" => "isolate-each",
-            _ => self.pick(&["isolate-one", "isolate-one", "one-way", "one-way-deaf"]),
+            Target::All => IsolateEach,
+            _ => self.pick(&[IsolateOne, IsolateOne, OneWay, OneWayDeaf]),
         };
-        let (kind, fields) = match kind {
-            "shutdown" => ("kill", ", how = \"term\"".to_owned()),
-            "partition" => (kind, format!(", shape = \"{shape}\"")),
-            "lag" => (
-                "partition",
-                ", shape = \"isolate-one\", plane = \"replication\"".to_owned(),
-            ),
-            "delay" => (kind, ", strength = \"300ms\"".to_owned()),
-            "packet-loss" => (kind, ", strength = \"20%\"".to_owned()),
-            "flapping" => (kind, ", strength = \"700ms/700ms\"".to_owned()),
-            "clock-jump" | "clock-drift" => (kind, format!(", salt = {}", self.pick(&[0, 1]))),
-            _ => (kind, String::new()),
+        if kind.affects_clock() {
+            selector.salt = self.pick(&[0, 1]);
+        }
+        let partition = |shape, selector, plane| {
+            Fault::Partition(Partition {
+                shape,
+                selector,
+                plane,
+            })
         };
-        format!("inject = \"{kind}\", target = \"{target}\"{fields}, optional = true")
+        Some(match failure {
+            Failure::Shutdown => Fault::Kill(Kill {
+                selector,
+                mode: KillMode::Term,
+            }),
+            Failure::Lag => partition(IsolateOne, selector, Plane::Replication),
+            Failure::Of(FaultKind::Partition) => partition(shape, selector, Plane::All),
+            _ if kind.is_impairment() => Fault::Impair(ImpairmentFault {
+                shape: IsolateOne,
+                selector,
+                plane: Plane::All,
+                impairment: Impairment::parse(kind, kind.spec().soak_strength?).ok()?,
+            }),
+            _ => Fault::on_nodes(kind, selector)?,
+        })
+    }
+
+    /// Adds the step that injects `fault`, if there is one.
+    pub fn start(&mut self, fault: Option<Fault>, name: Option<String>, lasts: Option<Span>) {
+        if let Some(fault) = fault {
+            self.step(Action::Inject {
+                fault,
+                name,
+                lasts,
+                is_optional: true,
+            });
+        }
+    }
+
+    /// Injects a fault that heals by itself.
+    pub fn inject_for(&mut self, kind: Failure, target: Target, lasts: Span) {
+        let fault = self.fault(kind, target);
+        self.start(fault, None, Some(lasts));
     }
 
     /// Injects a fault that lasts until it is healed.
-    pub fn inject(&mut self, kind: &'static str, target: &'static str) -> Injected {
+    pub fn inject(&mut self, kind: Failure, target: Target) -> Injected {
         // A controlled shutdown never ends without a controller, and any silent node may be that.
-        let may_hang = target != "app" && self.active.iter().any(Injected::silences_node);
-        let kind = if kind == "shutdown" && may_hang {
-            "kill"
-        } else {
-            kind
+        let may_hang =
+            target != Target::App && self.active.iter().any(|it| it.kind.silences_node());
+        let kind = match kind {
+            Failure::Shutdown if may_hang => Failure::KILL,
+            kind => kind,
         };
-        let name = format!("{kind}-{}", self.episode.steps.len());
-        let fields = self.fault(kind, target);
-        self.step(format!("{fields}, name = \"{name}\""));
-        if kind == "shutdown" {
+        let name = format!("{}-{}", kind.name(), self.episode.steps.len());
+        let fault = self.fault(kind, target);
+        self.start(fault, Some(name.clone()), None);
+        if kind == Failure::Shutdown {
             // Otherwise the next fault would start with it.
-            self.sleep("10ms");
+            self.sleep(Millis(10));
         }
         let fault = Injected { name, target, kind };
         self.active.push(fault.clone());
@@ -285,7 +307,7 @@ impl<'a> Builder<'a> {
     }
 
     /// Injects an ordinary fault.
-    pub fn fail(&mut self, target: &'static str) -> Injected {
+    pub fn fail(&mut self, target: Target) -> Injected {
         let kind = self.ordinary_kind();
         self.inject(kind, target)
     }
@@ -301,14 +323,14 @@ impl<'a> Builder<'a> {
         *can_partition
             && *has_leaders
             && options.workload.properties().uses_topics
-            && !self.experience.is_refused(REPLICATION_PLANE)
+            && !self.experience.is_refused(Failure::Lag.need())
     }
 
     /// Returns whether the controllers would still have a majority with this many `more` nodes down.
     pub fn has_quorum(&self, more: usize) -> bool {
-        let silenced = self.active.iter().filter(|it| it.silences_node());
+        let silenced = self.active.iter().filter(|it| it.kind.silences_node());
         let down: usize = silenced
-            .map(|it| if it.target == "all" { 100 } else { 1 })
+            .map(|it| if it.target == Target::All { 100 } else { 1 })
             .sum();
         let Options {
             nodes, controllers, ..
@@ -317,55 +339,46 @@ impl<'a> Builder<'a> {
     }
 
     /// Waits for the cluster to react to a fault, for as long as that should take.
-    pub fn react(&mut self, condition: &str, target: &str) {
+    pub fn react(&mut self, condition: Condition) {
         if !self.stage.has_leaders || !self.has_quorum(0) {
-            return self.sleep("120% session");
+            return self.sleep(PercentOfSession(120));
         }
         let options = &self.stage.options;
         let (session_ms, lag_ms) = match self.stage.is_discovered {
             true => (KAFKA_SESSION_MS, KAFKA_REPLICA_LAG_MS),
             false => (options.session_timeout.ms, options.replica_lag_time_max.ms),
         };
-        let is_lagging = self
-            .active
-            .iter()
-            .any(|it| it.kind == "lag" && it.target == target);
-        let timeout = match is_lagging && condition == "out-of-isr" {
-            true => format!("{}% lag", 150 + 100 * REACTION_MS / lag_ms.max(1)),
-            false => format!("{}% session", 100 + 100 * REACTION_MS / session_ms.max(1)),
+        let awaits_lag = |it: &Injected| {
+            it.kind == Failure::Lag && condition == Condition::OutOfIsr(it.target.role())
         };
-        let target = match target {
-            "" => String::new(),
-            name => format!(", target = \"{name}\""),
+        let timeout = match self.active.iter().any(awaits_lag) {
+            true => PercentOfLag(150 + 100 * REACTION_MS / lag_ms.max(1)),
+            false => PercentOfSession(100 + 100 * REACTION_MS / session_ms.max(1)),
         };
-        self.step(format!(
-            "wait = \"{condition}\"{target}, timeout = \"{timeout}\", optional = true"
-        ));
+        self.allow(condition, Some(timeout));
     }
 
     /// Waits for about `count` acknowledged writes, if they come.
     pub fn traffic(&mut self, count: u32) {
         let timeout_ms = 1000 + (1000.0 * f64::from(count) / self.stage.options.rate) as u64;
-        self.step(format!("wait = \"acknowledged\", count = {count}, timeout = \"{timeout_ms}ms\", optional = true"));
+        self.allow(
+            Condition::Acknowledged(count.into()),
+            Some(Millis(timeout_ms)),
+        );
     }
 
     /// Waits for `count` writes to a healthy cluster. A busy machine takes much longer than the rate implies.
-    pub fn fill(&mut self, count: u32) {
-        self.step(format!(
-            "wait = \"acknowledged\", count = {count}, timeout = \"20s\", optional = true"
-        ));
+    pub fn fill(&mut self, count: u64) {
+        self.allow(Condition::Acknowledged(count), Some(GENEROUS));
     }
 
     /// Heals `fault`, and waits until a node that it stopped is back.
     pub fn heal(&mut self, fault: &Injected) {
         self.active.retain(|it| it.name != fault.name);
-        self.step(format!("heal = \"{}\"", fault.name));
-        let is_named = ROLES.contains(&fault.target);
-        if fault.stops_node() && is_named && self.stage.has_leaders && self.has_quorum(0) {
-            let target = fault.target;
-            self.step(format!(
-                "wait = \"serving\", target = \"{target}\", timeout = \"20s\", optional = true"
-            ));
+        self.step(Action::Heal(Some(fault.name.clone())));
+        let is_named = matches!(fault.target, Target::Replica(_));
+        if fault.kind.restarts_node() && is_named && self.stage.has_leaders && self.has_quorum(0) {
+            self.allow(Condition::Serving(fault.target.role()), Some(GENEROUS));
         }
     }
 
@@ -380,7 +393,7 @@ impl<'a> Builder<'a> {
         while self.active.len() > 1 && self.heal_any() {
             match self.pick(&[0, 1, 2]) {
                 0 => {}
-                1 => self.sleep("50% session"),
+                1 => self.sleep(PercentOfSession(50)),
                 _ => self.traffic(20),
             }
         }

@@ -6,12 +6,11 @@ use std::path::Path;
 
 use anyhow::Context;
 use plimsoll_engine::run_dir::replace;
-use plimsoll_engine::usage::UsageError;
 use plimsoll_run::Situation;
-use plimsoll_spec::scenario::Scenario;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use super::plan::{FIRST, Plan};
 use crate::soak::record::{Record, RunStatus};
@@ -29,15 +28,8 @@ pub struct Entry {
     plan: Plan,
 }
 
-impl Entry {
-    /// Another version of plimsoll may have written it.
-    fn parse(&self) -> Result<Scenario, UsageError> {
-        Scenario::parse(&self.plan.theme, &self.plan.to_toml())
-    }
-}
-
 /// The entries for each set of options, written as flags.
-pub type StoredCorpus = BTreeMap<String, Vec<Entry>>;
+pub type StoredCorpus<E = Entry> = BTreeMap<String, Vec<E>>;
 
 #[derive(Clone, Debug, Default)]
 pub struct Experience {
@@ -201,11 +193,15 @@ impl Experience {
     /// Adds the entries that earlier soaks of `subject` left in `file`.
     pub fn load(&mut self, file: &Path, subject: &str) -> anyhow::Result<()> {
         for entry in read(file)?.remove(subject).unwrap_or_default() {
-            let plan = entry.plan.clone();
-            if let Err(error) = entry.parse() {
-                say!("soak: dropping a scenario of {}: {error}", file.display());
-            } else if self.admit(entry) {
-                self.count(&plan.theme, plan.episodes.into_iter().map(|it| it.label));
+            match Entry::deserialize(entry) {
+                Err(error) => say!("soak: dropping a scenario of {}: {error}", file.display()),
+                Ok(entry) if self.admit(entry.clone()) => {
+                    let Plan {
+                        theme, episodes, ..
+                    } = entry.plan;
+                    self.count(&theme, episodes.into_iter().map(|it| it.label));
+                }
+                Ok(_) => {}
             }
         }
         Ok(())
@@ -222,17 +218,19 @@ impl Experience {
             .remove(subject)
             .into_iter()
             .flatten()
-            .filter(|it| it.parse().is_ok());
+            .flat_map(Entry::deserialize);
         entries
             .chain(self.corpus.clone())
             .for_each(|it| _ = all.admit(it));
-        stored.insert(subject.to_owned(), all.corpus);
+        let entries = all.corpus.iter().map(|it| json!(it));
+        stored.insert(subject.to_owned(), entries.collect());
         replace(file, &serde_json::to_vec(&stored)?)
             .with_context(|| format!("writing {}", file.display()))
     }
 }
 
-fn read(file: &Path) -> anyhow::Result<StoredCorpus> {
+/// Leaves the entries unparsed, because another version of plimsoll may have written some of them.
+fn read(file: &Path) -> anyhow::Result<StoredCorpus<Value>> {
     let parsed = match std::fs::read(file) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
             return Ok(StoredCorpus::new());

@@ -11,6 +11,7 @@
 mod clients;
 mod episode;
 mod experience;
+mod failure;
 mod nodes;
 mod plan;
 mod subject;
@@ -25,7 +26,7 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
 
-use self::episode::{Builder, Stage};
+use self::episode::Builder;
 pub use self::experience::{CORPUS_FILE, Experience, StoredCorpus};
 use self::plan::Episode;
 pub use self::plan::Plan;
@@ -52,7 +53,7 @@ impl Generator {
     /// Finds out what the system that the `given` options select supports.
     pub fn new(given: &Overrides, shard: Shard) -> anyhow::Result<Self> {
         let mut subject = Subject::new(given)?;
-        let themes = theme::candidates(&mut subject);
+        let themes = subject.candidates();
         let own = (0..).map_while(|nth| themes.get(usize::try_from(shard.run(nth)).ok()?));
         let own_themes = own.map(|it| it.theme.name).collect();
         Ok(Self {
@@ -101,7 +102,7 @@ impl Generator {
             None => self.settings(theme, experience, rng),
         };
         let kinds = self.subject.kinds(theme, experience, rng);
-        let stage = Stage::new(&mut self.subject, &settings, kinds)?;
+        let stage = self.subject.stage(&settings, kinds)?;
         let mut plan = Plan {
             theme: theme.name.to_owned(),
             settings,

@@ -1,36 +1,45 @@
 //! The mechanisms by which nodes fail. `A` is the leader when the episode begins.
 
+use plimsoll_nemesis::faults::{FaultKind, Operation, OperationKind, TargetSelector};
+use plimsoll_nemesis::schedule::script::Action;
+use plimsoll_nemesis::schedule::script::Condition::{
+    CatchingUp, InIsr, IsrFull, IsrShrinks, Leader, LeaderChanges, NotLeader, OperationsDone,
+    OutOfIsr,
+};
+use plimsoll_nemesis::schedule::script::Span::{Millis, PercentOfSession};
+
 use super::episode::{Builder, Injected};
+use super::failure::{A, Failure, Target};
 
 /// Takes a follower out of the ISR. It keeps its vote if the controllers need it.
-fn fall_behind(b: &mut Builder<'_>, follower: &'static str) -> Injected {
+fn fall_behind(b: &mut Builder<'_>, follower: Target) -> Injected {
     let fault = match b.can_lag() && (!b.has_quorum(1) || b.chance(0.3)) {
-        true => b.inject("lag", follower),
+        true => b.inject(Failure::Lag, follower),
         false => b.fail(follower),
     };
-    b.react("out-of-isr", follower);
+    b.react(OutOfIsr(follower.role()));
     fault
 }
 
 /// Leaders fail in quick succession, each before it has replicated its log or repaired the others'.
 pub fn failovers(b: &mut Builder<'_>) {
     b.label("failovers");
-    if b.can_lag() && b.choose(&["unreplicated", "unreplicated", "replicated"]) == "unreplicated" {
-        b.inject("lag", "A");
+    if b.can_lag() && b.choose(&[(2, "unreplicated", true), (1, "replicated", false)]) {
+        b.inject(Failure::Lag, A);
         b.traffic(100);
     }
     let kind = b.ordinary_kind();
-    b.label(kind);
-    let mut previous = b.inject(kind, "A");
+    b.label(kind.name());
+    let mut previous = b.inject(kind, A);
     for _ in 0..b.pick(&[1, 1, 2]) {
-        b.react("leader-changes", "");
+        b.react(LeaderChanges);
         let count = b.pick(&[10, 10, 150]);
         b.traffic(count);
         let next = b.fail(b.current_leader());
         b.heal(&previous);
         previous = next;
     }
-    b.react("leader-changes", "");
+    b.react(LeaderChanges);
     b.traffic(20);
     b.restore();
 }
@@ -40,16 +49,16 @@ pub fn failovers(b: &mut Builder<'_>) {
 pub fn comeback(b: &mut Builder<'_>) {
     b.label("comeback");
     if b.can_lag() {
-        b.inject("lag", "A");
+        b.inject(Failure::Lag, A);
         b.traffic(100);
     }
-    let deposed = b.fail("A");
-    b.react("leader-changes", "");
+    let deposed = b.fail(A);
+    b.react(LeaderChanges);
     let count = b.pick(&[10, 150]);
     b.fill(count);
     b.followers().into_iter().for_each(|it| _ = b.fail(it));
     b.heal(&deposed);
-    b.react("leader", "A");
+    b.react(Leader(A.role()));
     b.traffic(50);
     b.restore();
 }
@@ -57,21 +66,24 @@ pub fn comeback(b: &mut Builder<'_>) {
 /// The leader fails while a replica is catching up, or just after it has.
 pub fn catch_up(b: &mut Builder<'_>) {
     b.label("catch-up");
-    let follower = b.followers().pop().unwrap_or("A");
+    let follower = b.followers().pop().unwrap_or(A);
     let absence = fall_behind(b, follower);
     b.traffic(150);
-    if !b.choose(&["under a new leader", ""]).is_empty() && b.has_quorum(1) {
-        b.fail("A");
+    if b.choose(&[(1, "under a new leader", true), (1, "", false)]) && b.has_quorum(1) {
+        b.fail(A);
     }
     b.heal(&absence);
-    match b.choose(&["behind", "fetching", "rejoined"]) {
-        "fetching" => b.react("catching-up", follower),
-        "rejoined" => b.react("in-isr", follower),
-        _ => {}
+    let progress = b.choose(&[
+        (1, "behind", None),
+        (1, "fetching", Some(CatchingUp(follower.role()))),
+        (1, "rejoined", Some(InIsr(follower.role()))),
+    ]);
+    if let Some(condition) = progress {
+        b.react(condition);
     }
     let kind = b.own_kind();
     b.inject(kind, b.current_leader());
-    b.react("leader-changes", "");
+    b.react(LeaderChanges);
     b.traffic(20);
     b.restore();
 }
@@ -84,18 +96,18 @@ pub fn last_replica(b: &mut Builder<'_>) {
         b.traffic(30);
     }
     let kind = b.own_kind();
-    b.label(kind);
-    b.inject(kind, "A");
-    let pause = b.pick(&["30% session", "150% session"]);
+    b.label(kind.name());
+    b.inject(kind, A);
+    let pause = PercentOfSession(b.pick(&[30, 150]));
     b.sleep(pause);
     b.restore();
 }
 
-fn crash_kind(b: &mut Builder<'_>) -> &'static str {
+fn crash_kind(b: &mut Builder<'_>) -> Failure {
     match b.own_kind() {
-        "power" => "power",
-        _ if b.experience.is_refused("kill") => "pause",
-        _ => "kill",
+        power @ Failure::Of(FaultKind::Power) => power,
+        _ if b.experience.is_refused(Failure::KILL.need()) => Failure::PAUSE,
+        _ => Failure::KILL,
     }
 }
 
@@ -103,8 +115,8 @@ fn crash_kind(b: &mut Builder<'_>) -> &'static str {
 pub fn outage(b: &mut Builder<'_>) {
     b.label("outage");
     let kind = crash_kind(b);
-    b.inject(kind, "all");
-    b.sleep("1s");
+    b.inject(kind, Target::All);
+    b.sleep(Millis(1000));
 }
 
 /// The same, with writes that the nodes have had no time to sync.
@@ -117,47 +129,52 @@ pub fn blackout(b: &mut Builder<'_>) {
 pub fn outage_in_turn(b: &mut Builder<'_>) {
     b.label("staggered-outage");
     let (followers, kind) = (b.followers(), crash_kind(b));
-    if let Some(follower) = followers.first().filter(|_| b.chance(0.5)) {
+    if let Some(follower) = followers.first().copied().filter(|_| b.chance(0.5)) {
         fall_behind(b, follower);
         b.traffic(50);
     }
-    b.inject(kind, "A");
+    b.inject(kind, A);
     followers.into_iter().for_each(|it| _ = b.fail(it));
-    b.sleep("1s");
+    b.sleep(Millis(1000));
     b.restore();
 }
 
 /// One disk fails. Sometimes the leader fails too, before the node has been repaired.
 pub fn damage(b: &mut Builder<'_>) {
     let (kind, node) = (b.own_kind(), b.any_replica());
-    b.label(kind);
-    b.label(if node == "A" { "leader" } else { "follower" });
+    b.label(kind.name());
+    b.label(if node == A { "leader" } else { "follower" });
     b.fill(600);
     let fault = b.inject(kind, node);
     b.traffic(100);
     b.heal(&fault);
     if b.chance(0.4) {
         b.fail(b.current_leader());
-        b.react("leader-changes", "");
+        b.react(LeaderChanges);
     }
 }
 
 /// One node is slow or has a wrong clock, while leadership moves.
 pub fn degradation(b: &mut Builder<'_>) {
     let (kind, node) = (b.own_kind(), b.any_replica());
-    b.label(kind);
+    b.label(kind.name());
     b.inject(kind, node);
-    b.sleep("150% session");
-    match b.choose(&["alone", "with a failover", "with a catch-up"]) {
-        "alone" => b.traffic(300),
-        "with a failover" => {
-            b.fail("A");
-            b.react("leader-changes", "");
+    b.sleep(PercentOfSession(150));
+    match b.pick(&[0, 1, 2]) {
+        0 => {
+            b.label("alone");
+            b.traffic(300);
+        }
+        1 => {
+            b.label("with a failover");
+            b.fail(A);
+            b.react(LeaderChanges);
         }
         _ => {
+            b.label("with a catch-up");
             let absence = fall_behind(b, node);
             b.heal(&absence);
-            b.fail("A");
+            b.fail(A);
         }
     }
     b.traffic(50);
@@ -171,18 +188,18 @@ pub fn walk(b: &mut Builder<'_>) {
         let has_healed = (b.chance(0.4) || !b.has_quorum(0)) && b.heal_any();
         if !has_healed {
             let mut targets = b.replicas();
-            targets.extend([b.current_leader(), "controller"]);
+            targets.extend([b.current_leader(), Target::Controller]);
             let mut kinds = vec![b.own_kind(), b.ordinary_kind()];
-            kinds.extend(b.can_lag().then_some("lag"));
+            kinds.extend(b.can_lag().then_some(Failure::Lag));
             let (kind, target) = (b.pick(&kinds), b.pick(&targets));
-            b.label(if number == 0 { kind } else { "" });
+            b.label(if number == 0 { kind.name() } else { "" });
             b.inject(kind, target);
         }
         match b.pick(&[0, 1, 2, 3]) {
-            0 => b.sleep("30% session"),
+            0 => b.sleep(PercentOfSession(30)),
             1 => b.traffic(30),
-            2 => b.react("isr-shrinks", ""),
-            _ => b.react("leader-changes", ""),
+            2 => b.react(IsrShrinks(None)),
+            _ => b.react(LeaderChanges),
         }
     }
     b.restore();
@@ -190,66 +207,70 @@ pub fn walk(b: &mut Builder<'_>) {
 
 /// A node fails during an operator's work.
 pub fn maintenance(b: &mut Builder<'_>) {
-    let node = b.followers().pop().unwrap_or("A");
-    let operation = b.choose(&[
-        "reassign",
-        "replace-disk",
-        "elect-leaders",
-        "force-election",
-    ]);
-    b.need(operation);
-    let target = match operation {
-        "force-election" => {
-            last_replica_down(b);
-            b.step("operation = \"force-election\"");
-            return b.traffic(50);
-        }
-        "elect-leaders" => {
-            // The preferred replica gets its partition back as soon as it has rejoined the ISR.
-            let fault = b.fail("A");
-            b.react("leader-changes", "");
-            b.heal(&fault);
-            b.step("wait = \"isr-full\"");
-            String::new()
-        }
-        "replace-disk" => format!(", target = \"{node}\""),
-        _ => String::new(),
-    };
-    b.step(format!(
-        "operation = \"{operation}\"{target}, background = true"
-    ));
-    let delay = b.pick(&["500ms", "2s", "4s"]);
+    use OperationKind::{ElectLeaders, ForceElection, Reassign, ReplaceDisk};
+    let node = b.followers().pop().unwrap_or(A);
+    let kind = b.pick(&[Reassign, ReplaceDisk, ElectLeaders, ForceElection]);
+    b.label(kind.spec().name);
+    b.need(kind.spec().name);
+    if kind == ForceElection {
+        last_replica_down(b);
+        b.step(operate(kind, node, false));
+        return b.traffic(50);
+    }
+    if kind == ElectLeaders {
+        // The preferred replica gets its partition back as soon as it has rejoined the ISR.
+        let fault = b.fail(A);
+        b.react(LeaderChanges);
+        b.heal(&fault);
+        b.require(IsrFull);
+    }
+    b.step(operate(kind, node, true));
+    let delay = Millis(b.pick(&[500, 2000, 4000]));
     b.sleep(delay);
-    let kind = b.ordinary_kind();
-    let fault = b.fault(
-        kind,
-        if operation == "elect-leaders" {
-            node
-        } else {
-            "A"
-        },
+    let (failure, target) = (
+        b.ordinary_kind(),
+        if kind == ElectLeaders { node } else { A },
     );
-    b.step(format!("{fault}, lasts = \"200% session\""));
-    b.step("wait = \"operations\"");
+    b.inject_for(failure, target, PercentOfSession(200));
+    b.require(OperationsDone);
+}
+
+/// Returns the step of an operation, which acts on `node` if it takes a target.
+fn operate(kind: OperationKind, node: Target, in_background: bool) -> Action {
+    let role = kind.has_target().then(|| node.role());
+    let operation = Operation {
+        kind,
+        selector: TargetSelector::new(role.unwrap_or_default(), 0),
+        replicas: Vec::new(),
+    };
+    Action::Operate {
+        operation,
+        in_background,
+    }
 }
 
 /// Leaves a partition with only replicas that are out of sync.
 fn last_replica_down(b: &mut Builder<'_>) {
     let followers = b.followers().into_iter();
     let absences = Vec::from_iter(followers.map(|it| fall_behind(b, it)));
-    b.inject("kill", "A");
+    b.inject(Failure::KILL, A);
     absences.iter().for_each(|it| b.heal(it));
-    b.react("not-leader", "A");
+    b.react(NotLeader(A.role()));
 }
 
 /// A replica is away for longer than the others keep their tombstones and transaction markers.
 pub fn absence(b: &mut Builder<'_>) {
     let (kind, node) = (b.ordinary_kind(), b.any_replica());
     b.label("absence");
-    b.label(kind);
-    b.sleep("2s");
+    b.label(kind.name());
+    b.sleep(Millis(2000));
     b.inject(kind, node);
-    b.react("out-of-isr", node);
+    b.react(OutOfIsr(node.role()));
     // Removing a tombstone takes two passes of the cleaner, which by default are 15 s apart.
-    b.sleep(if b.stage.is_discovered { "40s" } else { "10s" });
+    let absence_ms = if b.stage.is_discovered {
+        40_000
+    } else {
+        10_000
+    };
+    b.sleep(Millis(absence_ms));
 }

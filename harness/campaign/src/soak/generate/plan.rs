@@ -1,7 +1,10 @@
 //! A generated scenario, in the parts that the search keeps apart.
 
+use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_spec::options::Overrides;
-use serde::{Deserialize, Serialize};
+use plimsoll_spec::scenario::{Scenario, parse_steps, step_table};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// Ends the label of an episode that hits a new topic.
 pub const FIRST: &str = " first";
@@ -13,8 +16,24 @@ pub struct Episode {
     pub label: String,
     /// The fault kinds and other features that a system may lack.
     pub needs: Vec<String>,
-    /// The fields of each step, as TOML.
-    pub steps: Vec<String>,
+    /// They get their numbers when the scenario file is read.
+    #[serde(serialize_with = "write_steps", deserialize_with = "read_steps")]
+    pub steps: Vec<Step>,
+}
+
+fn write_steps<S: Serializer>(steps: &[Step], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(steps.iter().map(step_table))
+}
+
+fn read_steps<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Step>, D::Error> {
+    let table = |step| match step {
+        // Older soaks stored the text between the braces.
+        toml::Value::String(fields) => format!("{{ {fields} }}").parse::<toml::Value>()?.try_into(),
+        step => step.try_into(),
+    };
+    let tables = Vec::deserialize(deserializer)?.into_iter().map(table);
+    let tables: Result<_, toml::de::Error> = tables.collect();
+    parse_steps(tables.map_err(D::Error::custom)?).map_err(D::Error::custom)
 }
 
 /// The settings and the steps of a run.
@@ -27,14 +46,20 @@ pub struct Plan {
 }
 
 impl Plan {
+    pub fn steps(&self) -> impl Iterator<Item = &Step> {
+        self.episodes.iter().flat_map(|it| &it.steps)
+    }
+
     /// Returns the scenario file.
     pub fn to_toml(&self) -> String {
         let labels = Vec::from_iter(self.episodes.iter().map(|it| it.label.as_str()));
-        let title = toml::Value::from(format!("Generated: {}", labels.join("; ")));
-        let steps = self.episodes.iter().flat_map(|it| &it.steps);
-        let steps = steps.map(|it| format!("  {{ {it} }},\n"));
-        let (steps, options) = (String::from_iter(steps), self.settings.to_toml());
-        format!("title = {title}\n\nsteps = [\n{steps}]\n\n[test]\n{options}")
+        let scenario = Scenario {
+            title: format!("Generated: {}", labels.join("; ")),
+            options: self.settings.clone(),
+            steps: self.steps().cloned().collect(),
+            ..Scenario::default()
+        };
+        scenario.to_toml()
     }
 
     /// Returns the settings and features without which the run cannot start.

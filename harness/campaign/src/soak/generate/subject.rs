@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_clusters::{capabilities, resolve};
-use plimsoll_nemesis::registry::registered;
+use plimsoll_nemesis::faults::{FaultKind, RequestAction};
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 use plimsoll_systems::Description;
 use plimsoll_systems::client_library::Library;
@@ -11,8 +11,10 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
-use super::Experience;
-use super::theme::{self, Theme};
+use super::episode::Stage;
+use super::experience::Experience;
+use super::failure::Failure;
+use super::theme::{self, Candidate, THEMES, Theme};
 
 const SHAPE: &[Key] = &[
     Key::Nodes,
@@ -50,9 +52,9 @@ const KIND_SHARE: f64 = 0.6;
 /// The system under test, with the options that the user gave.
 pub struct Subject {
     given: Overrides,
-    pub options: Options,
-    pub is_discovered: bool,
-    pub has_leaders: bool,
+    options: Options,
+    is_discovered: bool,
+    has_leaders: bool,
     /// The result of adding settings to the given options, by their flags.
     resolved: BTreeMap<String, Option<Options>>,
 }
@@ -78,7 +80,7 @@ impl Subject {
         !self.options.system.properties.is_user_defined
     }
 
-    pub fn names_client(&self) -> bool {
+    fn names_client(&self) -> bool {
         self.given.contains(Key::Client) && self.options.client.is_library()
     }
 
@@ -103,7 +105,7 @@ impl Subject {
         let applies = match setting {
             Setting::BrokerConfig(_) => self.is_apache_kafka(),
             // They would only slow the simulator down.
-            Setting::RecordSize(_) => !self.options.simulate,
+            Setting::RecordSize(_) => !capabilities(&self.options).has_virtual_time,
             // Two cores do not carry five JVMs.
             Setting::Nodes(count) => *count < 5 || !self.is_slow_to_start(),
             Setting::ClientConfig(_) if setting.text().contains("cancel") => {
@@ -151,20 +153,49 @@ impl Subject {
         if !theme.requires.is_empty() {
             settings = self.vary(&settings, theme.requires)?;
         }
-        let mut kinds = theme.own_kinds.iter();
-        (theme.own_kinds.is_empty() || kinds.any(|it| self.supports(&settings, it)))
+        let kinds = (theme.own_kinds)();
+        (kinds.is_empty() || kinds.iter().any(|it| self.supports(&settings, *it)))
             .then_some(settings)
     }
 
-    pub fn supports(&mut self, settings: &Overrides, kind: &str) -> bool {
-        let faults = match kind {
-            "shutdown" => "kill",
-            "operation" => return self.options.system.properties.has_operations(),
-            kind => kind,
+    /// Returns the themes that the options allow.
+    pub fn candidates(&mut self) -> Vec<Candidate> {
+        let is_about_client = self.options.is_app() || self.names_client();
+        let candidate = |theme: &'static Theme| {
+            let weight = Some(theme.weights[usize::from(is_about_client)]).filter(|it| *it > 0)?;
+            Some(Candidate {
+                theme,
+                weight,
+                base: self.base(theme)?,
+            })
         };
+        THEMES.iter().filter_map(candidate).collect()
+    }
+
+    fn supports(&mut self, settings: &Overrides, kind: FaultKind) -> bool {
+        // `--faults` does not take operations.
+        if kind.is_operation() {
+            return capabilities(&self.options).refusal(kind).is_none();
+        }
         let workload = Overrides::from_iter(settings.get(Key::Workload).cloned());
-        let faults = Key::Faults.parse(faults);
+        let faults = Key::Faults.parse(kind.name());
         faults.is_ok_and(|it| self.resolve(&workload.with(it)).is_some())
+    }
+
+    /// Returns what the episodes of a run with `settings` can use, unless the settings are invalid.
+    pub fn stage(&mut self, settings: &Overrides, kinds: [Vec<Failure>; 2]) -> Option<Stage> {
+        let [own_kinds, ordinary_kinds] = kinds;
+        let request_fault = FaultKind::Request(RequestAction::DropResponse);
+        Some(Stage {
+            options: self.resolve(settings)?.clone(),
+            is_discovered: self.is_discovered,
+            has_leaders: self.has_leaders,
+            has_dependencies: self.supports(settings, FaultKind::DependencyRefuses),
+            has_request_faults: self.supports(settings, request_fault),
+            can_partition: self.supports(settings, FaultKind::Partition),
+            own_kinds,
+            ordinary_kinds,
+        })
     }
 
     /// Returns a random subset of the theme's own kinds, and one of the ordinary kinds. Each has its
@@ -174,17 +205,18 @@ impl Subject {
         theme: &Theme,
         experience: &Experience,
         rng: &mut ChaCha8Rng,
-    ) -> [Vec<&'static str>; 2] {
+    ) -> [Vec<Failure>; 2] {
         let settings = self.base(theme).unwrap_or_default();
-        let custom = registered().into_iter().map(|it| it.name());
-        let ordinary = Vec::from_iter(theme::ORDINARY_KINDS.into_iter().chain(custom));
-        [theme.own_kinds.to_vec(), ordinary].map(|mut kinds| {
-            kinds.retain(|it| self.supports(&settings, it) && !experience.is_refused(it));
+        let own = (theme.own_kinds)().into_iter().map(Failure::Of).collect();
+        [own, theme::ordinary_kinds()].map(|mut kinds| {
+            kinds.retain(|it| {
+                self.supports(&settings, it.kind()) && !experience.is_refused(it.need())
+            });
             kinds.shuffle(rng);
             let certain = kinds
                 .iter()
                 .copied()
-                .min_by_key(|it| experience.tries(theme.name, it));
+                .min_by_key(|it| experience.tries(theme.name, it.need()));
             kinds.retain(|it| Some(*it) == certain || rng.random_bool(KIND_SHARE));
             kinds
         })

@@ -255,3 +255,26 @@ fn shards_begin_with_different_themes() {
     let plans = Vec::from_iter((1..=3).flat_map(first_two));
     assert_eq!(themes(&plans).split(',').count(), 6);
 }
+
+#[test]
+fn a_stored_plan_is_the_same_scenario() {
+    for given in ["system=kafka", "app=true app-forward=5432"] {
+        for plan in plans(given, &Experience::default()) {
+            let read: Plan = serde_json::from_value(serde_json::json!(plan)).unwrap();
+            assert_eq!(read.to_toml(), plan.to_toml());
+        }
+    }
+}
+
+#[test]
+fn a_log_with_steps_as_text_or_with_an_unknown_fault_can_be_read() {
+    let read = |step: &str| {
+        let mut line = serde_json::json!(Record::default());
+        let episode = serde_json::json!({"label": "a", "needs": [], "steps": [step]});
+        line["plan"] = serde_json::json!({"theme": "t", "settings": [], "episodes": [episode]});
+        serde_json::from_value::<Record>(line).unwrap().plan
+    };
+    let step = r#"inject = "power", target = "A", optional = true"#;
+    assert!(read(step).unwrap().to_toml().contains(step));
+    assert_eq!(read(r#"inject = "unknown""#), None);
+}

@@ -3,14 +3,15 @@
 //! A setting either widens a race window, such as a tiny fetch size, or is a configuration that people
 //! run, such as `acks=1`. The checkers derive the guarantees from the settings.
 
+use plimsoll_nemesis::faults::{DataLoss, FaultGroup, FaultKind, OperationKind, RequestAction};
+use plimsoll_nemesis::registry::registered;
 use plimsoll_spec::options::{Overrides, Setting};
 
 use super::episode::Mechanism;
-use super::subject::Subject;
-use super::{Experience, clients, nodes};
+use super::experience::Experience;
+use super::failure::Failure;
+use super::{clients, nodes};
 
-/// The kinds that any theme may have. `shutdown` is a kill with SIGTERM. Repeats are weights.
-pub const ORDINARY_KINDS: [&str; 5] = ["kill", "kill", "shutdown", "pause", "partition"];
 /// The library for groups and transactions if the user names none. It is the one that Kafka's authors test.
 pub const DEFAULT_CLIENT: &str = "client=java";
 const SHORT_RUNS: u64 = 2;
@@ -28,14 +29,14 @@ pub struct Theme {
     /// A run gets one alternative of each list.
     pub settings: &'static [Choices],
     /// The kinds of fault that only this theme has.
-    pub own_kinds: &'static [&'static str],
+    pub own_kinds: fn() -> Vec<FaultKind>,
     pub mechanisms: &'static [Mechanism],
     /// The mechanism of the first episode, if it is always the same.
     pub opening: Option<Mechanism>,
     /// The episodes per run on a system that starts quickly, in the first runs on a slow one, and in its later runs.
     episodes: [usize; 3],
     /// The relative frequency in a soak of a system, and in one of a client library.
-    weights: [u32; 2],
+    pub weights: [u32; 2],
 }
 
 const ONE_PARTITION: Choices = &["partitions=1"];
@@ -81,7 +82,7 @@ const NODE_FAULTS: Theme = Theme {
         FETCHES,
         LAG_TIME,
     ],
-    own_kinds: &[],
+    own_kinds: Vec::new,
     mechanisms: &[
         nodes::failovers,
         nodes::failovers,
@@ -101,7 +102,7 @@ const POWER: Theme = Theme {
     name: "power",
     // Segments keep their size, because Kafka syncs a segment when it rolls.
     settings: &[ONE_PARTITION, RATE, FEW_CLIENTS, PLACEMENT, CONTROLLERS],
-    own_kinds: &["power"],
+    own_kinds: || vec![FaultKind::Power],
     mechanisms: &[
         nodes::last_replica,
         nodes::last_replica,
@@ -145,7 +146,7 @@ const TRANSACTIONS: Theme = Theme {
             "txn-faults=abort client-config=transaction.timeout.ms=60000,metadata.max.age.ms=900000",
         ],
     ],
-    own_kinds: &[],
+    own_kinds: Vec::new,
     mechanisms: &[
         clients::late_request,
         clients::late_request,
@@ -159,7 +160,7 @@ const TRANSACTIONS: Theme = Theme {
     weights: [3, 3],
 };
 
-static THEMES: [Theme; 14] = [
+pub static THEMES: [Theme; 14] = [
     NODE_FAULTS,
     // Logs diverge the most here, so it tests truncation harder than any other theme.
     Theme {
@@ -202,7 +203,7 @@ static THEMES: [Theme; 14] = [
             SEGMENTS,
             &["record-size=16KiB"],
         ],
-        own_kinds: &["wipe", "bit-flip", "io-error", "disk-full", "slow-disk"],
+        own_kinds: disk_kinds,
         mechanisms: &[nodes::damage],
         episodes: [4, 3, 6],
         weights: [2, 0],
@@ -210,13 +211,7 @@ static THEMES: [Theme; 14] = [
     },
     Theme {
         name: "gray failure",
-        own_kinds: &[
-            "delay",
-            "packet-loss",
-            "flapping",
-            "clock-jump",
-            "clock-drift",
-        ],
+        own_kinds: gray_kinds,
         mechanisms: &[nodes::degradation, nodes::degradation, nodes::walk],
         weights: [1, 0],
         ..NODE_FAULTS
@@ -232,7 +227,7 @@ static THEMES: [Theme; 14] = [
             RETRIES,
             FETCHES,
         ],
-        own_kinds: &["operation"],
+        own_kinds: || vec![FaultKind::Operation(OperationKind::Reassign)],
         mechanisms: &[nodes::maintenance],
         episodes: [2, 2, 4],
         weights: [1, 0],
@@ -260,7 +255,7 @@ static THEMES: [Theme; 14] = [
                 "client-config=cancel.after.ms=1000",
             ],
         ],
-        own_kinds: &["drop-response"],
+        own_kinds: || vec![FaultKind::Request(RequestAction::DropResponse)],
         mechanisms: &[
             clients::lost_response,
             clients::lost_response,
@@ -358,6 +353,33 @@ static THEMES: [Theme; 14] = [
     },
 ];
 
+// Seeds depend on the order of the next three lists.
+
+/// Returns the failures that any theme may have. Repeats are weights.
+pub fn ordinary_kinds() -> Vec<Failure> {
+    let signals = FaultGroup::Process.kinds().into_iter();
+    let others = signals.filter(|it| *it != FaultKind::Kill);
+    let others = others.chain([FaultKind::Partition]).chain(registered());
+    let kills = [Failure::KILL, Failure::KILL, Failure::Shutdown];
+    kills.into_iter().chain(others.map(Failure::Of)).collect()
+}
+
+/// Returns the storage faults, with those that destroy synced data first. Power loss has its own themes.
+fn disk_kinds() -> Vec<FaultKind> {
+    let mut kinds = FaultGroup::Storage.kinds();
+    kinds.retain(|it| *it != FaultKind::Power);
+    kinds.sort_by_key(|it| it.spec().data_loss != DataLoss::Any);
+    kinds
+}
+
+/// Returns the faults that leave a node running, but slow or with a wrong clock.
+fn gray_kinds() -> Vec<FaultKind> {
+    let mut kinds = FaultGroup::Packet.kinds();
+    kinds.retain(|it| it.spec().soak_strength.is_some());
+    kinds.extend(FaultGroup::Clock.kinds().into_iter().rev());
+    kinds
+}
+
 impl Theme {
     /// Returns the number of episodes after `runs` runs. The first runs are short, so that every theme
     /// comes early. Later ones make more use of a cluster that is slow to start.
@@ -377,32 +399,19 @@ pub struct Candidate {
     /// Its relative frequency.
     pub weight: u32,
     /// The settings of all its runs.
-    base: Overrides,
+    pub base: Overrides,
 }
 
 impl Candidate {
     /// Returns whether the system has refused something that every run of the theme needs.
     pub fn is_refused(&self, experience: &Experience) -> bool {
-        let kinds = self.theme.own_kinds;
-        !kinds.is_empty() && kinds.iter().all(|it| experience.is_refused(it))
+        let kinds = (self.theme.own_kinds)();
+        !kinds.is_empty() && kinds.iter().all(|it| experience.is_refused(it.name()))
             || self
                 .base
                 .iter()
                 .any(|it| experience.is_refused(&it.to_string()))
     }
-}
-
-pub fn candidates(subject: &mut Subject) -> Vec<Candidate> {
-    let is_about_client = subject.options.is_app() || subject.names_client();
-    let candidate = |theme: &'static Theme| {
-        let weight = Some(theme.weights[usize::from(is_about_client)]).filter(|it| *it > 0)?;
-        Some(Candidate {
-            theme,
-            weight,
-            base: subject.base(theme)?,
-        })
-    };
-    THEMES.iter().filter_map(candidate).collect()
 }
 
 /// Returns whether some theme can have `setting`.
