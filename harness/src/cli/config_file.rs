@@ -103,10 +103,8 @@ impl ConfigFile {
                 self.arguments.extend(arguments);
             }
         }
-        if command.get_name() == "soak" {
-            known.extend(SUITE_KEYS);
-            self.suite = table.take_all(&SUITE_KEYS);
-        }
+        known.extend(suite_keys(command));
+        self.suite = table.take_all(suite_keys(command));
         let refusal = |key| (!keys.contains(&key)).then(|| not_accepted(key, command.get_name()));
         self.own = table.options(&known, refusal)?;
         Ok(())
@@ -211,10 +209,19 @@ fn own_flags<'a>(command: &'a Command, keys: &[Key]) -> Vec<(&'a str, &'a Arg)> 
     flags.filter(is_own).collect()
 }
 
+fn suite_keys(command: &Command) -> &'static [&'static str] {
+    if command.get_name() == "soak" {
+        &SUITE_KEYS
+    } else {
+        &[]
+    }
+}
+
 /// Refuses an option of `command` at the top level, where it would look unknown.
 fn refuse_misplaced(top: &mut Table, command: &Command, keys: &[Key]) -> Result<(), UsageError> {
     let names = own_flags(command, keys).into_iter().map(|(name, _)| name);
-    for name in names.filter(|name| name.parse::<Key>().is_err()) {
+    let names = names.filter(|name| name.parse::<Key>().is_err());
+    for name in names.chain(suite_keys(command).iter().copied()) {
         if let Some(entry) = top.take(name) {
             let table = command.get_name();
             return Err(entry.error(&format!("`{name}` belongs in the table [{table}]")));

@@ -184,6 +184,11 @@ fn a_mistake_in_a_table_gets_its_line_and_a_fix() {
             "line 2: the argument '--runs <N>' cannot be used multiple",
         ),
         (
+            "soak",
+            "[[run]]",
+            "line 1: `run` belongs in the table [soak]",
+        ),
+        (
             "shrink x",
             "[shrink]\nreal = 'yes'",
             "line 2: invalid value 'yes' for '--real",

@@ -27,7 +27,7 @@ struct StoredCell {
 }
 
 pub fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<Entry> {
-    let tests = manifest.to_suite();
+    let tests = manifest.to_suite().unwrap_or_default();
     let (header, suite, options) = (manifest.header, manifest.suite, manifest.options);
     let summary: StoredSummary = read_json(&dir.join("summary.json"))?.unwrap_or_default();
     let title = if tests.title.is_empty() {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Context;
 use plimsoll_clusters::capabilities;
 use plimsoll_engine::run_dir::RunDir;
-use plimsoll_engine::usage::UsageError;
+use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 use plimsoll_systems::client_library::Library;
@@ -197,14 +197,19 @@ impl SoakManifest {
         Ok(manifest)
     }
 
-    /// Returns the tests of the soak.
-    pub fn to_suite(&self) -> Suite {
+    /// Returns the tests of the soak, or an error if the manifest lacks them.
+    pub fn to_suite(&self) -> Result<Suite, UsageError> {
         let options = self.options.clone();
-        match self.source {
+        Ok(match self.source {
+            Source::Suite if self.definition.cells.is_empty() => {
+                return Err(usage_error(
+                    "soak.json does not list the runs of its suite; use the plimsoll that wrote it",
+                ));
+            }
             Source::Suite => self.definition.clone(),
             Source::Test => Suite::of_one_cell("", "test", options),
             Source::Generated => Suite::of_one_cell("Generated scenarios", "generated", options),
-        }
+        })
     }
 
     /// Returns whether the runs are simulated in memory.

@@ -29,7 +29,7 @@ pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Ex
     }
     dir.append(&records)?;
 
-    let suite = dir.manifest.to_suite();
+    let suite = dir.manifest.to_suite()?;
     let mut state = SoakScheduler::load(&suite, &dir)?;
     for part in parts
         .iter()

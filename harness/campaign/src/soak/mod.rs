@@ -58,7 +58,7 @@ use crate::engine::{Manifest, Pool, interrupt_flag, print_json};
 /// If the suite is invalid, or the directory is in use or not writable.
 pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
     let mut dir = open(options)?;
-    let suite = dir.manifest.to_suite();
+    let suite = dir.manifest.to_suite()?;
     retention::reset(dir.path())?;
     let interrupted = interrupt_flag("soak")?;
     let is_generated = dir.manifest.source == Source::Generated;
@@ -99,13 +99,13 @@ fn open(options: &SoakOptions) -> anyhow::Result<SoakDir> {
             )
         );
         let dir = SoakDir::resume(&path, |manifest| manifest.apply(options))?;
-        dir.manifest.to_suite().check()?;
+        dir.manifest.to_suite()?.check()?;
         return Ok(dir);
     }
     let test = options.test.options();
     options.shard.check_seed(test.seed)?;
     let mut manifest = SoakManifest::new(options, test.seed.unwrap_or_else(random_seed))?;
-    manifest.to_suite().check()?;
+    manifest.to_suite()?.check()?;
     manifest.known = options
         .known
         .as_deref()

@@ -11,7 +11,7 @@ use crate::engine::{Manifest, Progress, read_log};
 /// Returns the progress of the soak in `dir`.
 pub fn progress(dir: &Path) -> anyhow::Result<Progress> {
     let manifest = SoakManifest::read(dir)?;
-    let mut ledger = Ledger::new(&manifest.to_suite(), manifest.header.shard);
+    let mut ledger = Ledger::new(&manifest.to_suite()?, manifest.header.shard);
     let mut runs = Vec::new();
     for record in read_log::<SoakManifest>(dir)? {
         unbatch(record.clone()).iter().for_each(|it| ledger.add(it));

@@ -3,7 +3,7 @@
 //! A suite is part of the config file's `[soak]` table.
 
 use plimsoll_clusters::resolve;
-use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_engine::usage::UsageError;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_spec::options::config_names::suggestion;
 use plimsoll_spec::options::{Key, Matrix, Overrides, PER_RUN_OPTIONS, Setting, Table};
@@ -101,9 +101,6 @@ impl Suite {
 
     /// Checks that every cell could start. The files that a stored suite names may have changed.
     pub(super) fn check(&self) -> Result<(), UsageError> {
-        if self.cells.is_empty() {
-            return Err(usage_error("soak.json has no suite; start a new soak"));
-        }
         self.cells
             .iter()
             .try_for_each(|cell| check(&cell.overrides))
