@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use plimsoll_spec::options::{Overrides, Setting};
 
-use super::generate::Plan;
+use super::plan::Plan;
 use super::record::{CanaryTrial, Record, RunStatus};
 use super::retention::{RUNNING, SCENARIOS};
 use super::runner::Runner;

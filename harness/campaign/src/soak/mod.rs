@@ -16,6 +16,7 @@ mod ledger;
 mod manifest;
 mod memory;
 mod merge;
+mod plan;
 mod progress;
 mod record;
 mod retention;

@@ -9,7 +9,7 @@ use plimsoll_run::simulated::{Outcome, RunSummary};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::evidence::{Evidence, Triage};
-use super::generate::Plan;
+use super::plan::Plan;
 
 /// The outcome of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

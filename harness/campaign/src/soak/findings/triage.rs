@@ -14,7 +14,7 @@ use super::signature::{NO_RECOVERY, anomaly};
 use crate::engine::millis;
 use crate::shrink::reduce_steps;
 use crate::soak::evidence::Triage;
-use crate::soak::generate::Plan;
+use crate::soak::plan::Plan;
 use crate::soak::record::{Record, RunStatus};
 use crate::soak::retention::{self, RUNNING, SCENARIOS};
 use crate::soak::runner::Runner;

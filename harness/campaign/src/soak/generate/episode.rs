@@ -18,7 +18,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 
 use super::experience::Experience;
 use super::failure::{A, Failure, Target};
-use super::plan::{Episode, FIRST};
+use crate::soak::plan::{Episode, FIRST};
 
 /// Adds the faults and waits of one way in which systems fail.
 pub type Mechanism = fn(&mut Builder<'_>);

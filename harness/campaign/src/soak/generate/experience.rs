@@ -12,7 +12,7 @@ use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::plan::{FIRST, Plan};
+use crate::soak::plan::{FIRST, Plan};
 use crate::soak::record::{Record, RunStatus};
 
 /// The file in the results directory that carries the corpus from one soak to the next.

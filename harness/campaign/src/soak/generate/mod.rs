@@ -13,7 +13,6 @@ mod episode;
 mod experience;
 mod failure;
 mod nodes;
-mod plan;
 mod subject;
 #[cfg(test)]
 mod tests;
@@ -28,10 +27,9 @@ use rand::seq::{IndexedRandom, SliceRandom};
 
 use self::episode::Builder;
 pub use self::experience::{CORPUS_FILE, Experience, StoredCorpus};
-use self::plan::Episode;
-pub use self::plan::Plan;
 use self::subject::Subject;
 use self::theme::{Candidate, Theme};
+use super::plan::{Episode, Plan};
 use crate::shard::Shard;
 
 /// The number of random alternatives of which the least tried is chosen.
