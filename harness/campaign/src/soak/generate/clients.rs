@@ -7,7 +7,8 @@ use plimsoll_nemesis::faults::RequestAction::{
     DropResponse, ErrorResponse, HoldRequest, RejectRequest, ResetConnection,
 };
 use plimsoll_nemesis::faults::{
-    Api, Fault, FaultGroup, FaultKind, Percent, RequestAction, RequestFault, TargetSelector,
+    Api, Fault, FaultGroup, FaultKind, Percent, RequestAction, RequestFault, TargetRole,
+    TargetSelector,
 };
 use plimsoll_nemesis::schedule::script::Span::Millis;
 use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Feed, Span};
@@ -172,9 +173,13 @@ fn backlog(b: &mut Builder<'_>) {
     }
 }
 
-/// Injects a fault that can hit only instances.
-fn disturb_instances(b: &mut Builder<'_>, kind: FaultKind) {
-    b.start(Fault::on_nodes(kind, TargetSelector::default()), None, None);
+/// Injects a fault that needs no parameters and lasts until the episode ends.
+fn disturb(b: &mut Builder<'_>, kind: FaultKind, role: TargetRole) {
+    b.start(
+        Fault::on_nodes(kind, TargetSelector::new(role, 0)),
+        None,
+        None,
+    );
 }
 
 /// A member fails or joins, and something else fails during the rebalance.
@@ -194,7 +199,7 @@ pub fn member_fails(b: &mut Builder<'_>) {
     ]);
     b.label(kind.name());
     match kind == rescale {
-        true => disturb_instances(b, kind.kind()),
+        true => disturb(b, kind.kind(), TargetRole::App),
         false => _ = b.inject(kind, Target::App),
     }
     let rebalance = Condition::Application(ApplicationState::Rebalancing);
@@ -238,7 +243,7 @@ pub fn dependency_fails(b: &mut Builder<'_>) {
     b.label(kind.name());
     b.need(kind.name());
     backlog(b);
-    disturb_instances(b, kind);
+    disturb(b, kind, TargetRole::Random);
     b.sleep(Millis(8000));
     if b.chance(0.3) {
         b.inject(Failure::KILL, Target::App);
