@@ -16,7 +16,6 @@ pub const FAULT_MARGIN_NS: u64 = 1_000_000_000;
 
 /// The interval from the injection of a fault until it was healed and its nodes served again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "StoredFaultWindow")]
 pub struct FaultWindow {
     /// The fault's number in the schedule.
     pub id: u64,
@@ -30,39 +29,12 @@ pub struct FaultWindow {
     pub from_ns: u64,
     /// The heal time, in nanoseconds since the start of the run. `None` if no heal was recorded.
     pub to_ns: Option<u64>,
-    /// The properties of this kind of fault.
+    /// The properties of this kind of fault. An older stored verdict does not have them.
+    #[serde(default)]
     pub description: FaultDescription,
     /// What this fault did. A stored verdict does not have it.
     #[serde(skip)]
     pub injection: Box<Injection>,
-}
-
-/// A [`FaultWindow`] in a stored verdict. Older verdicts have no description.
-#[derive(Deserialize)]
-struct StoredFaultWindow {
-    id: u64,
-    fault: String,
-    targets: Vec<String>,
-    detail: String,
-    from_ns: u64,
-    to_ns: Option<u64>,
-    description: Option<FaultDescription>,
-}
-
-impl From<StoredFaultWindow> for FaultWindow {
-    fn from(stored: StoredFaultWindow) -> Self {
-        let fallback = || FaultDescription::from_name(&stored.fault);
-        Self {
-            description: stored.description.unwrap_or_else(fallback),
-            id: stored.id,
-            fault: stored.fault,
-            targets: stored.targets,
-            detail: stored.detail,
-            from_ns: stored.from_ns,
-            to_ns: stored.to_ns,
-            injection: Box::default(),
-        }
-    }
 }
 
 impl FaultWindow {
