@@ -94,9 +94,9 @@ impl History {
     /// A timestamp that goes backward is raised to the preceding one.
     ///
     /// # Errors
-    /// Returns an error if `ops` breaks another [invariant](self), has a malformed send or poll, or
-    /// sends a value to a partition twice. With a header, it is also an error for a process to
-    /// continue after `info`, or for a completion to have different records than its invocation.
+    /// Returns an error if `ops` breaks another [invariant](self), has a malformed send, poll, fault
+    /// or observation, or sends a value to a partition twice. With a header, it is also an error for a
+    /// process to continue after `info`, or for a completion to have other records than its invocation.
     pub fn new(header: Option<Header>, ops: Vec<Op>) -> Result<Self, HistoryError> {
         Self::with_lines(header, ops, Vec::new())
     }

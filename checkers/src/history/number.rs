@@ -32,3 +32,16 @@ fn seconds(seconds: f64) -> Option<u64> {
     // The cast saturates.
     (seconds >= 0.0).then_some((seconds * NS_PER_SECOND) as u64)
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_fractional_time_is_in_seconds_and_a_negative_one_is_missing() {
+        assert_eq!(time(&json!(1.5)), Some(1_500_000_000));
+        assert_eq!(time(&json!(-1)), None);
+    }
+}

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Header, NONE, Op, OpType, Process, SendMop, Value, words};
+use super::{Header, NONE, Op, OpType, Process, SendMop, Value, events, words};
 
 /// The position of an invalid event, and the reason.
 pub(super) type InvalidOp = (usize, String);
@@ -63,7 +63,7 @@ impl Pairing {
     fn step(&mut self, ops: &[Op], position: usize) -> Result<(), String> {
         let op = &ops[position];
         let Process::Client(process) = op.process else {
-            return Ok(());
+            return events::validate(op);
         };
         if !self.is_custom {
             check_value(op)?;

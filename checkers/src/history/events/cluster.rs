@@ -66,7 +66,7 @@ pub struct NodePoll {
     pub failed_dirs: Vec<String>,
 }
 
-/// The state of one partition according to one node. A negative id or offset is read as `None`.
+/// The state of one partition according to one node. A negative id, offset or size is read as `None`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ReplicaPoll {
@@ -89,7 +89,7 @@ pub struct ReplicaPoll {
     /// The node ids of the in-sync replicas.
     pub isr: Vec<i64>,
     /// The size of the log on disk, if measured.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "known")]
     pub bytes: Option<u64>,
 }
 
@@ -104,8 +104,9 @@ fn no_epoch() -> i64 {
     -1
 }
 
-fn known<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<i64>, D::Error> {
-    Ok(Option::deserialize(deserializer)?.filter(|number| *number >= 0))
+fn known<'de, D: Deserializer<'de>, T: TryFrom<i64>>(input: D) -> Result<Option<T>, D::Error> {
+    let number = Option::<i64>::deserialize(input)?.filter(|number| *number >= 0);
+    Ok(number.and_then(|number| number.try_into().ok()))
 }
 
 /// A change to the list of brokers in a cluster that the harness did not start.
@@ -146,14 +147,15 @@ pub struct InstanceStart {
 }
 
 /// The process of a client instance has ended.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstanceExit {
     /// The instance's name.
     pub instance: String,
     /// How many times it has been started.
+    #[serde(default)]
     pub incarnation: u64,
     /// The exit code or signal, such as `exit status: 1`.
+    #[serde(default)]
     pub status: String,
     /// Whether the harness caused the exit.
     pub expected: bool,

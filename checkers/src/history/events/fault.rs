@@ -86,11 +86,20 @@ pub struct Injection {
 impl FaultEvent {
     /// Returns `None` if `op` is another kind of event or is malformed.
     pub fn from_op(op: &Op) -> Option<Self> {
-        let fields = observation::fields(op).filter(|it| it.contains_key("phase"));
-        let mut fields = fields?.clone();
+        Self::parse(op)?.ok()
+    }
+
+    /// Returns `None` if `op` is another kind of event.
+    pub(super) fn parse(op: &Op) -> Option<serde_json::Result<Self>> {
+        let fields = observation::fields(op)?;
+        let phase = fields.get("phase")?.as_str()?;
+        if !matches!(phase, "started" | "skipped" | "installed" | "healed") {
+            return None;
+        }
+        let mut fields = fields.clone();
         fields.entry("id").or_insert(op.index.into());
         upgrade::fault(&mut fields);
-        Self::deserialize(fields).ok()
+        Some(Self::deserialize(fields))
     }
 
     /// Returns the event of the fault with this name.

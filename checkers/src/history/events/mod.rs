@@ -8,9 +8,40 @@ mod progress;
 #[cfg(test)]
 mod tests;
 
+use serde::Deserialize;
+
 pub use cluster::*;
 pub use fault::*;
 pub use progress::*;
+
+use super::observation::{Observation, fields};
+use super::op::Op;
+
+/// Rejects a malformed event that a verdict depends on. Ignoring it could hide a failure, or blame
+/// the subject for what a fault permits.
+///
+/// Other events need no check: they count by their name alone, are checked where they are read, or
+/// can only leave a verdict unknown.
+pub(super) fn validate(op: &Op) -> Result<(), String> {
+    let Some(fields) = fields(op) else {
+        return Ok(());
+    };
+    let error = match op.f.as_str() {
+        // Jepsen's `start` names no node.
+        NodeStart::NAME if fields.contains_key("node") => NodeStart::deserialize(fields).err(),
+        NodeExit::NAME => NodeExit::deserialize(fields).err(),
+        NodePoll::NAME => NodePoll::deserialize(fields).err(),
+        InstanceStart::NAME => InstanceStart::deserialize(fields).err(),
+        InstanceExit::NAME => InstanceExit::deserialize(fields).err(),
+        Settled::NAME => Settled::deserialize(fields).err(),
+        TopicGone::NAME => TopicGone::deserialize(fields).err(),
+        LogEnd::NAME => LogEnd::deserialize(fields).err(),
+        _ => FaultEvent::parse(op).and_then(Result::err),
+    };
+    error.map_or(Ok(()), |error| {
+        Err(format!("malformed \"{}\" event: {error}", op.f))
+    })
+}
 
 super::observation::observations! {
     NodeStart = "start",

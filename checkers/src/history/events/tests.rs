@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::*;
-use crate::history::Observation;
+use crate::history::History;
 use crate::history::observation::nemesis_op;
 
 fn fault(value: Json) -> FaultPhase {
@@ -130,4 +130,41 @@ fn a_start_by_jepsen_is_not_the_start_of_a_node() {
     for value in [json!(["n1"]), json!({"n1": ["n2"]}), Json::Null] {
         assert_eq!(NodeStart::from_op(&nemesis_op("start", &value)), None);
     }
+}
+
+#[test]
+fn a_malformed_event_is_an_error_and_is_not_ignored() {
+    for (f, value) in [
+        ("wipe", json!({"phase": "installed", "targets": "n1"})),
+        ("kill", json!({"phase": "healed", "id": "1"})),
+        ("start", json!({"node": "n1", "incarnation": "2"})),
+        (
+            "node-exit",
+            json!({"node": "n1", "next": "gave-up", "cause": null}),
+        ),
+        ("instance-exit", json!({"instance": "app-1"})),
+        ("settled", json!({"settled": false, "unsettled": [0]})),
+        ("observe", json!({"node": "n1", "took_ms": 1.5})),
+    ] {
+        let error = History::new(None, vec![nemesis_op(f, &value)]).unwrap_err();
+        assert!(error.reason.contains(f), "{error}");
+    }
+}
+
+#[test]
+fn the_events_of_other_tools_are_accepted() {
+    for (f, value) in [
+        ("start", json!({"n1": ["n2"]})),
+        ("upgrade", json!({"phase": "rolling", "id": "a"})),
+        ("phase", json!({"phase": "faults"})),
+    ] {
+        assert!(History::new(None, vec![nemesis_op(f, &value)]).is_ok());
+    }
+}
+
+#[test]
+fn a_negative_size_is_unknown() {
+    let value = json!({"node": "n1", "partitions": [{"key": "log-0", "bytes": -1}]});
+    let poll = NodePoll::from_op(&nemesis_op("observe", &value)).unwrap();
+    assert_eq!(poll.partitions[0].bytes, None);
 }
