@@ -60,9 +60,9 @@ impl From<EvaluatedFinding> for Anomaly {
             ops: found.finding.ops,
             time_ns: found.finding.time_ns,
             message: found.message,
-            details: BTreeMap::new(),
             permitted_because: found.permitted_because,
             attribution: Some(found.attribution),
+            ..Self::default()
         }
     }
 }

@@ -31,6 +31,8 @@ pub struct Anomaly {
     pub details: BTreeMap<&'static str, Json>,
     /// The reason that the settings permit the finding, if they do.
     pub permitted_because: Option<String>,
+    /// Whether that reason is only a possibility, which leaves a pipeline's verdict unknown.
+    pub is_permission_unproven: bool,
     /// The responsible component, if the checker has evidence for one.
     pub attribution: Option<Attribution>,
 }

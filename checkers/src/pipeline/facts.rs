@@ -13,14 +13,30 @@ use crate::history::pipeline::{
     PartitionRead, PipelineInfo,
 };
 use crate::history::{Header, History, HistoryError, Op, OpType, Outcome};
+use crate::models::Anomaly;
 
 /// An operation that takes this long has exceeded the timeouts that the workloads set.
 const BLOCKED_NS: u64 = 30_000_000_000;
 /// The count that a verdict has if a call to a client library never returned.
 pub const BLOCKED_COUNT: &str = "blocked_count";
 
-/// The reason for a permission that makes the verdict unknown.
-pub(super) const MAY_BE_BROKER_LOSS: &str = "the brokers may have lost committed records of a topic whose leaders and ISRs were not observed";
+/// Why the brokers were permitted to lose committed records.
+#[derive(Debug, Clone)]
+pub(super) struct BrokerLoss {
+    reason: String,
+    /// Whether a fault could have caused such a loss, but the monitor did not see one.
+    is_unproven: bool,
+}
+
+impl BrokerLoss {
+    /// Permits `finding` if there is a `loss`.
+    pub fn permit(loss: Option<&Self>, finding: Anomaly) -> Anomaly {
+        Anomaly {
+            is_permission_unproven: loss.is_some_and(|it| it.is_unproven),
+            ..finding.permitted_if(loss.map(|it| it.reason.as_str()))
+        }
+    }
+}
 
 /// What the harness itself wrote, observed and read back.
 #[derive(Debug)]
@@ -53,7 +69,7 @@ pub struct Facts<'h> {
     pub faults: Vec<FaultWindow>,
     pub(super) timeline: Timeline,
     pub(super) expected: Expected,
-    broker_loss: Option<String>,
+    pub(super) broker_loss: Option<BrokerLoss>,
 }
 
 /// A record that was sent to the input topic.
@@ -205,19 +221,24 @@ impl<'h> Facts<'h> {
         copies
     }
 
-    /// Returns the reason that the brokers were permitted to lose committed records, if they were.
-    pub fn broker_loss_permitted(&self) -> Option<&str> {
-        self.broker_loss.as_deref()
+    /// Permits `finding` if the brokers were permitted to lose committed records.
+    pub(super) fn permit_if_broker_loss(&self, finding: Anomaly) -> Anomaly {
+        BrokerLoss::permit(self.broker_loss.as_ref(), finding)
     }
 
     /// Only the input topic is monitored. It has the same brokers as the output and internal topics.
-    fn find_broker_loss(&self) -> Option<String> {
+    fn find_broker_loss(&self) -> Option<BrokerLoss> {
+        const UNOBSERVED: &str = "the brokers may have lost committed records of a topic whose leaders and ISRs were not observed";
+        let loss = |reason: &str, is_unproven| BrokerLoss {
+            reason: reason.to_owned(),
+            is_unproven,
+        };
         let guarantees = &self.header.guarantees;
         let reason = guarantees.permits("vanished-read", Scope::Any)?;
         let hits_broker =
             |fault: &FaultWindow| fault.targets.iter().any(|name| !self.is_instance(name));
         let Some(settings) = &guarantees.settings else {
-            return (self.faults.iter().any(hits_broker)).then(|| reason.to_owned());
+            return (self.faults.iter().any(hits_broker)).then(|| loss(reason, false));
         };
         let cause = self.timeline.explain_any(settings, 0, u64::MAX, true);
         let may_truncate = |fault: &FaultWindow| {
@@ -225,8 +246,8 @@ impl<'h> Facts<'h> {
                 && (fault.description.can_destroy_data() || settings.allows_unclean_election())
         };
         match cause.permission {
-            Permission::Permitted => Some(cause.evidence),
-            _ => (self.faults.iter().any(may_truncate)).then(|| MAY_BE_BROKER_LOSS.to_owned()),
+            Permission::Permitted => Some(loss(&cause.evidence, false)),
+            _ => (self.faults.iter().any(may_truncate)).then(|| loss(UNOBSERVED, true)),
         }
     }
 

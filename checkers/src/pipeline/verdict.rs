@@ -1,6 +1,6 @@
 //! Collects the findings and measurements of a pipeline workload.
 
-use super::facts::MAY_BE_BROKER_LOSS;
+use super::facts::BrokerLoss;
 use crate::models::{Anomaly, Metric, Model, ModelVerdict, Unit};
 use crate::totals::Totals;
 use crate::validity::Validity;
@@ -14,7 +14,7 @@ const MAX_LISTED: u64 = 1_000;
 pub struct VerdictBuilder {
     verdict: ModelVerdict,
     unknown_reasons: Vec<String>,
-    permission: Option<String>,
+    broker_loss: Option<BrokerLoss>,
 }
 
 impl VerdictBuilder {
@@ -24,7 +24,7 @@ impl VerdictBuilder {
         Self {
             verdict,
             unknown_reasons: Vec::new(),
-            permission: None,
+            broker_loss: None,
         }
     }
 
@@ -33,21 +33,20 @@ impl VerdictBuilder {
         self.row(anomaly).definition = definition;
     }
 
-    /// Marks every finding that is added from now on as permitted, if there is a `reason`.
-    pub(super) fn permit_later_findings(&mut self, reason: Option<&str>) {
-        self.permission = reason.map(str::to_owned);
+    /// Marks every finding that is added from now on as permitted, if there is a `loss`.
+    pub(super) fn permit_later_findings(&mut self, loss: Option<BrokerLoss>) {
+        self.broker_loss = loss;
     }
 
     /// Adds a finding, which makes the verdict invalid unless it is permitted.
     pub fn add(&mut self, mut finding: Anomaly) {
         if !finding.is_permitted() {
-            finding.permitted_because.clone_from(&self.permission);
+            finding = BrokerLoss::permit(self.broker_loss.as_ref(), finding);
         }
-        if finding.permitted_because.as_deref() == Some(MAY_BE_BROKER_LOSS) {
-            self.unknown(format!(
-                "{} was found, but {MAY_BE_BROKER_LOSS}",
-                finding.kind
-            ));
+        if let Some(reason) = &finding.permitted_because
+            && finding.is_permission_unproven
+        {
+            self.unknown(format!("{} was found, but {reason}", finding.kind));
         }
         let row = self.row(finding.kind);
         row.found += 1;
@@ -135,5 +134,24 @@ impl VerdictBuilder {
             rows.len() - 1
         });
         &mut rows[index]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_unproven_permission_leaves_the_verdict_unknown() {
+        for (is_unproven, validity) in [(true, Validity::Unknown), (false, Validity::Valid)] {
+            let mut verdict = VerdictBuilder::new("group");
+            verdict.add(Anomaly {
+                kind: "lost-commit",
+                permitted_because: Some("any words".to_owned()),
+                is_permission_unproven: is_unproven,
+                ..Anomaly::default()
+            });
+            assert_eq!(verdict.finish().valid, validity);
+        }
     }
 }

@@ -52,7 +52,7 @@ fn by_former_owner(
     );
     let finding = Anomaly::from_events(NAME, message, [newer.completion, stale.completion])
         .attributed_to(Component::Unknown, NOT_FENCED);
-    Some(finding.permitted_if(cx.facts.broker_loss_permitted()))
+    Some(cx.facts.permit_if_broker_loss(finding))
 }
 
 /// Callbacks alone do not prove the order of the writes, so the coordinator must confirm it.
@@ -94,13 +94,6 @@ fn observed(
     partition: &Partition<'_>,
     rollback: &Rollback<'_>,
 ) -> Option<Anomaly> {
-    let permitted = match rollback.cause {
-        Cause::LateRequest => Some(LATE_REQUEST),
-        Cause::Unexplained if cx.settings.commit == CommitMode::Auto => {
-            cx.facts.broker_loss_permitted()
-        }
-        Cause::Unexplained | Cause::Overwritten => return None,
-    };
     let finding = Anomaly::from_events(
         NAME,
         rollback.sentence(partition.key),
@@ -110,5 +103,11 @@ fn observed(
         Component::Unknown,
         "Either a library committed a stale offset, or the coordinator lost the newer one.",
     );
-    Some(finding.permitted_if(permitted))
+    match rollback.cause {
+        Cause::LateRequest => Some(finding.permitted_if(Some(LATE_REQUEST))),
+        Cause::Unexplained if cx.settings.commit == CommitMode::Auto => {
+            Some(cx.facts.permit_if_broker_loss(finding))
+        }
+        Cause::Unexplained | Cause::Overwritten => None,
+    }
 }

@@ -30,7 +30,7 @@ pub(super) fn check(
             Component::Unknown,
             "Either the coordinator lost the commit, or the library misreported or overwrote it.",
         )
-        .permitted_if(cx.facts.broker_loss_permitted())
     })
+    .map(|finding| cx.facts.permit_if_broker_loss(finding))
     .collect()
 }

@@ -83,9 +83,8 @@ fn report_totals(cx: &Context<'_>, group: &Group<'_>, verdict: &mut VerdictBuild
     let totals = verdict.totals();
     totals.lost_acked = measured(lost_by_broker.count() as u64 + skipped, cx.facts.drained);
     totals.duplicates = measured(duplicates, cx.facts.drained);
-    totals.loss_permitted = Some(
-        cx.settings.commit == CommitMode::Before || cx.facts.broker_loss_permitted().is_some(),
-    );
+    totals.loss_permitted =
+        Some(cx.settings.commit == CommitMode::Before || cx.facts.broker_loss.is_some());
 }
 
 /// Returns the time without an active owner before each assignment but the first.

@@ -31,14 +31,10 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Anomaly>
             let finding = Anomaly::from_events(NAME, message, [previous_poll, batch.poll])
                 .attributed_to(Component::Unknown, "The library tracks the position, but it also resets it if a broker responds with OFFSET_OUT_OF_RANGE.");
             // Without a final read, a truncated log cannot be ruled out.
-            let may_be_truncated = !cx.facts.input_log.complete;
-            findings.push(
-                finding.permitted_if(
-                    cx.facts
-                        .broker_loss_permitted()
-                        .filter(|_| may_be_truncated),
-                ),
-            );
+            findings.push(match cx.facts.input_log.complete {
+                true => finding,
+                false => cx.facts.permit_if_broker_loss(finding),
+            });
         }
     }
     findings

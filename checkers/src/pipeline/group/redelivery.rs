@@ -48,7 +48,7 @@ fn by_unfenced_zombies(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Anoma
             member(owner.completion), member(zombie.completion), partition.key, at(zombie.completion)
         );
         let finding = Anomaly::from_events(NAME, message, [owner.completion, zombie.completion]);
-        Some(finding.attributed_to(Component::Unknown, NOT_FENCED).permitted_if(cx.facts.broker_loss_permitted()))
+        Some(cx.facts.permit_if_broker_loss(finding.attributed_to(Component::Unknown, NOT_FENCED)))
     });
     findings.collect()
 }
@@ -80,13 +80,17 @@ fn finding(
             rollback.from,
             at(rollback.confirmation)
         );
-        return describe(reason, rollback.confirmation)
-            .attributed_to(Component::Unknown, "Either the library ignored the committed offset, or the coordinator did not have it.")
-            .permitted_if(match rollback.cause {
-                Cause::Overwritten => Some("a member committed the lower offset afterward"),
-                Cause::LateRequest => Some(LATE_REQUEST),
-                Cause::Unexplained => cx.facts.broker_loss_permitted(),
-            });
+        let finding = describe(reason, rollback.confirmation).attributed_to(
+            Component::Unknown,
+            "Either the library ignored the committed offset, or the coordinator did not have it.",
+        );
+        return match rollback.cause {
+            Cause::Overwritten => {
+                finding.permitted_if(Some("a member committed the lower offset afterward"))
+            }
+            Cause::LateRequest => finding.permitted_if(Some(LATE_REQUEST)),
+            Cause::Unexplained => cx.facts.permit_if_broker_loss(finding),
+        };
     }
     match committing_revocation(cx, partition, previous, first) {
         Some(revoked) => describe(format!("{reached} when it revoked the partition at {}", at(revoked)), revoked)

@@ -40,7 +40,7 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Anomaly>
                 Component::Unknown,
                 "Either the assignment was wrong, or a library misreported it.",
             );
-            findings.push(finding.permitted_if(cx.facts.broker_loss_permitted()));
+            findings.push(cx.facts.permit_if_broker_loss(finding));
         }
     }
     findings

@@ -33,5 +33,5 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Option<Anoma
         Component::Unknown,
         "Either the brokers truncated the log, or the library returned the wrong record.",
     );
-    Some(finding.permitted_if(cx.facts.broker_loss_permitted()))
+    Some(cx.facts.permit_if_broker_loss(finding))
 }

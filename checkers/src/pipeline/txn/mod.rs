@@ -19,8 +19,7 @@ use crate::checker::CheckError;
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(), CheckError> {
     let settings = facts.require(facts.header.txn)?;
     // Losing committed records also loses markers, offsets and the coordinator's state.
-    let permission = facts.broker_loss_permitted();
-    verdict.permit_later_findings(permission);
+    verdict.permit_later_findings(facts.broker_loss.clone());
 
     let transactions = Transactions::new(facts);
     lost_commit::check(&transactions, verdict);
@@ -31,6 +30,6 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
     exactly_once::check(facts, verdict);
     table::check(facts, verdict)?;
     measures::record(facts, &transactions, verdict);
-    verdict.totals().loss_permitted = Some(permission.is_some());
+    verdict.totals().loss_permitted = Some(facts.broker_loss.is_some());
     Ok(())
 }

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::numbers::outage_ms;
+use serde::Serialize;
 
 use super::gate::{Status, Summary, Thresholds};
 use super::stored::{JSON_FILE, StoredAudit};
@@ -34,21 +35,42 @@ pub fn read(path: &Path) -> Result<Baseline, UsageError> {
     Ok(entries.map(|entry| (entry.name, entry.summary)).collect())
 }
 
+/// How an incident's result is worse than the baseline's. It is stored as its message.
+#[derive(Debug, Serialize)]
+#[serde(transparent)]
+pub struct Regression {
+    pub message: String,
+    /// Whether it is one of the incident's failures.
+    #[serde(skip)]
+    pub is_failure: bool,
+}
+
 /// Describes how `now` is worse than `before`. The size of a known loss varies between runs, so it
 /// is not compared.
-pub fn regression(before: Option<&Summary>, now: &Summary, limits: &Thresholds) -> Option<String> {
+pub fn regression(
+    before: Option<&Summary>,
+    now: &Summary,
+    limits: &Thresholds,
+) -> Option<Regression> {
+    let regression = |message: &str, is_failure| Regression {
+        message: message.to_owned(),
+        is_failure,
+    };
     let mut failures = now.failures.iter();
     if let Some(new) =
         failures.find(|it| before.is_none_or(|before| !limits.would_fail(before, it.kind)))
     {
         return Some(match before {
-            Some(_) => new.message.clone(),
-            None => "the baseline does not have this incident".to_owned(),
+            Some(_) => regression(&new.message, true),
+            None => regression("the baseline does not have this incident", false),
         });
     }
     let before = before?;
     if now.status == Status::NotApplicable && before.status == Status::Survived {
-        return Some("it survived in the baseline, and can no longer be tested".to_owned());
+        return Some(regression(
+            "it survived in the baseline, and can no longer be tested",
+            false,
+        ));
     }
     // A cluster that acknowledges writes and then loses them only appears to be available.
     if before.lost > Some(0) && now.lost == Some(0) {
@@ -73,7 +95,10 @@ pub fn regression(before: Option<&Summary>, now: &Summary, limits: &Thresholds) 
         let is_comparable = now.status != Status::Inconclusive;
         (is_comparable && now_ms? > limit_ms).then(|| {
             let [before, now] = [before_ms, now_ms].map(outage_ms);
-            format!("{who} downtime rose from {before} to {now}")
+            regression(
+                &format!("{who} downtime rose from {before} to {now}"),
+                false,
+            )
         })
     })
 }

@@ -32,7 +32,8 @@ fn case(manifest: &AuditManifest, incident: &IncidentResult) -> TestCase {
     let not_tested = format!("not tested: {explanation}");
     let result = match summary.status {
         _ if incident.fails_audit => {
-            TestResult::Failed(incident.regression.clone().unwrap_or(explanation))
+            let regression = incident.regression.as_ref();
+            TestResult::Failed(regression.map_or(explanation, |it| it.message.clone()))
         }
         Status::Survived => TestResult::Passed,
         Status::Failed => TestResult::Skipped(format!("fails as in the baseline: {explanation}")),

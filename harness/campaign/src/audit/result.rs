@@ -74,7 +74,7 @@ pub struct IncidentResult {
     #[serde(flatten)]
     pub summary: Summary,
     /// How the result is worse than the baseline's.
-    pub regression: Option<String>,
+    pub regression: Option<baseline::Regression>,
     /// Whether the incident makes the audit fail.
     pub fails_audit: bool,
     pub recommendation: Option<Recommendation>,

@@ -251,7 +251,10 @@ impl Report<'_> {
         let explain = |incident: &IncidentResult| {
             let summary = &incident.summary;
             let (status, mut text) = match summary.status {
-                Status::Survived => (document::Status::Invalid, incident.regression.clone()?),
+                Status::Survived => (
+                    document::Status::Invalid,
+                    incident.regression.as_ref()?.message.clone(),
+                ),
                 Status::Failed => (document::Status::Invalid, summary.explanation()),
                 _ => (
                     document::Status::Unknown,
@@ -265,8 +268,10 @@ impl Report<'_> {
                 );
             }
             match &incident.regression {
-                Some(regression) if text.contains(regression) => text += ". This is a regression",
-                Some(regression) => text += &format!(". Regression: {regression}"),
+                Some(it) if it.is_failure || summary.status == Status::Survived => {
+                    text += ". This is a regression"
+                }
+                Some(it) => text += &format!(". Regression: {}", it.message),
                 None => {}
             }
             Some(Item::new(status, format!("{}: {text}.", incident.name)))

@@ -35,8 +35,10 @@ pub(super) fn section(context: &Context<'_>, verdict: &StoreVerdict) -> Section 
     let mut table = Table::new(&COLUMNS.map(|(name, _)| name)).align_right(2..);
     table.key_columns = 2;
     table.narrow_layout = NarrowLayout::Scroll;
+    let mut rows = Vec::new();
     for window in &verdict.windows {
         for (index, side) in window.sides.iter().enumerate() {
+            rows.push((window, side));
             table.push(side_row(text_if(index == 0, period(window)), side));
         }
     }
@@ -46,9 +48,12 @@ pub(super) fn section(context: &Context<'_>, verdict: &StoreVerdict) -> Section 
     }
     table.rows.truncate(context.max_rows(18));
     let table = table.select(&|column| context.is_page() || COLUMNS[column].1);
-    let define = |term: &str, meaning: &str| {
-        let mut cells = table.rows.iter().flatten();
-        let is_used = cells.any(|cell| cell.text.starts_with(term));
+    rows.truncate(table.rows.len());
+    let has_external = rows.iter().any(|(_, it)| it.side == Side::Everywhere);
+    let has_restart = rows.iter().any(|(it, _)| it.when == WindowKind::Recovering);
+    let mut services = rows.iter().flat_map(|(_, it)| [&it.reads, &it.writes]);
+    let has_gap = services.any(|it| lacks_yield(it) || context.is_page() && lacks_uptime(it));
+    let define = |is_used: bool, term: &str, meaning: &str| {
         text_if(is_used, format!("\"{term}\" means that {meaning}."))
     };
     let deadline = duration_ms(verdict.deadline_ms as f64);
@@ -56,9 +61,17 @@ pub(super) fn section(context: &Context<'_>, verdict: &StoreVerdict) -> Section 
     let notes = [
         format!("A response is on time if it arrived within {deadline} and was not an error."),
         text_if(context.is_page(), uptime),
-        define("external", "the clients can reach every node"),
-        define(NOT_AVAILABLE, "the fault ended before the deadline"),
-        define("restarting", "a node was not yet serving requests"),
+        define(has_external, "external", "the clients can reach every node"),
+        define(
+            has_gap,
+            NOT_AVAILABLE,
+            "the fault ended before the deadline",
+        ),
+        define(
+            has_restart,
+            "restarting",
+            "a node was not yet serving requests",
+        ),
     ];
     let omitted = omission_note(total, table.rows.len(), "row", "--format json");
     let blocks = vec![table.into(), Block::Note(join(notes, " ")), omitted];
@@ -88,15 +101,23 @@ fn side_row(period: String, stats: &SideStats) -> Vec<Cell> {
     row
 }
 
+fn lacks_yield(service: &ServiceStats) -> bool {
+    service.yielded.is_none() && service.attempted + service.undecided > 0
+}
+
+fn lacks_uptime(service: &ServiceStats) -> bool {
+    service.availability.is_none() && service.slices > 0
+}
+
 fn service_cells(service: &ServiceStats) -> Vec<Cell> {
     let requests = service.attempted + service.undecided;
     let on_time = match service.yielded {
         Some(_) => share(service.answered, service.attempted),
-        None => text_if(requests > 0, NOT_AVAILABLE),
+        None => text_if(lacks_yield(service), NOT_AVAILABLE),
     };
     let uptime = match service.availability {
         Some(fraction) => format!("{:.1} %", fraction * 100.0),
-        None => text_if(service.slices > 0, NOT_AVAILABLE),
+        None => text_if(lacks_uptime(service), NOT_AVAILABLE),
     };
     row![
         count(requests),
