@@ -18,7 +18,7 @@ pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
 };
 
 fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
-    for op in facts.nemesis_ops() {
+    for op in &facts.nemesis {
         let Some(exit) = failed_restart(op) else {
             continue;
         };

@@ -8,7 +8,6 @@
 use std::collections::BTreeMap;
 
 use super::{AnomalyCheck, Detector};
-use crate::facts::cluster::Cluster;
 use crate::facts::records::{Event, Read};
 use crate::facts::{Facts, Partition};
 use crate::finding::{Finding, FindingSink};
@@ -18,20 +17,13 @@ use crate::history::{Op, ReadInfo};
 pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
     anomaly: "hw-regression",
     definition: "a high watermark decreased within one incarnation and leader epoch",
-    find: Detector::Run(find),
+    find: Detector::Partition(find),
 };
-
-fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
-    let cluster = Cluster::new(facts);
-    for partition in &facts.partitions {
-        sweep(facts, partition, &cluster, sink);
-    }
-}
 
 /// (replica, incarnation, leader epoch): the scope in which a high watermark is monotonic.
 pub(super) type ReplicaEpoch = (i32, u64, i32);
 
-fn sweep(facts: &Facts<'_>, partition: &Partition<'_>, cluster: &Cluster, sink: &mut FindingSink) {
+fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
     let mut highest: BTreeMap<ReplicaEpoch, (i64, u32)> = BTreeMap::new();
     let mut floors: Vec<Option<(i64, u32)>> = vec![None; partition.reads.len()];
     for &event in &partition.events {
@@ -49,7 +41,9 @@ fn sweep(facts: &Facts<'_>, partition: &Partition<'_>, cluster: &Cluster, sink: 
                 };
                 if let Some((floor, earlier_row)) =
                     floors[row as usize].filter(|floor| floor.0 > hw)
-                    && cluster.may_lead(partition.key, i64::from(epoch.2), i64::from(epoch.0))
+                    && facts
+                        .cluster
+                        .may_lead(partition.key, i64::from(epoch.2), i64::from(epoch.0))
                 {
                     let before = facts.op(partition.reads[earlier_row as usize].completion);
                     report(

@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 
 use super::hw_regression::ReplicaEpoch;
 use super::{AnomalyCheck, Detector, witness};
-use crate::facts::cluster::Cluster;
 use crate::facts::records::{Event, Read};
 use crate::facts::{Facts, Partition};
 use crate::finding::{Finding, FindingSink};
@@ -18,20 +17,13 @@ use crate::guarantees::Scope;
 pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
     anomaly: "read-above-hw",
     definition: "a read returned an offset at or above the high watermark of a later response",
-    find: Detector::Run(find),
+    find: Detector::Partition(find),
 };
 
 /// The (offset, value) with the highest offset read so far, and the row of that read.
 type HighestRead = ((i64, i64), u32);
 
-fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
-    let cluster = Cluster::new(facts);
-    for partition in &facts.partitions {
-        sweep(facts, partition, &cluster, sink);
-    }
-}
-
-fn sweep(facts: &Facts<'_>, partition: &Partition<'_>, cluster: &Cluster, sink: &mut FindingSink) {
+fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
     let mut highest: BTreeMap<ReplicaEpoch, HighestRead> = BTreeMap::new();
     let mut floors: Vec<Option<HighestRead>> = vec![None; partition.reads.len()];
     for &event in &partition.events {
@@ -47,7 +39,9 @@ fn sweep(facts: &Facts<'_>, partition: &Partition<'_>, cluster: &Cluster, sink: 
                 if let Some((record, earlier_row)) = floors[row as usize]
                     && hw >= 0
                     && record.0 >= hw
-                    && cluster.may_lead(partition.key, i64::from(epoch.2), i64::from(epoch.0))
+                    && facts
+                        .cluster
+                        .may_lead(partition.key, i64::from(epoch.2), i64::from(epoch.0))
                 {
                     let before = &partition.reads[earlier_row as usize];
                     report(facts, partition, (before, record), (read, hw), sink);

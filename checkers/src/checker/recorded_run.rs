@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::merge::add_unknown_reason;
 use crate::exercised::FaultCoverage;
-use crate::facts::cluster::ClusterTracker;
+use crate::facts::cluster::Cluster;
 use crate::facts::faults::FaultWindow;
 use crate::history::events::{Phase, PhaseStart, Settled};
 use crate::history::pipeline::FEEDER;
@@ -36,9 +36,7 @@ pub(super) fn discard_findings_if_harness_failed(verdict: &mut ModelVerdict, his
 /// Fills in the totals, and makes the verdict unknown if the run could not have shown a violation.
 pub(super) fn apply(verdict: &mut ModelVerdict, history: &History) {
     let faults = FaultWindow::from_ops(history.ops().iter());
-    let mut monitor = ClusterTracker::default();
-    history.ops().iter().for_each(|op| monitor.observe(op));
-    let cluster = monitor.cluster;
+    let cluster = Cluster::from_ops(history.ops().iter());
     verdict.seed = history.header().map(|header| header.seed);
     verdict.stopped = stopped(history);
     verdict.totals.faults = Some(faults.len() as u64);

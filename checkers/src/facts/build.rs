@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::cluster::Cluster;
 use super::faults::FaultWindow;
 use super::producers::ProducerInstances;
 use super::records::{Barrier, Event, NEVER, Read, Send};
@@ -35,19 +36,17 @@ pub(super) fn facts<'h>(
     let nemesis = std::mem::take(&mut builder.nemesis);
     let assigns = std::mem::take(&mut builder.assigns);
     let (may_cycle, subscribes) = (builder.may_cycle, builder.subscribes);
-    let nemesis_ops = || nemesis.iter().map(|&at| &history.ops()[at as usize]);
-    let topic_gone = nemesis
-        .iter()
-        .zip(nemesis_ops())
-        .find_map(|(&position, op)| {
-            let gone = TopicGone::from_op(op).filter(|it| it.is_whole_topic)?;
-            Some((position, gone.keys))
-        });
+    let nemesis_ops = || nemesis.iter().copied();
+    let topic_gone = history.ops().iter().zip(0..).find_map(|(op, position)| {
+        let gone = TopicGone::from_op(op).filter(|it| it.is_whole_topic)?;
+        Some((position, gone.keys))
+    });
     let mut facts = Facts {
         history,
         has_final_reads: false,
         has_producer_instances: builder.producers.are_recorded(),
         windows: FaultWindow::from_ops(nemesis_ops()),
+        cluster: Cluster::from_ops(nemesis_ops()),
         settled: nemesis_ops()
             .rev()
             .find_map(|op| Some((op, Settled::from_op(op)?))),
@@ -97,7 +96,7 @@ struct Builder<'h, 'f> {
     rows_at: Vec<(u32, u32)>,
     /// Positions of indeterminate operations that sent more than one record.
     indeterminate_txns: Vec<u32>,
-    nemesis: Vec<u32>,
+    nemesis: Vec<&'h Op>,
     assigns: Vec<u32>,
     may_cycle: bool,
     subscribes: bool,
@@ -107,7 +106,7 @@ impl<'h> Builder<'h, '_> {
     fn step(&mut self, position: usize) {
         let op = &self.history.ops()[position];
         let Process::Client(process) = op.process else {
-            self.nemesis.push(position as u32);
+            self.nemesis.push(op);
             if let Some(log) = LogEnd::from_op(op) {
                 self.end_log(position, &log);
             }

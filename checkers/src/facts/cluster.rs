@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use super::Facts;
 use crate::history::events::{MemberChange, Membership, NodePoll, Phase, PhaseStart, ReplicaPoll};
 use crate::history::{Observation, Op};
 
@@ -19,9 +18,9 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    pub(crate) fn new(facts: &Facts<'_>) -> Self {
+    pub(crate) fn from_ops<'h>(ops: impl Iterator<Item = &'h Op>) -> Self {
         let mut tracker = ClusterTracker::default();
-        facts.nemesis_ops().for_each(|op| tracker.observe(op));
+        ops.for_each(|op| tracker.observe(op));
         tracker.cluster
     }
 

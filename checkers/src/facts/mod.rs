@@ -21,6 +21,7 @@ pub(crate) use partition::Partition;
 
 use crate::history::events::Settled;
 use crate::history::{History, Op};
+use cluster::Cluster;
 use faults::FaultWindow;
 
 /// A history and the tables derived from it.
@@ -28,8 +29,9 @@ pub(crate) struct Facts<'h> {
     pub history: &'h History,
     /// The partitions, sorted by key.
     pub partitions: Vec<Partition<'h>>,
-    /// Positions of nemesis operations.
-    pub nemesis: Vec<u32>,
+    /// The nemesis operations, in order.
+    pub nemesis: Vec<&'h Op>,
+    pub cluster: Cluster,
     /// Positions of `assign` and `subscribe` completions.
     pub assigns: Vec<u32>,
     pub windows: Vec<FaultWindow>,
@@ -59,11 +61,6 @@ impl<'h> Facts<'h> {
         last_offset: &dyn Fn(&str) -> Option<i64>,
     ) -> Self {
         build::facts(history, includes, last_offset)
-    }
-
-    /// Returns the nemesis operations in order.
-    pub(crate) fn nemesis_ops(&self) -> impl Iterator<Item = &'h Op> + '_ {
-        self.nemesis.iter().map(|&position| self.op(position))
     }
 
     /// Returns the operation at `position`.

@@ -29,7 +29,6 @@ pub(crate) use windows::{CumulativeCount, by_window};
 
 use crate::causes::{Cause, Timeline};
 use crate::facts::Facts;
-use crate::facts::cluster::Cluster;
 use crate::facts::records::Send;
 use crate::history::Observation;
 use crate::history::events::{LogEnd, Unchecked};
@@ -126,12 +125,13 @@ pub struct Measures {
 
 pub(crate) fn measure(facts: &Facts<'_>, timeline: &Timeline) -> Measures {
     let mut measures = counts::count(facts);
-    let cluster = Cluster::new(facts);
+    let cluster = &facts.cluster;
     let (availability, outages) = availability::measure(facts);
     measures.leader_changes = cluster.leader_changes;
     measures.leaders_observed = cluster.has_leaders();
     measures.is_from_proxy = facts
-        .nemesis_ops()
+        .nemesis
+        .iter()
         .any(|op| LogEnd::is(op) || Unchecked::is(op));
     measures.final_read_incomplete = final_read_incomplete(facts, &measures);
     measures.isr_shrinks = cluster.isr_shrinks;

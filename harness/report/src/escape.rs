@@ -60,11 +60,6 @@ pub fn code_block(command: &str) -> String {
     format!("```sh\n{}\n```", printable(command).replace("```", ""))
 }
 
-/// Formats text as inline Markdown code.
-pub fn code_span(text: &str) -> String {
-    format!("`{}`", one_line(text).replace('`', ""))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -72,7 +67,6 @@ mod tests {
     #[test]
     fn escapes_markup_and_preserves_plain_text() {
         assert_eq!(markdown("a|b [x](y)\n# c"), "a\\|b \\[x\\](y) \\# c");
-        assert_eq!(code_span("a`b"), "`ab`");
         assert_eq!(printable("two\n\tlines"), "two\n\tlines");
         for plain in ["n1", "Größe 5 µs", "שלום", "10.77.1.2:9092"] {
             assert_eq!(markdown(plain), plain);
@@ -84,14 +78,7 @@ mod tests {
     fn escapes_every_unsafe_character() {
         let all: String = ('\0'..=char::MAX).filter(|c| is_unsafe(*c)).collect();
         assert!(all.contains('\u{1b}') && all.contains('\u{9b}') && all.contains('\u{202e}'));
-        for escape in [
-            printable,
-            one_line,
-            markdown,
-            code_block,
-            code_span,
-            printable_json,
-        ] {
+        for escape in [printable, one_line, markdown, code_block, printable_json] {
             assert!(!escape(&all).replace(['\n', '\t'], "").contains(is_unsafe));
         }
         let json = printable_json(&serde_json::to_string(&all).unwrap());

@@ -11,7 +11,7 @@ pub(super) use faults::Fault;
 use names::Interner;
 pub(super) use replicas::{Replicas, Round};
 
-use crate::facts::cluster::{Cluster, ClusterTracker};
+use crate::facts::cluster::Cluster;
 use crate::history::{History, HistoryError, Op, OpType, Process, Value};
 use crate::models::{Model, require_known_ops};
 
@@ -106,8 +106,6 @@ impl<'h> HistoryIndex<'h> {
     pub fn new(history: &'h History) -> Result<Self, HistoryError> {
         let model = model_of(history)?;
         require_known_ops(history, model)?;
-        let mut watch = ClusterTracker::default();
-        history.ops().iter().for_each(|op| watch.observe(op));
         let mut indexed = Self {
             history,
             model,
@@ -117,7 +115,7 @@ impl<'h> HistoryIndex<'h> {
             accesses: Vec::with_capacity(history.ops().len() / 2),
             replicas: Replicas::default(),
             faults: faults::read(history),
-            cluster: watch.cluster,
+            cluster: Cluster::from_ops(history.ops().iter()),
         };
         for node in history.header().into_iter().flat_map(|it| &it.nodes) {
             indexed.nodes.number(node);
