@@ -9,7 +9,7 @@ use super::visibility::PartitionLog;
 use super::{PipelineContext, Record, other_topics, reference};
 
 /// Keeps each line of the history far below its size limit.
-const RECORDS_PER_POLL: usize = 1000;
+const IDS_PER_POLL: usize = 1000;
 
 pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     let ids = |record: &Record| Vec::from_iter(feeder.id_of(record));
@@ -58,11 +58,11 @@ fn record(
         is_final: true,
         ..ReadInfo::default()
     };
-    for records in visible.chunks(RECORDS_PER_POLL) {
+    for records in polls(visible) {
         let poll = process.invoke("poll", Value::Poll(None));
         poll.complete(Outcome::Ok, |op| {
             op.value = Value::Poll(Some(
-                [(summary.key.clone(), records.to_vec())]
+                [(summary.key.clone(), records.clone())]
                     .into_iter()
                     .collect(),
             ));
@@ -71,4 +71,31 @@ fn record(
         info.from = records.last().map_or(info.from, |(offset, _)| offset + 1);
     }
     cx.tasks.record(summary.to_op());
+}
+
+/// Splits pairs of offset and id into polls. The ids of one record stay together, because a poll that
+/// repeats an offset replaces what was read there before.
+fn polls(visible: &[(i64, i64)]) -> Vec<Vec<(i64, i64)>> {
+    let mut polls: Vec<Vec<_>> = Vec::new();
+    for record in visible.chunk_by(|a, b| a.0 == b.0) {
+        match polls.last_mut() {
+            Some(poll) if poll.len() < IDS_PER_POLL => poll.extend_from_slice(record),
+            _ => polls.push(record.to_vec()),
+        }
+    }
+    polls
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_record_with_several_ids_is_not_split_between_polls() {
+        let visible = Vec::from_iter((0..1500).map(|id| (id / 7, id)));
+        let polls = polls(&visible);
+        assert_eq!(polls.concat(), visible);
+        assert_eq!(polls[0].last(), Some(&(142, 1000)));
+        assert_eq!(polls[1].first(), Some(&(143, 1001)));
+    }
 }
