@@ -1,6 +1,7 @@
 //! Runs sessions on real nodes. Every cluster except the simulator uses it.
 
 use anyhow::Context;
+use plimsoll_engine::exit::{StartFailure, error_chain};
 use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::runner::real::{self, ClientNetwork};
 use plimsoll_engine::session::{Driver, Side};
@@ -30,14 +31,14 @@ impl LiveNodes {
     }
 
     pub fn start(&mut self, nodes: &NodeSet) -> anyhow::Result<()> {
-        self.running = Some(
-            nodes
-                .start_all()
-                .map_err(|error| match error.is::<UsageError>() {
-                    true => error,
-                    false => error.context("starting the nodes"),
-                })?,
-        );
+        let running = nodes.start_all().map_err(|error| {
+            let cause = error_chain(&error);
+            match error.is::<UsageError>() {
+                true => error,
+                false => error.context(StartFailure { cause }),
+            }
+        })?;
+        self.running = Some(running);
         Ok(())
     }
 

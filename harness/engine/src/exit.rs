@@ -83,6 +83,14 @@ impl From<Exit> for ExitCode {
 #[error("interrupted before the workload started, so nothing was tested")]
 pub struct Interrupted;
 
+/// The context of an error that kept the nodes from starting.
+#[derive(Debug, thiserror::Error)]
+#[error("starting the nodes")]
+pub struct StartFailure {
+    /// The error with its causes.
+    pub cause: String,
+}
+
 /// Returns whether `error` was caused by [`Interrupted`].
 pub fn is_interruption(error: &anyhow::Error) -> bool {
     error.chain().any(|cause| cause.is::<Interrupted>())

@@ -18,6 +18,8 @@ pub struct RunMeta {
     pub time_limit_ms: Option<u64>,
     /// The contents of the nodes' disks after shutdown, if they were read.
     pub disks: Option<DiskEvidence>,
+    /// Why the nodes did not start, if they did not.
+    pub start_failure: Option<String>,
 }
 
 impl RunMeta {

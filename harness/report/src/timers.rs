@@ -8,8 +8,15 @@ use crate::text::{join, text_if};
 
 /// The number of timers that a summary names.
 const SUMMARY_MAX: usize = 4;
-/// Parts of the names of the timers that decide most of a failover's duration.
-const DECISIVE: [&str; 4] = ["session.timeout", "lag.time", "request.timeout", "raw "];
+/// Parts of the names of Kafka's settings that decide most of a failover's duration.
+const DECISIVE_SETTINGS: [&str; 3] = ["session.timeout", "lag.time", "request.timeout"];
+
+/// The name of the timeout of plimsoll's own producer.
+pub const RAW_PRODUCER_TIMER: &str = "raw producer timeout";
+/// The name of the timeout of plimsoll's own consumer.
+pub const RAW_CONSUMER_TIMER: &str = "raw consumer timeout";
+/// The name of the timeout of plimsoll's own key-value client.
+pub const RAW_CLIENT_TIMER: &str = "raw client timeout";
 
 /// The non-default timers of one or more runs, without duplicates and with the decisive ones first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,14 +65,25 @@ impl<S: Into<String>> FromIterator<(S, u64)> for ChangedTimers {
                 timers.push(timer);
             }
         }
-        timers.sort_by_key(|timer| !DECISIVE.iter().any(|part| timer.name.contains(part)));
+        timers.sort_by_key(|timer| !is_decisive(&timer.name));
         Self(timers)
     }
+}
+
+fn is_decisive(name: &str) -> bool {
+    [RAW_PRODUCER_TIMER, RAW_CONSUMER_TIMER, RAW_CLIENT_TIMER].contains(&name)
+        || DECISIVE_SETTINGS.iter().any(|part| name.contains(part))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_timeout_of_a_raw_client_is_decisive() {
+        let timers = ChangedTimers::from_iter([("linger.ms", 0), (RAW_CONSUMER_TIMER, 1500)]);
+        assert_eq!(timers.0[0].name, RAW_CONSUMER_TIMER);
+    }
 
     #[test]
     fn the_note_names_each_timer_once_and_the_decisive_ones_first() {

@@ -3,7 +3,7 @@
 use anyhow::Context;
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::{check, evaluate};
-use plimsoll_engine::exit::{error_chain, is_interruption};
+use plimsoll_engine::exit::{StartFailure, error_chain, is_interruption};
 use plimsoll_engine::journal::read_history;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::RunReport;
@@ -21,7 +21,7 @@ pub fn report_failure(run: Run<'_>, error: anyhow::Error) -> anyhow::Error {
         return error;
     }
     let dir = run.record.dir.path().display();
-    let location = match report(run, &error_chain(&error)) {
+    let location = match report(run, &error) {
         Ok(()) => format!("{dir}/report.html"),
         // Keep the original error. The run directory may still contain useful logs.
         Err(_) => dir.to_string(),
@@ -30,7 +30,7 @@ pub fn report_failure(run: Run<'_>, error: anyhow::Error) -> anyhow::Error {
     error.context("the harness failed")
 }
 
-fn report(run: Run<'_>, reason: &str) -> anyhow::Result<()> {
+fn report(run: Run<'_>, error: &anyhow::Error) -> anyhow::Result<()> {
     let journal = run.record.dir.journal();
     let has_journal = journal.exists();
     let history = match has_journal {
@@ -40,10 +40,13 @@ fn report(run: Run<'_>, reason: &str) -> anyhow::Result<()> {
     let mut findings = check(&history);
     findings
         .harness_failure
-        .get_or_insert_with(|| reason.to_owned());
+        .get_or_insert_with(|| error_chain(error));
     let mut verdict = evaluate(findings, &guarantees(run));
     verdict.seed = Some(run.effective.seed);
     let mut meta = meta(run, &history)?;
+    meta.start_failure = error
+        .downcast_ref()
+        .map(|it: &StartFailure| it.cause.clone());
     if history.header().is_none() {
         // The run failed before the history's header was written.
         meta.header.system.clear();

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use plimsoll_report::{RAW_CLIENT_TIMER, RAW_CONSUMER_TIMER, RAW_PRODUCER_TIMER};
+
 use crate::key_value::{self, DataType};
 use crate::{log, pipeline};
 
@@ -68,7 +70,7 @@ const PIPELINE: WorkloadProperties = WorkloadProperties {
     can_be_simulated: false,
     has_streaming_checker: false,
     raw_timeouts: &[(
-        "raw producer timeout",
+        RAW_PRODUCER_TIMER,
         pipeline::REQUEST_TIMEOUT.as_millis() as u64,
     )],
 };
@@ -76,7 +78,7 @@ const LOG: WorkloadProperties = WorkloadProperties {
     runs_producer: true,
     can_be_simulated: true,
     has_streaming_checker: true,
-    raw_timeouts: &[("raw consumer timeout", log::READ_TIMEOUT_MS)],
+    raw_timeouts: &[(RAW_CONSUMER_TIMER, log::READ_TIMEOUT_MS)],
     ..PIPELINE
 };
 const APP: WorkloadProperties = WorkloadProperties {
@@ -94,7 +96,7 @@ const TXN: WorkloadProperties = WorkloadProperties {
 const KEY_VALUE: WorkloadProperties = WorkloadProperties {
     uses_topics: false,
     can_be_simulated: true,
-    raw_timeouts: &[("raw client timeout", key_value::REQUEST_TIMEOUT_MS)],
+    raw_timeouts: &[(RAW_CLIENT_TIMER, key_value::REQUEST_TIMEOUT_MS)],
     ..PIPELINE
 };
 const CUSTOM: WorkloadProperties = WorkloadProperties {

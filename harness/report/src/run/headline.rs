@@ -25,6 +25,10 @@ pub(super) fn failed_start(context: &Context<'_>) -> Option<Headline> {
     if attempted > Some(0) || context.history.operations().next().is_some() {
         return None;
     }
+    let (text, cause) = match &context.meta.start_failure {
+        Some(cause) => ("The cluster did not start.", cause.as_str()),
+        None => ("The run did not start.", cause),
+    };
     let mut cause: Vec<char> = cause.chars().collect();
     let middle = CAUSE_HEAD_CHARS..cause.len().saturating_sub(CAUSE_TAIL_CHARS);
     if !middle.is_empty() {
@@ -33,7 +37,7 @@ pub(super) fn failed_start(context: &Context<'_>) -> Option<Headline> {
     Some(Headline {
         label: "Harness failed",
         explanation: sentence(&format!("Cause: {}", String::from_iter(cause))),
-        ..Headline::new(Status::Unknown, "The run did not start.")
+        ..Headline::new(Status::Unknown, text)
     })
 }
 

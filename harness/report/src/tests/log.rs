@@ -334,15 +334,19 @@ fn failed_start_shows_a_short_cause_and_no_metrics() {
     let history = History::new(None, Vec::new()).unwrap();
     let mut findings = check(&history);
     let options = "-Dx=y ".repeat(200);
-    findings.harness_failure = Some(format!("starting the nodes: java {options}: no memory"));
+    let cause = format!("java {options}: no memory");
+    findings.harness_failure = Some(format!("starting the nodes: {cause}"));
     let verdict = evaluate(findings, &Guarantees::unspecified());
-    let mut meta = RunMeta::default();
+    let mut meta = RunMeta {
+        start_failure: Some(cause),
+        ..RunMeta::default()
+    };
     meta.header.setup.get_or_insert_default().bug = Some("ignores-deposition".to_owned());
     let formats = readable_formats(&RunReport::new(&history, verdict.into(), meta));
     assert_contains(
         &formats[0],
         &[
-            "HARNESS FAILED: The run did not start. Cause: starting the nodes: java ",
+            "HARNESS FAILED: The cluster did not start. Cause: java ",
             "no memory.",
             "--bug ignores-deposition",
         ],

@@ -1,7 +1,7 @@
 //! Lists the non-default timers of a run. Those of a library are taken from the settings that it is
 //! sent, so the list cannot miss one.
 
-use plimsoll_report::ChangedTimers;
+use plimsoll_report::{ChangedTimers, RAW_PRODUCER_TIMER};
 use plimsoll_spec::options::producer_config;
 
 use super::library::group_config;
@@ -12,11 +12,7 @@ use crate::context::Run;
 pub fn changed_timers(run: Run<'_>) -> ChangedTimers {
     let mut timers = run.effective.changed_node_timers(run.cluster);
     timers.extend(library_timers(run));
-    timers.extend(
-        raw_client_timers(run)
-            .into_iter()
-            .map(|(name, ms)| (name.to_owned(), ms)),
-    );
+    timers.extend(raw_client_timers(run));
     timers.into_iter().collect()
 }
 
@@ -38,15 +34,17 @@ fn library_timers(run: Run<'_>) -> impl Iterator<Item = (String, u64)> {
 }
 
 /// plimsoll's own clients give up on a silent node much sooner than a library does.
-fn raw_client_timers(run: Run<'_>) -> Vec<(&'static str, u64)> {
+fn raw_client_timers(run: Run<'_>) -> impl Iterator<Item = (String, u64)> {
     let (options, workload) = (run.options, run.options.workload.properties());
-    let mut timers = Vec::new();
-    if workload.runs_producer && !options.client.is_library() {
-        timers.push((
-            "raw producer timeout",
+    let is_raw = workload.runs_producer && !options.client.is_library();
+    let producer = is_raw.then(|| {
+        (
+            RAW_PRODUCER_TIMER,
             options.client_config.request_timeout_ms(),
-        ));
-    }
-    timers.extend(workload.raw_timeouts);
-    timers
+        )
+    });
+    let timers = producer
+        .into_iter()
+        .chain(workload.raw_timeouts.iter().copied());
+    timers.map(|(name, ms)| (name.to_owned(), ms))
 }
