@@ -21,6 +21,7 @@ mod causes;
 mod check;
 mod check_result;
 mod checker;
+mod choice;
 mod consistency;
 mod exercised;
 mod facts;

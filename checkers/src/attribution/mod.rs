@@ -12,35 +12,27 @@ pub use log::Provenance;
 pub(crate) use log::lacks_volume;
 
 use crate::causes::{Permission, Ruling};
+use crate::choice_enum;
 
-/// A component that can be responsible for a finding.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Component {
-    /// The servers under test, including those of a key-value store.
-    Broker,
-    /// The producer process: the client library and the program that wraps it.
-    Client,
-    /// Code that processes records on top of a client library.
-    Application,
-    /// The settings in force permit the anomaly.
-    Configuration,
-    /// The history does not single out a component.
-    Unknown,
+choice_enum! {
+    /// A component that can be responsible for a finding.
+    #[derive(PartialOrd, Ord, Serialize, Deserialize)]
+    #[serde(rename_all = "lowercase")]
+    Component {
+        /// The servers under test, including those of a key-value store.
+        Broker = "broker",
+        /// The producer process: the client library and the program that wraps it.
+        Client = "client",
+        /// Code that processes records on top of a client library.
+        Application = "application",
+        /// The settings in force permit the anomaly.
+        Configuration = "configuration",
+        /// The history does not single out a component.
+        Unknown = "unknown",
+    }
 }
 
 impl Component {
-    /// Returns the name used in JSON and in reports.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Broker => "broker",
-            Self::Client => "client",
-            Self::Application => "application",
-            Self::Configuration => "configuration",
-            Self::Unknown => "unknown",
-        }
-    }
-
     pub(crate) fn because(self, evidence: impl Into<String>) -> Attribution {
         Attribution {
             component: self,

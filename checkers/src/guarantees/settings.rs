@@ -5,24 +5,39 @@ use std::fmt;
 use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The producer's `acks` setting.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Acks {
-    /// `acks=0`: the broker sends no response.
-    None,
-    /// `acks=1`: the leader responds after its local append.
-    Leader,
-    /// `acks=all`: the leader responds once every in-sync replica has the record.
-    All,
+use crate::choice_enum;
+
+choice_enum! {
+    /// The producer's `acks` setting.
+    Acks {
+        /// `acks=0`: the broker sends no response.
+        None = "0",
+        /// `acks=1`: the leader responds after its local append.
+        Leader = "1",
+        /// `acks=all`: the leader responds once every in-sync replica has the record.
+        All = "all",
+    }
 }
 
-impl fmt::Display for Acks {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Acks::None => "0",
-            Acks::Leader => "1",
-            Acks::All => "all",
-        })
+impl Acks {
+    /// Parses a name, accepting `-1` for `all` as Kafka does.
+    ///
+    /// # Errors
+    /// If the name is unknown.
+    pub fn parse_with_alias(text: &str) -> Result<Acks, String> {
+        match text {
+            "-1" => Ok(Acks::All),
+            _ => text.parse(),
+        }
+    }
+
+    /// Returns the value used in a Produce request.
+    pub fn wire(self) -> i16 {
+        match self {
+            Acks::None => 0,
+            Acks::Leader => 1,
+            Acks::All => -1,
+        }
     }
 }
 
@@ -60,26 +75,42 @@ impl<'de> Deserialize<'de> for Acks {
             }
 
             fn visit_str<E: de::Error>(self, acks: &str) -> Result<Acks, E> {
-                match acks {
-                    "0" => Ok(Acks::None),
-                    "1" => Ok(Acks::Leader),
-                    "-1" | "all" => Ok(Acks::All),
-                    other => Err(E::invalid_value(de::Unexpected::Str(other), &self)),
-                }
+                Acks::parse_with_alias(acks)
+                    .map_err(|_| E::invalid_value(de::Unexpected::Str(acks), &self))
             }
         }
         deserializer.deserialize_any(AcksVisitor)
     }
 }
 
-/// The policy for syncing a log to disk.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Flush {
-    /// Syncing is left to the operating system.
-    Never,
-    /// Each batch is synced before it is acknowledged.
-    Batch,
+choice_enum! {
+    /// The policy for syncing a log to disk.
+    #[derive(Serialize, Deserialize)]
+    #[serde(rename_all = "lowercase")]
+    Flush {
+        /// Syncing is left to the operating system.
+        Never = "never",
+        /// Each batch is synced before it is acknowledged.
+        Batch = "batch",
+    }
+}
+
+impl Flush {
+    /// Returns the value of Kafka's `flush.messages`.
+    pub fn interval(self) -> &'static str {
+        match self {
+            Flush::Batch => "1",
+            Flush::Never => "9223372036854775807",
+        }
+    }
+
+    /// Returns the policy for a value of `flush.messages`. Only 1 syncs every acknowledged record.
+    pub fn from_interval(messages: &str) -> Flush {
+        match messages {
+            "1" => Flush::Batch,
+            _ => Flush::Never,
+        }
+    }
 }
 
 /// The scheme by which a log is replicated.

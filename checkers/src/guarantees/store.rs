@@ -5,59 +5,42 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::choice_enum;
 use crate::fault_description::DataLoss;
 
-/// A guaranteed consistency level, ordered from weakest to strongest.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum GuaranteedLevel {
-    /// No guarantee.
-    #[default]
-    None,
-    /// Reads eventually reflect writes.
-    Eventual,
-    /// The four session guarantees (Terry et al., 1994).
-    Sessions,
-    /// Sequential consistency (Lamport, 1979).
-    Sequential,
-    /// Linearizability (Herlihy and Wing, 1990).
-    Linearizable,
-}
-
-impl GuaranteedLevel {
-    /// Returns the name used in headers.
-    pub fn name(self) -> &'static str {
-        match self {
-            GuaranteedLevel::None => "none",
-            GuaranteedLevel::Eventual => "eventual",
-            GuaranteedLevel::Sessions => "sessions",
-            GuaranteedLevel::Sequential => "sequential",
-            GuaranteedLevel::Linearizable => "linearizable",
-        }
+choice_enum! {
+    /// A guaranteed consistency level, ordered from weakest to strongest.
+    #[derive(Default, PartialOrd, Ord, Serialize, Deserialize)]
+    #[serde(rename_all = "kebab-case")]
+    GuaranteedLevel {
+        /// No guarantee.
+        #[default]
+        None = "none",
+        /// Reads eventually reflect writes.
+        Eventual = "eventual",
+        /// The four session guarantees (Terry et al., 1994).
+        Sessions = "sessions",
+        /// Sequential consistency (Lamport, 1979).
+        Sequential = "sequential",
+        /// Linearizability (Herlihy and Wing, 1990).
+        Linearizable = "linearizable",
     }
 }
 
 /// The guarantees of a key-value store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct StoreGuarantees {
     /// The consistency of the strongest reads in the run. Linearizability never applies to local
     /// reads.
-    #[serde(default)]
     pub level: GuaranteedLevel,
     /// Whether a `newest` read reflects every write acknowledged before it began, as with quorums
     /// where W + R > N. This does not imply a total order.
-    #[serde(default)]
     pub fresh_reads: bool,
     /// Whether an acknowledged write is durable until it is overwritten.
-    #[serde(default = "default_true")]
     pub keeps_acknowledged: bool,
     /// Whether replicas agree some time after the last fault.
-    #[serde(default = "default_true")]
     pub converges: bool,
-}
-
-fn default_true() -> bool {
-    true
 }
 
 impl Default for StoreGuarantees {
@@ -73,15 +56,15 @@ impl Default for StoreGuarantees {
 
 /// A key-value store, as the header's `store` describes it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Store {
     /// The built-in broker's replication mode, or the name of another system.
-    #[serde(default)]
     pub mode: String,
     /// The guarantees to check.
-    #[serde(default, alias = "promises")]
+    #[serde(alias = "promises")]
     pub guarantees: StoreGuarantees,
     /// The kinds of data loss that can destroy a copy.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub vulnerable_to: Vec<DataLoss>,
     /// The fewest replicas that a read or write relies on. The default is a majority of the nodes.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -6,6 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Value;
+use crate::choice_enum;
 
 /// The member's process started and created its client. The value names the library.
 pub const CONNECT: &str = "connect";
@@ -61,30 +62,34 @@ pub(crate) fn commit_offsets(value: &Value) -> Option<Vec<(&str, i64)>> {
         .collect()
 }
 
-/// When members commit offsets.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum CommitMode {
-    /// Before processing, which gives at-most-once delivery.
-    Before,
-    /// After processing, which gives at-least-once delivery.
-    After,
-    /// After processing, without waiting for the response.
-    Async,
-    /// The library commits (`enable.auto.commit`).
-    Auto,
+choice_enum! {
+    /// When members commit offsets.
+    #[derive(Serialize, Deserialize)]
+    #[serde(rename_all = "lowercase")]
+    CommitMode {
+        /// Before processing, which gives at-most-once delivery.
+        Before = "before",
+        /// After processing, which gives at-least-once delivery.
+        After = "after",
+        /// After processing, without waiting for the response.
+        Async = "async",
+        /// The library commits (`enable.auto.commit`).
+        Auto = "auto",
+    }
 }
 
-/// How a group moves partitions between members.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum RebalanceProtocol {
-    /// Every member revokes all its partitions.
-    Eager,
-    /// Members revoke only the partitions that move (KIP-429).
-    Cooperative,
-    /// The coordinator assigns partitions incrementally (KIP-848).
-    Consumer,
+choice_enum! {
+    /// How a group moves partitions between members.
+    #[derive(Serialize, Deserialize)]
+    #[serde(rename_all = "lowercase")]
+    RebalanceProtocol {
+        /// Every member revokes all its partitions.
+        Eager = "eager",
+        /// Members revoke only the partitions that move (KIP-429).
+        Cooperative = "cooperative",
+        /// The coordinator assigns partitions incrementally (KIP-848).
+        Consumer = "consumer",
+    }
 }
 
 /// The `group` field of the header.

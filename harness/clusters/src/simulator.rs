@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use plimsoll_broker::core::config::NodeConfig;
-use plimsoll_broker::server::{BrokerArgs, Flush, Role};
+use plimsoll_broker::server::{self, BrokerArgs, Role};
 use plimsoll_broker::simulation::{self, Latency, Timing};
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::real::stop::StopFlags;
@@ -14,7 +14,7 @@ use plimsoll_engine::runner::{HarnessError, LiveChecker, RunOutcome};
 use plimsoll_engine::session::{Placement, Side};
 use plimsoll_engine::system::NodeSpec;
 use plimsoll_nemesis::faults::Need;
-use plimsoll_spec::options::{FlushPolicy, Key, Options};
+use plimsoll_spec::options::{Flush, Key, Options};
 use plimsoll_spec::{Capabilities, RunSpec};
 
 use crate::cluster::{BoundWorkload, Cluster, Execution};
@@ -190,7 +190,7 @@ impl Simulator {
             replica_lag_time_max: Some(Duration::from_millis(options.replica_lag_time_max.ms)),
             replica_lag_max_messages: options.replica_lag_max_messages.map(i64::from),
             session_timeout: Some(Duration::from_millis(options.session_timeout.ms)),
-            flush: (options.flush == FlushPolicy::Batch).then_some(Flush::Batch),
+            flush: (options.flush == Flush::Batch).then_some(server::Flush::Batch),
             min_insync: Some(options.min_insync().into()),
             unclean_elections: Some(options.unclean_elections),
             elr: Some(effective.elr),

@@ -15,7 +15,7 @@ use plimsoll_systems::{
     has_kraft, has_zookeeper,
 };
 
-use plimsoll_spec::options::FlushPolicy;
+use plimsoll_spec::options::Flush;
 use plimsoll_spec::options::Options;
 
 /// Applications are written for Kafka's `group.initial.rebalance.delay.ms` of 3 s. Without any delay,
@@ -83,10 +83,7 @@ impl ResolvedSystem {
         let reads_flush = ["flush", "flush_batch"]
             .iter()
             .any(|name| description.uses(name));
-        if description.speaks.store().is_some()
-            && options.flush == FlushPolicy::Batch
-            && !reads_flush
-        {
+        if description.speaks.store().is_some() && options.flush == Flush::Batch && !reads_flush {
             bail!(usage_error(
                 "--flush does not apply to this store; use its own setting, as in --system redis:fsync=always (see docs/reference/systems.md)"
             ));

@@ -8,7 +8,6 @@
 #[macro_use]
 extern crate plimsoll_report;
 
-mod choice;
 mod client;
 pub mod duration;
 pub mod enter;

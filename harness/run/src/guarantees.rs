@@ -2,7 +2,6 @@
 
 use plimsoll_checkers::FORCE_ELECTION;
 use plimsoll_checkers::guarantees::{Acks, FaultClasses, Flush, Guarantees, Settings};
-use plimsoll_spec::options::{self, FlushPolicy};
 
 use crate::context::Run;
 
@@ -10,18 +9,11 @@ use crate::context::Run;
 pub fn guarantees(run: Run<'_>) -> Guarantees {
     let options = run.options;
     let settings = Settings {
-        acks: match options.acks {
-            options::Acks::None => Acks::None,
-            options::Acks::Leader => Acks::Leader,
-            options::Acks::All => Acks::All,
-        },
+        acks: options.acks,
         min_insync: options.min_insync(),
         replication_factor: options.replication_factor,
         unclean_elections: options.unclean_elections,
-        flush: match options.flush {
-            FlushPolicy::Never => Flush::Never,
-            FlushPolicy::Batch => Flush::Batch,
-        },
+        flush: options.flush,
         elr: run.effective.elr,
         idempotent: options.idempotent,
         retries: run.effective.retries(),
@@ -36,7 +28,7 @@ pub fn guarantees(run: Run<'_>) -> Guarantees {
             .faults()
             .any(|kind| kind.loses_records(synced))
     };
-    let disk = destroys_data(options.flush == FlushPolicy::Batch);
+    let disk = destroys_data(options.flush == Flush::Batch);
     // The client settings of a pipeline belong to its subject, not to the feeder.
     let settings = match options.workload.is_pipeline() {
         true => Settings {

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::context::Run;
 use crate::schedule::schedule;
 use crate::workloads::changed_timers;
-use plimsoll_spec::options::{Acks, FlushPolicy};
+use plimsoll_spec::options::{Acks, Flush};
 
 /// Bounds the size of `test.json` when the time limit is very long.
 const FAULTS_MAX: usize = 10_000;
@@ -77,7 +77,7 @@ impl ClusterFacts {
             acks_all: options.acks == Acks::All || options.workload.is_pipeline(),
             idempotent: options.idempotent,
             unclean_elections: options.unclean_elections,
-            syncs_batches: options.flush == FlushPolicy::Batch,
+            syncs_batches: options.flush == Flush::Batch,
             elr: run.effective.elr,
             uses_zookeeper: run.effective.uses_zookeeper(),
             has_kafka_jar: run.cluster.has_kafka_jar,

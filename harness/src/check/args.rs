@@ -200,8 +200,8 @@ fn model_parser() -> impl TypedValueParser<Value = Model> {
 }
 
 fn failed_cas_parser() -> impl TypedValueParser<Value = FailedCas> {
-    let all = [FailedCas::Observes, FailedCas::SaysNothing];
-    PossibleValuesParser::new(all.map(FailedCas::name)).try_map(|name| name.parse::<FailedCas>())
+    PossibleValuesParser::new(FailedCas::NAMES.iter().rev().copied())
+        .try_map(|name| name.parse::<FailedCas>())
 }
 
 /// Parses `--initial`: JSON, `nil` or a bare string.

@@ -4,6 +4,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::choice_enum;
+
 /// The data type that a history is checked against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -88,36 +90,15 @@ impl FromStr for Model {
     }
 }
 
-/// The meaning of a compare-and-set that failed without an error.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum FailedCas {
-    /// It had no effect and reveals nothing. This is Jepsen's convention.
-    #[default]
-    SaysNothing,
-    /// It observed a value other than the expected one, as in Porcupine's etcd model.
-    Observes,
-}
-
-impl FailedCas {
-    /// Returns the name used on the command line and in headers.
-    pub fn name(self) -> &'static str {
-        match self {
-            FailedCas::SaysNothing => "says-nothing",
-            FailedCas::Observes => "observes",
-        }
-    }
-}
-
-impl FromStr for FailedCas {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let all = [FailedCas::SaysNothing, FailedCas::Observes];
-        let mut all = all.into_iter();
-        let found = all.find(|meaning| meaning.name() == text);
-        found.ok_or_else(|| {
-            format!("expected observes or says-nothing for a failed cas, not \"{text}\"")
-        })
+choice_enum! {
+    /// The meaning of a compare-and-set that failed without an error.
+    #[derive(Default, Serialize, Deserialize)]
+    #[serde(rename_all = "kebab-case")]
+    FailedCas {
+        /// It had no effect and reveals nothing. This is Jepsen's convention.
+        #[default]
+        SaysNothing = "says-nothing",
+        /// It observed a value other than the expected one, as in Porcupine's etcd model.
+        Observes = "observes",
     }
 }

@@ -11,6 +11,7 @@ pub(super) use faults::Fault;
 use names::Interner;
 pub(super) use replicas::{Replicas, Round};
 
+use crate::choice_enum;
 use crate::facts::cluster::Cluster;
 use crate::history::{History, HistoryError, Op, OpType, Process, Value};
 use crate::models::{Model, require_known_ops};
@@ -18,27 +19,21 @@ use crate::models::{Model, require_known_ops};
 /// The completion position of an operation that never completed.
 pub(super) const NEVER: u32 = u32::MAX;
 
-/// The consistency that a read requested.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum ReadLevel {
-    /// The newest value, using the store's strongest read.
-    Newest,
-    /// The value on the node that received the request.
-    Local,
+choice_enum! {
+    /// The consistency that a read requested.
+    #[derive(PartialOrd, Ord, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "kebab-case")]
+    ReadLevel {
+        /// The newest value, using the store's strongest read.
+        Newest = "newest",
+        /// The value on the node that received the request.
+        Local = "local",
+    }
 }
 
 impl ReadLevel {
     /// All levels, strongest first.
     pub const ALL: [ReadLevel; 2] = [ReadLevel::Newest, ReadLevel::Local];
-
-    /// Returns the name used in histories.
-    pub fn name(self) -> &'static str {
-        match self {
-            ReadLevel::Newest => "newest",
-            ReadLevel::Local => "local",
-        }
-    }
 }
 
 /// The outcome of an operation.

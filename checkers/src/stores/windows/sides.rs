@@ -8,28 +8,20 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::StoreWindow;
+use crate::choice_enum;
 use crate::stores::indexed::{Fault, HistoryIndex};
 
-/// The position of a client relative to a network partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Side {
-    /// Connected to more than half of the nodes.
-    Majority,
-    /// Connected to at most half of the nodes.
-    Minority,
-    /// Not affected by the partition.
-    Everywhere,
-}
-
-impl Side {
-    /// Returns the name used in JSON.
-    pub fn name(self) -> &'static str {
-        match self {
-            Side::Majority => "majority",
-            Side::Minority => "minority",
-            Side::Everywhere => "everywhere",
-        }
+choice_enum! {
+    /// The position of a client relative to a network partition.
+    #[derive(PartialOrd, Ord, Serialize, Deserialize)]
+    #[serde(rename_all = "kebab-case")]
+    Side {
+        /// Connected to more than half of the nodes.
+        Majority = "majority",
+        /// Connected to at most half of the nodes.
+        Minority = "minority",
+        /// Not affected by the partition.
+        Everywhere = "everywhere",
     }
 }
 

@@ -10,7 +10,7 @@ use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::config_names::{
     BROKER_FLUSH, BROKER_SESSION, MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS, ZOOKEEPER_SESSION,
 };
-use plimsoll_spec::options::{Acks, FlushPolicy, Key, Overrides, Setting};
+use plimsoll_spec::options::{Acks, Flush, Key, Overrides, Setting};
 
 use serde::{Deserialize, Serialize};
 
@@ -97,7 +97,7 @@ impl Change {
             Self::BrokerSessionMs(ms) | Self::ZookeeperSessionMs(ms) => {
                 Setting::BrokerSessionTimeout(Duration { ms })
             }
-            Self::SyncBatches => Setting::Flush(FlushPolicy::Batch),
+            Self::SyncBatches => Setting::Flush(Flush::Batch),
         })
     }
 

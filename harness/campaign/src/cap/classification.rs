@@ -1,7 +1,7 @@
 //! Classifies a scheme as consistent (CP) or available (AP) from its measurements.
 
 use plimsoll_checkers::Validity;
-use plimsoll_engine::choice_enum;
+use plimsoll_checkers::choice_enum;
 use plimsoll_report::numbers::{count, counted, duration_ms};
 use plimsoll_report::text::{join, text_if};
 

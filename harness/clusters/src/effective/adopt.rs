@@ -10,7 +10,7 @@ use plimsoll_spec::options::config_names::{
     BROKER_SESSION, MIN_INSYNC, REPLICA_LAG, TOPIC_FLUSH, UNCLEAN_ELECTIONS, ZOOKEEPER_SESSION,
     suggestion,
 };
-use plimsoll_spec::options::{Acks, FlushPolicy, KAFKA_REPLICA_LAG_MS, KAFKA_SESSION_MS, Key};
+use plimsoll_spec::options::{Acks, Flush, KAFKA_REPLICA_LAG_MS, KAFKA_SESSION_MS, Key};
 use plimsoll_systems::minor_version;
 
 /// The longest that Kafka collects ISR changes before it announces them through ZooKeeper.
@@ -173,7 +173,7 @@ impl Effective<'_> {
             None => _ = self.assumed.insert(Key::UncleanElections),
         }
         match values::<String>(&self.topic, TOPIC_FLUSH).next() {
-            Some(interval) => options.flush = FlushPolicy::from_interval(&interval),
+            Some(interval) => options.flush = Flush::from_interval(&interval),
             None => _ = self.assumed.insert(Key::Flush),
         }
     }

@@ -7,7 +7,7 @@ use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_spec::options::config_names::{
     BROKER_FLUSH, MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS,
 };
-use plimsoll_spec::options::{FlushPolicy, Key};
+use plimsoll_spec::options::{Flush, Key};
 use plimsoll_workloads::clients::{NewTopic, RecordFormat};
 
 use super::{Effective, values};
@@ -23,7 +23,7 @@ impl Effective<'_> {
             .max()
             .map(|it| it.to_string());
         let matches_option = |messages: &String| {
-            !self.spec.is_set(Key::Flush) || FlushPolicy::from_interval(messages) == options.flush
+            !self.spec.is_set(Key::Flush) || Flush::from_interval(messages) == options.flush
         };
         let flush = inherited
             .filter(matches_option)

@@ -1,7 +1,7 @@
 //! Assigns clients to network locations. A client that is pinned to a node shares its side of every
 //! network partition and fetches metadata from it.
 
-use crate::choice_enum;
+use plimsoll_checkers::choice_enum;
 
 choice_enum! {
     /// The position of clients in the network.

@@ -13,7 +13,7 @@ use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::schedule::script::{Action, Condition, Step, Wait, flatten};
 use plimsoll_spec::Capabilities;
 use plimsoll_spec::options::config_names::{MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS};
-use plimsoll_spec::options::{Acks, FlushPolicy};
+use plimsoll_spec::options::{Acks, Flush};
 use plimsoll_workloads::clients::NewTopic;
 use plimsoll_workloads::external::{Topics, Traffic, final_read};
 use plimsoll_workloads::transport::KafkaClient;
@@ -98,9 +98,9 @@ pub fn adopt_observed(effective: &mut Effective<'_>, console: &Console) {
     let is_unclean = values(UNCLEAN_ELECTIONS).map(|it| it == "true").max();
     options.unclean_elections = is_unclean.unwrap_or(options.unclean_elections)
         || console.ledger.borrow().has_switched_elections;
-    let flush = values(TOPIC_FLUSH).map(|it| FlushPolicy::from_interval(it));
+    let flush = values(TOPIC_FLUSH).map(|it| Flush::from_interval(it));
     options.flush = flush
-        .max_by_key(|it| *it == FlushPolicy::Never)
+        .max_by_key(|it| *it == Flush::Never)
         .unwrap_or(options.flush);
 }
 

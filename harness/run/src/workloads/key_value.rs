@@ -15,7 +15,7 @@ use plimsoll_workloads::transport::KeyValueClient;
 
 use super::binding::{bind, session_settings};
 use crate::context::Run;
-use plimsoll_spec::options::{FlushPolicy, ModeChoice, Options};
+use plimsoll_spec::options::{Flush, ModeChoice, Options};
 
 /// Target number of keys per run. The final read fetches each of them from every replica.
 const TARGET_KEYS: f64 = 300.0;
@@ -99,7 +99,7 @@ fn copies(options: &Options) -> u16 {
 /// Returns the kinds of data loss that the run's faults cause and the store need not survive.
 fn vulnerable_to(run: Run<'_>, protocol: StoreProtocol) -> Vec<DataLoss> {
     let synced = match protocol {
-        StoreProtocol::Builtin => run.options.flush == FlushPolicy::Batch,
+        StoreProtocol::Builtin => run.options.flush == Flush::Batch,
         _ => run.cluster.system.description.syncs_writes(),
     };
     let can_lose = run

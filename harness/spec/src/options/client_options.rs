@@ -6,7 +6,7 @@ use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::{ClientChoice, Library};
 use plimsoll_workloads::clients::Compression;
 
-use super::choices::Acks;
+use super::Acks;
 use super::client_config::ClientConfig;
 use super::client_config::names::{self, MAX_IN_FLIGHT};
 use super::config_names::suggestion;

@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use plimsoll_checkers::guarantees::Delivery;
+use plimsoll_checkers::guarantees::{Acks, Delivery, Flush};
 use plimsoll_checkers::history::member::{CommitMode, RebalanceProtocol};
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::forward::Forwards;
@@ -21,7 +21,7 @@ use plimsoll_workloads::transport::Bootstrap;
 use plimsoll_workloads::txn::{AfterAbort, TxnFaults};
 use serde::{Deserialize, Serialize};
 
-use super::choices::{Acks, FlushPolicy, Format, Isolation};
+use super::choices::{Format, Isolation};
 use super::client_config::ClientConfig;
 use super::config_names::suggestion;
 use super::equivalents::equivalent_option;
@@ -30,9 +30,6 @@ use super::metadata::{OptionInfo, declare_options, switch, value};
 use super::mode::ModeChoice;
 use super::parse::{self, boolean, number, variant};
 use super::value::OptionValue;
-
-const COMMIT_MODES: &[&str] = &["before", "after", "async", "auto"];
-const REBALANCE_PROTOCOLS: &[&str] = &["eager", "cooperative", "consumer"];
 
 declare_options! {
     "Cluster" {
@@ -96,8 +93,8 @@ declare_options! {
         /// Allow out-of-sync replicas to become leader. Sets unclean.leader.election.enable
         UncleanElections unclean_elections: bool = "false" => "unclean-elections", boolean, switch().common();
         /// Sync each batch to disk before acknowledging it, or leave syncing to the OS
-        Flush flush: FlushPolicy = "never"
-            => "flush", FlushPolicy::from_str, value("POLICY").one_of(FlushPolicy::NAMES);
+        Flush flush: Flush = "never"
+            => "flush", Flush::from_str, value("POLICY").one_of(Flush::NAMES);
         /// Leave the timers of Kafka and of the client library at their defaults, instead of
         /// shortening them to fit a short run. An audit turns this on
         DefaultTimers default_timers: bool = "false" => "default-timers", boolean, switch().tuning();
@@ -203,10 +200,10 @@ declare_options! {
         /// When members commit: before or after processing, after it without waiting (async), or
         /// with enable.auto.commit
         Commit commit: CommitMode = "after"
-            => "commit", variant::<CommitMode>(COMMIT_MODES), value("WHEN").one_of(COMMIT_MODES);
+            => "commit", CommitMode::from_str, value("WHEN").one_of(CommitMode::NAMES);
         /// Rebalance protocol: eager, cooperative (KIP-429) or consumer (KIP-848, requires Kafka 4)
-        Rebalance rebalance: RebalanceProtocol = "eager" => "rebalance", variant::<RebalanceProtocol>(REBALANCE_PROTOCOLS),
-            value("PROTOCOL").one_of(REBALANCE_PROTOCOLS).tuning();
+        Rebalance rebalance: RebalanceProtocol = "eager" => "rebalance", RebalanceProtocol::from_str,
+            value("PROTOCOL").one_of(RebalanceProtocol::NAMES).tuning();
         /// Give each member a group.instance.id (KIP-345)
         StaticMembership static_membership: bool = "false" => "static-membership", boolean, switch().tuning();
         /// Whether members also leave, rejoin and stall, about once per fault interval. In a

@@ -23,7 +23,7 @@ mod secrets;
 mod timers;
 mod value;
 
-pub use choices::{Acks, FlushPolicy, Format, Isolation};
+pub use choices::{Format, Isolation};
 pub use client_config::ClientConfig;
 pub use client_config::names::{MAX_IN_FLIGHT, is_consumer_only, is_producer_only};
 pub use declarations::{Key, Options, Setting};
@@ -35,5 +35,6 @@ pub use matrix::Matrix;
 pub use metadata::OptionInfo;
 pub use mode::{ModeChoice, ModeProperties};
 pub use overrides::{Overrides, PER_RUN_OPTIONS, shell_quote};
+pub use plimsoll_checkers::guarantees::{Acks, Flush};
 pub use producer::{producer_config, report_limit, security_settings};
 pub use timers::{KAFKA_OPTION_TIMERS, KAFKA_OTHER_TIMERS, KAFKA_REPLICA_LAG_MS, KAFKA_SESSION_MS};

@@ -10,7 +10,7 @@ use plimsoll_systems::BrokerConfig;
 use plimsoll_systems::client_library::ClientChoice;
 use plimsoll_workloads::{app, clients, group, txn};
 
-use super::{choices, faults, mode};
+use super::{Acks, Flush, choices, faults, mode};
 
 /// A value that an option can have.
 pub(super) trait OptionValue {
@@ -30,14 +30,14 @@ macro_rules! option_values {
 
 option_values! {
     bool, u16, u32, u64, f64, String, mode::ModeChoice, TargetRole,
-    choices::Acks, choices::FlushPolicy, choices::Format,
+    Acks, Flush, CommitMode, RebalanceProtocol, choices::Format,
     choices::Isolation, app::OutputId, app::RecordTemplate,
     clients::registers::ReadLevel, group::Churn, txn::AfterAbort, txn::TxnFaults,
     plimsoll_checkers::guarantees::Delivery, plimsoll_engine::forward::Forwards,
     plimsoll_engine::session::Placement, plimsoll_systems::SystemChoice,
     plimsoll_workloads::WorkloadChoice,
     plimsoll_workloads::transport::Bootstrap => |it| it.to_string();
-    CommitMode, RebalanceProtocol, Plane => |it| format!("{it:?}").to_lowercase();
+    Plane => |it| format!("{it:?}").to_lowercase();
     ClientChoice => |it| match it {
         ClientChoice::Exec(command) => format!("exec:{}", command.join(" ")),
         _ => it.to_string(),

@@ -7,7 +7,7 @@ use plimsoll_workloads::WorkloadChoice;
 
 use crate::capabilities::Capabilities;
 use crate::options::config_names::suggestion;
-use crate::options::{FlushPolicy, Key, Options, Overrides, Setting, equivalent_option};
+use crate::options::{Flush, Key, Options, Overrides, Setting, equivalent_option};
 use crate::scenario::{self, Scenario};
 
 /// Scenario options that a discovered cluster determines. The steps adapt to the cluster instead.
@@ -169,7 +169,7 @@ fn implied_options(options: &Options, given: &Overrides) -> Result<Overrides, Us
             };
             let setting = key.parse(&match key {
                 Key::BrokerSessionTimeout | Key::ReplicaLagTimeMax => format!("{text}ms"),
-                Key::Flush => FlushPolicy::from_interval(text).to_string(),
+                Key::Flush => Flush::from_interval(text).to_string(),
                 _ => text.to_lowercase(),
             });
             let setting = setting

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use plimsoll_engine::choice_enum;
+use plimsoll_checkers::choice_enum;
 use plimsoll_report::secret::redact;
 
 use crate::check_version;

@@ -3,8 +3,8 @@
 
 use std::num::NonZeroU32;
 
+use plimsoll_checkers::choice_enum;
 use plimsoll_checkers::history::record_key;
-use plimsoll_engine::choice_enum;
 
 choice_enum! {
     /// The producer's `compression.type`.

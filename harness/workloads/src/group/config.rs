@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::choice_enum;
 use plimsoll_checkers::history::member::{CommitMode, GroupSettings, RebalanceProtocol};
-use plimsoll_engine::choice_enum;
 
 use crate::clients::library::Feature;
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::choice_enum;
 use plimsoll_checkers::history::txn::TxnSettings;
-use plimsoll_engine::choice_enum;
 
 pub(super) type Settings = BTreeMap<String, String>;
 

@@ -11,7 +11,7 @@ mod redis;
 mod zookeeper;
 
 use bytes::BytesMut;
-use plimsoll_engine::choice_enum;
+pub use plimsoll_checkers::stores::ReadLevel;
 
 use self::builtin::Builtin;
 use self::cassandra::Cassandra;
@@ -21,16 +21,6 @@ use self::postgresql::Postgresql;
 pub use self::postgresql::ReplicationStatus;
 use self::redis::Redis;
 use self::zookeeper::{SrvrCommand, Zookeeper};
-
-choice_enum! {
-    /// The consistency level of key-value reads.
-    ReadLevel {
-        /// The strongest read that the store offers: the newest value or an error.
-        Newest = "newest",
-        /// The contacted node's local value, which may be stale.
-        Local = "local",
-    }
-}
 
 /// The wire protocol of a key-value store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

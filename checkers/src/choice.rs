@@ -1,4 +1,4 @@
-//! Enums whose variants are selected by name in options and configuration files.
+//! Enums whose variants are selected by name in options, configuration files and histories.
 
 /// Declares a public enum with `NAMES`, `name`, `FromStr` and `Display`.
 #[macro_export]
@@ -17,7 +17,7 @@ macro_rules! choice_enum {
             /// The names of all variants.
             pub const NAMES: &[&str] = &[$($name),+];
 
-            /// Returns the name used in options and configuration files.
+            /// Returns the name used in options and files.
             pub fn name(self) -> &'static str {
                 match self {
                     $(Self::$variant => $name,)+
