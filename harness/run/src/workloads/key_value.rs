@@ -1,8 +1,9 @@
 //! Builds a key-value workload, and derives its guarantees.
 
 use plimsoll_checkers::DataLoss;
-use plimsoll_checkers::guarantees::{GuaranteedLevel, StoreGuarantees};
+use plimsoll_checkers::guarantees::{GuaranteedLevel, Store, StoreGuarantees};
 use plimsoll_clusters::BoundWorkload;
+use plimsoll_report::text::text_if;
 use plimsoll_workloads::DataType;
 use plimsoll_workloads::clients::registers::{
     Consistency, ReadLevel, RegisterSettings, StoreProtocol,
@@ -67,6 +68,7 @@ fn key_value_config(run: Run<'_>, kind: DataType) -> KeyValueConfig {
     guarantees.keeps_acknowledged |= options.strict;
     let is_leaderless =
         protocol == StoreProtocol::Builtin && options.mode.properties.is_leaderless();
+    let vulnerable_to = vulnerable_to(run, protocol);
     KeyValueConfig {
         replicas: options.replication_factor,
         workload: GeneratorSettings {
@@ -77,11 +79,14 @@ fn key_value_config(run: Run<'_>, kind: DataType) -> KeyValueConfig {
         },
         reads: options.reads,
         request_timeout_ms: REQUEST_TIMEOUT_MS,
-        mode: (protocol == StoreProtocol::Builtin).then(|| options.mode.to_string()),
-        guarantees: for_reads(options.reads, guarantees),
-        vulnerable_to: vulnerable_to(run, protocol),
-        copies: copies(options),
-        failure_detection_ms: options.session_timeout.ms,
+        store: Store {
+            mode: text_if(protocol == StoreProtocol::Builtin, options.mode.to_string()),
+            guarantees: for_reads(options.reads, guarantees),
+            copies: (!vulnerable_to.is_empty()).then(|| copies(options).into()),
+            vulnerable_to,
+            deadline_ms: None,
+            failure_detection_ms: Some(options.session_timeout.ms),
+        },
     }
 }
 

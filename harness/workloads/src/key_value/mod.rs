@@ -13,8 +13,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use generator::{DataType, GeneratorSettings};
-use plimsoll_checkers::DataLoss;
-use plimsoll_checkers::guarantees::{Store, StoreGuarantees};
+use plimsoll_checkers::guarantees::Store;
 use plimsoll_checkers::history::Header;
 use plimsoll_checkers::models::Model;
 use plimsoll_checkers::{Checker, KeyValueChecker};
@@ -47,16 +46,8 @@ pub struct KeyValueConfig {
     pub reads: ReadLevel,
     /// The time limit of one operation, including redirects.
     pub request_timeout_ms: u64,
-    /// The built-in broker's replication mode. Without one, reports name the system.
-    pub mode: Option<String>,
-    /// The guarantees to check.
-    pub guarantees: StoreGuarantees,
-    /// The kinds of data loss that can destroy a copy.
-    pub vulnerable_to: Vec<DataLoss>,
-    /// The fewest replicas that a read or write relies on.
-    pub copies: u16,
-    /// How long the store takes to detect a failed node.
-    pub failure_detection_ms: u64,
+    /// The store and its guarantees. Without a mode, reports name the system.
+    pub store: Store,
 }
 
 /// Clients that read and update keys.
@@ -107,14 +98,10 @@ impl Workload for KeyValueWorkload {
             DataType::Set => Model::SetFull,
             DataType::Counter => Model::Counter,
         });
-        header.store = Some(Store {
-            mode: config.mode.as_ref().unwrap_or(&header.system).clone(),
-            guarantees: config.guarantees,
-            vulnerable_to: config.vulnerable_to.clone(),
-            copies: (!config.vulnerable_to.is_empty()).then_some(config.copies.into()),
-            deadline_ms: None,
-            failure_detection_ms: Some(config.failure_detection_ms),
-        });
+        let store = header.store.insert(config.store.clone());
+        if store.mode.is_empty() {
+            store.mode.clone_from(&header.system);
+        }
     }
 
     fn on_phase(&mut self, cx: &mut Cx) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::guarantees::GuaranteedLevel;
+use plimsoll_checkers::guarantees::{self, GuaranteedLevel, StoreGuarantees};
 use plimsoll_checkers::history::{History, Op};
 use plimsoll_engine::session::{ClientPlan, Command, Driver, Event, NodeInfo, Role, Session, Side};
 use plimsoll_nemesis::schedule::Schedule;
@@ -82,16 +82,16 @@ fn new_session(kind: DataType) -> Session<KeyValueWorkload> {
         },
         reads: ReadLevel::Newest,
         request_timeout_ms: 1_000,
-        mode: None,
-        guarantees: StoreGuarantees {
-            level: GuaranteedLevel::Linearizable,
-            fresh_reads: true,
-            keeps_acknowledged: true,
-            converges: true,
+        store: guarantees::Store {
+            guarantees: StoreGuarantees {
+                level: GuaranteedLevel::Linearizable,
+                fresh_reads: true,
+                keeps_acknowledged: true,
+                converges: true,
+            },
+            failure_detection_ms: Some(0),
+            ..guarantees::Store::default()
         },
-        vulnerable_to: Vec::new(),
-        copies: 2,
-        failure_detection_ms: 0,
     };
     Session::new(
         KeyValueWorkload::new(config, &settings),
