@@ -4,7 +4,6 @@ use std::rc::Rc;
 
 use anyhow::Context;
 use plimsoll_clusters::BoundWorkload;
-use plimsoll_spec::options::Key;
 use plimsoll_workloads::PipelineKind;
 use plimsoll_workloads::app::App;
 use plimsoll_workloads::group::GroupSubject;
@@ -22,7 +21,6 @@ const SETUP_MARGIN_MS: u64 = 600_000;
 
 pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkload> {
     let mut settings = session_settings(run);
-    let has_output = run.options.applies_to_workload(Key::Output);
     let config = PipelineConfig {
         kind,
         input: run.effective.topic(),
@@ -32,7 +30,7 @@ pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkloa
         format: run.effective.record_format(),
         start_limit_ms: settings.setup_limit_ms,
         input_choice: run.options.input_choice(),
-        output_choice: has_output.then(|| run.options.output_choice()),
+        output_choice: run.options.output_choice(),
         reference: read_reference(run.options)?,
         warms_up: run.options.warm_up,
     };

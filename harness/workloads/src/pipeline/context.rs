@@ -69,7 +69,7 @@ impl PipelineContext {
             instances: workload.instances.clone(),
             subject: Rc::clone(&workload.subject),
             writer: workload.config.input_choice.open(),
-            output_reader: Rc::new(OutputReader::new(workload.config.output_choice.as_ref())),
+            output_reader: Rc::new(OutputReader::new(&workload.config.output_choice)),
             input: Rc::clone(&inputs[0]),
             inputs,
             output: workload.config.output.as_ref().map(topic),

@@ -17,7 +17,7 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     let input = stored.unwrap_or_else(|| feeder.accepted());
     let output = cx.output_reader.read(cx).await?;
     input.iter().chain(&output).for_each(|log| record(cx, log));
-    if cx.output_reader.has(|it| !it.holds_lines) {
+    if !cx.output_reader.properties.holds_lines {
         require_ids(cx, &output)?;
     }
     let outputs = Vec::from_iter(output.into_iter().flat_map(|log| log.contents));

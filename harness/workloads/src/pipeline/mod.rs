@@ -64,8 +64,8 @@ pub struct PipelineConfig {
     pub start_limit_ms: u64,
     /// How the inputs reach the subject.
     pub input_choice: InputChoice,
-    /// Where the subject writes its results, if it has any.
-    pub output_choice: Option<OutputChoice>,
+    /// Where the subject writes its results.
+    pub output_choice: OutputChoice,
     /// What an application does without faults, if that is known or being recorded.
     pub reference: Option<Reference>,
     /// Whether the faults wait for the subject's first output, and not only for its group.

@@ -116,7 +116,7 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
     if !cx.config.warms_up {
         sleep(POSITION_DELAY).await;
     }
-    if cx.output_reader.has(|it| !it.holds_lines) {
+    if !cx.output_reader.properties.holds_lines {
         final_read::require_ids(cx, &cx.output_reader.read(cx).await?)?;
     }
     Ok(())
@@ -270,7 +270,7 @@ fn explain_silence(
                     format!("topic {}", topic.name),
                     "--output, or use --output-command for another sink",
                 ),
-                None => ("its sink".to_owned(), cx.output_reader.option()),
+                None => ("its sink".to_owned(), cx.output_reader.properties.option),
             };
             format!(
                 "consumed topic {input} but wrote nothing to {place} within {seconds} s; check {option}, and clear any state from earlier runs with --setup-command"

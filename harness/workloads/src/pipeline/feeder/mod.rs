@@ -244,7 +244,7 @@ impl Feeder {
     /// Feeds the remaining inputs of a reference that can be compared only as a whole. That includes a
     /// sink that looks like a filter, because later inputs may overwrite its rows.
     pub async fn feed_rest(&mut self) {
-        let may_overwrite = self.cx.output_reader.has(|it| it.may_overwrite);
+        let may_overwrite = self.cx.output_reader.properties.may_overwrite;
         let mut reference = self.cx.config.reference.iter();
         if reference.any(|it| it.needs_all_inputs() || it.limits_inputs() && may_overwrite) {
             self.feed_burst(usize::MAX).await;

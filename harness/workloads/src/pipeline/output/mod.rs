@@ -26,11 +26,6 @@ trait PipelineOutput {
 
     /// Reads all results. The caller repeats a read that fails.
     fn read<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<Vec<PartitionLog>>>;
-
-    /// Returns a number that is 0 at first and grows with each result, if that takes no read.
-    fn size(&self, _: &PipelineContext) -> Option<u64> {
-        None
-    }
 }
 
 /// What a kind of output can do.

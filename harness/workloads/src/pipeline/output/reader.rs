@@ -17,31 +17,22 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const HEADING_LINES: u64 = 10;
 
 pub(in crate::pipeline) struct OutputReader {
-    /// `None` if the subject writes nothing.
-    output: Option<Rc<dyn PipelineOutput>>,
+    pub properties: OutputProperties,
+    output: Rc<dyn PipelineOutput>,
     first_read: Cell<Option<Instant>>,
     /// The highest id that has been sent.
     highest_id: Cell<i64>,
 }
 
 impl OutputReader {
-    pub fn new(choice: Option<&OutputChoice>) -> Self {
+    pub fn new(choice: &OutputChoice) -> Self {
+        let output = choice.open();
         Self {
-            output: choice.map(OutputChoice::open),
+            properties: output.properties(),
+            output,
             first_read: Cell::default(),
             highest_id: Cell::default(),
         }
-    }
-
-    /// Returns whether there is an output, and it has a property.
-    pub fn has(&self, property: fn(OutputProperties) -> bool) -> bool {
-        self.output.iter().any(|it| property(it.properties()))
-    }
-
-    /// Returns the option that names the output.
-    pub fn option(&self) -> &'static str {
-        let output = self.output.as_ref();
-        output.map_or("--output", |it| it.properties().option)
     }
 
     /// Notes that the input `id` is about to be sent.
@@ -51,12 +42,9 @@ impl OutputReader {
 
     /// Reads all results.
     pub async fn read(&self, cx: &PipelineContext) -> Result<Vec<PartitionLog>> {
-        let Some(output) = &self.output else {
-            return Ok(Vec::new());
-        };
         let start = Instant::now();
         loop {
-            match output.read(cx).await {
+            match self.output.read(cx).await {
                 Err(_) if may_retry(cx, start) => sleep(RETRY_INTERVAL).await,
                 result => return result,
             }
@@ -65,27 +53,22 @@ impl OutputReader {
 
     /// Counts the results, if there is an output. The first call must precede all input.
     pub async fn count(&self, cx: &PipelineContext) -> Result<Option<u64>> {
-        let Some(output) = &self.output else {
-            return Ok(None);
-        };
-        let logs = match (output.size(cx), cx.tasks.phase()) {
-            (Some(size), _) => return Ok(Some(size)),
-            (None, Phase::Setup) => self.probe(cx, output.as_ref()).await?,
-            (None, _) => self.read(cx).await?,
+        if self.properties.is_in_cluster {
+            return Ok(cx.output.is_some().then(|| cx.output_count()));
+        }
+        let logs = match cx.tasks.phase() {
+            Phase::Setup => self.probe(cx).await?,
+            _ => self.read(cx).await?,
         };
         Ok(Some(logs.iter().map(|log| log.contents.len() as u64).sum()))
     }
 
     /// Reads the output during setup, and fails if it has results from an earlier run.
-    async fn probe(
-        &self,
-        cx: &PipelineContext,
-        output: &dyn PipelineOutput,
-    ) -> Result<Vec<PartitionLog>> {
+    async fn probe(&self, cx: &PipelineContext) -> Result<Vec<PartitionLog>> {
         let earlier = self.first_read.get();
         let start = earlier.unwrap_or_else(Instant::now);
         self.first_read.set(Some(start));
-        let logs = match output.read(cx).await {
+        let logs = match self.output.read(cx).await {
             Ok(logs) => logs,
             // The application may create its table or file on the first record.
             Err(_) if may_retry(cx, start) => Vec::new(),
@@ -96,7 +79,7 @@ impl OutputReader {
             .iter()
             .filter(|log| log.summary.unrecognized > HEADING_LINES)
             .find_map(|log| log.summary.sample.as_ref());
-        let option = self.option();
+        let option = self.properties.option;
         match (ids.max(), unrecognized) {
             (Some(_), _) if earlier.is_none() => bail!(
                 "{option} returned ids before any input was sent; empty the sink with --setup-command, because old ids would hide losses"
@@ -105,7 +88,7 @@ impl OutputReader {
             (Some(id), _) if id > self.highest_id.get() => bail!(
                 "{option} returned ids that have not been sent; empty the sink, because old ids would hide losses, or check --output-id"
             ),
-            (None, Some(sample)) if self.has(|it| it.holds_lines) => bail!(
+            (None, Some(sample)) if self.properties.holds_lines => bail!(
                 "{option} returns no recognizable ids; one line is {sample:?}; --output-id does not select an id in it; {}",
                 cx.log_tail()
             ),

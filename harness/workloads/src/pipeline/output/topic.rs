@@ -1,4 +1,4 @@
-//! Reads the output topic.
+//! Reads the output topic. A subject that writes nothing has none.
 
 use anyhow::Result;
 use plimsoll_engine::tasks::LocalFuture;
@@ -22,9 +22,5 @@ impl PipelineOutput for TopicOutput {
 
     fn read<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<Vec<PartitionLog>>> {
         Box::pin(async { Ok(read_output_topic(cx).await) })
-    }
-
-    fn size(&self, cx: &PipelineContext) -> Option<u64> {
-        Some(cx.output_count())
     }
 }
