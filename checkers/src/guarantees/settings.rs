@@ -1,8 +1,6 @@
 //! The settings that determine the guarantees of a replicated log.
 
-use std::fmt;
-
-use serde::de::{self, Visitor};
+use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::choice_enum;
@@ -53,33 +51,12 @@ impl Serialize for Acks {
 
 impl<'de> Deserialize<'de> for Acks {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct AcksVisitor;
-        impl Visitor<'_> for AcksVisitor {
-            type Value = Acks;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("0, 1, -1 or \"all\"")
-            }
-
-            fn visit_i64<E: de::Error>(self, acks: i64) -> Result<Acks, E> {
-                match acks {
-                    0 => Ok(Acks::None),
-                    1 => Ok(Acks::Leader),
-                    -1 => Ok(Acks::All),
-                    other => Err(E::invalid_value(de::Unexpected::Signed(other), &self)),
-                }
-            }
-
-            fn visit_u64<E: de::Error>(self, acks: u64) -> Result<Acks, E> {
-                self.visit_i64(i64::try_from(acks).unwrap_or(i64::MAX))
-            }
-
-            fn visit_str<E: de::Error>(self, acks: &str) -> Result<Acks, E> {
-                Acks::parse_with_alias(acks)
-                    .map_err(|_| E::invalid_value(de::Unexpected::Str(acks), &self))
-            }
-        }
-        deserializer.deserialize_any(AcksVisitor)
+        let value = serde_json::Value::deserialize(deserializer)?;
+        let name = value
+            .as_str()
+            .map_or_else(|| value.to_string(), str::to_owned);
+        Acks::parse_with_alias(&name)
+            .map_err(|_| D::Error::custom(format!("expected 0, 1, -1 or \"all\", found {value}")))
     }
 }
 
