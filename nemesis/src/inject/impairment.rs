@@ -24,7 +24,7 @@ const ROUND: Duration = Duration::from_micros(500);
 pub struct ImpairmentNemesis {
     switch: SwitchControl,
     installed: BTreeMap<u64, (Impairment, Links)>,
-    topology: Topology,
+    pub(super) topology: Topology,
 }
 
 impl ImpairmentNemesis {
@@ -56,7 +56,7 @@ impl ImpairmentNemesis {
     ) -> Result<Result<Vec<String>, ProbePath>, InjectError> {
         let probing = |e| InjectError::io("probing links", e);
         let bytes = impairment.behavior().probe_bytes();
-        let mut batch = Probes::open(&self.topology.namespaces.0, paths, bytes)?;
+        let mut batch = Probes::open(&self.topology.namespaces, paths, bytes)?;
         let deadline = Instant::now() + VERIFY_TIMEOUT;
         loop {
             let wanted = |log: &ProbeLog| evidence(log).map_or_else(|| probes(log), |_| 0);
@@ -73,7 +73,7 @@ impl ImpairmentNemesis {
     }
 
     fn named(&self, link: LinkReport) -> ImpairedLink {
-        let name = |addr: Ipv4Addr| match self.topology.namespaces.0.get(&addr) {
+        let name = |addr: Ipv4Addr| match self.topology.namespaces.get(&addr) {
             Some(netns) => netns.name().to_owned(),
             None => addr.to_string(),
         };
@@ -115,13 +115,12 @@ impl ImpairmentNemesis {
         &mut self,
         planned: &PlannedFault,
         view: &ClusterView,
-        targets: &Targets,
     ) -> Result<Result<(Impairment, Selection), String>, InjectError> {
         let fault @ Fault::Impair(impair) = &planned.fault else {
             return Ok(Err(wrong_kind(&planned.fault)));
         };
         let (id, impairment, seed) = (planned.id, impair.impairment, impair.selector.salt);
-        let selected = self.topology.select(impair.shape, fault, view, targets);
+        let selected = self.topology.select(impair.shape, fault, view);
         if let Ok(Selection { links, .. }) = &selected {
             let previous = self.installed.insert(id, (impairment, links.clone()));
             if previous.is_none() {
@@ -174,18 +173,18 @@ impl Nemesis for ImpairmentNemesis {
         &mut self,
         planned: &PlannedFault,
         view: &ClusterView,
-        targets: &mut Targets,
+        _: &mut Targets,
     ) -> Result<bool, InjectError> {
-        Ok(self.impair(planned, view, targets)?.is_ok())
+        Ok(self.impair(planned, view)?.is_ok())
     }
 
     fn inject(
         &mut self,
         planned: &PlannedFault,
         view: &ClusterView,
-        targets: &mut Targets,
+        _: &mut Targets,
     ) -> Result<Injection, InjectError> {
-        Ok(match self.impair(planned, view, targets)? {
+        Ok(match self.impair(planned, view)? {
             Ok((impairment, selection)) => Injection::Installed(VerifiedFault {
                 targets: selection.nodes,
                 impaired: selection.pairs,
@@ -196,8 +195,7 @@ impl Nemesis for ImpairmentNemesis {
         })
     }
 
-    fn heal(&mut self, id: u64, targets: &mut Targets) -> Result<HealReport, InjectError> {
-        self.topology.namespaces.refresh(targets);
+    fn heal(&mut self, id: u64, _: &mut Targets) -> Result<HealReport, InjectError> {
         let Some((impairment, links)) = self.installed.remove(&id) else {
             return Ok(HealReport::default());
         };

@@ -14,7 +14,6 @@ mod impairment;
 mod kill;
 mod link_map;
 mod nemesis;
-mod netns_map;
 mod nftables;
 mod overlay;
 mod partition;

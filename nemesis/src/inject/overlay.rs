@@ -1,49 +1,48 @@
 //! Partitions and packet faults between the members of an [`Overlay`].
 
 use std::io;
-use std::net::Ipv4Addr;
-use std::time::Duration;
 
-use super::composite::CompositeNemesis;
 use super::error::InjectError;
 use super::impairment::ImpairmentNemesis;
-use super::link_map::LinkMap;
 use super::nemesis::{HealReport, Injection, Nemesis};
 use super::partition::PartitionNemesis;
-use super::target::{Target, Targets};
+use super::target::Targets;
 use super::topology::Topology;
-use crate::faults::{ClusterView, PlanePorts};
-use crate::lab::{Netns, Overlay};
+use crate::faults::{ClusterView, Fault, PlanePorts};
+use crate::lab::{Attachment, Overlay};
 use crate::schedule::PlannedFault;
 
 /// Injects, verifies and heals network faults in an overlay.
 pub struct OverlayFaults {
     overlay: Overlay,
-    nemesis: CompositeNemesis,
+    ports: Vec<PlanePorts>,
+    partitions: PartitionNemesis,
+    impairments: ImpairmentNemesis,
 }
 
 impl OverlayFaults {
     /// Creates the injector. `ports` has each member's ports, in the order given to
     /// [`Overlay::build`].
     pub fn new(overlay: Overlay, ports: Vec<PlanePorts>) -> OverlayFaults {
-        let links = LinkMap::from_nodes(overlay.namespaces().zip(ports));
-        let topology = || Topology::from_nodes(links.clone());
-        let nemesis = CompositeNemesis::new(vec![
-            Box::new(PartitionNemesis::with_topology(
-                Box::new(overlay.switch()),
-                topology(),
-            )),
-            Box::new(ImpairmentNemesis::with_topology(
-                overlay.switch(),
-                topology(),
-            )),
-        ]);
-        OverlayFaults { overlay, nemesis }
+        let topology = || Topology::from_overlay(&overlay, &ports);
+        OverlayFaults {
+            partitions: PartitionNemesis::with_topology(Box::new(overlay.switch()), topology()),
+            impairments: ImpairmentNemesis::with_topology(overlay.switch(), topology()),
+            overlay,
+            ports,
+        }
     }
 
-    /// Returns the overlay, for reattaching restarted nodes.
-    pub fn overlay(&mut self) -> &mut Overlay {
-        &mut self.overlay
+    /// Like [`Overlay::reattach`]. Later probes use the node's new namespace.
+    ///
+    /// # Errors
+    /// If the node is unknown or its process has exited.
+    pub fn reattach(&mut self, name: &str, attachment: &Attachment) -> io::Result<()> {
+        let result = self.overlay.reattach(name, attachment);
+        // The node may have moved before an error.
+        self.partitions.topology = Topology::from_overlay(&self.overlay, &self.ports);
+        self.impairments.topology = Topology::from_overlay(&self.overlay, &self.ports);
+        result
     }
 
     /// Like [`Nemesis::start`].
@@ -55,8 +54,8 @@ impl OverlayFaults {
         planned: &PlannedFault,
         view: &ClusterView,
     ) -> Result<bool, InjectError> {
-        let mut targets = self.targets();
-        self.nemesis.start(planned, view, &mut targets)
+        self.nemesis(planned)
+            .start(planned, view, &mut Targets::new())
     }
 
     /// Like [`Nemesis::inject`].
@@ -70,8 +69,8 @@ impl OverlayFaults {
     ) -> Result<Injection, InjectError> {
         let verified = self.overlay.verify_routes();
         verified.map_err(|e| InjectError::io("verifying routes", e))?;
-        let mut targets = self.targets();
-        self.nemesis.inject(planned, view, &mut targets)
+        self.nemesis(planned)
+            .inject(planned, view, &mut Targets::new())
     }
 
     /// Like [`Nemesis::heal`].
@@ -79,42 +78,14 @@ impl OverlayFaults {
     /// # Errors
     /// If probes still show the fault.
     pub fn heal(&mut self, id: u64) -> Result<HealReport, InjectError> {
-        let mut targets = self.targets();
-        self.nemesis.heal(id, &mut targets)
+        self.partitions.heal(id, &mut Targets::new())?;
+        self.impairments.heal(id, &mut Targets::new())
     }
 
-    fn targets(&self) -> Targets {
-        let target = |netns: &Netns| -> Box<dyn Target> { Box::new(Namespace(netns.clone())) };
-        let namespaces = self.overlay.namespaces();
-        namespaces
-            .map(|netns| (netns.name().to_owned(), target(netns)))
-            .collect()
-    }
-}
-
-/// A target without processes: network faults need only its namespace.
-struct Namespace(Netns);
-
-impl Target for Namespace {
-    fn pids(&self) -> Vec<i32> {
-        Vec::new()
-    }
-
-    fn addr(&self) -> Ipv4Addr {
-        self.0.addr()
-    }
-
-    fn netns(&self) -> Option<Netns> {
-        Some(self.0.clone())
-    }
-
-    fn expect_down(&mut self) {}
-
-    fn wait_for_exit(&mut self, _timeout: Duration) -> io::Result<bool> {
-        Err(io::ErrorKind::Unsupported.into())
-    }
-
-    fn restart(&mut self) -> io::Result<()> {
-        Err(io::ErrorKind::Unsupported.into())
+    fn nemesis(&mut self, planned: &PlannedFault) -> &mut dyn Nemesis {
+        match planned.fault {
+            Fault::Partition(_) => &mut self.partitions,
+            _ => &mut self.impairments,
+        }
     }
 }

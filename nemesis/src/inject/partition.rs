@@ -18,7 +18,7 @@ pub struct PartitionNemesis {
     backend: Box<dyn PartitionBackend>,
     /// The blocked links of each active fault, by fault ID.
     installed: BTreeMap<u64, Links>,
-    topology: Topology,
+    pub(super) topology: Topology,
 }
 
 impl PartitionNemesis {
@@ -40,11 +40,11 @@ impl PartitionNemesis {
         }
     }
 
-    /// Returns the links to block, omitting those whose destination namespace is gone.
+    /// Returns the links to block.
     fn wanted(&self) -> Links {
         let mut all = Links::default();
         self.installed.values().for_each(|links| all.extend(links));
-        all.filter(|link| self.topology.namespaces.0.contains_key(&link.to))
+        all
     }
 
     /// Updates the backend to match the active faults, and returns the blocked links.
@@ -59,10 +59,9 @@ impl PartitionNemesis {
         &mut self,
         planned: &PlannedFault,
         view: &ClusterView,
-        targets: &Targets,
     ) -> Result<Result<Selection, String>, InjectError> {
         let selected = match &planned.fault {
-            fault @ Fault::Partition(it) => self.topology.select(it.shape, fault, view, targets),
+            fault @ Fault::Partition(it) => self.topology.select(it.shape, fault, view),
             other => Err(wrong_kind(other)),
         };
         if let Ok(selection) = &selected {
@@ -74,10 +73,8 @@ impl PartitionNemesis {
 
     /// Returns the evidence that `links` are blocked. Without any, the fault is removed.
     fn verify(&mut self, planned: &PlannedFault, links: Links) -> Result<String, InjectError> {
-        let (namespaces, wanted) = (&self.topology.namespaces.0, self.wanted());
-        let mut requests = links.requests;
-        requests.retain(|link| namespaces.contains_key(&link.to));
-        match verify_partition(self.backend.as_ref(), namespaces, &requests, &wanted)? {
+        let (namespaces, wanted) = (&self.topology.namespaces, self.wanted());
+        match verify_partition(self.backend.as_ref(), namespaces, &links.requests, &wanted)? {
             Ok(probes) => Ok(format!("all {probes} connection attempts were dropped")),
             Err(reason) => {
                 self.installed.remove(&planned.id);
@@ -97,18 +94,18 @@ impl Nemesis for PartitionNemesis {
         &mut self,
         planned: &PlannedFault,
         view: &ClusterView,
-        targets: &mut Targets,
+        _: &mut Targets,
     ) -> Result<bool, InjectError> {
-        Ok(self.block(planned, view, targets)?.is_ok())
+        Ok(self.block(planned, view)?.is_ok())
     }
 
     fn inject(
         &mut self,
         planned: &PlannedFault,
         view: &ClusterView,
-        targets: &mut Targets,
+        _: &mut Targets,
     ) -> Result<Injection, InjectError> {
-        Ok(match self.block(planned, view, targets)? {
+        Ok(match self.block(planned, view)? {
             Ok(selection) => Injection::Installed(VerifiedFault {
                 targets: selection.nodes,
                 cuts: selection.pairs,
@@ -119,15 +116,12 @@ impl Nemesis for PartitionNemesis {
         })
     }
 
-    fn heal(&mut self, id: u64, targets: &mut Targets) -> Result<HealReport, InjectError> {
-        // Healing another fault may have restarted a node in a new namespace that has no rules yet.
-        let moved = self.topology.namespaces.refresh(targets);
-        let removed = self.installed.remove(&id).is_some();
-        if !removed && (!moved || self.installed.is_empty()) {
+    fn heal(&mut self, id: u64, _: &mut Targets) -> Result<HealReport, InjectError> {
+        if self.installed.remove(&id).is_none() {
             return Ok(HealReport::default());
         }
         let wanted = self.apply()?;
-        if removed && !self.backend.read_back()?.has_exactly(&wanted) {
+        if !self.backend.read_back()?.has_exactly(&wanted) {
             let reason = "the links are still blocked".to_owned();
             return Err(InjectError::NotHealed {
                 id,

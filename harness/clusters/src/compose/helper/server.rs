@@ -130,7 +130,7 @@ fn execute(request: Request, faults: &Faults) -> anyhow::Result<Value> {
         Request::Reattach(name, attachment) => {
             faults.instances.assign(&name, &attachment);
             if let Some(faults) = lock(&faults.network).as_mut() {
-                faults.overlay().reattach(&name, &attachment)?;
+                faults.reattach(&name, &attachment)?;
             }
             Value::Null
         }
