@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use super::impairment::ImpairmentFault;
 use super::kill::{Kill, KillMode};
-use super::machine::MachineFault;
 use super::operation::Operation;
 use super::partition::Partition;
 use super::pause::Pause;
@@ -26,14 +25,12 @@ pub enum Fault {
     Partition(Partition),
     /// Degrades links.
     Impair(ImpairmentFault),
-    /// Disturbs a disk or clock.
-    #[serde(rename = "trouble")]
-    Machine(MachineFault),
     /// Disturbs single requests.
     Request(Box<RequestFault>),
     /// Performs maintenance.
     Operation(Operation),
-    /// Any other fault whose only parameter is its targets.
+    /// Any other fault whose only parameter is its targets, such as a disk or clock fault.
+    #[serde(alias = "trouble")]
     Custom(CustomFault),
 }
 
@@ -41,7 +38,7 @@ pub enum Fault {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CustomFault {
     /// The kind of fault.
-    #[serde(rename = "name")]
+    #[serde(rename = "name", alias = "with")]
     pub kind: FaultKind,
     /// The target nodes.
     #[serde(rename = "aim")]
@@ -64,7 +61,6 @@ impl Fault {
                 Self::Request(RequestFault::random(action, selector).into())
             }
             _ if kind.is_in(FaultGroup::Network) || kind.is_operation() => return None,
-            _ if kind.is_in(FaultGroup::Machine) => Self::Machine(MachineFault { selector, kind }),
             _ => Self::Custom(CustomFault { kind, selector }),
         })
     }
@@ -81,7 +77,6 @@ impl Fault {
             Self::Pause(_) => FaultKind::Pause,
             Self::Partition(_) => FaultKind::Partition,
             Self::Impair(fault) => fault.impairment.kind(),
-            Self::Machine(fault) => fault.kind,
             Self::Request(fault) => FaultKind::Request(fault.action),
             Self::Operation(operation) => FaultKind::Operation(operation.kind),
             Self::Custom(fault) => fault.kind,
@@ -133,7 +128,6 @@ impl Fault {
             Self::Pause(fault) => &fault.selector,
             Self::Partition(fault) => &fault.selector,
             Self::Impair(fault) => &fault.selector,
-            Self::Machine(fault) => &fault.selector,
             Self::Request(fault) => &fault.selector,
             Self::Operation(operation) => &operation.selector,
             Self::Custom(fault) => &fault.selector,
@@ -147,7 +141,6 @@ impl Fault {
             Self::Pause(fault) => &mut fault.selector,
             Self::Partition(fault) => &mut fault.selector,
             Self::Impair(fault) => &mut fault.selector,
-            Self::Machine(fault) => &mut fault.selector,
             Self::Request(fault) => &mut fault.selector,
             Self::Operation(operation) => &mut operation.selector,
             Self::Custom(fault) => &mut fault.selector,
@@ -174,11 +167,21 @@ mod tests {
     fn stored_json_keys_are_stable() {
         for json in [
             r#"{"kind":"kill","aim":{"at":"leader","salt":1},"how":"term"}"#,
-            r#"{"kind":"trouble","aim":{"at":"all","salt":1},"with":"io-error"}"#,
+            r#"{"kind":"custom","name":"io-error","aim":{"at":"all","salt":1}}"#,
             r#"{"kind":"pause","aim":{"at":"all","salt":1,"when":{"moment":"append","after_ms":4}}}"#,
         ] {
             let fault: Fault = serde_json::from_str(json).unwrap();
             assert_eq!(serde_json::to_string(&fault).unwrap(), json);
         }
+    }
+
+    #[test]
+    fn reads_the_older_form_of_a_disk_fault() {
+        let json = r#"{"kind":"trouble","aim":{"at":"all","salt":1},"with":"io-error"}"#;
+        let fault: Fault = serde_json::from_str(json).unwrap();
+        assert_eq!(
+            (fault.kind(), fault.selector().salt),
+            (FaultKind::IoError, 1)
+        );
     }
 }

@@ -1,12 +1,12 @@
 //! Faults as plain data. Their targets are resolved to nodes only at injection time.
 
+mod clock;
 mod fault;
 mod grudge;
 pub mod impairment;
 mod kill;
 mod kind;
 mod link_selection;
-mod machine;
 mod node_order;
 mod operation;
 mod partition;
@@ -22,12 +22,12 @@ mod tests;
 mod trigger;
 mod view;
 
+pub use clock::ClockChange;
 pub use fault::{CustomFault, Fault};
 pub use grudge::{Grudge, GrudgeShape, NodePair};
 pub use impairment::{Impairment, ImpairmentFault};
 pub use kill::{Kill, KillMode};
 pub use link_selection::LinkSelection;
-pub use machine::{ClockChange, MachineFault};
 pub use operation::Operation;
 pub use partition::Partition;
 pub use pause::Pause;

@@ -1,20 +1,4 @@
-//! Disk and clock faults.
-
-use serde::{Deserialize, Serialize};
-
-use super::table::FaultKind;
-use super::target_selector::TargetSelector;
-
-/// A disk or clock fault on the target nodes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MachineFault {
-    /// The target nodes.
-    #[serde(rename = "aim")]
-    pub selector: TargetSelector,
-    /// The kind of fault.
-    #[serde(rename = "with")]
-    pub kind: FaultKind,
-}
+//! The parameters of clock faults.
 
 /// The change that a clock fault makes, in simulation and on real nodes alike.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
