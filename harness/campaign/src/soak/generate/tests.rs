@@ -162,6 +162,26 @@ fn a_refused_fault_is_not_tried_again() {
 }
 
 #[test]
+fn a_refused_operation_does_not_end_the_others() {
+    let mut experience = Experience::default();
+    experience.learn(&Record {
+        status: RunStatus::Refused,
+        needs: ["reassign".to_owned()].into(),
+        finding: "reassign is not supported".into(),
+        ..Record::default()
+    });
+    assert!(experience.is_refused("reassign"));
+    let mut subject = Subject::new(&"system=kafka".parse().unwrap()).unwrap();
+    let mut themes = subject.candidates();
+    themes.retain(|it| {
+        (it.theme.own_kinds)()
+            .iter()
+            .any(|kind| kind.is_operation())
+    });
+    assert!(!themes.is_empty() && themes.iter().all(|it| !it.is_refused(&experience)));
+}
+
+#[test]
 fn a_refused_setting_ends_the_themes_that_need_it() {
     let all = plans("system=kafka", &Experience::default());
     for (theme, error) in [

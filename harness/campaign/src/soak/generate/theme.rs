@@ -406,7 +406,9 @@ impl Candidate {
     /// Returns whether the system has refused something that every run of the theme needs.
     pub fn is_refused(&self, experience: &Experience) -> bool {
         let kinds = (self.theme.own_kinds)();
-        !kinds.is_empty() && kinds.iter().all(|it| experience.is_refused(it.name()))
+        // An operation stands for all of them, and a system refuses them one by one.
+        let is_refused = |it: &FaultKind| !it.is_operation() && experience.is_refused(it.name());
+        !kinds.is_empty() && kinds.iter().all(is_refused)
             || self
                 .base
                 .iter()
