@@ -179,9 +179,8 @@ pub fn not_accepted(key: Key, command: &str) -> String {
     format!("{key} does not apply to `{command}`; {advice}")
 }
 
-/// `broker` has a `--config` of its own, but no `--set`.
 fn reads_file(command: &Command) -> bool {
-    command.get_arguments().any(|arg| arg.get_id() == "set")
+    command.get_arguments().any(|arg| arg.get_id() == CONFIG)
 }
 
 fn chosen_path(matches: &ArgMatches) -> Option<&Path> {

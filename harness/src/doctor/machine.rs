@@ -132,7 +132,9 @@ fn check_network() -> anyhow::Result<Exit> {
     let clock = names(FaultGroup::Clock.kinds());
     outln!("  clock faults: {clock}, on dynamically linked programs");
     match usable_fabric() {
-        (Fabric::Bridge, _) => outln!("  fabric: bridge with nftables; switch is also available"),
+        (Fabric::Bridge, _) => {
+            outln!("  fabric: bridge with nftables, or switch for packet faults")
+        }
         (Fabric::Switch, reason) => outln!(
             "  fabric: switch; bridge cannot create partitions here: {}",
             reason.unwrap_or_default()

@@ -79,13 +79,9 @@ impl StoredRun {
 }
 
 fn read<T: DeserializeOwned>(file: &Path) -> Result<T, UsageError> {
-    let read = read_json(file).and_then(|value| value.context("there is no such file"));
-    read.map_err(|error| {
-        UsageError(format!(
-            "{}: {error}; pass the directory of a completed run",
-            file.display()
-        ))
-    })
+    let missing = "there is no such file; pass the directory of a completed run";
+    let read = read_json(file).and_then(|value| value.context(missing));
+    read.map_err(|error| UsageError(format!("{}: {error}", file.display())))
 }
 
 #[cfg(test)]
@@ -128,6 +124,23 @@ mod tests {
             (132_000, 1)
         );
         assert_eq!(case.faults, [fault]);
+    }
+
+    #[test]
+    fn names_a_stored_option_that_this_version_lacks() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(
+            dir.path().join("test.json"),
+            r#"{"options":["fabric=switch"]}"#,
+        )
+        .unwrap();
+        let error = StoredRun::read(dir.path(), None).err().unwrap().0;
+        assert!(
+            error.contains("unknown option `fabric`")
+                && error.contains("use the plimsoll that stored it")
+                && !error.contains("completed run"),
+            "{error}"
+        );
     }
 
     #[test]

@@ -288,6 +288,7 @@ impl Key {
     pub fn synonyms(name: &str) -> &'static [Key] {
         match name {
             "duration" => &[Key::TimeLimit],
+            "compression" | "compression.type" => &[Key::ClientConfig],
             "brokers" => &[Key::Nodes, Key::BootstrapServer],
             _ => &[],
         }
@@ -370,9 +371,10 @@ impl Serialize for Setting {
 
 impl<'de> Deserialize<'de> for Setting {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer)?
-            .parse()
-            .map_err(serde::de::Error::custom)
+        let parsed = String::deserialize(deserializer)?.parse();
+        parsed.map_err(|reason: String| {
+            serde::de::Error::custom(format!("{reason}; use the plimsoll that stored it"))
+        })
     }
 }
 

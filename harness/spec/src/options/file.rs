@@ -164,6 +164,9 @@ impl Entry {
         let options = Key::ALL.iter().map(|key| key.name());
         let nearest = nearest_name(name, options.chain(other_keys.iter().copied()));
         self.error(&match (nearest, &self.value) {
+            _ if other_keys.contains(&name.as_str()) => {
+                format!("`{name}` must be a table; write [{name}]")
+            }
             (Some(meant), Node::Table(_)) => {
                 format!("unknown table `{name}` (did you mean {meant}?)")
             }
@@ -249,7 +252,11 @@ impl Document {
     fn node(&self, value: &Spanned<DeValue<'_>>) -> Node {
         match value.get_ref() {
             DeValue::String(text) => Node::Scalar(text.to_string()),
-            DeValue::Integer(number) => Node::Scalar(number.to_string()),
+            DeValue::Integer(number) => {
+                // Options take only decimal numbers, and TOML also has 0xff.
+                let value = i128::from_str_radix(number.as_str(), number.radix());
+                Node::Scalar(value.map_or(number.to_string(), |it| it.to_string()))
+            }
             DeValue::Float(number) => Node::Scalar(number.to_string()),
             DeValue::Boolean(flag) => Node::Scalar(flag.to_string()),
             DeValue::Datetime(time) => Node::Scalar(time.to_string()),
@@ -304,6 +311,7 @@ mod tests {
     fn an_array_has_several_values_unless_it_is_the_list_of_an_option() {
         for (text, flags) in [
             ("acks = [1, 'all']", " --acks 1 --acks all"),
+            ("seed = 0xff", " --seed 255"),
             ("app = ['a,b', 'c']", " --app a,b --app c"),
             ("faults = ['kill', 'pause']", " --faults kill,pause"),
             (
@@ -329,6 +337,14 @@ mod tests {
             (
                 "\n[saok]\nruns = 1",
                 "f, line 2: unknown table `saok` (did you mean soak?)",
+            ),
+            (
+                "[[soak]]",
+                "f, line 1: `soak` must be a table; write [soak]",
+            ),
+            (
+                "compression = 'gzip'",
+                "f, line 1: unknown option `compression` (did you mean client-config?)",
             ),
             ("acks = []", "f, line 1: the array of `acks` is empty"),
             ("seed = [1, 2]", "f, line 1: `seed` takes one value"),
