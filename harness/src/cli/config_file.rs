@@ -261,6 +261,7 @@ fn to_arguments(
 fn applies(command: &str, matches: &ArgMatches, setting: &Setting, given: &Overrides) -> bool {
     let is_watch = command == "watch";
     let connects = is_watch || is_given(matches, "like_topic");
+    let has_own_faults = command == "scenario" || is_given(matches, "incident");
     match setting {
         Setting::BootstrapServer(_) => connects,
         Setting::CommandConfig(_) => connects || !given.contains(Key::BootstrapServer),
@@ -273,7 +274,7 @@ fn applies(command: &str, matches: &ArgMatches, setting: &Setting, given: &Overr
             given.contains(Key::FaultCommands)
         }
         Setting::UpgradeTo(_) | Setting::StopOnViolation(_) => true,
-        // A scenario has its own faults, and needs the time for them.
-        _ => command != "scenario" || !FAULT_OPTIONS.contains(&setting.key()),
+        // A scenario or an incident has its own faults, and needs the time for them.
+        _ => !has_own_faults || !FAULT_OPTIONS.contains(&setting.key()),
     }
 }

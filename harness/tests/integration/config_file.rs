@@ -65,6 +65,18 @@ fn every_command_that_runs_tests_reads_the_file() {
 }
 
 #[test]
+fn the_incidents_of_a_comparison_replace_the_faults_of_the_top_level() {
+    let table = "[compare]\nincident = 'broker-crash'\nmin-insync = [1, 2]\n";
+    let output = with_config(&format!("{SHORT}faults = 'kill'\n{table}")).run("compare");
+    let message = stderr(&output);
+    assert!(
+        message.contains("ignores these options of that file: time-limit, faults")
+            && message.contains("2 configurations under broker-crash"),
+        "{message}"
+    );
+}
+
+#[test]
 fn a_command_says_which_options_of_the_file_it_ignores() {
     let sandbox = with_config(&format!(
         "{SHORT}faults = 'none'\nbootstrap-server = 'live:9092'\ncommand-config = 'live.properties'\n"

@@ -61,14 +61,11 @@ impl Fields {
 }
 
 fn timed_table(planned: &PlannedFault) -> Table {
-    let fields = fault_fields(&planned.fault).with_span("at", Some(Span::Millis(planned.at_ms)));
+    let time = |ms| Duration { ms }.to_string();
+    let fields = fault_fields(&planned.fault).with("at", time(planned.at_ms));
     match planned.is_forever() {
         true => fields.with("lasts", "forever").0,
-        false => {
-            fields
-                .with_span("lasts", Some(Span::Millis(planned.lasts_ms)))
-                .0
-        }
+        false => fields.with("lasts", time(planned.lasts_ms)).0,
     }
 }
 

@@ -164,14 +164,12 @@ fn canary(mut table: Table) -> Result<Canary, UsageError> {
         .take("anomalies")
         .map(|it| it.items())
         .unwrap_or_default();
-    let options = table.options(&["trials", "anomalies"], refusal)?;
     let invalid = |reason: &str| table.error(&format!("[[soak.canary]]: {reason}"));
+    let incomplete = || invalid("it needs a `bug`, and the `anomalies` that reveal it");
+    expect.first().ok_or_else(incomplete)?;
+    let options = table.options(&["trials", "anomalies"], refusal)?;
     let overrides = options.single().map_err(|error| invalid(&error.0))?;
-    let Some(bug) = overrides.options().bug.filter(|_| !expect.is_empty()) else {
-        return Err(invalid(
-            "it needs a `bug`, and the `anomalies` that reveal it",
-        ));
-    };
+    let bug = overrides.options().bug.ok_or_else(incomplete)?;
     let known = plimsoll_checkers::anomaly_names();
     if let Some(name) = expect.iter().find(|name| !known.contains(&name.as_str())) {
         let hint = suggestion(name, known.iter().copied());

@@ -98,6 +98,7 @@ fn an_error_has_the_file_the_line_and_the_reason() {
         ),
         (canary("bug='none'\nanomalies='x'"), 4, "known bugs"),
         (canary("bug='read-above-hw'"), 3, "`anomalies`"),
+        (canary("expect='lost-write'"), 3, "`anomalies`"),
         (
             canary("bug='read-above-hw'\nanomalies='loss'"),
             3,
