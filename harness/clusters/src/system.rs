@@ -8,15 +8,14 @@ use std::sync::Arc;
 use anyhow::bail;
 use plimsoll_engine::enter::own_exe;
 use plimsoll_engine::system::{Layout, System};
-use plimsoll_engine::usage::usage_error;
+use plimsoll_engine::usage::{caused_by, usage_error};
 use plimsoll_systems::client_library::AdapterProgram;
 use plimsoll_systems::{
     ClusterSettings, Dependencies, Description, Kafka, MaintenanceTool, SystemChoice, TomlSystem,
     has_kraft, has_zookeeper,
 };
 
-use plimsoll_spec::options::Flush;
-use plimsoll_spec::options::Options;
+use plimsoll_spec::options::{Flush, Key, Options};
 
 /// Applications are written for Kafka's `group.initial.rebalance.delay.ms` of 3 s. Without any delay,
 /// a client can be asked to assign partitions before it has their metadata.
@@ -84,9 +83,10 @@ impl ResolvedSystem {
             .iter()
             .any(|name| description.uses(name));
         if description.speaks.store().is_some() && options.flush == Flush::Batch && !reads_flush {
-            bail!(usage_error(
-                "--flush does not apply to this store; use its own setting, as in --system redis:fsync=always (see docs/reference/systems.md)"
-            ));
+            let error = usage_error(
+                "--flush does not apply to this store; use its own setting, as in --system redis:fsync=always (see docs/reference/systems.md)",
+            );
+            return Err(caused_by([Key::Flush.name()], error));
         }
         let exe = own_exe()?.display().to_string();
         let mut values = BTreeMap::from([("plimsoll".to_owned(), exe)]);
@@ -133,7 +133,8 @@ impl ResolvedSystem {
         values.extend(dependencies.values);
         version = dependencies.version.unwrap_or(version);
         let home = options.kafka_home.as_deref();
-        let library = AdapterProgram::find(&options.client, home, options.system.kafka_version())?;
+        let library = AdapterProgram::find(&options.client, home, options.system.kafka_version())
+            .map_err(|error| caused_by([Key::Client.name()], error))?;
         Ok(ResolvedSystem {
             kafka: installation,
             upgrade: None,

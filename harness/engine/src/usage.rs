@@ -20,3 +20,23 @@ pub fn unsupported(message: impl Into<String>) -> anyhow::Error {
     let message = message.into();
     anyhow::Error::new(UsageError(message.clone())).context(Unsupported(message))
 }
+
+/// Marks an error that particular kinds of fault or options have caused.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub struct Culprits {
+    /// Their names, such as `power` or `broker-config`.
+    pub names: Vec<String>,
+    message: String,
+}
+
+/// Adds [`Culprits`] to `error`, which keeps its message and its other types.
+pub fn caused_by<'a>(
+    names: impl IntoIterator<Item = &'a str>,
+    error: impl Into<anyhow::Error>,
+) -> anyhow::Error {
+    let error = error.into();
+    let names = names.into_iter().map(str::to_owned).collect();
+    let message = error.to_string();
+    error.context(Culprits { names, message })
+}

@@ -129,9 +129,8 @@ impl Child {
             break (problem, reap(pid, true)?.map_or(0, |(_, kib)| kib));
         };
         let log = (!interrupted.load(Ordering::Relaxed)).then(|| self.keep_log());
-        on_result(RunResult::Failed(
-            problem + &log.flatten().unwrap_or_default(),
-        ));
+        let reason = problem + &log.flatten().unwrap_or_default();
+        on_result(RunResult::Failed(reason, Vec::new()));
         Ok(max_rss_kib)
     }
 
@@ -161,7 +160,8 @@ impl Results {
             .line
             .ends_with(b"\n")
             .then(|| std::mem::take(&mut self.line))?;
-        let unreadable = |error| RunResult::Failed(format!("cannot parse the result: {error}"));
+        let unreadable =
+            |error| RunResult::Failed(format!("cannot parse the result: {error}"), Vec::new());
         Some(serde_json::from_slice(&line).unwrap_or_else(unreadable))
     }
 }

@@ -138,9 +138,9 @@ fn run(options: &Overrides, out: &Path, interrupted: &AtomicBool) -> anyhow::Res
         .context("the run has no result")?
     {
         RunResult::Finished(finished) => finished,
-        RunResult::Unsupported(reason) => return Err(unsupported(reason)),
-        RunResult::Usage(reason) => bail!(UsageError(reason)),
-        RunResult::Failed(reason) => bail!(reason),
+        RunResult::Unsupported(reason, _) => return Err(unsupported(reason)),
+        RunResult::Usage(reason, _) => bail!(UsageError(reason)),
+        RunResult::Failed(reason, _) => bail!(reason),
     };
     let findings = finished
         .verdict::<()>()

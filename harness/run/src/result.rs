@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use plimsoll_checkers::StoredVerdict;
 use plimsoll_engine::exit::error_chain;
-use plimsoll_engine::usage::{Unsupported, UsageError};
+use plimsoll_engine::usage::{Culprits, Unsupported, UsageError};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -16,18 +16,18 @@ use crate::measure::ScenarioMeasures;
 use crate::resolved::ClusterFacts;
 use crate::situation::Situation;
 
-/// How one test ended.
+/// How one test ended. An error has its reason and the names of its [`Culprits`], if they are known.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RunResult {
     /// The test has a verdict.
     Finished(Box<Finished>),
     /// The cluster does not support the test's faults or workload, for this reason.
-    Unsupported(String),
+    Unsupported(String, Vec<String>),
     /// The options are invalid, or the cluster contradicts them.
-    Usage(String),
+    Usage(String, Vec<String>),
     /// The harness failed, or the child timed out or crashed.
-    Failed(String),
+    Failed(String, Vec<String>),
 }
 
 /// The results of a test that has a verdict.
@@ -70,12 +70,14 @@ impl RunResult {
     /// Classifies the error of a test.
     pub fn from_error(error: &anyhow::Error) -> Self {
         let reason = error_chain(error);
+        let culprits = error.downcast_ref::<Culprits>();
+        let names = culprits.map_or_else(Vec::new, |it| it.names.clone());
         if error.is::<Unsupported>() {
-            Self::Unsupported(reason)
+            Self::Unsupported(reason, names)
         } else if error.is::<UsageError>() {
-            Self::Usage(reason)
+            Self::Usage(reason, names)
         } else {
-            Self::Failed(reason)
+            Self::Failed(reason, names)
         }
     }
 
@@ -86,7 +88,7 @@ impl RunResult {
     pub fn finished(self) -> Result<Box<Finished>, String> {
         match self {
             Self::Finished(finished) => Ok(finished),
-            Self::Unsupported(reason) | Self::Usage(reason) | Self::Failed(reason) => Err(reason),
+            Self::Unsupported(why, _) | Self::Usage(why, _) | Self::Failed(why, _) => Err(why),
         }
     }
 
@@ -96,5 +98,22 @@ impl RunResult {
         opened
             .and_then(|mut it| it.write_all(line.as_bytes()))
             .with_context(|| format!("writing {}", file.display()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_engine::usage::{caused_by, unsupported};
+
+    use super::RunResult;
+
+    #[test]
+    fn an_error_keeps_its_class_its_message_and_its_culprits() {
+        let error = caused_by(["power"], unsupported("no disk")).context("starting");
+        let RunResult::Unsupported(reason, names) = RunResult::from_error(&error) else {
+            panic!("not a refusal");
+        };
+        assert_eq!(reason, "starting: no disk");
+        assert_eq!(names, ["power"]);
     }
 }

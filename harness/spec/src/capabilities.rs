@@ -1,6 +1,6 @@
 //! What a cluster supports. Other crates consult this instead of asking which kind it is.
 
-use plimsoll_engine::usage::unsupported;
+use plimsoll_engine::usage::{caused_by, unsupported};
 use plimsoll_nemesis::faults::{FaultKind, Need};
 
 use crate::options::{Key, Options, Overrides};
@@ -80,7 +80,8 @@ impl Capabilities {
         for (filter, reason) in &self.refused_faults {
             match PlannedFaults::new(&options, spec.scenario()).find(filter) {
                 Some(name) if is_requested => {
-                    return Err(unsupported(format!("cannot inject {name}: {reason}")));
+                    let message = format!("cannot inject {name}: {reason}");
+                    return Err(caused_by([name], unsupported(message)));
                 }
                 Some(name) => notes.push(format!("this run has no {name} faults: {reason}")),
                 None => {}

@@ -132,12 +132,12 @@ impl<P: Strategy> Executor<'_, P> {
     ) -> anyhow::Result<()> {
         let (mut trials, mut logged, mut since) = (trials.iter(), Ok(()), Instant::now());
         let mut on_result = |result| match (trials.next(), result) {
-            (_, RunResult::Failed(_)) if self.interrupted.load(Ordering::Relaxed) => {}
+            (_, RunResult::Failed(..)) if self.interrupted.load(Ordering::Relaxed) => {}
             (Some(trial), result) if logged.is_ok() => {
                 let wall_ms = millis(std::mem::replace(&mut since, Instant::now()).elapsed());
                 logged = self.record(&mut self.lock(), trial, result, wall_ms, planned);
             }
-            (None, RunResult::Failed(reason)) => {
+            (None, RunResult::Failed(reason, _)) => {
                 say!(
                     "{}: after the last trial on a cluster: {reason}",
                     P::Manifest::COMMAND
@@ -160,7 +160,7 @@ impl<P: Strategy> Executor<'_, P> {
     ) -> anyhow::Result<()> {
         let has_run = state.records.iter().any(|it| it.measurements().is_some());
         state.failed_starts +=
-            usize::from(!has_run && matches!(result, RunResult::Usage(_) | RunResult::Failed(_)));
+            usize::from(!has_run && matches!(result, RunResult::Usage(..) | RunResult::Failed(..)));
         let is_hopeless = state.failed_starts >= FAILED_STARTS_MAX;
         let (run_dir, outcome) = match result {
             RunResult::Finished(run) => {
@@ -171,10 +171,12 @@ impl<P: Strategy> Executor<'_, P> {
                     Err(reason) => (run_dir, Outcome::Error(reason)),
                 }
             }
-            RunResult::Unsupported(reason) => (None, Outcome::NotApplicable(reason)),
-            RunResult::Usage(reason) if is_hopeless => bail!(UsageError(reason)),
-            RunResult::Failed(reason) if is_hopeless => bail!("no trial could be run: {reason}"),
-            RunResult::Usage(reason) | RunResult::Failed(reason) => (None, Outcome::Error(reason)),
+            RunResult::Unsupported(reason, _) => (None, Outcome::NotApplicable(reason)),
+            RunResult::Usage(reason, _) if is_hopeless => bail!(UsageError(reason)),
+            RunResult::Failed(reason, _) if is_hopeless => bail!("no trial could be run: {reason}"),
+            RunResult::Usage(reason, _) | RunResult::Failed(reason, _) => {
+                (None, Outcome::Error(reason))
+            }
         };
         let record = TrialRecord {
             trial: trial.clone(),

@@ -21,6 +21,8 @@ pub struct ChildRun<T: Serialize = ()> {
     pub finished: Option<Box<Finished>>,
     /// Whether the cluster or the client does not support the test.
     pub is_refused: bool,
+    /// The kinds of fault or the options that caused the error, if they are known.
+    pub culprits: Vec<String>,
     /// The timers that did not have their defaults.
     pub changed_timers: ChangedTimers,
     /// Peak resident set size of the run's largest process, in KiB.
@@ -39,12 +41,20 @@ pub fn run_child<T: Serialize + DeserializeOwned>(
         Err(error) => results.push(RunResult::from_error(&error)),
     }
     // A further result is about the cleanup, which does not change the verdict.
-    let first = results
-        .into_iter()
-        .next()
-        .ok_or_else(|| "the run has no result".to_owned());
-    let is_refused = matches!(first, Ok(RunResult::Unsupported(_) | RunResult::Usage(_)));
-    let finished = first.and_then(RunResult::finished);
+    let first = results.into_iter().next();
+    let is_refused = matches!(
+        first,
+        Some(RunResult::Unsupported(..) | RunResult::Usage(..))
+    );
+    let (finished, culprits) = match first {
+        Some(RunResult::Finished(finished)) => (Ok(finished), Vec::new()),
+        Some(
+            RunResult::Unsupported(reason, names)
+            | RunResult::Usage(reason, names)
+            | RunResult::Failed(reason, names),
+        ) => (Err(reason), names),
+        None => (Err("the run has no result".to_owned()), Vec::new()),
+    };
     ChildRun {
         changed_timers: ChangedTimers::union(finished.iter().map(|it| &it.facts.changed_timers)),
         verdict: finished
@@ -53,6 +63,7 @@ pub fn run_child<T: Serialize + DeserializeOwned>(
             .and_then(|it| it.verdict()),
         finished: finished.ok(),
         is_refused,
+        culprits,
         max_rss_kib,
     }
 }

@@ -91,6 +91,9 @@ pub struct Record {
     /// The main violation, or the reason that the run is inconclusive.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub finding: String,
+    /// The kinds of fault or the options because of which the run has no verdict, if they are known.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub culprits: Vec<String>,
     /// Violations by anomaly.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub violations: BTreeMap<String, u64>,

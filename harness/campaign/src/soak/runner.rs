@@ -68,6 +68,7 @@ impl<'a> Runner<'a> {
         let mut record = Record {
             run_rss_kib: child.max_rss_kib,
             changed_timers: child.changed_timers,
+            culprits: child.culprits,
             ..Record::default()
         };
         match (child.verdict, child.finished) {

@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow, bail, ensure};
 use plimsoll_engine::system::{AttachedNode, InstanceProcess, Layout, NodeSpec};
-use plimsoll_engine::usage::usage_error;
+use plimsoll_engine::usage::{caused_by, usage_error};
 use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_nemesis::faults::{FaultGroup, instance_name};
 use plimsoll_nemesis::inject::Nemesis;
@@ -382,9 +382,10 @@ impl ClusterOptions<'_> {
             _ if !self.overrides.is_empty() => "--compose-override cannot change".to_owned(),
             _ => return Ok(()),
         };
-        bail!(usage_error(&format!(
+        let message = format!(
             "{conflict} the running project; stop it, and plimsoll starts a disposable copy"
-        )))
+        );
+        Err(caused_by(self.storage_fault, usage_error(&message)))
     }
 
     /// Refuses storage faults that would not work on the discovered nodes.
@@ -392,12 +393,11 @@ impl ClusterOptions<'_> {
         let reason = topology
             .unreplaceable()
             .or_else(|| topology.volatile_storage());
-        match self.storage_fault.zip(reason) {
-            Some((fault, reason)) => bail!(usage_error(&format!(
-                "{reason}; change the compose file or run without {fault}"
-            ))),
-            None => Ok(()),
+        if let Some((fault, reason)) = self.storage_fault.zip(reason) {
+            let message = format!("{reason}; change the compose file or run without {fault}");
+            return Err(caused_by([fault], usage_error(&message)));
         }
+        Ok(())
     }
 }
 

@@ -5,7 +5,7 @@ mod topics;
 use std::time::{Duration, Instant};
 
 use plimsoll_engine::system::NodeSet;
-use plimsoll_engine::usage::UsageError;
+use plimsoll_engine::usage::{UsageError, caused_by};
 use plimsoll_spec::options::{Format, Key, Setting};
 use plimsoll_workloads::clients::ConfigResource;
 use plimsoll_workloads::transport::{Admin, AdminError};
@@ -39,6 +39,9 @@ pub fn preflight(
     let start = Instant::now();
     read_nodes(info, effective, &mut admin, &ids)?;
     let reading_nodes = start.elapsed();
+    effective
+        .check_broker_config()
+        .map_err(refusal(Key::BrokerConfig))?;
     adopt_nodes(info, effective).map_err(UsageError)?;
     let is_shared = info.capabilities.is_shared;
     topics::create_all(effective, &mut admin, ids.len(), is_shared)?;
@@ -49,7 +52,9 @@ pub fn preflight(
     if is_shared {
         topics::adopt_replication_factor(effective, &mut admin)?;
     }
-    effective.check_topic_config().map_err(UsageError)?;
+    effective
+        .check_topic_config()
+        .map_err(refusal(Key::TopicConfig))?;
     effective.adopt_topic();
     if effective.has_cleanup_policy("compact") == Some(true) {
         effective.options.require_keys()?;
@@ -57,6 +62,10 @@ pub fn preflight(
     effective.config_read = Some(reading_nodes + start.elapsed());
     announce(effective);
     Ok(())
+}
+
+fn refusal(option: Key) -> impl Fn(String) -> anyhow::Error {
+    move |reason| caused_by([option.name()], UsageError(reason))
 }
 
 fn read_nodes(
@@ -86,7 +95,6 @@ fn read_nodes(
 fn adopt_nodes(info: &ClusterInfo, effective: &mut Effective<'_>) -> Result<(), String> {
     let configured_by_us =
         !info.capabilities.is_discovered && info.system.description.uses("session_timeout_ms");
-    effective.check_broker_config()?;
     effective.adopt_timers(configured_by_us)?;
     effective.elr = effective.reported_elr().unwrap_or(effective.elr);
     match info.capabilities.is_shared {

@@ -1,7 +1,7 @@
 //! Creates the run's topics.
 
 use anyhow::{Result, bail};
-use plimsoll_engine::usage::usage_error;
+use plimsoll_engine::usage::{caused_by, usage_error};
 use plimsoll_spec::options::Key;
 use plimsoll_spec::options::config_names::{TOPIC_SETTINGS, suggestion};
 use plimsoll_systems::BrokerConfig;
@@ -132,10 +132,13 @@ fn create(
 ) -> Result<()> {
     match admin.create_topic(topic, brokers) {
         Err(AdminError::InvalidOptions(reason)) => {
-            bail!(usage_error(&explain_rejection(
-                &reason,
-                &effective.options.topic_config
-            )))
+            let given = &effective.options.topic_config;
+            let is_named = given.iter().any(|(name, _)| reason.contains(name));
+            let error = usage_error(&explain_rejection(&reason, given));
+            Err(caused_by(
+                is_named.then_some(Key::TopicConfig.name()),
+                error,
+            ))
         }
         other => Ok(other?),
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use plimsoll_engine::run_dir::RunDir;
-use plimsoll_engine::usage::{UsageError, unsupported};
+use plimsoll_engine::usage::{UsageError, caused_by, unsupported};
 use plimsoll_nemesis::disk;
 use plimsoll_nemesis::faults::{FaultKind, Need, OperationKind};
 use plimsoll_nemesis::inject::Nemesis;
@@ -38,13 +38,15 @@ pub fn prepare(spec: &RunSpec, system: &mut ResolvedSystem) -> anyhow::Result<()
             None => Some("its description must keep the data in {data}"),
         };
         if let Some(advice) = advice {
-            return Err(unsupported(format!(
+            let message = format!(
                 "{name} needs the data directory of each node, and this system declares none; {advice}"
-            )));
+            );
+            return Err(caused_by([name], unsupported(message)));
         }
     }
     if let Some(name) = faults.find(|kind| kind.needs(Need::Fuse)) {
-        disk::check_support().with_context(|| format!("the {name} fault needs FUSE"))?;
+        let support = disk::check_support().with_context(|| format!("the {name} fault needs FUSE"));
+        support.map_err(|error| caused_by([name], error))?;
     }
     let Some(kafka) = system
         .kafka

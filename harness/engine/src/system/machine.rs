@@ -5,12 +5,13 @@ use std::process::Command;
 use std::sync::Arc;
 use std::{fs, io};
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 use plimsoll_nemesis::clock::{self, Clock};
 use plimsoll_nemesis::disk::{self, Disk, DiskConfig};
+use plimsoll_nemesis::faults::{FaultGroup, FaultKind};
 
 use super::DataDir;
-use crate::usage::UsageError;
+use crate::usage::{UsageError, caused_by};
 
 /// The hidden subcommand that serves a fault-injecting file system.
 pub const DISK_SERVER: &str = "disk-server";
@@ -53,9 +54,11 @@ impl MachineSetup {
         let mut machine = Machine::default();
         if self.has_clock {
             if let Some(reason) = clock::unsupported_reason(Path::new(command.get_program())) {
-                bail!(UsageError(format!(
+                let message = format!(
                     "clock faults would have no effect: {reason}; remove them from the run"
-                )));
+                );
+                let kinds = FaultGroup::Clock.kinds().into_iter().map(FaultKind::name);
+                return Err(caused_by(kinds, UsageError(message)));
             }
             machine.clock = Some(Arc::new(Clock::create(dir)?));
         }

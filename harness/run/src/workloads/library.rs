@@ -3,13 +3,13 @@
 use anyhow::Context;
 use plimsoll_clusters::{Effective, ResolvedSystem};
 use plimsoll_engine::session::{ClientPlan, Role};
-use plimsoll_engine::usage::unsupported;
+use plimsoll_engine::usage::{caused_by, unsupported};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{
     Acks, Key, MAX_IN_FLIGHT, Options, producer_config, report_limit, security_settings,
 };
 use plimsoll_systems::client_library::AdapterProgram;
-use plimsoll_workloads::clients::library::{Hello, PROTOCOL};
+use plimsoll_workloads::clients::library::{Feature, Hello, PROTOCOL, Ready};
 use plimsoll_workloads::group::{Churn, GroupConfig};
 use plimsoll_workloads::transport::LibraryPlan;
 
@@ -17,6 +17,15 @@ use crate::context::Run;
 
 /// A placeholder for `bootstrap.servers`, which libraries require.
 const NO_BROKER: &str = "127.0.0.1:1";
+/// The options that stand for a setting of the library.
+const SETTINGS: [(Key, &str); 6] = [
+    (Key::Idempotent, "enable.idempotence"),
+    (Key::Acks, "acks"),
+    (Key::Retries, "retries"),
+    (Key::Rebalance, "group.protocol"),
+    (Key::Rebalance, "partition.assignment.strategy"),
+    (Key::StaticMembership, "group.instance.id"),
+];
 
 /// Checks the options against a bundled library, and records the defaults that it reports.
 pub fn adopt(effective: &mut Effective<'_>, system: &ResolvedSystem) -> anyhow::Result<()> {
@@ -41,17 +50,37 @@ fn check_consumer(options: &Options, program: &AdapterProgram) -> anyhow::Result
         consumer,
         ..Hello::default()
     };
-    let ready = program.describe(&hello, &options.client_config.secrets())?;
-    ready.require(&group.features()).map_err(unsupported)
+    let ready = describe(program, &hello, options)?;
+    for feature in group.features() {
+        let option = match feature {
+            Feature::AsyncCommit => Key::Commit,
+            Feature::Cooperative | Feature::ConsumerProtocol => Key::Rebalance,
+            Feature::StaticMembership => Key::StaticMembership,
+            _ => Key::Client,
+        };
+        let support = ready.require(&[feature]);
+        support.map_err(|reason| caused_by([option.name()], unsupported(reason)))?;
+    }
+    Ok(())
+}
+
+/// Runs the handshake. A failure is due to the option whose setting the library names, or else to the library.
+fn describe(program: &AdapterProgram, hello: &Hello, options: &Options) -> anyhow::Result<Ready> {
+    let given = &options.client_config;
+    program.describe(hello, &given.secrets()).map_err(|error| {
+        let (message, settings) = (error.to_string(), given.settings());
+        let own = settings
+            .keys()
+            .map(|name| (Key::ClientConfig, name.as_str()));
+        let named = own.chain(SETTINGS).find(|(_, name)| message.contains(name));
+        caused_by([named.map_or(Key::Client, |(key, _)| key).name()], error)
+    })
 }
 
 /// Guarantees must follow the library's defaults rather than those of the raw client.
 fn adopt_defaults(effective: &mut Effective<'_>, program: &AdapterProgram) -> anyhow::Result<()> {
     let options = &mut effective.options;
-    let ready = program.describe(
-        &chosen_settings(effective.spec),
-        &options.client_config.secrets(),
-    )?;
+    let ready = describe(program, &chosen_settings(effective.spec), options)?;
     let reported = |name: &str| {
         ready
             .settings

@@ -163,26 +163,14 @@ impl Experience {
         is_new
     }
 
-    /// Divides `blame` among the features that the error names, or else among all that never worked.
+    /// Divides `blame` among the features that caused the error, or else among all that never worked.
     fn blame(&mut self, record: &Record, blame: u32) {
-        let unproven = Vec::from_iter(record.needs.iter().filter(|it| !self.proven.contains(*it)));
-        let words = |text: &str| {
-            let words = text.split(|c: char| !c.is_ascii_alphabetic() && c != '-' && c != '.');
-            BTreeSet::from_iter(
-                words
-                    .map(|it| it.trim_matches(['-', '.']).to_owned())
-                    .filter(|it| it.len() > 2),
-            )
-        };
-        let error = words(&record.finding);
-        let matches = |need: &&String| {
-            // An error may name only the group of a fault, such as `clock`.
-            let group = need.split_once('-').filter(|_| !need.contains('='));
-            let has_group = group.is_some_and(|(name, _)| error.contains(name));
-            2 * words(need).intersection(&error).count() + usize::from(has_group)
-        };
-        let most = unproven.iter().map(matches).max();
-        let suspects = Vec::from_iter(unproven.iter().filter(|it| Some(matches(it)) == most));
+        let unproven = record.needs.iter().filter(|it| !self.proven.contains(*it));
+        let (named, others): (Vec<_>, Vec<_>) = unproven.partition(|need| {
+            let name = need.split_once('=').map_or(need.as_str(), |(name, _)| name);
+            record.culprits.iter().any(|it| it == name)
+        });
+        let suspects = if named.is_empty() { others } else { named };
         for need in &suspects {
             let (total, error) = self.suspects.entry(String::clone(need)).or_default();
             *total += blame.div_ceil(suspects.len() as u32);

@@ -148,7 +148,7 @@ fn a_refused_fault_is_not_tried_again() {
     let all = plans("simulate", &experience);
     let plan = all.iter().find(|it| it.theme == "power").unwrap();
     experience.learn(&Record {
-        finding: "cannot inject power: /dev/fuse is missing".into(),
+        culprits: vec!["power".into()],
         ..record(RunStatus::Refused, plan, &[])
     });
     assert_eq!(
@@ -167,7 +167,6 @@ fn a_refused_operation_does_not_end_the_others() {
     experience.learn(&Record {
         status: RunStatus::Refused,
         needs: ["reassign".to_owned()].into(),
-        finding: "reassign is not supported".into(),
         ..Record::default()
     });
     assert!(experience.is_refused("reassign"));
@@ -182,16 +181,34 @@ fn a_refused_operation_does_not_end_the_others() {
 }
 
 #[test]
+fn a_refusal_without_culprits_is_shared_whatever_its_message() {
+    let refusal = Record {
+        status: RunStatus::Refused,
+        needs: vec!["power".into(), "rate=100".into()],
+        finding: "cannot inject power".into(),
+        ..Record::default()
+    };
+    // Older logs have the same form.
+    let line = serde_json::to_string(&refusal).unwrap();
+    assert!(!line.contains("culprits"), "{line}");
+    let mut experience = Experience::default();
+    for refused in [0, 2] {
+        experience.learn(&serde_json::from_str(&line).unwrap());
+        assert_eq!(experience.refusals().count(), refused);
+    }
+}
+
+#[test]
 fn a_refused_setting_ends_the_themes_that_need_it() {
     let all = plans("system=kafka", &Experience::default());
-    for (theme, error) in [
-        ("group", "the adapter is too old; use --client java:3.9.1"),
-        ("unclean elections", "--unclean-elections does not apply"),
+    for (theme, option) in [
+        ("group", "client"),
+        ("unclean elections", "unclean-elections"),
     ] {
         let mut experience = Experience::default();
         let plan = all.iter().find(|it| it.theme == theme).unwrap();
         experience.learn(&Record {
-            finding: error.into(),
+            culprits: vec![option.into()],
             ..record(RunStatus::Refused, plan, &[])
         });
         let left = themes(&plans("system=kafka", &experience));

@@ -71,7 +71,6 @@ struct Incarnation {
     /// The first of SIGTERM and SIGKILL that it was sent.
     stop_signal: Option<Signal>,
     kill_at: Option<Instant>,
-    resume_at: Option<Instant>,
 }
 
 impl Control {
@@ -161,18 +160,6 @@ impl Instance {
         })
     }
 
-    /// Sends SIGSTOP now and SIGCONT after `lasts`. Returns `false` if the instance is down or
-    /// stopping.
-    pub fn pause(&self, lasts: Duration) -> bool {
-        self.or_fail(|control| {
-            let Some(current) = control.incarnation.as_mut().filter(|it| !it.is_stopping) else {
-                return Ok(false);
-            };
-            current.resume_at = Some(Instant::now() + lasts);
-            control.signal(Signal::SIGSTOP).map(|()| true)
-        })
-    }
-
     pub(super) fn log(&self) -> &Path {
         &self.0.log
     }
@@ -226,8 +213,6 @@ impl Instance {
             if let Some(current) = &mut control.incarnation {
                 if current.kill_at.take_if(is_due).is_some() {
                     control.signal(Signal::SIGKILL)?;
-                } else if current.resume_at.take_if(is_due).is_some() {
-                    control.signal(Signal::SIGCONT)?;
                 }
             } else if control.restart_at.take_if(is_due).is_some() {
                 self.start(control)?;
@@ -244,7 +229,6 @@ impl Instance {
             is_stopping: false,
             stop_signal: None,
             kill_at: None,
-            resume_at: None,
         });
         let mut status = lock(&self.0.status);
         status.incarnation += 1;

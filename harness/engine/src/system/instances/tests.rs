@@ -63,12 +63,9 @@ fn every_incarnation_hands_over_its_pipes() {
         wait_until(|| !incarnations.is_empty());
         let mut pipes = incarnations.try_recv().unwrap();
         assert_eq!(pipes.incarnation, incarnation);
-        let (paused_at, pause) = (Instant::now(), Duration::from_millis(200));
-        assert!(run.first.pause(pause));
         writeln!(pipes.stdin, "ping").unwrap();
         let mut lines = BufReader::new(pipes.stdout).lines();
         assert_eq!(lines.next().unwrap().unwrap(), "ping");
-        assert!(paused_at.elapsed() >= pause);
         assert!(run.first.kill(Duration::ZERO));
         assert!(lines.next().is_none());
         wait_until(|| run.first.status().last_killed == Some(incarnation));
