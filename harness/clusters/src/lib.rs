@@ -18,7 +18,6 @@ mod existing;
 mod info;
 mod live;
 pub mod mirror;
-mod mutex;
 mod preflight;
 mod processes;
 mod proxy;

@@ -44,15 +44,6 @@ impl Exit {
         }
     }
 
-    /// Returns the `valid` field of a summary that ends with this exit code.
-    pub fn validity(self) -> Validity {
-        match self {
-            Exit::Valid => Validity::Valid,
-            Exit::Violation => Validity::Invalid,
-            _ => Validity::Unknown,
-        }
-    }
-
     /// Returns the outcome of a child run, or `None` if a single run never exits with `code`.
     pub fn from_code(code: i32) -> Option<Exit> {
         let known = [

@@ -14,6 +14,7 @@ pub mod enter;
 pub mod exit;
 pub mod forward;
 pub mod journal;
+pub mod mutex;
 pub mod run_dir;
 pub mod runner;
 pub mod session;

@@ -81,7 +81,7 @@ impl Child {
     ///
     /// # Errors
     /// If the child cannot be started or observed.
-    pub fn run(
+    fn run(
         &self,
         mut command: Command,
         interrupted: &AtomicBool,
@@ -134,6 +134,16 @@ impl Child {
         Ok(max_rss_kib)
     }
 
+    /// Runs `command` until it ends, times out or is interrupted, and returns the first test's result.
+    ///
+    /// # Errors
+    /// If the child cannot be started or observed.
+    pub fn run_one(&self, command: Command, interrupted: &AtomicBool) -> anyhow::Result<RunResult> {
+        let mut first = None;
+        self.run(command, interrupted, &mut |it| _ = first.get_or_insert(it))?;
+        first.context("the run has no result")
+    }
+
     /// Returns the end of a sentence that names the log, unless it is empty.
     fn keep_log(&self) -> Option<String> {
         let kept = self.log_file().with_extension("failed.log");
@@ -179,7 +189,8 @@ pub fn child_spec(given: &Overrides, out: &Path) -> anyhow::Result<RunSpec> {
     )
 }
 
-/// Runs tests on one cluster, as [`Child::run`] does. A child that cannot start is a failed result.
+/// Runs tests on one cluster, and calls `on_result` as each ends. A child that cannot start is a failed
+/// result. Returns the peak resident set size of the largest process, in KiB.
 pub fn run_tests(
     tests: Vec<RunSpec>,
     interrupted: &AtomicBool,

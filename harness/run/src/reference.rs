@@ -16,7 +16,7 @@ use plimsoll_engine::usage::{UsageError, unsupported};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
-use crate::child::{child_spec, run_tests};
+use crate::child::{Child, child_spec};
 use crate::job::Job;
 use crate::reference_file::{read_reference, write_reference};
 use crate::result::RunResult;
@@ -128,15 +128,8 @@ pub fn record_reference(
 }
 
 fn run(options: &Overrides, out: &Path, interrupted: &AtomicBool) -> anyhow::Result<History> {
-    let mut results = Vec::new();
-    run_tests(vec![child_spec(options, out)?], interrupted, &mut |it| {
-        results.push(it)
-    });
-    let finished = match results
-        .into_iter()
-        .next()
-        .context("the run has no result")?
-    {
+    let child = Child::new(Job::new(vec![child_spec(options, out)?]))?;
+    let finished = match child.run_one(child.command()?, interrupted)? {
         RunResult::Finished(finished) => finished,
         RunResult::Unsupported(reason, _) => return Err(unsupported(reason)),
         RunResult::Usage(reason, _) => bail!(UsageError(reason)),

@@ -109,7 +109,7 @@ fn spawn(given: Overrides) -> anyhow::Result<TestResult> {
     job.replay = Some(format!(
         "{SEED_VARIABLE}={seed} cargo test -- --include-ignored --exact {test}"
     ));
-    let (child, mut results) = (Child::new(job)?, Vec::new());
+    let child = Child::new(job)?;
     let restart = Restart {
         earlier: RESULTS.with_borrow(Clone::clone),
         job: child.job_file().to_owned(),
@@ -120,15 +120,9 @@ fn spawn(given: Overrides) -> anyhow::Result<TestResult> {
         .env(JOB_VARIABLE, serde_json::to_string(&restart)?)
         .stdout(Stdio::null())
         .stderr(File::create(child.log_file())?);
-    child.run(command, &AtomicBool::new(false), &mut |result| {
-        results.push(result)
-    })?;
+    let result = child.run_one(command, &AtomicBool::new(false))?;
     // The test harness captures this, and shows it if the test fails.
     eprint!("{}", String::from_utf8_lossy(&fs::read(child.log_file())?));
-    let result = results
-        .into_iter()
-        .next()
-        .context("the run has no result")?;
     let run = result
         .finished()
         .map_err(|reason| anyhow!("the run failed: {reason}"))?;

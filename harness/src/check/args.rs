@@ -8,12 +8,13 @@ use plimsoll_broker::small_file;
 use plimsoll_checkers::guarantees::{Acks, Guarantees};
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::models::{FailedCas, Model, ModelOverrides};
+use plimsoll_engine::usage::UsageError;
 use plimsoll_report::text::join;
 use plimsoll_spec::STRICT_REQUIRES_ACKS;
 use plimsoll_spec::options::Format;
 use serde_json::Value as Json;
 
-use super::error::CheckError;
+use super::error;
 
 /// Arguments of `plimsoll check`.
 #[derive(Debug, Clone, Args)]
@@ -85,7 +86,7 @@ impl CheckArgs {
     }
 
     /// Rejects options that do not apply to `model`.
-    pub(super) fn validate_for_model(&self, model: Model) -> Result<(), CheckError> {
+    pub(super) fn validate_for_model(&self, model: Model) -> Result<(), UsageError> {
         let is_log = model == Model::Log;
         let has_initial_value = matches!(
             model,
@@ -119,7 +120,7 @@ impl CheckArgs {
         ];
         match misplaced.iter().find(|(_, is_misplaced, _)| *is_misplaced) {
             None => Ok(()),
-            Some((option, _, models)) => Err(CheckError::Option(format!(
+            Some((option, _, models)) => Err(UsageError(format!(
                 "{option} applies only to {models}, but the model of this history is {}; remove the option or use another --model",
                 model.name()
             ))),
@@ -127,7 +128,7 @@ impl CheckArgs {
     }
 
     /// Rejects options that do not apply to a key-value history with guarantees in its header.
-    pub(super) fn validate_for_key_value(&self) -> Result<(), CheckError> {
+    pub(super) fn validate_for_key_value(&self) -> Result<(), UsageError> {
         let misplaced = [
             ("--guarantees", self.guarantees.is_some()),
             ("--stream", self.stream),
@@ -137,14 +138,14 @@ impl CheckArgs {
         ];
         match misplaced.iter().find(|(_, is_given)| *is_given) {
             None => Ok(()),
-            Some((option, _)) => Err(CheckError::Option(format!(
+            Some((option, _)) => Err(UsageError(format!(
                 "{option} does not apply to a key-value history with guarantees in its header; use --model to ignore those guarantees"
             ))),
         }
     }
 
     /// Returns the guarantees to check a log history against.
-    pub(super) fn guarantees(&self, history: &History) -> Result<Guarantees, CheckError> {
+    pub(super) fn guarantees(&self, history: &History) -> Result<Guarantees, UsageError> {
         let mut guarantees = match (&self.guarantees, history.header()) {
             (Some(path), _) => read_guarantees(path)?,
             (None, Some(header)) => header.guarantees.clone(),
@@ -153,7 +154,7 @@ impl CheckArgs {
         if self.strict {
             let acks = guarantees.settings.as_ref().map(|settings| settings.acks);
             if acks == Some(Acks::None) {
-                return Err(CheckError::Option(STRICT_REQUIRES_ACKS.to_owned()));
+                return Err(UsageError(STRICT_REQUIRES_ACKS.to_owned()));
             }
             guarantees.make_strict();
         }
@@ -179,8 +180,8 @@ impl CheckArgs {
 }
 
 /// Reads guarantees, either bare or embedded in a history header or verdict.json.
-fn read_guarantees(path: &Path) -> Result<Guarantees, CheckError> {
-    let unreadable = CheckError::unreadable(path);
+fn read_guarantees(path: &Path) -> Result<Guarantees, UsageError> {
+    let unreadable = error::unreadable(path);
     let text = small_file::read(path).map_err(unreadable)?;
     let read = |text: &str| -> Result<Guarantees, serde_json::Error> {
         let json: serde_json::Value = serde_json::from_str(text)?;
@@ -188,10 +189,8 @@ fn read_guarantees(path: &Path) -> Result<Guarantees, CheckError> {
         let embedded = json.get("guarantees").or(json.get("promise"));
         serde_json::from_value(embedded.unwrap_or(&json).clone())
     };
-    read(&text).map_err(|error| CheckError::InvalidGuarantees {
-        path: path.to_owned(),
-        reason: error.to_string(),
-    })
+    read(&text)
+        .map_err(|error| UsageError(format!("{}: invalid guarantees: {error}", path.display())))
 }
 
 fn model_parser() -> impl TypedValueParser<Value = Model> {

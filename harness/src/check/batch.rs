@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
+use plimsoll_engine::usage::UsageError;
 use plimsoll_report::Screen;
 use plimsoll_report::escape::{printable, printable_json};
 use plimsoll_spec::options::Format;
 use serde_json::{Value as Json, json};
 
 use super::args::CheckArgs;
-use super::error::CheckError;
 use super::file::run;
 use super::output::{CheckOutput, print_json};
 
@@ -64,7 +64,7 @@ fn tag(exit: Exit, has_loss: bool) -> &'static str {
 }
 
 /// Formats the status, the file name and the first sentence of the report.
-fn line(file: &Path, tag: &str, result: Result<CheckOutput, CheckError>) -> String {
+fn line(file: &Path, tag: &str, result: Result<CheckOutput, UsageError>) -> String {
     match result {
         Ok(it) => format!(
             "{tag:<8} {}: {}",
@@ -77,7 +77,7 @@ fn line(file: &Path, tag: &str, result: Result<CheckOutput, CheckError>) -> Stri
 }
 
 /// Formats a verdict, or the reason that there is none, as one line of JSON with the file's name.
-pub(super) fn json_line(file: &Path, output: Result<String, CheckError>) -> String {
+pub(super) fn json_line(file: &Path, output: Result<String, UsageError>) -> String {
     let read = output
         .map_err(|error| error.to_string())
         .and_then(|output| {

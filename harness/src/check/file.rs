@@ -11,19 +11,20 @@ use plimsoll_checkers::pipeline::PipelineChecker;
 use plimsoll_checkers::stores::{StoreOptions, check_store, is_store};
 use plimsoll_checkers::{AnyVerdict, ModelChecker, check, check_all, evaluate};
 use plimsoll_engine::run_dir;
+use plimsoll_engine::usage::UsageError;
 use plimsoll_report::escape::printable;
 use plimsoll_report::{Screen, evidence};
 use plimsoll_spec::options::Format;
 
 use super::args::CheckArgs;
-use super::error::CheckError;
+use super::error;
 use super::load::{evidence_dir, load};
 use super::notes::InputNotes;
 use super::output::{CheckOutput, CheckedHistory};
 use super::streaming;
 
 /// Verifies the run directory, checks the history and renders the report.
-pub fn run(args: &CheckArgs, file: &Path, screen: Screen) -> Result<CheckOutput, CheckError> {
+pub fn run(args: &CheckArgs, file: &Path, screen: Screen) -> Result<CheckOutput, UsageError> {
     if let Some(page) = &args.html {
         reject_overwrite(file, page)?;
     }
@@ -44,22 +45,24 @@ pub fn run(args: &CheckArgs, file: &Path, screen: Screen) -> Result<CheckOutput,
 
 /// Verifies the run directory of `file` against its manifest, if it has one. Returns the files that
 /// have been deleted since the run.
-pub fn verify_run_dir(file: &Path) -> Result<Vec<PathBuf>, CheckError> {
+pub fn verify_run_dir(file: &Path) -> Result<Vec<PathBuf>, UsageError> {
     match file.as_os_str() == "-" {
         true => Ok(Vec::new()),
-        false => Ok(run_dir::verify(file, evidence::FILE)?),
+        false => run_dir::verify(file, evidence::FILE),
     }
 }
 
 /// Loads the entire history and checks it.
-pub(super) fn check_in_memory(args: &CheckArgs, file: &Path) -> Result<CheckedHistory, CheckError> {
+pub(super) fn check_in_memory(args: &CheckArgs, file: &Path) -> Result<CheckedHistory, UsageError> {
     let loaded = load(file, None)?;
     let history = &loaded.history;
     let selection = ModelSelection::new(history, loaded.format, args.model_overrides())
-        .map_err(CheckError::malformed(file))?;
+        .map_err(error::malformed(file))?;
     let verdict = verdict(args, file, history, selection)?;
     let disks = match (&verdict, evidence_dir(file)) {
-        (AnyVerdict::Log(_), Some(dir)) => evidence::DiskEvidence::load(&dir)?,
+        (AnyVerdict::Log(_), Some(dir)) => {
+            evidence::DiskEvidence::load(&dir).map_err(|it| UsageError(it.to_string()))?
+        }
         _ => None,
     };
     Ok(CheckedHistory {
@@ -76,8 +79,8 @@ fn verdict(
     file: &Path,
     history: &History,
     selection: ModelSelection,
-) -> Result<AnyVerdict, CheckError> {
-    let malformed = CheckError::malformed(file);
+) -> Result<AnyVerdict, UsageError> {
+    let malformed = error::malformed(file);
     // An explicit `--model` overrides the guarantees in the header.
     if args.model.is_none() && is_store(history) {
         args.validate_for_key_value()?;
@@ -128,7 +131,7 @@ fn is_recorded_run(history: &History) -> bool {
 }
 
 /// Rejects an `--html` path that would overwrite the history or a file in a run directory.
-fn reject_overwrite(history: &Path, page: &Path) -> Result<(), CheckError> {
+fn reject_overwrite(history: &Path, page: &Path) -> Result<(), UsageError> {
     let Ok(target) = page.canonicalize() else {
         return Ok(());
     };
@@ -138,8 +141,5 @@ fn reject_overwrite(history: &Path, page: &Path) -> Result<(), CheckError> {
         return Ok(());
     }
     let reason = "would overwrite a file of a recorded run; choose another path";
-    Err(CheckError::Option(format!(
-        "--html {} {reason}",
-        page.display()
-    )))
+    Err(UsageError(format!("--html {} {reason}", page.display())))
 }

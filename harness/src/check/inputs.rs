@@ -3,18 +3,20 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::error::CheckError;
+use plimsoll_engine::usage::UsageError;
+
+use super::error;
 use super::load::{NO_HISTORY, looks_like_history, run_history};
 
 /// Maximum search depth. Jepsen's store needs two levels: `TEST/RUN`.
 const DEPTH: usize = 4;
 
 /// Returns the histories in `paths`. The contents of a directory are sorted by name.
-pub(super) fn expand(paths: &[PathBuf]) -> Result<Vec<PathBuf>, CheckError> {
+pub(super) fn expand(paths: &[PathBuf]) -> Result<Vec<PathBuf>, UsageError> {
     let mut histories = Vec::new();
     if paths.iter().filter(|path| path.as_os_str() == "-").count() > 1 {
         let reason = "standard input (-) can be read only once";
-        return Err(CheckError::Option(reason.to_owned()));
+        return Err(UsageError(reason.to_owned()));
     }
     for path in paths {
         if !path.is_dir() || run_history(path).is_some() {
@@ -22,7 +24,7 @@ pub(super) fn expand(paths: &[PathBuf]) -> Result<Vec<PathBuf>, CheckError> {
             continue;
         }
         let before = histories.len();
-        let unreadable = CheckError::unreadable(path);
+        let unreadable = error::unreadable(path);
         let entries = sorted_entries(path).map_err(unreadable)?;
         collect_histories(entries, DEPTH, &mut histories);
         if histories.len() == before {

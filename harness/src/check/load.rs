@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::formats::{Format, FormatReader, text_start};
 use plimsoll_checkers::history::{History, HistoryError};
+use plimsoll_engine::usage::UsageError;
 
-use super::error::CheckError;
+use super::error;
 use super::source::Chunks;
 
 /// Maximum decompressed size of a history. It stops decompression bombs.
@@ -34,9 +35,9 @@ pub struct LoadedHistory {
 ///
 /// # Errors
 /// Fails if the file is unreadable, corrupt, too large or not a well-formed history.
-pub fn load(path: &Path, format: Option<Format>) -> Result<LoadedHistory, CheckError> {
-    let unreadable = CheckError::unreadable(path);
-    let malformed = CheckError::malformed(path);
+pub fn load(path: &Path, format: Option<Format>) -> Result<LoadedHistory, UsageError> {
+    let unreadable = error::unreadable(path);
+    let malformed = error::malformed(path);
     let stored = history_path(path);
     if stored.is_dir() {
         let error = std::fs::read_dir(&stored).err();
@@ -96,11 +97,10 @@ pub fn load(path: &Path, format: Option<Format>) -> Result<LoadedHistory, CheckE
 
 /// Returns the root cause of a parse error. Corrupt compressed data often decodes to garbage long
 /// before the decoder reaches a checksum, so this reads ahead.
-fn root_cause(path: &Path, chunks: &mut Chunks, source: HistoryError) -> CheckError {
-    let path = path.to_owned();
+fn root_cause(path: &Path, chunks: &mut Chunks, source: HistoryError) -> UsageError {
     match chunks.damage() {
-        Some(source) => CheckError::Unreadable { path, source },
-        None => CheckError::Malformed { path, source },
+        Some(damage) => error::unreadable(path)(damage),
+        None => error::malformed(path)(source),
     }
 }
 

@@ -18,10 +18,10 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use plimsoll_engine::exit::Exit;
+use plimsoll_engine::usage::UsageError;
 use plimsoll_report::Screen;
 use plimsoll_spec::options::Format;
 
-use self::error::CheckError;
 use self::output::print_json;
 
 pub use self::args::CheckArgs;
@@ -46,7 +46,7 @@ pub fn command(args: &CheckArgs) -> Exit {
 }
 
 /// Reports an error. With `--format json`, also prints it as an object on stdout.
-fn report_error(args: &CheckArgs, file: Option<&PathBuf>, error: CheckError) -> Exit {
+fn report_error(args: &CheckArgs, file: Option<&PathBuf>, error: UsageError) -> Exit {
     say!("plimsoll: {error}");
     if args.format == Format::Json {
         let file = file.map_or(Path::new(""), PathBuf::as_path);

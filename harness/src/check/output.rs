@@ -12,7 +12,6 @@ use plimsoll_report::{RunMeta, RunReport, Screen};
 use plimsoll_spec::options::Format;
 
 use super::args::CheckArgs;
-use super::error::CheckError;
 use super::notes::InputNotes;
 
 const NO_GUARANTEES: &str = "The history specifies no guarantees, so every loss is a violation.\n";
@@ -29,7 +28,7 @@ pub struct CheckOutput {
     /// The report in the requested format.
     pub output: String,
     /// The error from writing the HTML report. It does not affect the verdict.
-    pub html_error: Option<CheckError>,
+    pub html_error: Option<String>,
 }
 
 /// A verdict that has not been rendered yet.
@@ -55,7 +54,10 @@ impl CheckedHistory {
             && self.history.header().is_none()
             && args.guarantees.is_none();
         let mut report = RunReport::new(&self.history, self.verdict, meta);
-        let written = args.html.as_ref().map(|path| report.write_html(path));
+        let html_error = args.html.as_ref().and_then(|path| {
+            let cause = report.write_html(path).err()?.source;
+            Some(format!("cannot write {}: {cause}", path.display()))
+        });
         CheckOutput {
             validity: report.verdict().valid(),
             permitted_loss: report.verdict().has_permitted_loss(),
@@ -68,12 +70,7 @@ impl CheckedHistory {
                     report.terminal(screen) + &strict + &self.caveat + &notes
                 }
             },
-            html_error: written
-                .and_then(Result::err)
-                .map(|error| CheckError::Unwritable {
-                    path: error.path,
-                    source: error.source,
-                }),
+            html_error,
         }
     }
 }

@@ -13,11 +13,12 @@ use plimsoll_checkers::history::Header;
 use plimsoll_checkers::models::{Model, ModelSelection, SettingSource as Source};
 use plimsoll_checkers::stores::is_store;
 use plimsoll_checkers::stream::{Accuracy, LogStream, StreamReader, check_lines};
+use plimsoll_engine::usage::UsageError;
 use plimsoll_report::text::text_if;
 use plimsoll_report::{evidence, unmeasured_by_stream};
 
 use super::args::CheckArgs;
-use super::error::CheckError;
+use super::error;
 use super::load::{describe_truncation, evidence_dir, history_path};
 use super::notes::InputNotes;
 use super::output::CheckedHistory;
@@ -28,7 +29,7 @@ const LARGE_COMPRESSED_BYTES: u64 = 8 << 20;
 const LARGE_PLAIN_BYTES: u64 = 64 << 20;
 
 /// Checks `file`. Returns `None` if the full checker must load the entire history.
-pub(super) fn run(args: &CheckArgs, file: &Path) -> Result<Option<CheckedHistory>, CheckError> {
+pub(super) fn run(args: &CheckArgs, file: &Path) -> Result<Option<CheckedHistory>, UsageError> {
     let path = history_path(file);
     // Only a regular file can be read twice.
     if !args.allows_streaming() || !path.is_file() {
@@ -58,7 +59,7 @@ fn check_file(
     args: &CheckArgs,
     file: &Path,
     accuracy: Accuracy,
-) -> Result<Option<CheckedHistory>, CheckError> {
+) -> Result<Option<CheckedHistory>, UsageError> {
     let (path, mut is_truncated) = (history_path(file), false);
     let mut read = |reader: &mut StreamReader| {
         is_truncated = stream(&path, accuracy, reader)?;
@@ -84,7 +85,7 @@ fn check_file(
         return Ok(None);
     };
     let selection = ModelSelection::new(&history, FileFormat::JsonLines, args.model_overrides());
-    let mut selection = selection.map_err(CheckError::malformed(file))?;
+    let mut selection = selection.map_err(error::malformed(file))?;
     if selection.model != Model::Log || is_store(&history) {
         return Ok(None);
     }

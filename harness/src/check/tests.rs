@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::Validity;
 use plimsoll_checkers::models::Model;
+use plimsoll_engine::usage::UsageError;
 
 use super::file::run;
 use super::output::CheckOutput;
@@ -29,7 +30,7 @@ fn args(file: &Path) -> CheckArgs {
     }
 }
 
-fn check_one(args: &CheckArgs) -> Result<CheckOutput, CheckError> {
+fn check_one(args: &CheckArgs) -> Result<CheckOutput, UsageError> {
     run(args, &args.files[0], Screen::PLAIN)
 }
 

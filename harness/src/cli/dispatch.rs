@@ -39,7 +39,7 @@ impl Cli {
             Command::Soak(args) => args.run(options),
             Command::Merge(args) => args.run(),
             Command::Index(args) => args.run(),
-            Command::Status(args) => args.run(),
+            Command::Status(args) => plimsoll_campaign::status::run(args.dir, args.follow),
             Command::Zoo(args) => zoo::zoo(&args),
             Command::Doctor(args) => doctor::doctor(&args),
             Command::Scenario(args) => args.run(options, |given| test(given, components)),

@@ -1,11 +1,12 @@
 //! Runs the trials of an audit or a comparison, as many as possible on one cluster, and logs their
 //! outcomes.
 
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use anyhow::bail;
+use plimsoll_engine::mutex::lock;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_run::{RunResult, can_share_cluster, run_tests};
 use plimsoll_spec::RunSpec;
@@ -67,7 +68,7 @@ pub fn execute<P: Strategy>(
     if interrupted.load(Ordering::Relaxed) {
         dir.remove_unfinished_runs();
     }
-    Ok(std::mem::take(&mut executor.lock().records))
+    Ok(std::mem::take(&mut lock(&executor.state).records))
 }
 
 struct Executor<'a, P: Strategy> {
@@ -86,14 +87,10 @@ struct State<T> {
 }
 
 impl<P: Strategy> Executor<'_, P> {
-    fn lock(&self) -> MutexGuard<'_, State<P::Trial>> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Runs the first unclaimed trial, and others that can use its cluster. Returns `false` if there
     /// is none.
     fn run_some(&self) -> anyhow::Result<bool> {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         let missing = self.plan.missing(&state.records);
         let mut unclaimed = missing.iter().filter(|it| !state.claimed.contains(it));
         let Some(first) = unclaimed.next() else {
@@ -120,7 +117,7 @@ impl<P: Strategy> Executor<'_, P> {
         drop(state);
         let logged = self.run_series(&trials, tests, &missing);
         // Those that were left out because the cluster did not recover get a new one.
-        self.lock().claimed.retain(|it| !trials.contains(it));
+        lock(&self.state).claimed.retain(|it| !trials.contains(it));
         logged.map(|()| true)
     }
 
@@ -135,7 +132,7 @@ impl<P: Strategy> Executor<'_, P> {
             (_, RunResult::Failed(..)) if self.interrupted.load(Ordering::Relaxed) => {}
             (Some(trial), result) if logged.is_ok() => {
                 let wall_ms = millis(std::mem::replace(&mut since, Instant::now()).elapsed());
-                logged = self.record(&mut self.lock(), trial, result, wall_ms, planned);
+                logged = self.record(&mut lock(&self.state), trial, result, wall_ms, planned);
             }
             (None, RunResult::Failed(reason, _)) => {
                 say!(

@@ -5,12 +5,12 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use plimsoll_report::escape::printable_json;
-use plimsoll_report::{Screen, render};
+use plimsoll_report::render;
 use plimsoll_spec::options::Format;
 use serde_json::json;
 
 use super::manifest::AuditDir;
-use super::report::{Medium, OVERRIDE_FILE, PROPERTIES_FILE, Report};
+use super::report::{OVERRIDE_FILE, PROPERTIES_FILE, Report, publish_document};
 use super::result::AuditResult;
 use super::stored::JSON_FILE;
 use super::{junit, subject};
@@ -44,18 +44,10 @@ pub fn publish(dir: &AuditDir, result: &AuditResult, format: Format) -> anyhow::
     }
     link_evidence(dir, result);
     dir.write(
-        "audit.md",
-        &render::markdown(&report.document(Medium::Markdown)),
-    )?;
-    dir.write("audit.html", &render::html(&report.document(Medium::Html)))?;
-    dir.write(
         "junit.xml",
         &render::junit("plimsoll", &[junit::suite(manifest, result)])?,
     )?;
-    let screen = Screen::stderr();
-    let summary = render::terminal(&report.document(Medium::terminal(screen)), screen);
-    plimsoll_report::say::raw(&format!("\n{summary}"));
-    say!("Report:  {}/audit.html", dir.path().display());
+    publish_document(dir, |medium| report.document(medium))?;
     print_json(format, &json)
 }
 

@@ -2,13 +2,13 @@
 
 use plimsoll_report::document::Table;
 use plimsoll_report::escape::printable_json;
-use plimsoll_report::{ChangedTimers, Screen, render};
+use plimsoll_report::{ChangedTimers, render};
 use plimsoll_spec::options::Format;
 use serde_json::{Value, json};
 
 use super::manifest::CompareDir;
 use super::result::ComparisonResult;
-use crate::audit::report::Medium;
+use crate::audit::report::publish_document;
 use crate::engine::print_json;
 
 /// The keys of a cell that are the columns of `compare.csv`.
@@ -41,18 +41,7 @@ pub fn publish(
     let json = format!("{json:#}");
     dir.write("compare.json", &(printable_json(&json) + "\n"))?;
     dir.write("compare.csv", &render::csv(&csv_table(&cells))?)?;
-    dir.write(
-        "compare.md",
-        &render::markdown(&result.document(Medium::Markdown)),
-    )?;
-    dir.write(
-        "compare.html",
-        &render::html(&result.document(Medium::Html)),
-    )?;
-    let screen = Screen::stderr();
-    let summary = render::terminal(&result.document(Medium::terminal(screen)), screen);
-    plimsoll_report::say::raw(&format!("\n{summary}"));
-    say!("Report:  {}/compare.html", dir.path().display());
+    publish_document(dir, |medium| result.document(medium))?;
     print_json(format, &json)
 }
 

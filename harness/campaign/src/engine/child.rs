@@ -5,7 +5,6 @@ use std::sync::atomic::AtomicBool;
 
 use plimsoll_checkers::StoredVerdict;
 
-use plimsoll_report::ChangedTimers;
 use plimsoll_run::{Finished, RunResult, child_spec, run_tests};
 
 use plimsoll_spec::options::Overrides;
@@ -23,8 +22,6 @@ pub struct ChildRun<T: Serialize = ()> {
     pub is_refused: bool,
     /// The kinds of fault or the options that caused the error, if they are known.
     pub culprits: Vec<String>,
-    /// The timers that did not have their defaults.
-    pub changed_timers: ChangedTimers,
     /// Peak resident set size of the run's largest process, in KiB.
     pub max_rss_kib: u64,
 }
@@ -56,7 +53,6 @@ pub fn run_child<T: Serialize + DeserializeOwned>(
         None => (Err("the run has no result".to_owned()), Vec::new()),
     };
     ChildRun {
-        changed_timers: ChangedTimers::union(finished.iter().map(|it| &it.facts.changed_timers)),
         verdict: finished
             .as_ref()
             .map_err(String::clone)

@@ -146,14 +146,10 @@ fn save_and_run(
     if options.real_runs.is_none() {
         return plimsoll_run::run(&spec, Components::default());
     }
-    let (child, mut results) = (Child::new(Job::new(vec![spec]))?, Vec::new());
+    let child = Child::new(Job::new(vec![spec]))?;
     let mut command = child.command()?;
     command.stdout(Stdio::inherit()).stderr(Stdio::inherit());
-    child.run(command, interrupted, &mut |result| results.push(result))?;
-    let result = results
-        .into_iter()
-        .next()
-        .context("the run has no result")?;
+    let result = child.run_one(command, interrupted)?;
     match result.finished().and_then(|run| run.verdict::<()>()) {
         Ok(verdict) => Ok(Exit::from_validity(verdict.valid)),
         Err(_) if interrupted.load(Ordering::Relaxed) => Ok(Exit::Unknown),

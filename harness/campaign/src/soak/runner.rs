@@ -5,6 +5,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 
 use plimsoll_engine::duration::Duration;
+use plimsoll_report::ChangedTimers;
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
@@ -67,13 +68,13 @@ impl<'a> Runner<'a> {
         let child = run_child(&limited, scratch, self.interrupted);
         let mut record = Record {
             run_rss_kib: child.max_rss_kib,
-            changed_timers: child.changed_timers,
             culprits: child.culprits,
             ..Record::default()
         };
         match (child.verdict, child.finished) {
             (Ok(verdict), Some(finished)) => {
                 record.apply_verdict(&verdict);
+                record.changed_timers = ChangedTimers::union([&finished.facts.changed_timers]);
                 record.situations.clone_from(&finished.situations);
                 // Virtual time is no share of the run's real time.
                 let is_real = !plimsoll_clusters::capabilities(&limited.options()).has_virtual_time;

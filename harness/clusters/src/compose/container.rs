@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use nix::sys::signal::Signal;
+use plimsoll_engine::mutex::lock;
 use plimsoll_engine::system::{AttachedNode, Reaction, Supervisor, exit_cause};
 use plimsoll_nemesis::faults::DataLoss;
 use plimsoll_nemesis::inject::{DataDestroyed, Erase, Storage, Target};
@@ -21,7 +22,6 @@ use super::helper::{Helper, Request};
 use super::inspect::{ContainerInfo, inspect_one};
 use super::project::DisposableProject;
 use super::storage::{METADATA, NodeDir, NodeDirs, RECORD_FILES};
-use crate::mutex::lock;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 

@@ -12,6 +12,7 @@ use std::net::SocketAddrV4;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use plimsoll_engine::mutex::lock;
 use plimsoll_workloads::transport::Io;
 use tokio::io::Interest;
 use tokio::net::{TcpListener, TcpStream};
@@ -19,7 +20,6 @@ use tokio::net::{TcpListener, TcpStream};
 use super::container::Container;
 use super::discovery::Route;
 use super::helper::Helper;
-use crate::mutex::lock;
 use crate::proxy;
 use crate::proxy::rewrite::Endpoints;
 use crate::proxy::socket::{accept, connect};

@@ -15,11 +15,11 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use nix::sys::signal::{SigSet, Signal, killpg};
 use nix::unistd::Pid;
+use plimsoll_engine::mutex::lock;
 use serde::{Deserialize, Serialize};
 
 use super::docker::{DISK_LABEL, PROJECT_LABEL, RUN_LABEL, docker, label_filter, list};
 use super::inspect::inspect_one;
-use crate::mutex::lock;
 
 /// Time for the engine to finish calls whose client was killed.
 const IN_FLIGHT: Duration = Duration::from_secs(1);

@@ -2,7 +2,7 @@
 //! Errors are usage messages.
 
 use plimsoll_engine::duration::Duration;
-use plimsoll_systems::BrokerConfig;
+use plimsoll_engine::usage::{UsageError, caused_by};
 use plimsoll_workloads::clients::ConfigEntry;
 
 use super::{Effective, values};
@@ -185,58 +185,37 @@ impl Effective<'_> {
         (!self.features.is_empty()).then(|| level.is_some_and(|level| *level > 0))
     }
 
-    pub(crate) fn check_broker_config(&mut self) -> Result<(), String> {
-        let given = &self.options.broker_config;
-        if self.brokers.is_empty() && !given.is_empty() {
-            self.assumed.insert(Key::BrokerConfig);
+    /// Rejects the names in `option`, which is the topic's or the brokers' settings, that the cluster
+    /// does not recognize.
+    pub(crate) fn check_config(&mut self, option: Key) -> anyhow::Result<()> {
+        let (given, reported) = match option {
+            Key::TopicConfig => (&self.options.topic_config, &self.topic),
+            _ => (&self.options.broker_config, &self.brokers),
+        };
+        if reported.is_empty() && !given.is_empty() {
+            self.assumed.insert(option);
         }
-        check_names(
-            Key::BrokerConfig,
-            given,
-            &self.brokers,
-            self.options.allow_unknown_config,
-        )
-    }
-
-    pub(crate) fn check_topic_config(&mut self) -> Result<(), String> {
-        let given = &self.options.topic_config;
-        if self.topic.is_empty() && !given.is_empty() {
-            self.assumed.insert(Key::TopicConfig);
-        }
-        check_names(
-            Key::TopicConfig,
-            given,
-            &self.topic,
-            self.options.allow_unknown_config,
-        )
-    }
-}
-
-fn check_names(
-    option: Key,
-    given: &BrokerConfig,
-    reported: &[ConfigEntry],
-    allows_unknown: bool,
-) -> Result<(), String> {
-    let known = || {
-        reported
+        let known = || {
+            reported
+                .iter()
+                .filter(|entry| entry.recognized)
+                .map(|entry| entry.name.as_str())
+        };
+        let unknown = given
             .iter()
-            .filter(|entry| entry.recognized)
-            .map(|entry| entry.name.as_str())
-    };
-    let unknown = given
-        .iter()
-        .filter(|(name, _)| !known().any(|known| known == *name));
-    let unknown: Vec<String> = unknown
-        .map(|(name, _)| format!("{name}{}", suggestion(name, known())))
-        .collect();
-    if unknown.is_empty() || reported.is_empty() || allows_unknown {
-        return Ok(());
+            .filter(|(name, _)| !known().any(|known| known == *name));
+        let unknown: Vec<String> = unknown
+            .map(|(name, _)| format!("{name}{}", suggestion(name, known())))
+            .collect();
+        if unknown.is_empty() || reported.is_empty() || self.options.allow_unknown_config {
+            return Ok(());
+        }
+        let message = format!(
+            "{option}: the cluster does not recognize {}; for a plugin's setting, add --set allow-unknown-config=true",
+            unknown.join(", ")
+        );
+        Err(caused_by([option.name()], UsageError(message)))
     }
-    Err(format!(
-        "{option}: the cluster does not recognize {}; for a plugin's setting, add --set allow-unknown-config=true",
-        unknown.join(", ")
-    ))
 }
 
 #[cfg(test)]

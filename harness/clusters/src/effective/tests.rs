@@ -28,7 +28,8 @@ fn adopted(options: &str, brokers: &str, controllers: &str) -> Result<Effective<
     let mut effective =
         Effective::new(spec, 1, &crate::capabilities(spec.options()), false).unwrap();
     (effective.brokers, effective.controllers) = (entries(brokers), entries(controllers));
-    effective.check_broker_config()?;
+    let checked = effective.check_config(Key::BrokerConfig);
+    checked.map_err(|error| error.to_string())?;
     effective.adopt_timers(false)?;
     effective.inherit_topic_defaults()?;
     Ok(effective)

@@ -5,7 +5,7 @@ mod topics;
 use std::time::{Duration, Instant};
 
 use plimsoll_engine::system::NodeSet;
-use plimsoll_engine::usage::{UsageError, caused_by};
+use plimsoll_engine::usage::UsageError;
 use plimsoll_spec::options::{Format, Key, Setting};
 use plimsoll_workloads::clients::ConfigResource;
 use plimsoll_workloads::transport::{Admin, AdminError};
@@ -39,9 +39,7 @@ pub fn preflight(
     let start = Instant::now();
     read_nodes(info, effective, &mut admin, &ids)?;
     let reading_nodes = start.elapsed();
-    effective
-        .check_broker_config()
-        .map_err(refusal(Key::BrokerConfig))?;
+    effective.check_config(Key::BrokerConfig)?;
     adopt_nodes(info, effective).map_err(UsageError)?;
     let is_shared = info.capabilities.is_shared;
     topics::create_all(effective, &mut admin, ids.len(), is_shared)?;
@@ -52,9 +50,7 @@ pub fn preflight(
     if is_shared {
         topics::adopt_replication_factor(effective, &mut admin)?;
     }
-    effective
-        .check_topic_config()
-        .map_err(refusal(Key::TopicConfig))?;
+    effective.check_config(Key::TopicConfig)?;
     effective.adopt_topic();
     if effective.has_cleanup_policy("compact") == Some(true) {
         effective.options.require_keys()?;
@@ -62,10 +58,6 @@ pub fn preflight(
     effective.config_read = Some(reading_nodes + start.elapsed());
     announce(effective);
     Ok(())
-}
-
-fn refusal(option: Key) -> impl Fn(String) -> anyhow::Error {
-    move |reason| caused_by([option.name()], UsageError(reason))
 }
 
 fn read_nodes(

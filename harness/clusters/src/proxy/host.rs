@@ -11,6 +11,7 @@ use std::os::fd::{AsRawFd, FromRawFd, RawFd};
 use std::sync::{Arc, Mutex, Once};
 
 use nix::fcntl::{FcntlArg, FdFlag, fcntl};
+use plimsoll_engine::mutex::lock;
 use plimsoll_engine::system::Layout;
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::lab::{Netns, Stage, stage};
@@ -24,7 +25,6 @@ use super::rewrite::Endpoints;
 use super::rules::{Route, Rules};
 use super::tap::Tap;
 use super::{LOCAL_CLIENTS, serve, spawn};
-use crate::mutex::lock;
 
 /// Lists the descriptors of the inherited sockets.
 const VARIABLE: &str = "PLIMSOLL_LAB_LISTENERS";

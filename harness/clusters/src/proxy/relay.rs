@@ -5,6 +5,7 @@ use std::io;
 use std::sync::Mutex;
 
 use bytes::Bytes;
+use plimsoll_engine::mutex::lock;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
@@ -13,7 +14,6 @@ use super::recorder::OpenProduce;
 use super::request::Request;
 use super::rewrite::Endpoints;
 use super::tap::{Interruption, Tap};
-use crate::mutex::lock;
 
 /// Limit on tracked requests. Requests with acks=0 get no response, so the oldest are evicted.
 const PENDING_MAX: usize = 1 << 16;

@@ -20,7 +20,7 @@ pub struct Rules(Arc<Mutex<BTreeMap<u64, Rule>>>);
 
 impl Rules {
     pub fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Rule>> {
-        crate::mutex::lock(&self.0)
+        plimsoll_engine::mutex::lock(&self.0)
     }
 }
 

@@ -7,7 +7,7 @@ use std::fs::File;
 use std::io::{self, BufRead, Read, Write};
 use std::path::Path;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -69,7 +69,7 @@ impl Recorder {
         op.index = self.next_index;
         op.time = self.last_ns;
         self.next_index += 1;
-        let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut pending = crate::mutex::lock(&self.pending);
         op.write_json_line(&mut pending);
         let full = pending.len() > PENDING_BYTES_MAX;
         drop(pending);
@@ -135,10 +135,7 @@ fn write_until_closed(mut file: File, pending: &Pending, closed: &Receiver<()>) 
     loop {
         let ended = closed.recv_timeout(FLUSH_INTERVAL) == Err(RecvTimeoutError::Disconnected);
         lines.clear();
-        std::mem::swap(
-            &mut lines,
-            &mut *pending.lock().unwrap_or_else(PoisonError::into_inner),
-        );
+        std::mem::swap(&mut lines, &mut *crate::mutex::lock(pending));
         file.write_all(&lines)?;
         if ended {
             return file.sync_all();

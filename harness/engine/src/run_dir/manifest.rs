@@ -11,9 +11,9 @@ use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use thiserror::Error;
 
 use super::replace::replace;
+use crate::usage::UsageError;
 
 /// The manifest's file name in a run directory.
 pub const FILE: &str = "manifest.jsonl";
@@ -32,15 +32,11 @@ pub struct Entry {
     crc32c: Vec<u32>,
 }
 
-/// A file that does not match the manifest, or an invalid manifest.
-#[derive(Debug, Error)]
-#[error(
-    "{} is damaged: {reason}. Restore it from a copy, or remove it if the verdict does not depend on it",
-    path.display()
-)]
-pub struct CorruptionError {
-    path: PathBuf,
-    reason: String,
+fn damaged(path: &Path, reason: &str) -> UsageError {
+    UsageError(format!(
+        "{} is damaged: {reason}. Restore it from a copy, or remove it if the verdict does not depend on it",
+        path.display()
+    ))
 }
 
 /// Writes a manifest of all regular files below `dir`.
@@ -78,7 +74,7 @@ pub fn write(dir: &Path) -> io::Result<()> {
 ///
 /// # Errors
 /// If a file has changed or is unreadable, or the manifest is invalid.
-pub fn verify(path: &Path, sibling: &str) -> Result<Vec<PathBuf>, CorruptionError> {
+pub fn verify(path: &Path, sibling: &str) -> Result<Vec<PathBuf>, UsageError> {
     let (dir, only) = match path.is_dir() {
         true => (path, None),
         false => (path.parent().unwrap_or(path), path.file_name()),
@@ -92,12 +88,9 @@ pub fn verify(path: &Path, sibling: &str) -> Result<Vec<PathBuf>, CorruptionErro
         let path = dir.join(&entry.file);
         match compare(&path, &entry) {
             Ok(None) => {}
-            Ok(Some(reason)) => return Err(CorruptionError { path, reason }),
+            Ok(Some(reason)) => return Err(damaged(&path, &reason)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => missing.push(entry.file),
-            Err(error) => {
-                let reason = format!("it cannot be read ({error})");
-                return Err(CorruptionError { path, reason });
-            }
+            Err(error) => return Err(damaged(&path, &format!("it cannot be read ({error})"))),
         }
     }
     Ok(missing)
@@ -109,19 +102,15 @@ fn checksum_line(lines: &[u8]) -> String {
 }
 
 /// Reads the manifest. Returns no entries if it does not exist.
-fn read(path: &Path) -> Result<Vec<Entry>, CorruptionError> {
-    let damaged = |reason: String| CorruptionError {
-        path: path.to_owned(),
-        reason,
-    };
+fn read(path: &Path) -> Result<Vec<Entry>, UsageError> {
     match fs::symlink_metadata(path) {
         // If the directory is inaccessible, reading the history reports a clearer error.
         Err(error) if is_inaccessible(&error) => return Ok(Vec::new()),
         Ok(meta) if meta.is_file() && meta.len() <= MANIFEST_BYTES_MAX => {}
-        _ => return Err(damaged("it is too large or not a regular file".to_owned())),
+        _ => return Err(damaged(path, "it is too large or not a regular file")),
     }
-    let text = fs::read(path).map_err(|e| damaged(format!("it cannot be read ({e})")))?;
-    parse(&text).map_err(damaged)
+    let text = fs::read(path).map_err(|e| damaged(path, &format!("it cannot be read ({e})")))?;
+    parse(&text).map_err(|reason| damaged(path, &reason))
 }
 
 /// Parses the contents of a manifest.

@@ -8,7 +8,7 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-pub use manifest::{CorruptionError, FILE as MANIFEST, parse as parse_manifest, verify};
+pub use manifest::{FILE as MANIFEST, parse as parse_manifest, verify};
 use plimsoll_report::escape::printable_json;
 pub use replace::replace;
 pub(crate) use replace::replace_with;

@@ -4,7 +4,7 @@
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
@@ -18,6 +18,7 @@ use super::log_tail::{exit_cause, log_tail, tail};
 use super::machine::{Machine, MachineSetup, require_inside};
 use super::process_group::ProcessGroup;
 use super::{Layout, NodeSpec, Reaction, Supervisor, System};
+use crate::mutex::lock;
 
 const REAP_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
@@ -95,14 +96,14 @@ impl Node {
             let command = self.system.command(&self.spec, &self.layout)?;
             let dir = std::path::absolute(self.dir().unwrap_or(&self.spec.dir))?;
             let data = self.system.data_dir(&self.spec);
-            self.lock().machine = setup.build(self.spec.id, &dir, data.as_ref(), &command)?;
+            lock(&self.inner).machine = setup.build(self.spec.id, &dir, data.as_ref(), &command)?;
         }
         Ok(())
     }
 
     /// Describes an exit that must end the run. Other exits are left to the [`Supervisor`].
     pub(super) fn unexpected_exit(&self) -> Option<String> {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         let group = inner
             .group
             .as_mut()
@@ -133,7 +134,7 @@ impl Node {
 
     /// Kills and reaps the node's processes, and unmounts its file system.
     pub(super) fn end(&self) {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         self.supervisor.expect_down();
         if let Some(group) = inner.group.take() {
             group.end();
@@ -150,13 +151,8 @@ impl Node {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        // The fields remain valid if a holder of the lock panicked.
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn start(&self) -> io::Result<()> {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         self.spawn(&mut inner)?;
         self.supervisor.started();
         Ok(())
@@ -192,7 +188,7 @@ fn io_error(error: anyhow::Error) -> io::Error {
 
 impl Target for Node {
     fn pids(&self) -> Vec<i32> {
-        self.lock()
+        lock(&self.inner)
             .group
             .iter()
             .flat_map(ProcessGroup::pids)
@@ -213,14 +209,14 @@ impl Target for Node {
 
     fn expect_down(&mut self) {
         // The lock keeps this from falling between an exit and its restart.
-        let _inner = self.lock();
+        let _inner = lock(&self.inner);
         self.supervisor.expect_down();
     }
 
     fn wait_for_exit(&mut self, within: Duration) -> io::Result<bool> {
         let until = Instant::now() + within;
         loop {
-            let mut inner = self.lock();
+            let mut inner = lock(&self.inner);
             let Some(group) = &mut inner.group else {
                 return Ok(true);
             };
@@ -247,13 +243,13 @@ impl Target for Node {
 
     fn storage(&self) -> Option<Storage> {
         Some(Storage {
-            disks: vec![self.lock().machine.disk.clone()?],
+            disks: vec![lock(&self.inner).machine.disk.clone()?],
             record_files: self.system.data_dir(&self.spec)?.record_files,
         })
     }
 
     fn clock(&self) -> Option<Arc<Clock>> {
-        self.lock().machine.clock.clone()
+        lock(&self.inner).machine.clock.clone()
     }
 
     fn erase(&mut self, scope: Erase) -> io::Result<DataDestroyed> {
@@ -268,7 +264,7 @@ impl Target for Node {
             Erase::Container => return Err(io::ErrorKind::Unsupported.into()),
         };
         let (bytes, spec) = {
-            let inner = self.lock();
+            let inner = lock(&self.inner);
             (inner.machine.erase(&data.path, &keep)?, inner.spec.clone())
         };
         if keep.is_empty() {
@@ -278,7 +274,7 @@ impl Target for Node {
     }
 
     fn mark_damaged(&mut self, loss: DataLoss) {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         inner.spec.has_lost_data |= loss != DataLoss::None;
         inner.spec.reboots += u32::from(loss == DataLoss::Unsynced);
         self.supervisor.mark_damaged();
@@ -297,7 +293,7 @@ impl Target for Node {
     }
 
     fn upgrade(&mut self) -> io::Result<()> {
-        self.lock().spec.is_upgraded = true;
+        lock(&self.inner).spec.is_upgraded = true;
         Ok(())
     }
 }

@@ -3,10 +3,12 @@
 //! Normally that is a harness failure. After a storage fault it is a result of the test, and the node
 //! is restarted a few times, as a service manager would do.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use plimsoll_checkers::history::events::{AfterExit, NodeExit};
+
+use crate::mutex::lock;
 
 /// A node stays down after this many exits without a response in between.
 const EXITS_MAX: u32 = 3;
@@ -42,13 +44,9 @@ struct State {
 pub struct Supervisor(Arc<Mutex<State>>);
 
 impl Supervisor {
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Records a start by the harness or by a fault.
     pub fn started(&self) {
-        let mut state = self.lock();
+        let mut state = lock(&self.0);
         state.incarnation += 1;
         state.started = Some(Instant::now());
         (state.is_expected_down, state.awaits_heal, state.exits) = (false, false, 0);
@@ -56,46 +54,46 @@ impl Supervisor {
 
     /// Records that the node has responded, so that its last start did not fail.
     pub(super) fn responded(&self) {
-        self.lock().exits = 0;
+        lock(&self.0).exits = 0;
     }
 
     /// Returns how many times the node has been started.
     pub fn incarnation(&self) -> u64 {
-        self.lock().incarnation
+        lock(&self.0).incarnation
     }
 
     /// Marks the next exit as intentional.
     pub fn expect_down(&self) {
-        self.lock().is_expected_down = true;
+        lock(&self.0).is_expected_down = true;
     }
 
     /// Returns whether the node should be running.
     pub fn is_expected_up(&self) -> bool {
-        !self.lock().is_expected_down
+        !lock(&self.0).is_expected_down
     }
 
     /// Attributes later exits to a storage fault.
     pub fn mark_damaged(&self) {
-        self.lock().is_damaged = true;
+        lock(&self.0).is_damaged = true;
     }
 
     /// Makes later exits a result of the test, without attributing them to a fault.
     pub(super) fn mark_peer_damaged(&self) {
-        self.lock().has_damaged_peer = true;
+        lock(&self.0).has_damaged_peer = true;
     }
 
     pub(super) fn is_damaged(&self) -> bool {
-        self.lock().is_damaged
+        lock(&self.0).is_damaged
     }
 
     /// Keeps the node down if it exits, and attributes that exit to a storage fault.
     pub fn hold(&self) {
-        self.lock().holds += 1;
+        lock(&self.0).holds += 1;
     }
 
     /// Undoes [`Self::hold`]. Returns whether the node must now be restarted.
     pub fn release(&self) -> bool {
-        let mut state = self.lock();
+        let mut state = lock(&self.0);
         state.holds = state.holds.saturating_sub(1);
         state.holds == 0 && state.awaits_heal
     }
@@ -103,7 +101,7 @@ impl Supervisor {
     /// Handles an exit that no fault requested. Within `retry_window` of a start, it is neither
     /// reported nor counted, because some servers exit until their previous session has expired.
     pub fn on_exit(&self, node: &str, retry_window: Duration, cause: String) -> Reaction {
-        let mut state = self.lock();
+        let mut state = lock(&self.0);
         if state.holds == 0 && state.started.is_some_and(|at| at.elapsed() < retry_window) {
             return Reaction::Restart;
         }
@@ -139,7 +137,7 @@ impl Supervisor {
 
     /// Returns the exits that the history does not have yet.
     pub(super) fn take_exits(&self) -> Vec<NodeExit> {
-        std::mem::take(&mut self.lock().unreported)
+        std::mem::take(&mut lock(&self.0).unreported)
     }
 }
 

@@ -18,13 +18,8 @@ const C: usize = 2;
 
 /// A step did not reach its expected state.
 #[derive(Debug, thiserror::Error)]
-#[error("step {step} failed. Expected within {limit} s: {expected}. Actual state:\n{actual}")]
-pub struct StepFailure {
-    step: u32,
-    expected: String,
-    limit: u64,
-    actual: String,
-}
+#[error("{0}")]
+pub struct StepFailure(String);
 
 /// The expected log and high watermark of one replica.
 struct ExpectedReplica {
@@ -188,13 +183,10 @@ async fn show_step(
         if Instant::now() > deadline {
             let (expected, actual) = (expected.describe(), table(&observed));
             let limit = STEP_TIMEOUT.as_secs();
-            return Err(StepFailure {
-                step,
-                expected,
-                limit,
-                actual,
-            }
-            .into());
+            let message = format!(
+                "step {step} failed. Expected within {limit} s: {expected}. Actual state:\n{actual}"
+            );
+            return Err(StepFailure(message).into());
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }

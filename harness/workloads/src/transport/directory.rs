@@ -3,8 +3,9 @@
 //! Brokers are only ever appended, so a node index keeps its meaning when others join or leave.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
+use plimsoll_engine::mutex::lock;
 use plimsoll_engine::session::NodeIndex;
 
 use super::endpoint::Endpoint;
@@ -42,16 +43,16 @@ impl Directory {
     }
 
     pub fn get(&self, node: NodeIndex) -> Option<Broker> {
-        Some(self.lock().get(node)?.broker.clone())
+        Some(lock(&self.0).get(node)?.broker.clone())
     }
 
     pub fn brokers(&self) -> Vec<Broker> {
-        self.lock().iter().map(|it| it.broker.clone()).collect()
+        lock(&self.0).iter().map(|it| it.broker.clone()).collect()
     }
 
     /// Replaces the broker with the same ID, or appends a new one.
     pub fn set(&self, broker: Broker) {
-        let mut entries = self.lock();
+        let mut entries = lock(&self.0);
         match entries.iter().position(|it| it.broker.id == broker.id) {
             Some(index) => entries[index].broker = broker,
             None if entries.len() < BROKERS_MAX => entries.push(Entry {
@@ -64,14 +65,14 @@ impl Directory {
 
     /// Stores a broker's view of the cluster, or that it did not respond.
     pub fn report(&self, node: NodeIndex, metadata: Option<Metadata>) {
-        if let Some(entry) = self.lock().get_mut(node) {
+        if let Some(entry) = lock(&self.0).get_mut(node) {
             entry.metadata = metadata;
         }
     }
 
     /// Stores a broker's address, unless it has moved from `endpoint` during the lookup.
     pub fn resolved(&self, node: NodeIndex, endpoint: &Endpoint, addr: SocketAddr) {
-        if let Some(Entry { broker, .. }) = self.lock().get_mut(node)
+        if let Some(Entry { broker, .. }) = lock(&self.0).get_mut(node)
             && broker.endpoint.as_ref() == Some(endpoint)
         {
             broker.addr = Some(addr);
@@ -79,20 +80,16 @@ impl Directory {
     }
 
     pub fn responds(&self, node: NodeIndex) -> bool {
-        let entries = self.lock();
+        let entries = lock(&self.0);
         entries.get(node).is_some_and(|it| it.metadata.is_some())
     }
 
     /// Returns the view of each broker that responds.
     pub fn views(&self) -> Vec<Metadata> {
-        let entries = self.lock();
+        let entries = lock(&self.0);
         entries
             .iter()
             .filter_map(|it| it.metadata.clone())
             .collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Vec<Entry>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

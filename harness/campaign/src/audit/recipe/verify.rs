@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::exit::error_chain;
 use plimsoll_run::{Child, Job, child_spec};
@@ -52,11 +52,8 @@ fn run(dir: &AuditDir, interrupted: &AtomicBool) -> anyhow::Result<(String, Stri
     let topic = spec.options().topic.clone();
     let mut job = Job::new(vec![spec]);
     job.follow_up = Some(format!("PATH={tools}:$PATH recipe={script}\n{SCRIPT}"));
-    let (child, mut first) = (Child::new(job)?, None);
-    child.run(child.command()?, interrupted, &mut |result| {
-        first.get_or_insert(result);
-    })?;
-    let run = first.context("the run has no result")?.finished();
+    let child = Child::new(job)?;
+    let run = child.run_one(child.command()?, interrupted)?.finished();
     let state = run.map_err(anyhow::Error::msg)?.dir.join("state.txt");
     Ok((read_text(&state)?, topic))
 }

@@ -6,12 +6,12 @@ mod recommendations;
 use std::path::Path;
 
 use plimsoll_checkers::Validity;
-use plimsoll_report::Screen;
 use plimsoll_report::document::{
     self, Block, Cell, Document, Fact, Headline, Item, Section, Table,
 };
 use plimsoll_report::numbers::{count, counted, outage_ms};
 use plimsoll_report::text::capitalize;
+use plimsoll_report::{Screen, render};
 use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
 use plimsoll_spec::options::{Options, Setting, shell_quote};
@@ -20,6 +20,7 @@ use super::catalog;
 use super::gate::{Status, Summary};
 use super::manifest::AuditManifest;
 use super::result::{AuditResult, IncidentResult};
+use crate::engine::{CampaignDir, Resumable};
 
 /// The recommended changes as a compose file.
 pub const OVERRIDE_FILE: &str = "recommended.override.yml";
@@ -86,6 +87,22 @@ impl Medium {
             _ => Self::Terminal,
         }
     }
+}
+
+/// Writes a campaign's `document` as Markdown and as HTML, and prints it.
+pub(crate) fn publish_document<M: Resumable>(
+    dir: &CampaignDir<M>,
+    document: impl Fn(Medium) -> Document,
+) -> anyhow::Result<()> {
+    let (name, screen) = (M::COMMAND, Screen::stderr());
+    let markdown = render::markdown(&document(Medium::Markdown));
+    dir.write(&format!("{name}.md"), &markdown)?;
+    let html = render::html(&document(Medium::Html));
+    dir.write(&format!("{name}.html"), &html)?;
+    let summary = render::terminal(&document(Medium::terminal(screen)), screen);
+    plimsoll_report::say::raw(&format!("\n{summary}"));
+    say!("Report:  {}/{name}.html", dir.path().display());
+    Ok(())
 }
 
 /// The inputs of a report.

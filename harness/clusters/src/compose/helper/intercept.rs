@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use anyhow::Context;
 use plimsoll_engine::forward::{DependencyNemesis, Gate};
+use plimsoll_engine::mutex::lock;
 use plimsoll_nemesis::lab::{Attachment, Netns, original_destination, redirect_incoming};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::connect::connect;
-use crate::mutex::lock;
 
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 

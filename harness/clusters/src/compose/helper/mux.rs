@@ -7,10 +7,9 @@ use std::collections::HashMap;
 use std::io;
 use std::sync::{Arc, Mutex};
 
+use plimsoll_engine::mutex::lock;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::sync::mpsc::{self, Receiver, Sender, UnboundedReceiver, UnboundedSender};
-
-use crate::mutex::lock;
 
 const FRAME_BYTES_MAX: u32 = 16 << 20;
 const CHUNK_BYTES: usize = 32 << 10;

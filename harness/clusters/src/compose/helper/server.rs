@@ -8,6 +8,7 @@ use anyhow::Context;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use plimsoll_engine::forward::DependencyNemesis;
+use plimsoll_engine::mutex::lock;
 use plimsoll_nemesis::faults::{ClusterView, PlanePorts};
 use plimsoll_nemesis::inject::{Nemesis, OverlayFaults, Targets};
 use plimsoll_nemesis::lab::{Attachment, Overlay};
@@ -20,7 +21,6 @@ use super::connect::connect;
 use super::intercept::{Addresses, intercept};
 use super::mux::{Channel, Mux};
 use super::procfs;
-use crate::mutex::lock;
 
 /// The first message of a channel. The response is a JSON `Result` with a string as its error.
 #[derive(Debug, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 use std::io;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
@@ -13,6 +13,7 @@ use plimsoll_nemesis::inject::Target;
 use plimsoll_nemesis::lab::Netns;
 
 use super::InstanceProcess;
+use crate::mutex::lock;
 use crate::runner::real::{Message, Messages};
 use crate::session::{Event, InstanceEvent};
 use crate::system::log_tail;
@@ -367,9 +368,4 @@ impl Target for Instance {
     fn thaw(&mut self) -> io::Result<()> {
         self.control(|control| control.process.thaw())
     }
-}
-
-/// The fields remain valid if a holder of the lock panicked.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
