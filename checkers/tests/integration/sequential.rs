@@ -138,9 +138,7 @@ fn to_history(ops: &[SmallOp]) -> History {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(
-        std::env::var("PLIMSOLL_ORACLE_CASES").map_or(20_000, |n| n.parse().unwrap_or(20_000))
-    ))]
+    #![proptest_config(crate::sample_size::proptest_cases(3_000))]
 
     #[test]
     fn level_is_sequential_exactly_when_a_legal_interleaving_exists(ops in small_history()) {

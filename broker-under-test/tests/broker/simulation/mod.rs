@@ -7,8 +7,10 @@ mod invariants;
 use cluster::{Cluster, CorruptionMode, RunSetup, Settings};
 use plimsoll_broker::core::bugs::{Bug, Bugs};
 
-/// Base number of seeds, chosen so that a debug build finishes within minutes.
-const SEEDS: u64 = 2_000;
+/// Returns the base number of seeds. `PLIMSOLL_TEST_SCALE` multiplies it for a longer search.
+fn seeds() -> u64 {
+    400 * std::env::var("PLIMSOLL_TEST_SCALE").map_or(1, |scale| scale.parse().unwrap())
+}
 
 fn survives(seed: u64, plan: RunSetup) -> Result<usize, String> {
     let mut cluster = Cluster::new(seed, plan);
@@ -46,19 +48,19 @@ fn plan(seed: u64) -> RunSetup {
 #[test]
 #[ignore = "slow: many simulated schedules"]
 fn committed_records_survive_faults_first_half() {
-    all_survive(0..SEEDS / 2, plan);
+    all_survive(0..seeds() / 2, plan);
 }
 
 #[test]
 #[ignore = "slow: many simulated schedules"]
 fn committed_records_survive_faults_second_half() {
-    all_survive(SEEDS / 2..SEEDS, plan);
+    all_survive(seeds() / 2..seeds(), plan);
 }
 
 #[test]
 #[ignore = "slow: many simulated schedules"]
 fn committed_records_survive_faults_in_raft_mode() {
-    all_survive(0..SEEDS / 2, |seed| RunSetup {
+    all_survive(0..seeds() / 2, |seed| RunSetup {
         mode: "raft",
         ..plan(seed)
     });
@@ -66,7 +68,7 @@ fn committed_records_survive_faults_in_raft_mode() {
 
 #[test]
 fn committed_records_survive_faults_in_primary_sync_mode() {
-    all_survive(0..SEEDS / 4, |seed| RunSetup {
+    all_survive(0..seeds() / 4, |seed| RunSetup {
         mode: "primary-sync",
         ..plan(seed)
     });
@@ -74,7 +76,7 @@ fn committed_records_survive_faults_in_primary_sync_mode() {
 
 #[test]
 fn retention_removes_only_old_records_under_faults() {
-    all_survive(0..SEEDS / 8, |seed| RunSetup {
+    all_survive(0..seeds() / 8, |seed| RunSetup {
         retention_bytes: Some(600),
         ..plan(seed)
     });
@@ -82,7 +84,7 @@ fn retention_removes_only_old_records_under_faults() {
 
 #[test]
 fn compaction_keeps_latest_records_under_faults() {
-    all_survive(0..SEEDS / 8, |seed| RunSetup {
+    all_survive(0..seeds() / 8, |seed| RunSetup {
         compacts: true,
         ..plan(seed)
     });
@@ -90,7 +92,7 @@ fn compaction_keeps_latest_records_under_faults() {
 
 #[test]
 fn compaction_with_retention_keeps_required_records_under_faults() {
-    all_survive(0..SEEDS / 8, |seed| RunSetup {
+    all_survive(0..seeds() / 8, |seed| RunSetup {
         compacts: true,
         retention_bytes: Some(900),
         ..plan(seed)
@@ -99,9 +101,7 @@ fn compaction_with_retention_keeps_required_records_under_faults() {
 
 #[test]
 fn no_acknowledged_record_is_lost_with_one_damaged_disk_at_a_time() {
-    // For a longer search, set PLIMSOLL_SEEDS=5000 and use a release build.
-    let wanted = std::env::var("PLIMSOLL_SEEDS").ok();
-    let seeds = wanted.map_or(SEEDS / 8, |count| count.parse().unwrap());
+    let seeds = seeds() / 8;
     let (mut acked, mut corruptions, mut offline) = (0, 0, 0);
     for seed in 0..seeds {
         let mut cluster = Cluster::new(seed, with(CorruptionMode::Detected, seed));

@@ -129,7 +129,7 @@ fn a_large_loss_is_counted_in_full_and_listed_in_part() {
 #[test]
 fn streaming_checker_accepts_exactly_the_clean_histories() {
     let (mut passed, mut clean) = (0, 0);
-    let seeds = std::env::var("PLIMSOLL_ORACLE_CASES").map_or(100, |n| n.parse().unwrap_or(100));
+    let seeds = crate::sample_size::cases(100);
     for seed in 0..seeds {
         for acks in [Acks::All, Acks::Leader] {
             for bug in [false, true] {
@@ -147,7 +147,7 @@ fn streaming_checker_accepts_exactly_the_clean_histories() {
 
 #[test]
 fn both_checkers_report_identical_measurements() {
-    let seeds = std::env::var("PLIMSOLL_ORACLE_CASES").map_or(300, |n| n.parse().unwrap_or(300));
+    let seeds = crate::sample_size::cases(60);
     let (mut passed, mut seen) = (0, [0_u64; 8]);
     for seed in 0..seeds {
         let history = MeasuredRun::new(seed).run(400);

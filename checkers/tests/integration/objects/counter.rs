@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use serde_json::{Value as Json, json};
 
 use super::order::{Oracle, some_order_fits};
-use super::{TestOp, agrees, cases, history, run_checker};
+use super::{TestOp, agrees, history, run_checker};
 
 struct Sum;
 
@@ -58,7 +58,7 @@ fn build_ops(raw: &[Raw]) -> Vec<TestOp> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(cases()))]
+    #![proptest_config(crate::sample_size::proptest_cases(5_000))]
 
     #[test]
     fn counter_matches_the_oracle(

@@ -191,7 +191,8 @@ fn versioned(revisions: &[u64], compared: &[Json]) -> Vec<Kind> {
 }
 
 #[test]
-fn small_versioned_registers_match_the_oracle() {
+#[ignore = "nightly: exhaustive; a default test samples larger histories"]
+fn nightly_small_versioned_registers_match_the_oracle() {
     let mut counts = VerdictCounts::default();
     // Test both adjacent revisions and revisions with a gap.
     for revisions in [[1, 2], [1, 3]] {

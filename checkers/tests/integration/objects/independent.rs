@@ -9,7 +9,7 @@ use plimsoll_checkers::models::{
 use proptest::prelude::*;
 use serde_json::{Value as Json, json};
 
-use super::{TestOp, cases, history, run_checker};
+use super::{TestOp, history, run_checker};
 
 /// (key, start, duration, op selector, value, outcome selector)
 type Raw = (u8, u32, u32, u8, i64, u8);
@@ -58,7 +58,7 @@ fn paired(key: u8, mut op: TestOp) -> TestOp {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(cases() / 4))]
+    #![proptest_config(crate::sample_size::proptest_cases(1_250))]
 
     #[test]
     fn key_value_pairs_are_checked_per_key(

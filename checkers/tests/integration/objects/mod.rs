@@ -1,7 +1,7 @@
 //! Compares the models with oracles that try every order allowed by real time.
 //!
 //! The histories are small and include failed, indeterminate and concurrent ops.
-//! `PLIMSOLL_ORACLE_CASES` sets the number of random histories.
+//! `PLIMSOLL_TEST_SCALE` multiplies the number of random histories.
 
 mod counter;
 mod enumerated;
@@ -49,10 +49,6 @@ pub fn history(ops: &[TestOp]) -> History {
 
 pub fn run_checker(ops: &[TestOp], model: Model) -> models::ModelVerdict {
     check_model(&history(ops), model, &ModelOptions::default()).unwrap()
-}
-
-pub fn cases() -> u32 {
-    std::env::var("PLIMSOLL_ORACLE_CASES").map_or(20_000, |n| n.parse().unwrap_or(20_000))
 }
 
 /// Returns whether the verdict matches the oracle. An unknown verdict never matches.

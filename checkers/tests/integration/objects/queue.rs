@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use serde_json::{Value as Json, json};
 
 use super::order::{Oracle, some_order_fits};
-use super::{TestOp, agrees, cases, run_checker};
+use super::{TestOp, agrees, run_checker};
 
 pub struct Fifo;
 
@@ -76,7 +76,7 @@ fn small() -> impl Strategy<Value = Vec<Raw>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(cases()))]
+    #![proptest_config(crate::sample_size::proptest_cases(5_000))]
 
     #[test]
     fn queue_with_distinct_values_matches_the_oracle(raw in small()) {

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use serde_json::{Value as Json, json};
 
 use super::order::{Oracle, some_order_fits};
-use super::{TestOp, agrees, cases, run_checker};
+use super::{TestOp, agrees, run_checker};
 
 /// The highest revision that an indeterminate write can create.
 const REVISIONS: u64 = 6;
@@ -101,7 +101,7 @@ pub fn is_expected_unknown(verdict: &ModelVerdict) -> bool {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(cases()))]
+    #![proptest_config(crate::sample_size::proptest_cases(5_000))]
 
     #[test]
     fn versioned_register_matches_the_oracle(

@@ -1,18 +1,14 @@
 //! Compares the search algorithms with an oracle that tries every order.
 //!
 //! The tests cover all very small histories and random larger ones, with ties, indeterminate ops
-//! and repeated values. `PLIMSOLL_ORACLE_CASES` sets the number of random histories.
+//! and repeated values. `PLIMSOLL_TEST_SCALE` multiplies the number of random histories.
 
 mod kv;
 mod oracle;
 mod register;
 mod sequential;
 
-/// Returns the number of random histories to test.
-fn cases(default: u64) -> u64 {
-    let configured = std::env::var("PLIMSOLL_ORACLE_CASES").ok();
-    configured.map_or(default, |text| text.parse().unwrap())
-}
+use crate::sample_size::cases;
 
 /// SplitMix64, so that the histories are reproducible.
 struct Rng(u64);

@@ -47,7 +47,7 @@ fn agree(ops: &[RegisterOp], initial: u32) -> Option<bool> {
 fn the_polynomial_algorithm_agrees_with_the_search_on_every_small_history() {
     // Op `n` can write only the value `n`, so values are unique. The initial value is 0.
     let mut counts = [0_u64; 2];
-    let largest = if cases(0) >= 1_000_000 { 4 } else { 3 };
+    let largest = if cases(1) >= 100 { 4 } else { 3 };
     for count in 1..=largest {
         let mut kinds: Vec<Vec<(u32, u32, bool)>> = Vec::new();
         for at in 0..count {

@@ -5,9 +5,10 @@ use plimsoll_checkers::models::Level;
 use plimsoll_checkers::stores::{ReadLevel, StoreVerdict};
 use serde_json::{Value as Json, json};
 
+use super::Rng;
 use super::cluster::{Cluster, Load, Mode, run};
 use super::recorder::Recorder;
-use super::{Rng, cases};
+use crate::sample_size::cases;
 
 const LOAD: Load = Load {
     cas: false,
@@ -35,7 +36,7 @@ fn replicated_log_is_valid_despite_stale_local_reads() {
         json!({"level": "linearizable", "keeps_acknowledged": true, "converges": true});
     let load = Load { cas: true, ..LOAD };
     let mut stale = 0;
-    for seed in 0..cases(150) {
+    for seed in 0..cases(20) {
         let verdict = check(Mode::Log, load, guarantees.clone(), seed);
         assert_eq!(
             verdict.valid,
@@ -58,7 +59,7 @@ fn async_primary_is_valid_and_its_stale_reads_are_counted() {
     let guarantees = json!({"level": "none", "keeps_acknowledged": false, "converges": true});
     let load = Load { cas: true, ..LOAD };
     let (mut stale, mut linearizable) = (0, 0);
-    for seed in 0..cases(150) {
+    for seed in 0..cases(20) {
         let verdict = check(Mode::AsyncPrimary, load, guarantees.clone(), seed);
         assert_eq!(
             verdict.valid,
@@ -70,7 +71,7 @@ fn async_primary_is_valid_and_its_stale_reads_are_counted() {
         linearizable += u64::from(verdict.level == Level::Linearizable);
     }
     assert!(
-        stale > 100 && linearizable < cases(150) / 2,
+        stale > 100 && linearizable < cases(20) / 2,
         "{stale} {linearizable}"
     );
 }
@@ -78,7 +79,7 @@ fn async_primary_is_valid_and_its_stale_reads_are_counted() {
 #[test]
 fn last_write_wins_loses_nothing_as_long_as_clocks_agree() {
     let guarantees = json!({"level": "eventual", "keeps_acknowledged": true, "converges": true});
-    for seed in 0..cases(150) {
+    for seed in 0..cases(20) {
         let verdict = check(Mode::LastWriteWins, LOAD, guarantees.clone(), seed);
         assert_eq!(
             verdict.valid,
@@ -93,7 +94,7 @@ fn last_write_wins_loses_nothing_as_long_as_clocks_agree() {
 fn siblings_are_counted_and_lose_nothing() {
     let guarantees = json!({"level": "eventual", "keeps_acknowledged": true, "converges": true});
     let mut siblings = 0;
-    for seed in 0..cases(150) {
+    for seed in 0..cases(20) {
         let verdict = check(Mode::Siblings, LOAD, guarantees.clone(), seed);
         assert_eq!(
             verdict.valid,

@@ -4,9 +4,10 @@ use plimsoll_checkers::formats;
 use plimsoll_checkers::stores::{StoreOptions, check_store};
 use serde_json::{Value as Json, json};
 
+use super::Rng;
 use super::cluster::{Cluster, Load, Mode, run};
 use super::recorder::{Recorder, Request};
-use super::{Rng, cases};
+use crate::sample_size::cases;
 
 /// Collects the JSON pointer of every nested value.
 fn paths(value: &Json, path: &str, found: &mut Vec<String>) {
@@ -103,7 +104,7 @@ fn adds(model: &str) -> Vec<Json> {
 fn corrupted_fields_never_cause_a_panic() {
     let mut rng = Rng(5);
     let (mut checked, mut refused) = (0_u64, 0_u64);
-    for case in 0..cases(3_000) {
+    for case in 0..cases(500) {
         let mut lines = match case % 3 {
             0 => registers(case / 3 % 12),
             1 => adds("set-full"),

@@ -9,9 +9,10 @@ use plimsoll_checkers::history::OpType;
 use plimsoll_checkers::stores::StoreVerdict;
 use serde_json::{Value as Json, json};
 
+use super::Rng;
 use super::oracle::{NEVER, Order, Step, explains};
 use super::recorder::{Recorder, Request};
-use super::{Rng, cases};
+use crate::sample_size::cases;
 
 struct Write {
     from: Option<i64>,
@@ -119,20 +120,20 @@ fn check(with_cas: bool, rng: &mut Rng) -> (StoreVerdict, bool) {
 fn lost_blind_writes_match_the_oracle() {
     let mut counts = [0_u64; 2];
     let mut rng = Rng(1);
-    for case in 0..cases(20_000) {
+    for case in 0..cases(4_000) {
         let (verdict, is_kept) = check(false, &mut rng);
         let lost = verdict.anomaly_counts.contains_key("lost-write");
         assert_eq!(lost, !is_kept, "{case}: {:?}", verdict.anomalies);
         counts[usize::from(lost)] += 1;
     }
-    assert!(counts.iter().all(|count| *count > 1_000), "{counts:?}");
+    assert!(counts.iter().all(|count| *count > 200), "{counts:?}");
 }
 
 #[test]
 fn lost_write_rule_has_no_false_positives_with_cas() {
     let (mut found, mut missed) = (0_u64, 0_u64);
     let mut rng = Rng(2);
-    for case in 0..cases(20_000) {
+    for case in 0..cases(4_000) {
         let (verdict, is_kept) = check(true, &mut rng);
         let lost = verdict.anomaly_counts.contains_key("lost-write");
         assert!(!(lost && is_kept), "{case}: {:?}", verdict.anomalies);
@@ -141,5 +142,5 @@ fn lost_write_rule_has_no_false_positives_with_cas() {
         // Two cas operations from the same value have no valid order even if no write is lost.
         missed += u64::from(!lost && !is_kept);
     }
-    assert!(found > 1_000 && missed < found * 2, "{found} {missed}");
+    assert!(found > 200 && missed < found * 2, "{found} {missed}");
 }

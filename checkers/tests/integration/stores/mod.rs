@@ -30,9 +30,3 @@ impl Rng {
         self.below(bound) == 0
     }
 }
-
-/// Returns the number of histories to test.
-pub fn cases(usual: u64) -> u64 {
-    let configured = std::env::var("PLIMSOLL_ORACLE_CASES").ok();
-    configured.map_or(usual, |cases| cases.parse().expect("a number of cases"))
-}

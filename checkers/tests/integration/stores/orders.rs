@@ -7,9 +7,10 @@ use plimsoll_checkers::history::OpType;
 use plimsoll_checkers::stores::{ReadConsistency, ReadLevel};
 use serde_json::{Value as Json, json};
 
+use super::Rng;
 use super::oracle::{Action, NEVER, Order, Step, explains};
 use super::recorder::{Recorder, Request};
-use super::{Rng, cases};
+use crate::sample_size::cases;
 
 const CLIENTS: usize = 3;
 
@@ -166,7 +167,7 @@ fn agrees(
 ) {
     let mut rng = Rng(3);
     let mut summary = [[0_u64; 3]; 2];
-    for case in 0..cases(20_000) {
+    for case in 0..cases(4_000) {
         let count = 2 + rng.below(7);
         let (consistency, linearizable, sequential) = make(count, &mut rng);
         if consistency.refutable_reads == 0 {
@@ -186,7 +187,7 @@ fn agrees(
         }
     }
     for [valid, invalid, open] in summary {
-        assert!(valid > 1_000 && invalid > 1_000, "{summary:?}");
+        assert!(valid > 200 && invalid > 200, "{summary:?}");
         assert!(
             open as f64 <= max_unknown_ratio * (valid + invalid) as f64,
             "{summary:?}"

@@ -43,8 +43,8 @@ fn leadership(cluster: &Cluster, nodes: &[usize]) -> (u64, u64) {
 }
 
 #[test]
-#[ignore = "slow: creates 30,000 replicas"]
-fn ten_thousand_partitions_survive_a_node_restart() {
+#[ignore = "nightly: 30,000 replicas need the CPU to themselves"]
+fn nightly_ten_thousand_partitions_survive_a_node_restart() {
     let mut cluster = Cluster::start();
     let all = u64::try_from(PARTITIONS).unwrap();
     let start = Instant::now();

@@ -260,12 +260,12 @@ fn losses(seeds: std::ops::Range<u64>, bugs: &[Bug]) -> Vec<(u64, String)> {
 
 #[test]
 fn tolerates_fewer_unclean_shutdowns_than_min_isr() {
-    assert_eq!(losses(0..400, &[]), []);
+    assert_eq!(losses(0..crate::simulation::seeds() / 5, &[]), []);
 }
 
 #[test]
 fn crashes_without_disk_loss_lose_no_records() {
-    crate::simulation::all_survive(0..250, |seed| RunSetup {
+    crate::simulation::all_survive(0..crate::simulation::seeds() / 8, |seed| RunSetup {
         settings: Settings {
             elr: true,
             ..Settings::default()

@@ -142,8 +142,8 @@ fn raise_descriptor_limit() {
 }
 
 #[test]
-#[ignore = "slow: overloads a broker for 12 s"]
-fn overloaded_broker_stays_within_its_limits_and_serves_clients() {
+#[ignore = "nightly: needs the CPU to itself"]
+fn nightly_overloaded_broker_stays_within_its_limits_and_serves_clients() {
     raise_descriptor_limit();
     let broker = Cluster::with_nodes(1, &[]);
     let mut large = Client::new(&broker, "large");
