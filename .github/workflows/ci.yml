@@ -1,4 +1,4 @@
-# Runs the same checks as `bash .ci/run` does locally.
+# Runs the stages of `bash .ci/run` as parallel jobs.
 name: ci
 
 on:
@@ -15,8 +15,18 @@ concurrency:
 
 jobs:
   gate:
+    name: ${{ matrix.name }}
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 40
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { name: lint, stages: fmt clippy doc }
+          - { name: test, stages: build test }
+          - { name: simulation, stages: simulation corpus }
+          - { name: real-time, stages: install real-time }
+          - { name: containers, stages: install containers cleanup }
     steps:
       - uses: actions/checkout@v4
       - name: Allow unprivileged user namespaces
@@ -29,6 +39,6 @@ jobs:
           path: |
             ~/.cargo/registry
             target
-          key: ci-${{ runner.os }}-${{ hashFiles('Cargo.lock') }}
+          key: ci-${{ matrix.name }}-${{ runner.os }}-${{ hashFiles('Cargo.lock') }}
       # Root is needed to install packages and to read the host's firewall rules.
-      - run: sudo --preserve-env=PATH,HOME,CARGO_HOME,RUSTUP_HOME bash .ci/run
+      - run: sudo --preserve-env=PATH,HOME,CARGO_HOME,RUSTUP_HOME bash .ci/run ${{ matrix.stages }}

@@ -54,8 +54,8 @@ fn log_report_with_loss_and_power_faults() {
 
 /// `soak` and `shrink` write ordinary run reports, so one of them covers all three.
 #[test]
-#[ignore = "requires Chromium and the Python package playwright"]
-fn shrunk_violation_report() {
+#[ignore = "nightly: requires Chromium and the Python package playwright"]
+fn nightly_shrunk_violation_report() {
     let sandbox = Sandbox::new();
     let line = format!(
         "test {LEADER_FAULTS} --bug ack-all-on-local-append --faults partition --time-limit 10"
@@ -66,8 +66,8 @@ fn shrunk_violation_report() {
 }
 
 #[test]
-#[ignore = "requires Chromium and the Python package playwright"]
-fn key_value_report() {
+#[ignore = "nightly: requires Chromium and the Python package playwright"]
+fn nightly_key_value_report() {
     let sandbox = Sandbox::new();
     let (_, verdict) = sandbox.verdict(&format!(
         "{LEADER_FAULTS} --workload register --mode primary-async --faults partition --time-limit 10"
@@ -87,8 +87,8 @@ fn assert_history_page_passes(history: &Path, code: i32) {
 }
 
 #[test]
-#[ignore = "requires Chromium and the Python package playwright"]
-fn model_report() {
+#[ignore = "nightly: requires Chromium and the Python package playwright"]
+fn nightly_model_report() {
     assert_history_page_passes(&golden("cas-register/invalid-stale-read"), 1);
 }
 
@@ -100,8 +100,8 @@ fn application_report_with_lag_and_ownership() {
 
 /// After a slow startup, as with Kafka, the timeline opens zoomed in and scrolled past some labels.
 #[test]
-#[ignore = "requires Chromium and the Python package playwright"]
-fn log_report_after_a_slow_startup() {
+#[ignore = "nightly: requires Chromium and the Python package playwright"]
+fn nightly_log_report_after_a_slow_startup() {
     assert_history_page_passes(&fixture_path("browser/slow-startup.jsonl"), 0);
 }
 
@@ -117,8 +117,8 @@ fn compare_page() {
 }
 
 #[test]
-#[ignore = "requires Chromium and the Python package playwright"]
-fn cap_pages() {
+#[ignore = "nightly: requires Chromium and the Python package playwright"]
+fn nightly_cap_pages() {
     // Seed 2 gives the quorum row a two-digit number of conflicting keys.
     for options in ["--mode primary-async/local", "--rtt 1,50"] {
         let sandbox = Sandbox::new();

@@ -73,8 +73,8 @@ fn raw_client_sends_keys_sizes_and_compression() {
 }
 
 #[test]
-#[ignore = "requires Java and Maven"]
-fn java_client_sends_keys_sizes_and_compression() {
+#[ignore = "nightly: requires Java and Maven"]
+fn nightly_java_client_sends_keys_sizes_and_compression() {
     require_java();
     stores_the_requested_format("java", "lz4", Codec::Lz4);
 }

@@ -301,8 +301,8 @@ fn accepting_metadata_loss_quarantines_the_logs() {
 }
 
 #[test]
-#[ignore = "slow: restarts a broker for each case"]
-fn one_corrupt_node_of_three_loses_nothing() {
+#[ignore = "nightly: restarts a broker for each case; the simulation covers this too"]
+fn nightly_one_corrupt_node_of_three_loses_nothing() {
     let (mut cluster, records) = populate_and_kill(3);
     let damaged = corrupt_replicas(&cluster, 2);
     cluster.ids().for_each(|node| cluster.spawn(node, &[]));
