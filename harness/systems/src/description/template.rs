@@ -55,6 +55,11 @@ impl Template {
         Template(vec![Part::Plain(text.to_owned())])
     }
 
+    /// Returns whether the literal text before the first variable starts with `prefix`.
+    pub fn starts_with(&self, prefix: &str) -> bool {
+        matches!(self.0.first(), Some(Part::Plain(text)) if text.starts_with(prefix))
+    }
+
     /// Iterates over the variable names in order of appearance.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.0.iter().filter_map(|part| match part {
