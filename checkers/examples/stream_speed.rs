@@ -9,7 +9,6 @@
 use std::io::Write;
 use std::time::Instant;
 
-use plimsoll_checkers::guarantees::Guarantees;
 use plimsoll_checkers::history::{Header, TopicInfo};
 use plimsoll_checkers::stream::{Event, EventKind, FetchResponse, LogStream};
 

@@ -11,7 +11,6 @@ mod registers;
 use std::time::Instant;
 
 use plimsoll_checkers::check;
-use plimsoll_checkers::guarantees::Guarantees;
 use plimsoll_checkers::history::{Header, TopicInfo};
 use plimsoll_checkers::models::{FailedCas, Level, Model, ModelOptions, check_model};
 use plimsoll_checkers::search::register::{Decision, Meter, ZoneResult, decide, unique};
