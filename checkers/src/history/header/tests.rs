@@ -1,3 +1,5 @@
+//! Tests of reading current, older and third-party headers.
+
 use serde_json::json;
 
 use super::*;

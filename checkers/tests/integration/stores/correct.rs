@@ -36,7 +36,7 @@ fn replicated_log_is_valid_despite_stale_local_reads() {
         json!({"level": "linearizable", "keeps_acknowledged": true, "converges": true});
     let load = Load { cas: true, ..LOAD };
     let mut stale = 0;
-    for seed in 0..cases(20) {
+    for seed in 0..cases(50) {
         let verdict = check(Mode::Log, load, guarantees.clone(), seed);
         assert_eq!(
             verdict.valid,
@@ -59,7 +59,7 @@ fn async_primary_is_valid_and_its_stale_reads_are_counted() {
     let guarantees = json!({"level": "none", "keeps_acknowledged": false, "converges": true});
     let load = Load { cas: true, ..LOAD };
     let (mut stale, mut linearizable) = (0, 0);
-    for seed in 0..cases(20) {
+    for seed in 0..cases(50) {
         let verdict = check(Mode::AsyncPrimary, load, guarantees.clone(), seed);
         assert_eq!(
             verdict.valid,
@@ -71,7 +71,7 @@ fn async_primary_is_valid_and_its_stale_reads_are_counted() {
         linearizable += u64::from(verdict.level == Level::Linearizable);
     }
     assert!(
-        stale > 100 && linearizable < cases(20) / 2,
+        stale > 100 && linearizable < cases(50) / 2,
         "{stale} {linearizable}"
     );
 }
