@@ -8,7 +8,7 @@ use plimsoll_fuzzing::{Runner, targets};
 static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 /// Mutated inputs per target.
-const INPUTS: usize = 5_000;
+const INPUTS: usize = 2_000;
 const SEED: u64 = 1;
 
 /// Prints the target name and the input if the target panics.

@@ -54,7 +54,7 @@ fn acknowledged_records_survive_a_leader_kill() {
 
 #[test]
 #[ignore = "requires Java and Maven"]
-fn unrecognized_broker_setting_is_a_usage_error() {
+fn nightly_unrecognized_broker_setting_is_a_usage_error() {
     let out = tempfile::tempdir().unwrap();
     let args = [
         "--nodes=1",

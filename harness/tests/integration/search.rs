@@ -26,7 +26,10 @@ fn findings(summary: &Value) -> &[Value] {
 #[test]
 fn a_finding_gets_a_page_and_a_smaller_scenario_that_repeats_it() {
     let dir = tempfile::tempdir().unwrap();
-    let summary = soak(dir.path(), &format!("{BUGGY} --runs 8"), 1);
+    // Each finding is shrunk, which is slow, so the soak makes no run after the first.
+    let first = soak(dir.path(), &format!("{BUGGY} --stop-on-violation"), 1);
+    let line = format!("soak --resume results/latest --runs {}", first["runs"]);
+    let summary = soak(dir.path(), &line, 1);
     let finding = findings(&summary)
         .iter()
         .filter(|it| text(&it["signature"]).starts_with("lost-write.log"))

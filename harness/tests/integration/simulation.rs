@@ -121,7 +121,17 @@ fn a_search_with_random_faults_finds_a_known_bug_and_keeps_its_run() {
 
 #[test]
 #[ignore = "slow: many simulated runs"]
-fn bundled_scenarios_pass_with_short_and_default_kafka_timers() {
+fn bundled_scenarios_pass_with_short_timers() {
+    assert_bundled_scenarios_pass("");
+}
+
+#[test]
+#[ignore = "slow: many simulated runs"]
+fn nightly_bundled_scenarios_pass_with_default_kafka_timers() {
+    assert_bundled_scenarios_pass("--set broker-session-timeout=9s --set replica-lag-time-max=30s");
+}
+
+fn assert_bundled_scenarios_pass(timers: &str) {
     let dir = tempfile::tempdir().unwrap();
     let list = String::from_utf8(plimsoll(dir.path(), "scenario --list").stdout).unwrap();
     let rows = list.lines().skip(1).take_while(|row| !row.is_empty());
@@ -132,18 +142,13 @@ fn bundled_scenarios_pass_with_short_and_default_kafka_timers() {
         .collect();
     assert!(names.len() >= 15, "{list}");
     for name in names {
-        for timers in [
-            "",
-            "--set broker-session-timeout=9s --set replica-lag-time-max=30s",
-        ] {
-            let line = format!("scenario {name} --simulate --seed 1 --rate 30 {timers}");
-            let output = plimsoll(dir.path(), &line);
-            let text = stderr(&output);
-            assert!(
-                output.status.success() && text.contains("As expected"),
-                "{line}: {text}"
-            );
-        }
+        let line = format!("scenario {name} --simulate --seed 1 --rate 30 {timers}");
+        let output = plimsoll(dir.path(), &line);
+        let text = stderr(&output);
+        assert!(
+            output.status.success() && text.contains("As expected"),
+            "{line}: {text}"
+        );
     }
 }
 
@@ -245,7 +250,7 @@ fn incomplete_scenario_is_unknown() {
 
 #[test]
 #[ignore = "slow: many simulated runs"]
-fn every_zoo_bug_is_found_by_its_documented_search() {
+fn nightly_every_zoo_bug_is_found_by_its_documented_search() {
     let dir = tempfile::tempdir().unwrap();
     let listed = plimsoll(dir.path(), "zoo --format json");
     let bugs: serde_json::Value = serde_json::from_slice(&listed.stdout).unwrap();

@@ -234,17 +234,23 @@ fn nightly_the_pytest_plugin_works_on_kafka_with_default_timers() {
     );
 }
 
+fn maven(project: &str, goal: &str) -> Command {
+    let mut command = Command::new("mvn");
+    command.args(["-B", "-f", project, goal]);
+    // These JVMs end before the optimizing compiler has paid for itself.
+    command.env(
+        "JAVA_TOOL_OPTIONS",
+        "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
+    );
+    command
+}
+
 #[test]
 #[ignore = "requires Java and Maven"]
 fn the_spring_example_fails_only_for_the_buggy_service() {
     require_java();
-    expect(
-        Command::new("mvn").args(["-B", "-f", "integrations/junit", "install"]),
-        0,
-        &[],
-    );
-    let mut example = Command::new("mvn");
-    example.args(["-B", "-f", "examples/spring-boot", "test"]);
+    expect(&mut maven("integrations/junit", "install"), 0, &[]);
+    let mut example = maven("examples/spring-boot", "test");
     expect(&mut example, 0, &["Tests run: 2, Failures: 0"]);
     let failure = [
         "Failures: 2, Errors: 0",

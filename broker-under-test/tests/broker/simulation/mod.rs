@@ -53,7 +53,7 @@ fn committed_records_survive_faults_first_half() {
 
 #[test]
 #[ignore = "slow: many simulated schedules"]
-fn committed_records_survive_faults_second_half() {
+fn nightly_committed_records_survive_faults_second_half() {
     all_survive(seeds() / 2..seeds(), plan);
 }
 

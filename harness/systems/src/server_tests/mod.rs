@@ -139,7 +139,7 @@ fn redis_persists_writes_and_fails_over() {
 
 #[test]
 #[ignore = "requires Java and Maven"]
-fn zookeeper_persists_writes_and_fails_over() {
+fn nightly_zookeeper_persists_writes_and_fails_over() {
     cluster::with("zookeeper", persists_writes_and_fails_over);
 }
 

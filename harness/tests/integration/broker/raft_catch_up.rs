@@ -18,7 +18,7 @@ fn is_caught_up(state: &Value) -> bool {
 
 #[test]
 #[ignore = "slow: replicates 90 MB"]
-fn lagging_voter_catches_up_from_disk() {
+fn nightly_lagging_voter_catches_up_from_disk() {
     let mut cluster = Cluster::start();
     let mut producer = cluster.producer(1);
     let configs = [("replication.mode", "raft")];

@@ -275,7 +275,7 @@ fn run_metadata_cases(
 
 #[test]
 #[ignore = "slow: restarts a broker for each case"]
-fn single_node_handles_corrupt_metadata_as_documented() {
+fn nightly_single_node_handles_corrupt_metadata_as_documented() {
     let (cluster, records) = populate_and_kill(1);
     run_metadata_cases(&cluster, 1, &records, |case| &case.single_node);
 }
