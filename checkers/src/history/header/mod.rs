@@ -20,11 +20,12 @@ use super::{Cleanup, HistoryError};
 use crate::guarantees::{Guarantees, Store};
 
 /// The fields that every header that we write has. A malformed one is an error.
-const ESSENTIAL: [&str; 6] = [
+const ESSENTIAL: [&str; 7] = [
     "plimsoll",
     "guarantees",
     "promise",
     "topics",
+    "clients",
     "system",
     "seed",
 ];
@@ -154,17 +155,23 @@ impl Header {
     ///
     /// # Errors
     /// Returns the reason if the line is not a JSON object, or if its version, guarantees, topics,
-    /// system or seed are malformed.
+    /// clients, system or seed are malformed.
     pub fn parse(line: &str) -> Result<Self, String> {
         let malformed = |error: serde_json::Error| format!("malformed header: {error}");
         let fields: Map<String, Value> = serde_json::from_str(line).map_err(malformed)?;
         if !fields.contains_key("plimsoll") {
             return Err(malformed(serde::de::Error::missing_field("plimsoll")));
         }
-        let (own, third_party): (Map<_, _>, Map<_, _>) =
-            fields.into_iter().partition(|(name, value)| {
-                ESSENTIAL.contains(&&**name) || parse_field(name, value).is_ok()
-            });
+        let (mut own, mut third_party) = (Map::new(), Map::new());
+        for (name, value) in fields {
+            match parse_field(&name, &value) {
+                Ok(_) => own.insert(name, value),
+                Err(error) if ESSENTIAL.contains(&&*name) => {
+                    return Err(format!("malformed header: field `{name}`: {error}"));
+                }
+                Err(_) => third_party.insert(name, value),
+            };
+        }
         let mut header = Self::deserialize(own).map_err(malformed)?;
         header.extra.extend(third_party);
         if header.setup.is_none() {

@@ -59,3 +59,12 @@ fn a_header_needs_a_version_and_well_formed_guarantees() {
     assert!(Header::parse(r#"{"system": "plimsoll"}"#).is_err());
     assert!(Header::parse(r#"{"plimsoll": 1, "guarantees": 3}"#).is_err());
 }
+
+#[test]
+fn a_malformed_client_is_an_error_instead_of_disabling_the_checks_of_all() {
+    let mut fields = json!({"plimsoll": 1, "clients": {"c1": {"producer": "p1"}}});
+    assert_eq!(parse(fields.clone()).producer_of("c1"), Some("p1"));
+    fields["clients"]["c2"] = json!({"producer": 2});
+    let error = Header::parse(&fields.to_string()).unwrap_err();
+    assert!(error.contains("field `clients`: invalid type"), "{error}");
+}
