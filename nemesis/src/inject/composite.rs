@@ -71,7 +71,48 @@ impl Nemesis for CompositeNemesis {
             let report = member.heal(id, targets)?;
             healed.links.extend(report.links);
             healed.requests.extend(report.requests);
+            healed.applied_late += report.applied_late;
         }
         Ok(healed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Reporting(HealReport);
+
+    impl Nemesis for Reporting {
+        fn kinds(&self) -> Vec<FaultKind> {
+            Vec::new()
+        }
+
+        fn inject(
+            &mut self,
+            _: &PlannedFault,
+            _: &ClusterView,
+            _: &mut Targets,
+        ) -> Result<Injection, InjectError> {
+            unreachable!()
+        }
+
+        fn heal(&mut self, _: u64, _: &mut Targets) -> Result<HealReport, InjectError> {
+            Ok(self.0.clone())
+        }
+    }
+
+    #[test]
+    fn healing_keeps_the_whole_report_of_a_member() {
+        let report = HealReport {
+            links: Vec::new(),
+            requests: vec!["Produce".to_owned()],
+            applied_late: 2,
+        };
+        let mut nemesis = CompositeNemesis::new(vec![
+            Box::new(Reporting(report.clone())),
+            Box::new(Reporting(HealReport::default())),
+        ]);
+        assert_eq!(nemesis.heal(1, &mut Targets::new()).unwrap(), report);
     }
 }
