@@ -1,15 +1,13 @@
 //! The properties by which a kind of fault describes itself.
 
-use serde::Serialize;
-
 /// The name and properties of a kind of fault.
 ///
-/// The harness records the serialized properties in the history, where checkers and reports read them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+/// The harness records its label, past tense, effect and data loss in the history, where checkers and
+/// reports read them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct FaultSpec {
     /// The name used in options, scenario files and histories, such as `power`.
-    #[serde(skip)]
     pub name: &'static str,
     /// A short noun phrase for reports, such as `power loss`.
     pub label: &'static str,
@@ -20,25 +18,18 @@ pub struct FaultSpec {
     /// The data that the fault can destroy.
     pub data_loss: DataLoss,
     /// One sentence about what the fault does. Empty for a custom fault.
-    #[serde(skip)]
     pub summary: &'static str,
     /// The smallest group that selects it.
-    #[serde(skip)]
     pub group: Option<FaultGroup>,
     /// What it can hit.
-    #[serde(skip)]
     pub targets: FaultTargets,
     /// What a run must have in order to inject it.
-    #[serde(skip)]
     pub needs: &'static [Need],
     /// Whether healing may restart a node, although the fault does not stop it.
-    #[serde(skip)]
     pub restarts_node: bool,
     /// The strengths of a packet fault from which random schedules choose.
-    #[serde(skip)]
     pub presets: &'static [&'static str],
     /// The strength of a packet fault in generated scenarios, which leave it out if it has none.
-    #[serde(skip)]
     pub soak_strength: Option<&'static str>,
 }
 
@@ -129,8 +120,7 @@ pub enum Need {
 }
 
 /// The effect of a fault on its target nodes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Effect {
     /// Links are blocked.
     Partition,
@@ -151,8 +141,7 @@ pub enum Effect {
 }
 
 /// The data that a fault can destroy on its target nodes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DataLoss {
     /// Everything written to a file survives.
     None,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value as Json};
+use serde_json::Value as Json;
 
 /// A phase of a run. Variants are in chronological order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -119,12 +119,16 @@ pub enum StepOutcome {
 
 /// A fault as the nemesis planned it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct FaultPlan {
     /// The fault's id.
     pub id: u64,
-    /// The other fields of the nemesis's `PlannedFault`.
-    #[serde(flatten)]
-    pub rest: Map<String, Json>,
+    /// The planned start, in milliseconds after the clients start.
+    pub at_ms: u64,
+    /// The planned duration, in milliseconds.
+    pub lasts_ms: u64,
+    /// The nemesis's `Fault`.
+    pub fault: Json,
 }
 
 /// The run was interrupted before its time limit.

@@ -1,7 +1,8 @@
 //! Describes what the nemesis did in the terms of the history.
 
 use plimsoll_checkers::history::events::{FaultEvent, FaultPhase, Injection};
-use plimsoll_nemesis::faults::{Fault, GrudgeShape, Plane};
+use plimsoll_checkers::{DataLoss, FaultDescription, FaultEffect};
+use plimsoll_nemesis::faults::{self, Effect, Fault, FaultSpec, GrudgeShape, Plane};
 use plimsoll_nemesis::inject::{HealReport, VerifiedFault};
 use plimsoll_nemesis::schedule::{PlannedFault, UNTIL_HEALED_MS};
 use serde_json::json;
@@ -28,7 +29,7 @@ pub(super) fn installed(
 ) -> FaultPhase {
     let fault = &planned.fault;
     FaultPhase::Installed {
-        description: serde_json::from_value(json!(fault.spec())).ok(),
+        description: Some(description(fault.spec())),
         injection: Box::new(Injection {
             role: fault.selector().role.to_string(),
             strength: strength(fault),
@@ -41,6 +42,30 @@ pub(super) fn installed(
             was_working,
             bytes_lost: verified.bytes_lost,
         }),
+    }
+}
+
+/// Returns the properties of a kind of fault that checkers and reports read.
+pub(super) fn description(spec: FaultSpec) -> FaultDescription {
+    FaultDescription {
+        label: spec.label.to_owned(),
+        past_tense: spec.past_tense.to_owned(),
+        effect: match spec.effect {
+            Effect::Partition => FaultEffect::Partition,
+            Effect::Crash => FaultEffect::Crash,
+            Effect::Shutdown => FaultEffect::Shutdown,
+            Effect::Freeze => FaultEffect::Freeze,
+            Effect::Impair => FaultEffect::Impair,
+            Effect::Disk => FaultEffect::Disk,
+            Effect::Clock => FaultEffect::Clock,
+            Effect::Other => FaultEffect::Other,
+        },
+        data_loss: match spec.data_loss {
+            faults::DataLoss::None => DataLoss::None,
+            faults::DataLoss::Volatile => DataLoss::Volatile,
+            faults::DataLoss::Unsynced => DataLoss::Unsynced,
+            faults::DataLoss::Any => DataLoss::Any,
+        },
     }
 }
 

@@ -364,7 +364,6 @@ mod tests {
     use plimsoll_nemesis::faults::{FaultKind, Plane, TargetRole};
     use plimsoll_nemesis::inject::HealReport;
     use plimsoll_nemesis::schedule::{ScheduleSettings, Timers as BrokerTimers};
-    use serde_json::json;
 
     use super::*;
     use crate::session::{NodeInfo, NodeReport, ReplicaReport, Stats, Timers};
@@ -466,7 +465,7 @@ mod tests {
         };
         assert_eq!(FaultKind::built_in().filter(is_old).count(), 18);
         for kind in FaultKind::built_in().filter(is_old) {
-            let recorded: FaultDescription = serde_json::from_value(json!(kind.spec())).unwrap();
+            let recorded = fault_events::description(kind.spec());
             assert_eq!(recorded, FaultDescription::from_name(kind.name()));
         }
     }

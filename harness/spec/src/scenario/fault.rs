@@ -1,16 +1,14 @@
 //! The TOML form of a fault in an `inject` step.
 
-use plimsoll_engine::duration::{Duration, parse_duration};
+use plimsoll_engine::duration::parse_duration;
 use plimsoll_nemesis::faults::{
     Fault, FaultKind, GrudgeShape, Impairment, ImpairmentFault, Kill, KillMode, Partition, Plane,
     RetriableError, TargetRole, TargetSelector, Trigger, TriggerEvent,
 };
 use plimsoll_nemesis::schedule::{FOREVER_MS, PlannedFault};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
-use super::request::{apis_value, count_value, delay_value};
-
-#[derive(Deserialize, Serialize)]
+#[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct RawFault {
     at: Option<toml::Value>,
@@ -39,51 +37,6 @@ pub(super) struct RawFault {
     pub release_after: Option<toml::Value>,
     pub delay: Option<toml::Value>,
     pub timeout: Option<toml::Value>,
-}
-
-/// Leaves out the fields that have their default.
-impl From<&Fault> for RawFault {
-    fn from(fault: &Fault) -> Self {
-        let duration = |ms| toml::Value::from(Duration { ms }.to_string());
-        let selector = fault.selector();
-        let (shape, strength) = match fault {
-            Fault::Partition(fault) => (Some(fault.shape), None),
-            Fault::Impair(fault) => (Some(fault.shape), Some(fault.impairment.to_string())),
-            _ => (None, None),
-        };
-        let after_ms = selector.trigger.map_or(0, |trigger| trigger.after_ms);
-        let request = match fault {
-            Fault::Request(fault) => Some(fault),
-            _ => None,
-        };
-        Self {
-            at: None,
-            lasts: None,
-            kind: fault.kind(),
-            target: (selector.role != TargetRole::Random).then(|| selector.role.to_string()),
-            partition: selector.partition.as_deref().map(Into::into),
-            how: matches!(fault, Fault::Kill(kill) if kill.mode == KillMode::Term)
-                .then_some(KillMode::Term),
-            shape,
-            plane: fault.plane().filter(|it| *it != Plane::default()),
-            strength,
-            when: selector.trigger.map(|trigger| trigger.event),
-            after: (after_ms > 0).then(|| duration(after_ms)),
-            salt: (selector.salt > 0).then(|| selector.salt.to_string().into()),
-            api: request
-                .filter(|it| !it.apis.is_empty())
-                .map(|it| apis_value(&it.apis)),
-            committed: request.and_then(|it| it.committed),
-            count: request.and_then(|it| count_value(it.count)),
-            chance: request.and_then(|it| it.chance).map(|it| it.to_string()),
-            error: request.and_then(|it| it.error),
-            release_after: request
-                .and_then(|it| it.release_after.as_deref())
-                .map(apis_value),
-            delay: request.and_then(|it| it.delay_ms).map(delay_value),
-            timeout: request.map(|it| duration(it.timeout_ms)),
-        }
-    }
 }
 
 /// Parses a duration into milliseconds.

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use plimsoll_engine::duration::Duration;
-use plimsoll_nemesis::faults::{Fault, Operation};
+use plimsoll_nemesis::faults::{Fault, KillMode, Operation, Plane, RequestFault, TargetRole};
 use plimsoll_nemesis::schedule::PlannedFault;
 use plimsoll_nemesis::schedule::script::{Action, Condition, NodeGroup, Span, Step};
 use serde::Serialize;
 use toml::{Table, Value};
 
-use super::fault::RawFault;
 use super::file::Scenario;
+use super::request::{apis_value, count_value, delay_value};
 use super::steps::{ACTIONS, ALL_FAULTS};
 
 impl Scenario {
@@ -52,7 +52,7 @@ impl Fields {
 
     fn with_span(self, key: &str, span: Option<Span>) -> Self {
         let text = |span| match span {
-            Span::Millis(ms) => Duration { ms }.to_string(),
+            Span::Millis(ms) => time(ms),
             Span::PercentOfSession(percent) => format!("{percent}% session"),
             Span::PercentOfLag(percent) => format!("{percent}% lag"),
         };
@@ -60,8 +60,11 @@ impl Fields {
     }
 }
 
+fn time(ms: u64) -> String {
+    Duration { ms }.to_string()
+}
+
 fn timed_table(planned: &PlannedFault) -> Table {
-    let time = |ms| Duration { ms }.to_string();
     let fields = fault_fields(&planned.fault).with("at", time(planned.at_ms));
     match planned.is_forever() {
         true => fields.with("lasts", "forever").0,
@@ -108,10 +111,41 @@ pub fn step_table(step: &Step) -> Table {
     fields.0
 }
 
+/// Leaves out the keys that have their default.
 fn fault_fields(fault: &Fault) -> Fields {
-    let mut table = Table::try_from(RawFault::from(fault)).unwrap_or_default();
-    let kind = table.remove("kind");
-    Fields(table).with("inject", kind)
+    let selector = fault.selector();
+    let target = Some(&selector.role).filter(|it| **it != TargetRole::Random);
+    let after_ms = selector.trigger.map(|it| it.after_ms).filter(|ms| *ms > 0);
+    let fields = Fields::default()
+        .with("inject", fault.kind())
+        .with("target", target.map(ToString::to_string))
+        .with("partition", &selector.partition)
+        .with("plane", fault.plane().filter(|it| *it != Plane::default()))
+        .with("when", selector.trigger.map(|it| it.event))
+        .with("after", after_ms.map(time))
+        .with("salt", (selector.salt > 0).then(|| selector.salt.to_string()));
+    match fault {
+        Fault::Kill(kill) if kill.mode == KillMode::Term => fields.with("how", kill.mode),
+        Fault::Partition(partition) => fields.with("shape", partition.shape),
+        Fault::Impair(impair) => fields
+            .with("shape", impair.shape)
+            .with("strength", impair.impairment.to_string()),
+        Fault::Request(request) => request_fields(fields, request),
+        _ => fields,
+    }
+}
+
+fn request_fields(fields: Fields, fault: &RequestFault) -> Fields {
+    let apis = (!fault.apis.is_empty()).then(|| apis_value(&fault.apis));
+    fields
+        .with("api", apis)
+        .with("committed", fault.committed)
+        .with("count", count_value(fault.count))
+        .with("chance", fault.chance.map(|it| it.to_string()))
+        .with("error", fault.error)
+        .with("release-after", fault.release_after.as_deref().map(apis_value))
+        .with("delay", fault.delay_ms.map(delay_value))
+        .with("timeout", time(fault.timeout_ms))
 }
 
 fn operation_fields(operation: &Operation) -> Fields {
@@ -175,6 +209,8 @@ mod tests {
         let unusual = "title = 't'\nsteps = [{assign = {A = 'leader'}, partition = 1}, \
             {wait = 'isr-shrinks', size = 1, partition = 'log-1', timeout = '50% lag'}, \
             {operation = 'reassign', replicas = ['A', 'n2'], partition = 0, background = true}, \
+            {inject = 'hold-request', api = 'Produce', release-after = 'EndTxn', chance = '50%'}, \
+            {inject = 'kill', how = 'term', target = 'leader', salt = 7}, \
             {inject = 'drop-response', count = 3}, {wait = 'catching-up', target = 'A'}]";
         for (name, text) in BUILT_IN
             .iter()

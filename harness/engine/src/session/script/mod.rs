@@ -10,7 +10,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use plimsoll_checkers::history::events::{ScenarioIncomplete, StepDone, StepOutcome};
+use plimsoll_checkers::history::events::{FaultPlan, ScenarioIncomplete, StepDone, StepOutcome};
 use plimsoll_nemesis::faults::{ClusterView, Fault, Operation, TargetRole, TargetSelector};
 use plimsoll_nemesis::faults::{FaultKind, OperationKind};
 use plimsoll_nemesis::schedule::script::{
@@ -256,7 +256,12 @@ impl ScriptRunner {
                 if *is_optional {
                     self.optional.insert(planned.id);
                 }
-                let inject = serde_json::from_value(json!(planned)).unwrap_or_default();
+                let inject = FaultPlan {
+                    id: planned.id,
+                    at_ms: planned.at_ms,
+                    lasts_ms: planned.lasts_ms,
+                    fault: json!(planned.fault),
+                };
                 faults.inject(planned, context, out);
                 StepOutcome::Injected { inject }
             }
