@@ -128,5 +128,5 @@ fn corrupted_fields_never_cause_a_panic() {
             }
         }
     }
-    assert!(checked > 84 && refused > 9, "{checked} {refused}");
+    assert!(checked > cases(84) && refused > cases(9), "{checked} {refused}");
 }

@@ -126,7 +126,7 @@ fn lost_blind_writes_match_the_oracle() {
         assert_eq!(lost, !is_kept, "{case}: {:?}", verdict.anomalies);
         counts[usize::from(lost)] += 1;
     }
-    assert!(counts.iter().all(|count| *count > 200), "{counts:?}");
+    assert!(counts.iter().all(|count| *count > cases(200)), "{counts:?}");
 }
 
 #[test]
@@ -142,5 +142,5 @@ fn lost_write_rule_has_no_false_positives_with_cas() {
         // Two cas operations from the same value have no valid order even if no write is lost.
         missed += u64::from(!lost && !is_kept);
     }
-    assert!(found > 200 && missed < found * 2, "{found} {missed}");
+    assert!(found > cases(200) && missed < found * 2, "{found} {missed}");
 }

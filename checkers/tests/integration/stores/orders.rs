@@ -187,7 +187,7 @@ fn agrees(
         }
     }
     for [valid, invalid, open] in summary {
-        assert!(valid > 200 && invalid > 200, "{summary:?}");
+        assert!(valid > cases(200) && invalid > cases(200), "{summary:?}");
         assert!(
             open as f64 <= max_unknown_ratio * (valid + invalid) as f64,
             "{summary:?}"
