@@ -12,6 +12,7 @@ use plimsoll_broker::small_file;
 use plimsoll_campaign::audit::FAULT_OPTIONS;
 use plimsoll_campaign::soak::SUITE_KEYS;
 use plimsoll_engine::usage::UsageError;
+use plimsoll_spec::options::config_names::nearest_name;
 use plimsoll_spec::options::{CONFIG_FILE, Entry, Key, Matrix, Overrides, Setting, Table};
 
 /// The name of the flag `--config`.
@@ -236,6 +237,12 @@ fn to_arguments(
     flag: &Arg,
     command: &Command,
 ) -> Result<Vec<String>, UsageError> {
+    if entry.has_table() {
+        let meant = nearest_name(name, suite_keys(command).iter().copied());
+        let advice = meant.map(|it| format!("; write [[{}.{it}]]", command.get_name()));
+        let advice = advice.unwrap_or_default();
+        return Err(entry.error(&format!("`{name}` takes a value, not a table{advice}")));
+    }
     let arguments = match (flag.get_action().takes_values(), entry.text().as_str()) {
         (false, "true") => vec![format!("--{name}")],
         (false, "false") => Vec::new(),

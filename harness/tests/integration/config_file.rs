@@ -201,6 +201,11 @@ fn a_mistake_in_a_table_gets_its_line_and_a_fix() {
             "line 1: `run` belongs in the table [soak]",
         ),
         (
+            "soak",
+            "[[soak.runs]]\nname = 'a'",
+            "line 1: `runs` takes a value, not a table; write [[soak.run]]",
+        ),
+        (
             "shrink x",
             "[shrink]\nreal = 'yes'",
             "line 2: invalid value 'yes' for '--real",

@@ -142,6 +142,12 @@ impl Entry {
         self.value.elements().iter().map(Node::text).collect()
     }
 
+    /// Returns whether the value is a table, or an array that has one.
+    pub fn has_table(&self) -> bool {
+        let mut elements = self.value.elements().iter();
+        elements.any(|it| matches!(it, Node::Table(_)))
+    }
+
     /// Returns the elements of an array of tables.
     ///
     /// # Errors
@@ -200,6 +206,22 @@ impl Node {
         }
     }
 
+    /// Refuses `["a,b", "c"]`, which looks like two values of a list option but would be one.
+    fn refuse_joined_lists(&self, key: Key) -> Result<(), String> {
+        let items = Vec::from_iter(self.elements().iter().map(Node::text));
+        // The commas of `NAME=[A,B]` are part of one item.
+        let is_list = |item: &String| item.contains(',') && !item.contains('[');
+        if items.len() < 2 || !items.iter().any(is_list) {
+            return Ok(());
+        }
+        let array = |list: &str| Value::from(Vec::from_iter(list.split(',')));
+        let (name, one) = (key.name(), array(&self.text()));
+        let several = Value::Array(items.iter().map(|it| array(it)).collect());
+        Err(format!(
+            "`{name}` is ambiguous; write {one} for one list, or {several} for several values"
+        ))
+    }
+
     /// An array has several values of the option, unless it is flat and the option takes a list.
     fn settings(&self, key: Key) -> Result<Vec<Setting>, String> {
         let is_flat = self
@@ -207,7 +229,10 @@ impl Node {
             .iter()
             .all(|it| matches!(it, Node::Scalar(_)));
         let values = match key.info().syntax == Syntax::List && is_flat {
-            true => std::slice::from_ref(self),
+            true => {
+                self.refuse_joined_lists(key)?;
+                std::slice::from_ref(self)
+            }
             false => self.elements(),
         };
         let name = key.name();
@@ -314,6 +339,11 @@ mod tests {
             ("seed = 0xff", " --seed 255"),
             ("app = ['a,b', 'c']", " --app a,b --app c"),
             ("faults = ['kill', 'pause']", " --faults kill,pause"),
+            ("faults = ['kill,pause']", " --faults kill,pause"),
+            (
+                "topic-config = ['cleanup.policy=[compact,delete]', 'segment.ms=1']",
+                " --topic-config 'cleanup.policy=[compact,delete],segment.ms=1'",
+            ),
             (
                 "faults = [['kill'], ['kill', 'pause']]",
                 " --faults kill --faults kill,pause",
@@ -347,6 +377,10 @@ mod tests {
                 "f, line 1: unknown option `compression` (did you mean client-config?)",
             ),
             ("acks = []", "f, line 1: the array of `acks` is empty"),
+            (
+                "faults = ['kill,pause', 'partition']",
+                r#"f, line 1: `faults` is ambiguous; write ["kill", "pause", "partition"] for one list, or [["kill", "pause"], ["partition"]] for several values"#,
+            ),
             ("seed = [1, 2]", "f, line 1: `seed` takes one value"),
         ] {
             assert_eq!(read(text).unwrap_err(), expected);
