@@ -85,13 +85,14 @@ pub(super) fn topic(text: &str) -> Result<String, String> {
     }
 }
 
-/// Parses a topic name or an HTTP endpoint.
+/// Parses topic names, or the address of another kind of input.
 pub(super) fn input(text: &str) -> Result<String, String> {
     if !InputChoice(text.to_owned()).properties().is_consumed {
         return Ok(text.to_owned());
     }
     if text.contains("://") {
-        return Err("expected a topic, or a URL such as http://localhost:8080/orders".to_owned());
+        let examples = InputChoice::examples().join(" or ");
+        return Err(format!("expected a topic, or a URL such as {examples}"));
     }
     let names = text.split(',').map(|name| topic(name.trim()));
     Ok(names.collect::<Result<Vec<_>, _>>()?.join(","))
@@ -148,5 +149,19 @@ pub(super) fn forwards(text: &str) -> Result<Forwards, String> {
     match text {
         "" => Ok(Forwards::default()),
         _ => Forwards::parse(text),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_kind_of_input_gets_a_valid_example_of_each_known_one() {
+        let error = input("ftp://localhost/orders").unwrap_err();
+        for example in InputChoice::examples() {
+            assert!(error.contains(example), "{error}");
+            assert_eq!(input(example).as_deref(), Ok(example));
+        }
     }
 }

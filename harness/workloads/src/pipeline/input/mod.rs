@@ -23,8 +23,8 @@ pub(super) const BACKOFF: Duration = Duration::from_millis(100);
 /// Returns the input that a value of `--input` selects, if it is of this kind.
 type Selector = fn(&str) -> Option<Rc<dyn PipelineInput>>;
 
-/// The kinds of input besides topics.
-const KINDS: &[Selector] = &[http::select];
+/// The kinds of input besides topics, each with an example of its value.
+const KINDS: &[(Selector, &str)] = &[(http::select, "http://localhost:8080/orders")];
 
 /// Why a batch was not accepted. The outcome is `Fail` only if it certainly had no effect.
 pub(super) type SendError = (Outcome, String);
@@ -94,13 +94,18 @@ impl<'a> Batch<'a> {
 pub struct InputChoice(pub String);
 
 impl InputChoice {
+    /// Returns an example of each kind of input besides topics.
+    pub fn examples() -> Vec<&'static str> {
+        KINDS.iter().map(|(_, example)| *example).collect()
+    }
+
     /// Returns what the input can do.
     pub fn properties(&self) -> InputProperties {
         self.open().properties()
     }
 
     pub(super) fn open(&self) -> Rc<dyn PipelineInput> {
-        let selected = KINDS.iter().find_map(|select| select(&self.0));
+        let selected = KINDS.iter().find_map(|(select, _)| select(&self.0));
         selected.unwrap_or_else(|| Rc::new(topic::TopicInput))
     }
 }
