@@ -15,7 +15,6 @@ mod harness;
 mod index;
 mod java;
 mod null_server;
-mod produce;
 mod raw_producer;
 mod results;
 mod rounds;
@@ -38,8 +37,6 @@ const FORWARDED_COMMANDS: [&str; 3] = ["broker", "disk-server", plimsoll_run::JO
 enum Command {
     /// Measure the harness's throughput against a server that does no work
     Harness(harness::HarnessArgs),
-    /// Compare the harness's Kafka client with the Java producer. Requires a JDK and Maven
-    Produce(produce::ProduceArgs),
     /// Compare the built-in broker with Apache Kafka. Requires a JDK and Maven
     Brokers(broker::BrokerBenchArgs),
     /// Compare throughput with and without the proxy for request faults. Requires a JDK and Maven
@@ -74,7 +71,6 @@ fn run() -> anyhow::Result<Exit> {
         .context("creating a temporary directory")?;
     match command {
         Command::Harness(args) => harness::run(&args, dir.path()),
-        Command::Produce(args) => produce::run(&args, dir.path()),
         Command::Brokers(args) => broker::run(&args, dir.path()),
         Command::Proxy(args) => broker::run_proxy(&args, dir.path()),
         Command::Storage(args) => broker::run_storage(&args, dir.path()),

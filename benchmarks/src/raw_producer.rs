@@ -5,7 +5,6 @@ use std::path::Path;
 
 use anyhow::bail;
 use plimsoll_engine::session::{ClientPlan, Role, Side};
-use serde::Deserialize;
 
 use crate::cluster::Cluster;
 use crate::rounds::median;
@@ -14,24 +13,13 @@ use crate::session::BenchSession;
 /// The benchmark fails if a round has fewer acknowledgments per failure than this.
 const MIN_ACKS_PER_FAILURE: u64 = 100;
 
+const ACKS_ALL: i16 = -1;
+
 /// Number of partitions in each topic.
 pub const PARTITIONS: i32 = 12;
 
-/// The producer settings for one row of results.
-#[derive(Clone, Copy, Debug)]
-pub struct Load {
-    pub acks: i16,
-    pub connections: usize,
-}
-
-impl Load {
-    pub fn acks_name(self) -> &'static str {
-        if self.acks == 1 { "1" } else { "all" }
-    }
-}
-
 /// The request counts of one round.
-#[derive(Clone, Copy, Debug, Deserialize)]
+#[derive(Clone, Copy, Debug)]
 pub struct RoundResult {
     acked: u64,
     failed: u64,
@@ -69,9 +57,9 @@ pub fn medians(all: &[Vec<RoundResult>; 2], seconds: f64) -> [f64; 2] {
         .map(|rounds| median(rounds.iter().map(metric).collect()))
 }
 
-/// Creates `topic` and produces to it for `seconds`.
+/// Creates `topic` and produces to it with acks=all for `seconds`.
 pub fn round(
-    load: Load,
+    connections: usize,
     seconds: f64,
     cluster: &Cluster,
     topic: &str,
@@ -87,8 +75,8 @@ pub fn round(
         client_port: cluster.client_port,
         topic,
         partitions: PARTITIONS,
-        acks: load.acks,
-        clients: (1..=load.connections).map(producer).collect(),
+        acks: ACKS_ALL,
+        clients: (1..=connections).map(producer).collect(),
         seconds,
         wait_for_replicas: true,
     };

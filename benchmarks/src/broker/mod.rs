@@ -17,14 +17,13 @@ use serde_json::{Value, json};
 use crate::args::ComparisonArgs;
 use crate::cluster::{Cluster, settings_note};
 use crate::java::JavaBench;
-use crate::raw_producer::{self, Load};
+use crate::raw_producer;
 use crate::results::Results;
 use crate::rounds::{alternate, median};
 
 const CLASS: &str = "BatchBench";
 const SOURCE: &str = include_str!("BatchBench.java");
 const RECORD_BYTES: usize = 100;
-const ACKS_ALL: i16 = -1;
 const COLUMNS: [&str; 6] = [
     "measurement",
     "subject",
@@ -156,11 +155,7 @@ impl Bench<'_> {
             rows.push([label, subject, ours, baseline, theirs, ratio]);
         };
         for connections in &self.args.connections {
-            let load = Load {
-                acks: ACKS_ALL,
-                connections: *connections,
-            };
-            let [ours, theirs] = self.single_records(load)?;
+            let [ours, theirs] = self.single_records(*connections)?;
             push(
                 format!("single records/s, {connections} connections"),
                 ours,
@@ -184,14 +179,14 @@ impl Bench<'_> {
         })
     }
 
-    fn single_records(&self, load: Load) -> anyhow::Result<[f64; 2]> {
+    fn single_records(&self, connections: usize) -> anyhow::Result<[f64; 2]> {
         let seconds = self.args.comparison.seconds;
         let all = alternate(self.args.rounds, |contender, number| {
             let seconds = self.args.comparison.round_seconds(number);
             let cluster = &self.clusters[contender];
-            let topic = topic(contender, load.connections, number);
-            let round = raw_producer::round(load, seconds, cluster, &topic, &self.journal)?;
-            let (connections, speed) = (load.connections, round.per_second(seconds));
+            let topic = topic(contender, connections, number);
+            let round = raw_producer::round(connections, seconds, cluster, &topic, &self.journal)?;
+            let speed = round.per_second(seconds);
             let name = &cluster.name;
             say!("{connections} connections, {name}: {speed:.0}/s ({round})");
             round.validate(name, number)

@@ -1,7 +1,5 @@
 //! The choice of network fabric for a lab.
 
-use std::fmt;
-
 use super::steps::Step;
 
 /// The device that forwards packets between the lab's namespaces.
@@ -27,11 +25,5 @@ impl Fabric {
             Fabric::Bridge => Step::Bridge,
             Fabric::Switch => Step::Veth,
         }
-    }
-}
-
-impl fmt::Display for Fabric {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }
