@@ -141,13 +141,6 @@ impl Value {
         Ok(Value::Other(serde_json::from_str(text)?))
     }
 
-    /// Deserializes a list of micro-operations.
-    pub(crate) fn deserialize_mops<'de, D: Deserializer<'de>>(
-        deserializer: D,
-    ) -> Result<Self, D::Error> {
-        Mops::deserialize(deserializer).map(|Mops(value)| value)
-    }
-
     /// Converts parsed JSON, recognizing sends and polls.
     pub(super) fn from_parsed(value: serde_json::Value) -> Self {
         if value.is_null() {

@@ -27,7 +27,6 @@ mod parse;
 mod reader;
 mod split;
 mod text;
-mod typed;
 mod write;
 
 pub use reader::EdnReader;

@@ -1,14 +1,10 @@
 //! Parses an operation's map directly, avoiding an intermediate JSON object for speed.
 
-use std::collections::BTreeMap;
-
-use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::MAX_DEPTH;
 use super::atom::quote;
 use super::parse::{ParseError, Parser, key_text};
-use crate::history::partition_map::compact;
 use crate::history::{OpType, ParsedOp, Process, ProcessId, Value};
 
 /// Returns the bit that detects a duplicate of a standard field, or 0 for other fields.
@@ -143,23 +139,6 @@ impl<'t> Parser<'t> {
         number
     }
 
-    /// Tries the fast path for the `value` and `reads` fields of log operations.
-    fn nested(&mut self, name: &str, line: &mut ParsedOp) -> Option<()> {
-        match name {
-            "value" if self.begins_mops() => {
-                line.op.value = self.typed(|parser| Value::deserialize_mops(parser))?;
-            }
-            "reads" => line.op.reads = compact(self.typed(|parser| BTreeMap::deserialize(parser))?),
-            _ => return None,
-        }
-        Some(())
-    }
-
-    fn begins_mops(&self) -> bool {
-        let rest = &self.text.as_bytes()[self.at..];
-        matches!(rest, [b'[', b'[', b':' | b'"', b's' | b'p', ..])
-    }
-
     fn field(&mut self, name: &str, line: &mut ParsedOp) -> Result<(), ParseError> {
         let at = self.at;
         if self.peek() == Some(b':') && matches!(name, "type" | "f" | "process") {
@@ -187,9 +166,6 @@ impl<'t> Parser<'t> {
             if self.at != at {
                 return Ok(());
             }
-        }
-        if self.nested(name, line).is_some() {
-            return Ok(());
         }
         let value = self.form(1)?;
         line.set(name, value).map_err(|reason| ParseError {
