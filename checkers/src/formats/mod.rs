@@ -16,8 +16,6 @@ mod jepsen_text;
 mod objects;
 mod sniff;
 
-use std::str::FromStr;
-
 pub use edn::EdnReader;
 pub use encoding::text_start;
 pub use jepsen_text::JepsenTextReader;
@@ -41,36 +39,11 @@ pub enum Format {
 }
 
 impl Format {
-    /// The format names that the command line accepts.
-    pub const NAMES: [(&'static str, Format); 7] = [
-        ("jsonl", Format::JsonLines),
-        ("json", Format::JsonLines),
-        ("json-objects", Format::JsonObjects),
-        ("edn", Format::Edn),
-        ("kv", Format::Edn),
-        ("txt", Format::Text),
-        ("etcd", Format::EtcdLog),
-    ];
-
     /// Detects the format of a file that starts with `head`.
     ///
     /// Defaults to JSON lines, whose reader gives the most helpful errors.
     pub fn sniff(head: &[u8]) -> Format {
         sniff::sniff(head)
-    }
-}
-
-impl FromStr for Format {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let mut names = Self::NAMES.iter();
-        let found = names.find(|(name, _)| *name == text);
-        found.map(|(_, format)| *format).ok_or_else(|| {
-            format!(
-                "unknown format \"{text}\"; expected one of jsonl, json-objects, edn, kv, txt, etcd"
-            )
-        })
     }
 }
 

@@ -4,7 +4,6 @@ use std::borrow::Cow;
 use std::fmt;
 
 use serde::de::{self, MapAccess, Visitor};
-use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value as Json};
@@ -68,7 +67,7 @@ pub struct Attempt {
 }
 
 /// One event of the history.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Op {
     /// The event's sequence number. Findings refer to events by this index.
     pub index: u64,
@@ -77,25 +76,34 @@ pub struct Op {
     /// The process that executed the operation.
     pub process: Process,
     /// The event type, named `type` in JSON.
+    #[serde(rename = "type")]
     pub kind: OpType,
     /// The name of the operation or fault, such as `send`, `poll` or `kill`.
     pub f: String,
     /// The argument of an invocation, or the result of a completion.
     pub value: Value,
     /// The error of a failed or indeterminate operation.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// The node that the request was sent to.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
     /// Stable name of the client behind the process.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub client: Option<String>,
     /// The `acks` setting of a send: 0, 1 or -1.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub acks: Option<i16>,
     /// The requests of an operation that can be retried. Empty if a client library handled the
     /// retries.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub attempts: Option<Vec<Attempt>>,
     /// Fetch metadata by partition key.
+    #[serde(skip_serializing_if = "PartitionMap::is_empty")]
+    #[serde(serialize_with = "serialize_reads")]
     pub reads: PartitionMap<ReadInfo>,
     /// All other fields, which are preserved when the event is written.
+    #[serde(flatten)]
     pub extra: Map<String, Json>,
 }
 
@@ -132,47 +140,11 @@ impl Op {
     }
 }
 
-impl Serialize for Op {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut map = serializer.serialize_map(None)?;
-        map.serialize_entry("index", &self.index)?;
-        map.serialize_entry("time", &self.time)?;
-        map.serialize_entry("process", &self.process)?;
-        map.serialize_entry("type", &self.kind)?;
-        map.serialize_entry("f", &self.f)?;
-        map.serialize_entry("value", &self.value)?;
-        optional(&mut map, "error", &self.error)?;
-        optional(&mut map, "node", &self.node)?;
-        optional(&mut map, "client", &self.client)?;
-        optional(&mut map, "acks", &self.acks)?;
-        optional(&mut map, "attempts", &self.attempts)?;
-        if !self.reads.is_empty() {
-            map.serialize_entry("reads", &ReadsJson(&self.reads))?;
-        }
-        for (name, value) in &self.extra {
-            map.serialize_entry(name, value)?;
-        }
-        map.end()
-    }
-}
-
-struct ReadsJson<'a>(&'a PartitionMap<ReadInfo>);
-
-impl Serialize for ReadsJson<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_map(self.0)
-    }
-}
-
-fn optional<M: SerializeMap, T: Serialize>(
-    map: &mut M,
-    name: &'static str,
-    value: &Option<T>,
-) -> Result<(), M::Error> {
-    match value {
-        Some(value) => map.serialize_entry(name, value),
-        None => Ok(()),
-    }
+fn serialize_reads<S: Serializer>(
+    reads: &PartitionMap<ReadInfo>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(reads)
 }
 
 /// An event as parsed. Third-party histories can omit the index and time, and can name processes.

@@ -138,7 +138,8 @@ proptest! {
 
     #[test]
     fn arbitrary_bytes_do_not_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
-        for (_, reader) in Format::NAMES {
+        use Format::{Edn, EtcdLog, JsonLines, JsonObjects, Text};
+        for reader in [JsonLines, JsonObjects, Edn, Text, EtcdLog] {
             let mut reader = formats::FormatReader::new(reader);
             let _result = reader.push_bytes(&bytes).map(|()| reader.finish());
         }
