@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_report::Screen;
 use plimsoll_report::escape::{printable, printable_json};
 use plimsoll_spec::options::Format;
 use serde_json::{Value as Json, json};
@@ -22,7 +21,7 @@ pub(super) fn command(args: &CheckArgs, files: &[PathBuf]) -> Exit {
     let mut exits = Vec::with_capacity(files.len());
     let mut permitted = 0;
     for file in files {
-        let result = run(args, file, Screen::PLAIN);
+        let result = run(args, file, None);
         let exit = match &result {
             Ok(result) => Exit::from_validity(result.validity),
             Err(_) => Exit::Usage,
@@ -69,7 +68,7 @@ fn line(file: &Path, tag: &str, result: Result<CheckOutput, UsageError>) -> Stri
         Ok(it) => format!(
             "{tag:<8} {}: {}",
             file.display(),
-            printable(&it.headline).replace('\n', " ")
+            printable(&it.output).replace('\n', " ")
         ),
         // The error message includes the file name.
         Err(error) => format!("{tag:<8} {error}"),

@@ -24,7 +24,7 @@ use super::output::{CheckOutput, CheckedHistory};
 use super::streaming;
 
 /// Verifies the run directory, checks the history and renders the report.
-pub fn run(args: &CheckArgs, file: &Path, screen: Screen) -> Result<CheckOutput, UsageError> {
+pub fn run(args: &CheckArgs, file: &Path, screen: Option<Screen>) -> Result<CheckOutput, UsageError> {
     if let Some(page) = &args.html {
         reject_overwrite(file, page)?;
     }
@@ -34,7 +34,7 @@ pub fn run(args: &CheckArgs, file: &Path, screen: Screen) -> Result<CheckOutput,
         None => check_in_memory(args, file)?,
     };
     let mut result = checked.render(args, file, screen);
-    if let (Some(first), Format::Human) = (missing.first(), args.format) {
+    if let (Some(first), Format::Human, Some(_)) = (missing.first(), args.format, screen) {
         let (count, first) = (missing.len(), first.display());
         let note =
             format!("The run directory is missing {count} of its files, including {first}.\n");

@@ -58,7 +58,7 @@ fn report_error(args: &CheckArgs, file: Option<&PathBuf>, error: UsageError) -> 
 }
 
 fn check_single(args: &CheckArgs, file: &PathBuf) -> Exit {
-    let result = match file::run(args, file, Screen::stderr()) {
+    let result = match file::run(args, file, Some(Screen::stderr())) {
         Ok(result) => result,
         Err(error) => return report_error(args, Some(file), error),
     };

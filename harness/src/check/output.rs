@@ -23,8 +23,6 @@ pub struct CheckOutput {
     pub validity: Validity,
     /// Whether it is valid although acknowledged writes were lost.
     pub permitted_loss: bool,
-    /// The report's first sentence.
-    pub headline: String,
     /// The report in the requested format.
     pub output: String,
     /// The error from writing the HTML report. It does not affect the verdict.
@@ -42,8 +40,9 @@ pub(super) struct CheckedHistory {
 }
 
 impl CheckedHistory {
-    /// Renders the verdict in the requested format, and writes the page for `--html`.
-    pub fn render(self, args: &CheckArgs, file: &Path, screen: Screen) -> CheckOutput {
+    /// Renders the verdict in the requested format, and writes the page for `--html`. Without a
+    /// `screen`, the human-readable report is only its first sentence.
+    pub fn render(self, args: &CheckArgs, file: &Path, screen: Option<Screen>) -> CheckOutput {
         let mut meta = RunMeta::from_history(&self.history, &file.display().to_string());
         meta.disks = self.disks;
         // If the history has no command that repeats the run, this invocation is used.
@@ -61,10 +60,10 @@ impl CheckedHistory {
         CheckOutput {
             validity: report.verdict().valid(),
             permitted_loss: report.verdict().has_permitted_loss(),
-            headline: report.headline(),
-            output: match args.format {
-                Format::Json => self.notes.prepend_to(&(report.json() + "\n")),
-                Format::Human => {
+            output: match (args.format, screen) {
+                (Format::Json, _) => self.notes.prepend_to(&(report.json() + "\n")),
+                (Format::Human, None) => report.headline(),
+                (Format::Human, Some(screen)) => {
                     let strict = text_if(lacks_guarantees, NO_GUARANTEES);
                     let notes = self.notes.text(screen.columns);
                     report.terminal(screen) + &strict + &self.caveat + &notes

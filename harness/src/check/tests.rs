@@ -31,11 +31,11 @@ fn args(file: &Path) -> CheckArgs {
 }
 
 fn check_one(args: &CheckArgs) -> Result<CheckOutput, UsageError> {
-    run(args, &args.files[0], Screen::PLAIN)
+    run(args, &args.files[0], Some(Screen::PLAIN))
 }
 
 fn validity_of(args: &CheckArgs) -> Validity {
-    run(args, &args.files[0], Screen::PLAIN)
+    run(args, &args.files[0], Some(Screen::PLAIN))
         .expect("a readable history")
         .validity
 }
@@ -221,7 +221,7 @@ fn json_output_is_one_object_with_a_replay_command() {
 fn a_history_without_guarantees_is_checked_strictly() {
     let mut args = args(&golden("lost-write-without-header-is-checked-strictly"));
     args.format = Format::Human;
-    let result = run(&args, &args.files[0], Screen::PLAIN).expect("a readable history");
+    let result = run(&args, &args.files[0], Some(Screen::PLAIN)).expect("a readable history");
     assert_eq!(result.validity, Validity::Invalid);
     assert!(
         result.output.contains("specifies no guarantees"),
@@ -310,7 +310,7 @@ fn the_fast_path_produces_the_same_report_as_the_full_check() {
         let streamed = streaming::run(&args, &path).expect("a readable file");
         let streamed = streamed.expect("the fast path applies");
         let full = file::check_in_memory(&args, &path).expect("a readable history");
-        let [streamed, full] = [streamed, full].map(|it| it.render(&args, &path, Screen::PLAIN));
+        let [streamed, full] = [streamed, full].map(|it| it.render(&args, &path, Some(Screen::PLAIN)));
         assert_eq!(streamed.output, full.output);
         assert_eq!(streamed.validity, Validity::Valid);
     }
