@@ -19,7 +19,7 @@ mod number;
 mod observation;
 mod op;
 mod operation;
-pub(crate) mod partition_map;
+mod partition_map;
 pub mod pipeline;
 mod process;
 mod read_info;

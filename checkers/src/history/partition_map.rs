@@ -10,7 +10,7 @@ use litemap::LiteMap;
 pub type PartitionMap<V> = LiteMap<String, V>;
 
 /// Converts a parsed map without leaving spare capacity.
-pub(crate) fn compact<V>(parsed: BTreeMap<String, V>) -> PartitionMap<V> {
+pub(super) fn compact<V>(parsed: BTreeMap<String, V>) -> PartitionMap<V> {
     let mut entries = Vec::with_capacity(parsed.len());
     entries.extend(parsed);
     LiteMap::from_sorted_store_unchecked(entries)
