@@ -24,7 +24,11 @@ use super::output::{CheckOutput, CheckedHistory};
 use super::streaming;
 
 /// Verifies the run directory, checks the history and renders the report.
-pub fn run(args: &CheckArgs, file: &Path, screen: Option<Screen>) -> Result<CheckOutput, UsageError> {
+pub fn run(
+    args: &CheckArgs,
+    file: &Path,
+    screen: Option<Screen>,
+) -> Result<CheckOutput, UsageError> {
     if let Some(page) = &args.html {
         reject_overwrite(file, page)?;
     }

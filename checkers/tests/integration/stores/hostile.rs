@@ -128,5 +128,8 @@ fn corrupted_fields_never_cause_a_panic() {
             }
         }
     }
-    assert!(checked > cases(84) && refused > cases(9), "{checked} {refused}");
+    assert!(
+        checked > cases(84) && refused > cases(9),
+        "{checked} {refused}"
+    );
 }

@@ -123,7 +123,10 @@ fn fault_fields(fault: &Fault) -> Fields {
         .with("plane", fault.plane().filter(|it| *it != Plane::default()))
         .with("when", selector.trigger.map(|it| it.event))
         .with("after", after_ms.map(time))
-        .with("salt", (selector.salt > 0).then(|| selector.salt.to_string()));
+        .with(
+            "salt",
+            (selector.salt > 0).then(|| selector.salt.to_string()),
+        );
     match fault {
         Fault::Kill(kill) if kill.mode == KillMode::Term => fields.with("how", kill.mode),
         Fault::Partition(partition) => fields.with("shape", partition.shape),
@@ -143,7 +146,10 @@ fn request_fields(fields: Fields, fault: &RequestFault) -> Fields {
         .with("count", count_value(fault.count))
         .with("chance", fault.chance.map(|it| it.to_string()))
         .with("error", fault.error)
-        .with("release-after", fault.release_after.as_deref().map(apis_value))
+        .with(
+            "release-after",
+            fault.release_after.as_deref().map(apis_value),
+        )
         .with("delay", fault.delay_ms.map(delay_value))
         .with("timeout", time(fault.timeout_ms))
 }

@@ -160,7 +160,8 @@ impl Subject {
 
     /// Returns the themes that the options allow.
     pub fn candidates(&mut self) -> Vec<Candidate> {
-        let is_about_client = self.options.workload.properties().has_user_clients || self.names_client();
+        let is_about_client =
+            self.options.workload.properties().has_user_clients || self.names_client();
         let candidate = |theme: &'static Theme| {
             let weight = Some(theme.weights[usize::from(is_about_client)]).filter(|it| *it > 0)?;
             Some(Candidate {
