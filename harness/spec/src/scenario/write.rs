@@ -215,7 +215,7 @@ mod tests {
         let unusual = "title = 't'\nsteps = [{assign = {A = 'leader'}, partition = 1}, \
             {wait = 'isr-shrinks', size = 1, partition = 'log-1', timeout = '50% lag'}, \
             {operation = 'reassign', replicas = ['A', 'n2'], partition = 0, background = true}, \
-            {inject = 'hold-request', api = 'Produce', release-after = 'EndTxn', chance = '50%'}, \
+            {inject = 'hold-request', api = 'Produce', release-after = 'EndTxn', count = 2, chance = '50%'}, \
             {inject = 'kill', how = 'term', target = 'leader', salt = 7}, \
             {inject = 'drop-response', count = 3}, {wait = 'catching-up', target = 'A'}]";
         for (name, text) in BUILT_IN
