@@ -51,7 +51,7 @@ fn replicated_log_is_valid_despite_stale_local_reads() {
         assert_eq!(verdict.staleness[&ReadLevel::Newest].stale, 0, "{seed}");
         stale += verdict.staleness[&ReadLevel::Local].stale;
     }
-    assert!(stale > cases(100), "{stale}");
+    assert!(stale > 100, "{stale}");
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn async_primary_is_valid_and_its_stale_reads_are_counted() {
         linearizable += u64::from(verdict.level == Level::Linearizable);
     }
     assert!(
-        stale > cases(100) && linearizable < cases(50) / 2,
+        stale > 100 && linearizable < cases(50) / 2,
         "{stale} {linearizable}"
     );
 }
@@ -104,5 +104,5 @@ fn siblings_are_counted_and_lose_nothing() {
         );
         siblings += verdict.siblings.reads;
     }
-    assert!(siblings > cases(100), "{siblings}");
+    assert!(siblings > 100, "{siblings}");
 }
