@@ -24,6 +24,8 @@ const RESERVED_NAMES: &[&str] = &[
     "start",
     "step",
     "stopped",
+    "topic-change",
+    "topic-deleted",
     "topic-gone",
 ];
 

@@ -7,12 +7,14 @@ mod fault;
 mod progress;
 #[cfg(test)]
 mod tests;
+mod topic;
 
 use serde::Deserialize;
 
 pub use cluster::*;
 pub use fault::*;
 pub use progress::*;
+pub use topic::*;
 
 use super::observation::{Observation, fields};
 use super::op::Op;
@@ -35,6 +37,8 @@ pub(super) fn validate(op: &Op) -> Result<(), String> {
         InstanceExit::NAME => InstanceExit::deserialize(fields).err(),
         Settled::NAME => Settled::deserialize(fields).err(),
         TopicGone::NAME => TopicGone::deserialize(fields).err(),
+        TopicChange::NAME => TopicChange::deserialize(fields).err(),
+        TopicDeleted::NAME => TopicDeleted::deserialize(fields).err(),
         LogEnd::NAME => LogEnd::deserialize(fields).err(),
         _ => FaultEvent::parse(op).and_then(Result::err),
     };
@@ -52,6 +56,8 @@ super::observation::observations! {
     InstanceExit = "instance-exit",
     Settled = "settled",
     TopicGone = "topic-gone",
+    TopicChange = "topic-change",
+    TopicDeleted = "topic-deleted",
     LogEnd = "log-end",
     ReplicaUnread = "replica-unread",
     ReplicaValues = "replica",

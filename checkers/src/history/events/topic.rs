@@ -1,0 +1,131 @@
+//! What the harness saw of topics: their ids, sizes and settings over time.
+
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+/// A topic was seen for the first time, or differs from when it was last seen.
+///
+/// The monitor polls, so it misses a change that is undone before the next poll.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TopicChange {
+    /// The topic's name.
+    pub topic: String,
+    /// The last recorded state. `None` if no broker had reported the topic.
+    pub before: Option<TopicState>,
+    /// The new state. `None` if no broker that responds has the topic.
+    pub after: Option<TopicState>,
+    /// The time since the previous poll in milliseconds, which bounds the age of the change.
+    pub within_ms: u64,
+}
+
+/// A topic according to one broker.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TopicState {
+    /// The topic id in Kafka's text form (KIP-516). `None` before Kafka 2.8.
+    pub id: Option<String>,
+    /// The number of partitions.
+    pub partitions: usize,
+    /// The effective settings.
+    pub config: TopicConfig,
+}
+
+/// The settings of a topic that decide whether a record may disappear. `None` means not reported.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TopicConfig {
+    /// `min.insync.replicas`.
+    pub min_insync: Option<u16>,
+    /// `unclean.leader.election.enable`.
+    pub unclean_elections: Option<bool>,
+    /// `flush.messages`.
+    pub flush_messages: Option<u64>,
+    /// `cleanup.policy`, such as `compact,delete`.
+    pub cleanup_policy: Option<String>,
+    /// `retention.ms`. Negative means unlimited.
+    pub retention_ms: Option<i64>,
+    /// `retention.bytes`. Negative means unlimited.
+    pub retention_bytes: Option<i64>,
+}
+
+/// One setting with two different values.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct SettingChange {
+    /// Kafka's name for the setting.
+    pub name: &'static str,
+    /// The old value.
+    pub from: String,
+    /// The new value.
+    pub to: String,
+}
+
+/// A client has asked the cluster to delete a topic. The records that were sent to it earlier are not
+/// checked.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TopicDeleted {
+    /// The topic's name.
+    pub topic: String,
+}
+
+impl TopicChange {
+    /// Returns whether the topic is gone, or another one has its name.
+    pub fn ends_topic(&self) -> bool {
+        let after = self.after.as_ref().map(|it| &it.id);
+        (self.before.as_ref()).is_some_and(|before| Some(&before.id) != after)
+    }
+}
+
+impl TopicConfig {
+    /// Kafka's names for the fields, in their order.
+    pub const NAMES: [&'static str; 6] = [
+        "min.insync.replicas",
+        "unclean.leader.election.enable",
+        "flush.messages",
+        "cleanup.policy",
+        "retention.ms",
+        "retention.bytes",
+    ];
+
+    /// Parses the values that `lookup` returns by name. A malformed one counts as not reported.
+    pub fn parse<'v>(lookup: impl Fn(&str) -> Option<&'v str>) -> Self {
+        fn parse<T: FromStr>(value: Option<&str>) -> Option<T> {
+            value?.to_lowercase().parse().ok()
+        }
+        let [min_insync, unclean, flush, policy, ms, bytes] = Self::NAMES.map(lookup);
+        Self {
+            min_insync: parse(min_insync),
+            unclean_elections: parse(unclean),
+            flush_messages: parse(flush),
+            cleanup_policy: parse(policy),
+            retention_ms: parse(ms),
+            retention_bytes: parse(bytes),
+        }
+    }
+
+    /// Returns the reported settings that have another value in `after`.
+    pub fn changes(&self, after: &Self) -> Vec<SettingChange> {
+        let pairs = self.values().into_iter().zip(after.values());
+        let both = pairs.zip(Self::NAMES).filter_map(|((from, to), name)| {
+            let (from, to) = from.zip(to)?;
+            Some(SettingChange { name, from, to })
+        });
+        both.filter(|it| it.from != it.to).collect()
+    }
+
+    fn values(&self) -> [Option<String>; 6] {
+        [
+            self.min_insync.map(|it| it.to_string()),
+            self.unclean_elections.map(|it| it.to_string()),
+            self.flush_messages.map(|it| it.to_string()),
+            self.cleanup_policy.clone(),
+            self.retention_ms.map(|it| it.to_string()),
+            self.retention_bytes.map(|it| it.to_string()),
+        ]
+    }
+}
+
+/// Returns the topic of a partition name such as `log-0`.
+pub fn topic_of(key: &str) -> &str {
+    key.rsplit_once('-').map_or(key, |(topic, _)| topic)
+}
