@@ -1,14 +1,17 @@
 //! Decides whether one election can have lost a committed record.
 //!
 //! Every ISR member has every committed record, so a new leader can lack one in only two ways: it
-//! was elected from outside the ISR, or a storage fault destroyed its copy.
+//! was elected from outside the ISR, or a storage fault destroyed its copy. If a leader epoch was
+//! skipped, the same can have happened to a leader that the monitor never saw.
 //!
 //! Sources: Kafka's design documentation, "Unclean leader election", and KIP-966.
 
 use super::faults::{after, storage_cause};
-use super::timeline::{Isr, METADATA_LAG_NS, MONITOR_LAG_NS, Term};
+use super::restarts::ShortenedLog;
+use super::timeline::{Isr, MONITOR_LAG_NS, Term};
 use super::{Cause, CauseKind, Permission, Timeline, and_list};
 use crate::facts::faults::FaultWindow;
+use crate::facts::topics::METADATA_LAG_NS;
 use crate::fault_description::{DataLoss, FaultEffect};
 use crate::guarantees::{Flush, Settings};
 use crate::statistics::seconds;
@@ -19,7 +22,8 @@ pub const FORCE_ELECTION: &str = "force-election";
 /// The start of a term, seen from a record that an earlier term appended.
 pub(super) struct Election<'t> {
     pub timeline: &'t Timeline,
-    pub settings: &'t Settings,
+    /// The settings that apply to this record in this election.
+    pub settings: Settings,
     pub key: &'t str,
     /// The terms from the record's up to, but not including, `term`.
     pub since: &'t [Term],
@@ -35,6 +39,19 @@ impl Election<'_> {
     /// Returns why the new leader may lack the record, or `None` if it must have it.
     pub fn explain(&self) -> Option<Cause> {
         let eligible = self.eligible()?;
+        let observed = self.explain_observed(eligible);
+        let skipped = self.doubt_skipped_epoch(eligible, observed.is_some());
+        let causes = observed.into_iter().chain(skipped);
+        let mut cause = causes.min_by_key(|cause| cause.permission)?;
+        if self.term.is_deduced {
+            cause.evidence +=
+                " No broker reported that election, but the next leader epoch shows its result.";
+        }
+        cause.evidence.extend(self.changed_settings());
+        Some(cause)
+    }
+
+    fn explain_observed(&self, eligible: &Isr) -> Option<Cause> {
         let damage = self.damage(self.leader);
         if !eligible.members.contains(&self.leader) {
             return (damage.is_some() || !self.had_record(METADATA_LAG_NS))
@@ -46,6 +63,15 @@ impl Election<'_> {
                 eligible,
                 self.has_no_intact_candidate(damage, eligible),
             ));
+        }
+        if let Some(log) = self.shortened_log().filter(|_| self.timeline.is_shared) {
+            // A broker that discards records when it starts would look the same.
+            let evidence = format!(
+                "{} It then led the partition. Its disk was replaced or lost data; the ISR had been {}.",
+                log.describe(),
+                self.names(eligible)
+            );
+            return Some(CauseKind::DiskLoss.because(Permission::Undecided, evidence));
         }
         // An unclean election makes its winner the only ISR member.
         let is_alone = self
@@ -61,6 +87,44 @@ impl Election<'_> {
             );
             CauseKind::Unknown.because(Permission::Undecided, evidence)
         })
+    }
+
+    /// Returns an undecided cause if a leader that nobody saw may have been entitled to lack the record.
+    fn doubt_skipped_epoch(&self, eligible: &Isr, is_explained: bool) -> Option<Cause> {
+        let last_led = self.before.iter().rposition(|it| it.leader.is_some())?;
+        let terms = &self.before[last_led..];
+        let mut pairs = terms.iter().zip(terms[1..].iter().chain([self.term]));
+        let (before, _) = pairs.find(|(before, after)| after.follows_gap(before))?;
+        let mut members = eligible.members.iter();
+        let has_damaged_member = !is_explained && members.any(|it| self.damage(*it).is_some());
+        (self.may_be_unclean() || has_damaged_member).then(|| {
+            let evidence = format!(
+                "{}. No broker reported leader epoch {}, whose leader may have lacked the records.",
+                self.summary(),
+                before.epoch + 1
+            );
+            CauseKind::Unknown.because(Permission::Undecided, evidence)
+        })
+    }
+
+    /// Returns the new leader's log if it shrank in an outage after the send, and has not recovered.
+    pub fn shortened_log(&self) -> Option<&ShortenedLog> {
+        let (name, first) = (self.timeline.name(self.leader), self.term.samples.first());
+        let began_ns = first.map_or(self.term.seen_ns, |it| it.time_ns);
+        self.timeline.restarts.shortened.iter().rfind(|log| {
+            (log.node.as_str(), log.key.as_str()) == (name.as_str(), self.key)
+                && (self.sent_ns..=began_ns).contains(&log.back_ns)
+                && first.is_none_or(|it| it.log_end < log.end_before)
+        })
+    }
+
+    /// Returns a sentence that starts with a space, if the topic was reconfigured before the election.
+    fn changed_settings(&self) -> Option<String> {
+        let changes = (self.timeline.topics).changes_before(self.key, self.term.seen_ns);
+        let each = Vec::from_iter(changes.iter().map(|(time_ns, change)| {
+            format!("{}={} at {}", change.name, change.to, seconds(*time_ns))
+        }));
+        (!each.is_empty()).then(|| format!(" The topic had been changed to {}.", and_list(&each)))
     }
 
     /// Formats the election as in "n2 became leader of log-0 at 2.5 s".

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::{Cause, CauseKind, Permission, Timeline, Trace};
+use super::{Cause, CauseKind, Fate, Permission, Timeline, Trace};
 use crate::anomalies::producer_order;
 use crate::facts::records::{NEVER, Send};
 use crate::facts::{Facts, Partition};
 use crate::finding::Finding;
-use crate::guarantees::{Guarantees, Scope, Settings};
+use crate::guarantees::{FaultClasses, Guarantees, Scope, Settings};
 use crate::measures::{LostRecord, Measures};
 
 /// A send that took this long may have timed out and been retried without any fault.
@@ -49,7 +49,14 @@ enum Subject {
 }
 
 impl Subject {
-    fn new(facts: &Facts<'_>, finding: &Finding) -> Option<Self> {
+    fn new(facts: &Facts<'_>, timeline: &Timeline, finding: &Finding) -> Option<Self> {
+        let is_about_records = matches!(
+            finding.anomaly,
+            "lost-write" | "vanished-read" | "inconsistent-offsets"
+        );
+        if !is_about_records && let Some(subject) = Self::across_topics(facts, timeline, finding) {
+            return Some(subject);
+        }
         let index = facts
             .partitions
             .binary_search_by_key(&finding.key.as_str(), |it| it.key);
@@ -76,6 +83,30 @@ impl Subject {
             }
             _ => None,
         }
+    }
+
+    /// Returns what a deleted topic held, if the finding compares operations before and after that.
+    fn across_topics(facts: &Facts<'_>, timeline: &Timeline, finding: &Finding) -> Option<Self> {
+        let (history, ops) = (facts.history, facts.history.ops());
+        let cited = finding.ops.iter();
+        let cited = cited.filter_map(|index| ops.binary_search_by_key(index, |op| op.index).ok());
+        let both_ends =
+            cited.flat_map(|position| history.partner(position).into_iter().chain([position]));
+        let times = both_ends.map(|position| ops[position].time);
+        let first_ns = times.clone().min()?;
+        let deletion = timeline.topics.deletion_after(&finding.key, first_ns)?;
+        let trace = Trace {
+            offset: None,
+            sent_ns: first_ns,
+            stored_ns: first_ns,
+            node: None,
+            committed_ns: None,
+            fate: Fate::Missing,
+        };
+        (deletion.from_ns <= times.max()?).then(|| Self::Records {
+            traces: vec![trace],
+            has_survivor: false,
+        })
     }
 
     fn records<'s>(
@@ -119,7 +150,8 @@ impl LossEvidence {
 
     /// Replaces the findings that the evidence refers to.
     pub(crate) fn set_subjects(&mut self, facts: &Facts<'_>, findings: &[Finding]) {
-        let subject = |(index, finding)| Some((index, Subject::new(facts, finding)?));
+        let timeline = &self.timeline;
+        let subject = |(index, finding)| Some((index, Subject::new(facts, timeline, finding)?));
         self.subjects = findings.iter().enumerate().filter_map(subject).collect();
     }
 
@@ -236,6 +268,23 @@ impl Rules<'_> {
             .then(|| (self.evidence.timeline).doubt_raft(&self.settings, finding.time_ns))?
     }
 
+    /// Returns whether the topic was reconfigured so that it can permit what the header does not.
+    fn is_permitted_by_change(&self, guarantees: &Guarantees, finding: &Finding) -> bool {
+        let topics = &self.evidence.timeline.topics;
+        let weakest = topics.weakest(&self.settings, &finding.key, (0, u64::MAX));
+        if weakest == self.settings || self.derived.is_none() || permits(&self.derived, finding) {
+            return false;
+        }
+        let classes = FaultClasses {
+            disk: guarantees.classes.disk || weakest.flush != self.settings.flush,
+            ..guarantees.classes
+        };
+        permits(
+            &Some(Guarantees::resolve(&weakest, classes, false)),
+            finding,
+        )
+    }
+
     /// Decides a finding with this `cause`. The guarantees and the cause must both permit it.
     pub fn decide(
         &self,
@@ -249,8 +298,12 @@ impl Rules<'_> {
         };
         let listed = guarantees.permits(finding.anomaly, finding.scope);
         match (listed, cause.filter(|_| finding.scope != Scope::Lost)) {
-            // No setting prevents an administrator from deleting records.
-            (_, Some(cause)) if cause.kind == CauseKind::Deleted && !guarantees.strict => {
+            (_, Some(cause)) if cause.may_be_administrative() && !guarantees.strict => {
+                ruling(cause.permission, &cause.evidence)
+            }
+            (None, Some(cause))
+                if !guarantees.strict && self.is_permitted_by_change(guarantees, finding) =>
+            {
                 ruling(cause.permission, &cause.evidence)
             }
             (None, _) => match self

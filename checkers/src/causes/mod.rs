@@ -8,6 +8,7 @@ mod election;
 mod faults;
 mod findings;
 mod record;
+mod restarts;
 mod timeline;
 mod trace;
 
@@ -35,6 +36,8 @@ pub enum CauseKind {
     DiskLoss,
     /// The log start offset moved past the records, and retention does not explain that.
     Deleted,
+    /// The topic was deleted, and no injected fault can have caused that.
+    TopicDeleted,
     /// The cluster no longer had the topic.
     TopicVanished,
     /// The observations show no cause.
@@ -50,6 +53,7 @@ impl CauseKind {
             Self::PowerLoss => "power loss",
             Self::DiskLoss => "disk loss",
             Self::Deleted => "deletion",
+            Self::TopicDeleted => "topic deletion",
             Self::TopicVanished => "vanished topic",
             Self::Unknown => "unknown",
         }
@@ -103,6 +107,17 @@ pub struct Cause {
     pub evidence: String,
     /// The ids of the faults that took part in the event. Empty if the cause is unknown.
     pub faults: Vec<u64>,
+}
+
+impl Cause {
+    /// Returns whether the event may be an administrator's doing, which no setting prevents.
+    pub(crate) fn may_be_administrative(&self) -> bool {
+        match self.kind {
+            CauseKind::Deleted | CauseKind::TopicDeleted => true,
+            CauseKind::DiskLoss => self.faults.is_empty(),
+            _ => false,
+        }
+    }
 }
 
 /// Joins items as in "a, b and c".

@@ -8,11 +8,14 @@ use std::collections::BTreeSet;
 
 use super::election::Election;
 use super::faults::after;
-use super::timeline::{METADATA_LAG_NS, MONITOR_LAG_NS, Term};
+use super::timeline::{MONITOR_LAG_NS, Term};
 use super::{Cause, CauseKind, Fate, Permission, Quorum, Timeline, Trace};
 use crate::facts::faults::FaultWindow;
+use crate::facts::topics::{Deletion, METADATA_LAG_NS};
 use crate::fault_description::{DataLoss, FaultEffect};
 use crate::guarantees::{Acks, Flush, Replication, Settings};
+use crate::history::events::topic_of;
+use crate::statistics::seconds;
 
 /// How many terms back a deposed leader is assumed to be able to acknowledge.
 const STALE_TERMS_MAX: usize = 64;
@@ -51,20 +54,48 @@ impl Timeline {
 
     /// Explains the loss of a record of the partition `key`.
     pub(crate) fn explain(&self, settings: &Settings, key: &str, trace: &Trace) -> Cause {
-        let search = self.search(key, trace);
-        let origins = search.origins();
-        let is_truncated = || origins.iter().any(|it| search.window(*it).is_proof());
-        match trace.fate {
-            Fate::Deleted(log_start) if !is_truncated() => return self.deletion(key, log_start),
-            Fate::TopicGone(_) => return search.explain_vanished(settings),
-            _ if settings.mode == Replication::Raft => return search.explain_by_quorum(settings),
-            _ => {}
+        if let Some(deletion) = self.topics.deletion_after(key, trace.sent_ns) {
+            return self.explain_in_deleted_topic(settings, key, trace, deletion);
         }
-        let causes = origins
-            .iter()
-            .map(|origin| search.explain(settings, *origin));
-        (causes.min_by_key(|cause| cause.permission))
-            .unwrap_or_else(|| search.explain_unobserved(settings))
+        let search = self.search(key, trace);
+        match trace.fate {
+            Fate::Deleted(log_start) if !search.is_truncated() => self.deletion(key, log_start),
+            Fate::TopicGone(_) => search.explain_vanished(settings),
+            _ => search.explain_by_protocol(settings),
+        }
+    }
+
+    /// The final log belongs to another topic, so only the monitor can show an earlier loss.
+    fn explain_in_deleted_topic(
+        &self,
+        settings: &Settings,
+        key: &str,
+        trace: &Trace,
+        deletion: &Deletion,
+    ) -> Cause {
+        let trace = Trace {
+            fate: Fate::TopicGone(deletion.seen_ns),
+            ..trace.clone()
+        };
+        let partition = self.partitions.get(key);
+        let terms = partition.and_then(|it| it.deleted_terms.get(&deletion.op));
+        let search = Search {
+            terms: terms.map_or(&[], Vec::as_slice),
+            ..self.search(key, &trace)
+        };
+        let origins = search.origins();
+        if !origins.is_empty() && origins.iter().all(|it| search.window(*it).is_proof()) {
+            return search.explain_by_protocol(settings);
+        }
+        let (from_ns, seen_ns) = (deletion.from_ns, deletion.seen_ns);
+        let mut earlier = self.faults.during(0, seen_ns);
+        let may_be_forgotten = self.faults.around(from_ns, seen_ns).next().is_some()
+            || earlier.any(|it| it.description.can_destroy_data());
+        if may_be_forgotten && !self.is_shared && !deletion.is_requested {
+            return search.explain_vanished(settings);
+        }
+        let evidence = describe_deletion(topic_of(key), deletion);
+        CauseKind::TopicDeleted.because(Permission::Undecided, evidence)
     }
 
     /// Returns the best explanation for any record that was lost in an interval, in any partition.
@@ -158,6 +189,23 @@ impl Timeline {
     }
 }
 
+fn describe_deletion(topic: &str, deletion: &Deletion) -> String {
+    if deletion.is_requested {
+        let time = seconds(deletion.from_ns);
+        return format!("A client was deleting the topic {topic} at {time}.");
+    }
+    let recreated = deletion.recreated_ns.map_or(String::new(), |time_ns| {
+        format!(
+            ", and created again with another id by {}",
+            seconds(time_ns)
+        )
+    });
+    format!(
+        "The topic {topic} was deleted by {}{recreated}. Another client sent DeleteTopics, or the controllers lost their metadata.",
+        seconds(deletion.seen_ns)
+    )
+}
+
 const UNOBSERVED: &str = "The leader and ISR at that time were not observed.";
 static NO_REPLICAS: BTreeSet<String> = BTreeSet::new();
 
@@ -187,6 +235,21 @@ impl Window {
 }
 
 impl Search<'_> {
+    /// Returns whether a later leader is known to have lacked the record.
+    fn is_truncated(&self) -> bool {
+        (self.origins().iter()).any(|it| self.window(*it).is_proof())
+    }
+
+    fn explain_by_protocol(&self, settings: &Settings) -> Cause {
+        if settings.mode == Replication::Raft {
+            return self.explain_by_quorum(settings);
+        }
+        let origins = self.origins().into_iter();
+        let causes = origins.map(|origin| self.explain(settings, origin));
+        (causes.min_by_key(|cause| cause.permission))
+            .unwrap_or_else(|| self.explain_unobserved(settings))
+    }
+
     fn is_led_by(&self, term: &Term, node: Option<&String>) -> bool {
         term.leader
             .is_some_and(|id| node.is_none_or(|node| *node == self.timeline.name(id)))
@@ -282,16 +345,23 @@ impl Search<'_> {
         })
     }
 
-    fn election<'s>(
-        &'s self,
-        settings: &'s Settings,
-        origin: usize,
-        index: usize,
-    ) -> Option<Election<'s>> {
+    /// Returns the settings that apply to the record in the election of `term`. A record was synced or
+    /// not when it was acknowledged, and an election follows the rule of its own time.
+    fn settings_for(&self, header: &Settings, term: &Term) -> Settings {
+        let weakest = |span| self.timeline.topics.weakest(header, self.key, span);
+        let (sent_ns, stored_ns) = (self.trace.sent_ns, self.trace.stored_ns);
+        Settings {
+            flush: weakest((sent_ns, stored_ns)).flush,
+            unclean_elections: weakest((term.from_ns, term.seen_ns)).unclean_elections,
+            ..weakest((sent_ns, term.seen_ns))
+        }
+    }
+
+    fn election(&self, settings: &Settings, origin: usize, index: usize) -> Option<Election<'_>> {
         let term = &self.terms[index];
         Some(Election {
             timeline: self.timeline,
-            settings,
+            settings: self.settings_for(settings, term),
             key: self.key,
             since: &self.terms[origin..index],
             before: &self.terms[..index],
@@ -337,7 +407,7 @@ impl Search<'_> {
             .all(|pair| pair[0].leader == pair[1].leader)
             && observed
                 .windows(2)
-                .any(|pair| pair[1].epoch.saturating_sub(pair[0].epoch) > 1);
+                .any(|pair| pair[1].follows_gap(&pair[0]));
         let mut cause = match window.terms[..] {
             [only] if window.is_bounded => {
                 self.leader_change(settings, origin, only, Permission::Forbidden)
@@ -352,6 +422,9 @@ impl Search<'_> {
             )
         });
         cause.evidence.extend(premature);
+        let election = last.and_then(|index| self.election(settings, origin, *index));
+        let shortened = election.as_ref().and_then(Election::shortened_log);
+        (cause.evidence).extend(shortened.map(|log| format!(" {}", log.describe())));
         cause
     }
 

@@ -5,20 +5,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::faults::Faults;
+use super::restarts::Restarts;
 use crate::facts::faults::FaultWindow;
-use crate::history::events::{NodePoll, NodeStart, ReplicaPoll};
+use crate::facts::topics::Topics;
+use crate::history::events::{NodePoll, NodeStart, ReplicaPoll, TopicChange, topic_of};
 use crate::history::{History, Observation, Op};
 
 /// The longest that a poll can take, including the timeouts of the requests before it.
 pub(super) const MONITOR_LAG_NS: u64 = 3_000_000_000;
-/// Kafka's metadata can differ from the state of its replicas for about this long.
-pub(super) const METADATA_LAG_NS: u64 = 500_000_000;
 
 /// The faults of a run, and the states that its partitions went through.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Timeline {
     pub(super) faults: Faults,
     pub(super) partitions: BTreeMap<String, Partition>,
+    pub(super) topics: Topics,
+    pub(super) restarts: Restarts,
     /// Node names by id. Older histories reveal only the ids of leaders.
     names: BTreeMap<i64, String>,
     /// Whether others can also use and administer the cluster.
@@ -31,6 +33,8 @@ pub(crate) struct Timeline {
 pub(super) struct Partition {
     /// In order of leader epoch.
     pub terms: Vec<Term>,
+    /// The terms of deleted topics with this name, by the index of the operation that ended each.
+    pub deleted_terms: BTreeMap<u64, Vec<Term>>,
     pub replicas: BTreeSet<String>,
     /// The indices of the terms whose leaders have not been seen to step down.
     open: Vec<usize>,
@@ -55,6 +59,8 @@ pub(super) struct Term {
     pub samples: Vec<Sample>,
     /// The first report of each follower after the leader had stopped, by node name.
     pub orphans: BTreeMap<String, Sample>,
+    /// Whether no node reported it, and it follows from the next term.
+    pub is_deduced: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -109,7 +115,7 @@ impl Timeline {
         let lag_ms = history.header().and_then(|it| it.isr_report_lag_ms);
         self.isr_lag_ns = lag_ms.unwrap_or(0).saturating_mul(1_000_000);
         for partition in self.partitions.values_mut() {
-            partition.terms.sort_by_key(|it| (it.epoch, it.seen_ns));
+            partition.terms = in_order(std::mem::take(&mut partition.terms));
         }
         self
     }
@@ -121,7 +127,14 @@ impl Timeline {
 
     /// Processes one operation.
     pub(crate) fn observe(&mut self, op: &Op) {
-        if let Some(poll) = NodePoll::from_op(op) {
+        let renewed = self.topics.observe(op);
+        if let Some(change) = TopicChange::from_op(op).filter(TopicChange::ends_topic) {
+            self.archive_terms(&change.topic, op.index);
+        }
+        if let Some(topic) = renewed {
+            self.partitions_of(&topic).for_each(Partition::start_over);
+        } else if let Some(poll) = NodePoll::from_op(op) {
+            self.restarts.observe(&poll, op.time);
             self.observe_node(poll, op.time);
         } else if let Some(start) = NodeStart::from_op(op) {
             self.mark_down(&start.node, op.time);
@@ -130,6 +143,23 @@ impl Timeline {
         {
             for node in &fault.targets {
                 self.mark_down(node, op.time);
+            }
+        }
+    }
+
+    fn partitions_of(&mut self, topic: &str) -> impl Iterator<Item = &mut Partition> {
+        let all = self.partitions.iter_mut();
+        all.filter_map(move |(key, partition)| (topic_of(key) == topic).then_some(partition))
+    }
+
+    /// Keeps the terms that certainly belong to the topic that the operation `index` ends.
+    fn archive_terms(&mut self, topic: &str, index: u64) {
+        for (key, partition) in &mut self.partitions {
+            let deletion = self.topics.deletions(key).last();
+            if let Some(deletion) = deletion.filter(|it| it.op == index && topic_of(key) == topic) {
+                let terms = partition.terms.iter();
+                let terms = terms.filter(|it| it.seen_ns < deletion.from_ns).cloned();
+                (partition.deleted_terms).insert(index, in_order(terms.collect()));
             }
         }
     }
@@ -174,7 +204,29 @@ impl Timeline {
     }
 }
 
+/// Sorts the observed terms, and adds those that follow from them.
+fn in_order(mut terms: Vec<Term>) -> Vec<Term> {
+    let order = |term: &Term| (term.epoch, term.seen_ns);
+    terms.sort_by_key(order);
+    let pairs = terms.windows(2);
+    let deduced = Vec::from_iter(pairs.filter_map(|pair| Term::between(&pair[0], &pair[1])));
+    terms.extend(deduced);
+    terms.sort_by_key(order);
+    terms
+}
+
 impl Partition {
+    /// Forgets the terms, because the epochs of a new topic begin at 0. Nodes may have reported the
+    /// first of them before the topic was known to be new.
+    fn start_over(&mut self) {
+        self.terms.clear();
+        self.open.clear();
+        let views = std::mem::take(&mut self.views).into_iter();
+        for (node, view) in views.filter(|(_, view)| view.state.epoch == 0) {
+            self.add(&node, None, view);
+        }
+    }
+
     fn close(&mut self, time_ns: u64, is_over: impl Fn(&Term) -> bool) {
         self.open.retain(|index| {
             let term = &mut self.terms[*index];
@@ -227,12 +279,39 @@ impl Partition {
             isrs: Vec::new(),
             samples: Vec::new(),
             orphans: BTreeMap::new(),
+            is_deduced: false,
         });
         self.terms.len() - 1
     }
 }
 
 impl Term {
+    /// Deduces a term that was skipped. A partition without a leader keeps its last leader in the ISR,
+    /// so a new sole member was elected in between.
+    fn between(before: &Self, after: &Self) -> Option<Self> {
+        let isr = after.isrs.first()?;
+        let [winner] = isr.members[..] else {
+            return None;
+        };
+        let is_new = !before.isrs.last()?.members.contains(&winner);
+        (after.leader.is_none() && after.follows_gap(before) && is_new).then(|| Self {
+            epoch: after.epoch - 1,
+            leader: Some(winner),
+            from_ns: after.from_ns,
+            seen_ns: after.seen_ns,
+            closed_ns: after.seen_ns,
+            isrs: vec![isr.clone()],
+            samples: Vec::new(),
+            orphans: BTreeMap::new(),
+            is_deduced: true,
+        })
+    }
+
+    /// Returns whether a leader epoch lies between `before` and this term.
+    pub fn follows_gap(&self, before: &Self) -> bool {
+        self.epoch.saturating_sub(before.epoch) > 1
+    }
+
     fn is_reported_by(&self, view: &View) -> bool {
         let last_end = self.samples.last().map(|sample| sample.log_end);
         let has_shrunk = view.state.log_end.is_some() && view.state.log_end < last_end;

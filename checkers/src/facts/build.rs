@@ -6,6 +6,7 @@ use super::cluster::Cluster;
 use super::faults::FaultWindow;
 use super::producers::ProducerInstances;
 use super::records::{Barrier, Event, NEVER, Read, Send};
+use super::topics::Topics;
 use super::{Facts, Partition, holes};
 use crate::history::events::{LogEnd, Settled, TopicGone};
 use crate::history::txn::POLL_UNCOMMITTED;
@@ -19,6 +20,7 @@ pub(super) fn facts<'h>(
     let mut builder = Builder {
         history,
         includes,
+        topics: Topics::from_ops(history.ops().iter()),
         partitions: Vec::new(),
         producers: ProducerInstances::new(history.header()),
         by_key: BTreeMap::new(),
@@ -64,10 +66,11 @@ pub(super) fn facts<'h>(
         }
     }
     for partition in &mut facts.partitions {
-        partition.topic_gone = topic_gone
+        let confirmed = topic_gone
             .as_ref()
             .filter(|(_, keys)| keys.iter().any(|key| key == partition.key))
             .map(|(position, _)| *position);
+        partition.topic_gone = confirmed.or(partition.topic_gone);
     }
     facts.has_final_reads = facts
         .partitions
@@ -86,6 +89,7 @@ enum Row {
 struct Builder<'h, 'f> {
     includes: &'f dyn Fn(&str) -> bool,
     history: &'h History,
+    topics: Topics,
     partitions: Vec<Partition<'h>>,
     producers: ProducerInstances,
     by_key: BTreeMap<&'h str, u32>,
@@ -159,7 +163,7 @@ impl<'h> Builder<'h, '_> {
         for (index, invoked) in mops.iter().enumerate() {
             // Some third-party histories identify the record only in the completion.
             let mop = completed.get(index).unwrap_or(invoked);
-            if !(self.includes)(&mop.key) {
+            if !(self.includes)(&mop.key) || self.is_deleted_by_client(&mop.key, op) {
                 continue;
             }
             let mut send = Send::new(mop, position as u32, barrier);
@@ -179,6 +183,20 @@ impl<'h> Builder<'h, '_> {
         if mops.len() > 1 && is_indeterminate && self.history.header().is_none() {
             self.indeterminate_txns.push(position as u32);
         }
+    }
+
+    /// Returns whether a client asked to delete the topic after `send` was invoked.
+    fn is_deleted_by_client(&self, key: &str, send: &Op) -> bool {
+        let mut deletions = self.topics.deletions(key).iter();
+        deletions.any(|it| it.is_requested && send.index < it.op)
+    }
+
+    /// Returns the position of the last deletion that a topic with another id has confirmed.
+    fn last_replacement(history: &History, topics: &Topics, key: &str) -> Option<u32> {
+        let mut deletions = topics.deletions(key).iter();
+        let index = deletions.rfind(|it| it.recreated_ns.is_some())?.op;
+        let position = history.ops().binary_search_by_key(&index, |op| op.index);
+        position.ok()?.try_into().ok()
     }
 
     fn begin_polls(&mut self, position: usize, process: u64) {
@@ -253,7 +271,9 @@ impl<'h> Builder<'h, '_> {
         self.infer_commits();
         for partition in &mut self.partitions {
             partition.complete();
-            partition.account_for_cleanup(self.history);
+            partition.account_for_cleanup(self.history, &self.topics);
+            partition.topic_gone =
+                Self::last_replacement(self.history, &self.topics, partition.key);
             partition.holes = holes::find(partition);
         }
         self.partitions.sort_by_key(|partition| partition.key);

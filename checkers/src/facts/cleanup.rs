@@ -6,13 +6,16 @@
 //! - it is below the log start offset, and old enough or far enough from the end for retention, or
 //! - the topic is compacted, and a later record has the same key.
 //!
+//! Any retention limit counts that was in force while the record was stored.
+//!
 //! Source: Kafka's design documentation, "Log Compaction".
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Partition;
 use super::records::{Absence, Send, widen};
-use crate::guarantees::Scope;
+use super::topics::Topics;
+use crate::guarantees::{Scope, Settings};
 use crate::history::{Cleanup, History, Outcome, record_key};
 
 /// Brokers measure age by the wall clock, histories by a monotonic one.
@@ -81,8 +84,8 @@ impl Partition<'_> {
     }
 
     /// Decides why each record that is in no final log is absent.
-    pub(super) fn account_for_cleanup(&mut self, history: &History) {
-        let Some(cleanup) = self.cleanup_bounds(history) else {
+    pub(super) fn account_for_cleanup(&mut self, history: &History, topics: &Topics) {
+        let Some(cleanup) = self.cleanup_bounds(history, topics) else {
             return;
         };
         let nothing_removed = cleanup.log_start <= 0 && !cleanup.is_compacted();
@@ -119,7 +122,7 @@ impl Partition<'_> {
         }
     }
 
-    fn cleanup_bounds(&self, history: &History) -> Option<CleanupBounds> {
+    fn cleanup_bounds(&self, history: &History, topics: &Topics) -> Option<CleanupBounds> {
         let header = history.header()?;
         let policy = header.topics.get(self.key)?.cleanup?;
         let ops = history.ops();
@@ -127,22 +130,37 @@ impl Partition<'_> {
         let end_ns = finals()
             .map(|read| ops[read.completion as usize].time)
             .max();
-        let age_ms = |time_ns: u64| end_ns.unwrap_or(0).saturating_sub(time_ns) / 1_000_000;
+        let policies = topics.cleanups(policy, self.key);
+        let old_before = |(policy, until_ns): &(Cleanup, u64)| {
+            let (retention_ms, last_ns) =
+                (policy.retention_ms?, end_ns.unwrap_or(0).min(*until_ns));
+            let age_ms = |time_ns: u64| last_ns.saturating_sub(time_ns) / 1_000_000;
+            Some(ops.partition_point(|op| {
+                op.time <= *until_ns && age_ms(op.time) + CLOCK_TOLERANCE_MS >= retention_ms
+            }))
+        };
+        let kept = policies.iter().filter_map(|it| it.0.retention_records);
         let starts = finals().filter_map(|read| Some(read.info?.log_start));
         let last_rank = self.offsets.len().checked_sub(1);
         // Unlike `vanished-read`, this stays permitted under --strict.
         let offsets_reused = header
             .guarantees
             .permits("inconsistent-offsets", Scope::Any);
+        let was_unclean = |settings: &Settings| {
+            let weakest = topics.weakest(settings, self.key, (0, u64::MAX));
+            weakest.unclean_elections && !settings.unclean_elections
+        };
         Some(CleanupBounds {
-            policy,
+            policy: Cleanup {
+                retention_records: kept.min(),
+                ..policy
+            },
             log_start: starts.max().unwrap_or(0),
-            old_before: policy.retention_ms.map_or(0, |retention_ms| {
-                ops.partition_point(|op| age_ms(op.time) + CLOCK_TOLERANCE_MS >= retention_ms)
-            }),
+            old_before: policies.iter().filter_map(old_before).max().unwrap_or(0),
             last_offset: last_rank.map_or(0, |rank| self.offsets.number(rank)),
             newest: BTreeMap::new(),
-            reads_may_vanish: offsets_reused.is_some(),
+            reads_may_vanish: offsets_reused.is_some()
+                || header.guarantees.settings.as_ref().is_some_and(was_unclean),
         })
     }
 

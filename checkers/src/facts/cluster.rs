@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::history::events::{MemberChange, Membership, NodePoll, Phase, PhaseStart, ReplicaPoll};
+use crate::history::events::{
+    MemberChange, Membership, NodePoll, Phase, PhaseStart, ReplicaPoll, TopicChange, topic_of,
+};
 use crate::history::{Observation, Op};
 
 /// The leadership history that the brokers reported.
@@ -65,6 +67,10 @@ impl ClusterTracker {
         let before = total(&self.cluster);
         self.have_clients_stopped |=
             PhaseStart::from_op(op).is_some_and(|it| it.name == Phase::Heal);
+        // The leader epochs of the next topic with this name start over.
+        if let Some(change) = TopicChange::from_op(op).filter(TopicChange::ends_topic) {
+            self.newest.retain(|key, _| topic_of(key) != change.topic);
+        }
         for replica in NodePoll::from_op(op).unwrap_or_default().partitions {
             self.observe_replica(replica);
         }

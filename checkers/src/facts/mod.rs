@@ -15,6 +15,7 @@ mod partition;
 pub(crate) mod producers;
 pub(crate) mod ranks;
 pub(crate) mod records;
+pub(crate) mod topics;
 
 pub(crate) use final_log::FinalLog;
 pub(crate) use partition::Partition;

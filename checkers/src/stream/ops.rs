@@ -2,7 +2,9 @@
 
 use super::event::{Event, EventKind, FetchResponse};
 use super::{LogStream, NO_PARTITION, Pass, client_number};
-use crate::history::events::{HarnessFailed, ScenarioIncomplete, Settled, Stopped};
+use crate::history::events::{
+    HarnessFailed, ScenarioIncomplete, Settled, Stopped, TopicChange, TopicDeleted,
+};
 use crate::history::{Observation, Op, OpType, Process};
 use crate::run_status::failed_restart;
 
@@ -119,6 +121,9 @@ impl LogStream {
         }
         if HarnessFailed::is(op) {
             self.require_full_check("a run in which the harness failed");
+        }
+        if TopicDeleted::is(op) || TopicChange::from_op(op).is_some_and(|it| it.ends_topic()) {
+            self.require_full_check("a topic that was deleted");
         }
         if let Pass::Excerpt(kept) = &mut self.pass {
             kept.1.observe(op);

@@ -9,6 +9,7 @@ use plimsoll_systems::{Protocol, State};
 use plimsoll_workloads::clients::BrokerMetadata;
 use plimsoll_workloads::transport::{
     KafkaClient, KnownNodes, RemoteCluster, Security, admin_monitor, broker_name, kafka_monitor,
+    with_topic_state_monitor,
 };
 use serde_json::{Value, json};
 
@@ -96,17 +97,19 @@ impl ClusterInfo {
         }
     }
 
-    /// Returns a monitor of the replicas of `topic`, if the nodes speak the Kafka protocol.
+    /// Returns a monitor of `topic` and its replicas, if the nodes speak the Kafka protocol.
     pub fn monitor(&self, topic: &str) -> Option<Monitor> {
         let description = &self.system.description;
+        let has_all_topics = self.host_proxy.is_some();
         self.speaks_kafka().then(|| {
-            match (&self.remote, description.state, description.ports.admin) {
-                (Some(remote), ..) => remote.monitor(topic),
+            let replicas = match (&self.remote, description.state, description.ports.admin) {
+                (Some(remote), ..) => return remote.monitor(topic),
                 (_, State::Admin, Some(port)) => {
                     admin_monitor(self.layout.at_port(port).map(|(_, addr)| addr).collect())
                 }
-                _ => kafka_monitor(self.kafka_client(topic), self.host_proxy.is_some()),
-            }
+                _ => kafka_monitor(self.kafka_client(topic), has_all_topics),
+            };
+            with_topic_state_monitor(replicas, self.kafka_client(topic), has_all_topics)
         })
     }
 

@@ -12,7 +12,8 @@ use plimsoll_clusters::{Observer, ResolvedSystem, resolve};
 use plimsoll_engine::runner::simulated::Inspector;
 use plimsoll_run::simulated::Simulation;
 
-use crate::binary::{plimsoll, stderr};
+use crate::binary::{assert_exit_code, plimsoll, stderr};
+use crate::fixtures::fixture_path;
 
 const ALL_FAULTS: &str = "faults=process,network,machine";
 
@@ -347,4 +348,18 @@ fn raft_replicas_may_diverge_after_a_majority_has_lost_power() {
 fn a_damaged_follower_is_not_elected_ahead_of_the_last_known_leader() {
     let verdict = checked_run(&format!("{ALL_FAULTS} elr"), 5765);
     assert_eq!(verdict.measures.lost_acked, 0);
+}
+
+#[test]
+fn an_unclean_election_that_no_broker_reported_is_deduced() {
+    let dir = tempfile::tempdir().unwrap();
+    let scenario = fixture_path("real-world/unseen-unclean-election.toml");
+    std::fs::copy(scenario, dir.path().join("s.toml")).unwrap();
+    let output = plimsoll(dir.path(), "scenario s.toml");
+    assert_exit_code(&output, 0);
+    let report = Vec::from_iter(stderr(&output).split_whitespace()).join(" ");
+    assert!(
+        report.contains("No broker reported that election"),
+        "{report}"
+    );
 }

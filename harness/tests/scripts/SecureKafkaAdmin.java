@@ -2,6 +2,8 @@
 //
 //   allow USER:OPERATION:RESOURCE_TYPE:NAME...   NAME is a prefix, `*` or `kafka-cluster`
 //   create TOPIC PARTITIONS REPLICATION_FACTOR [SETTING=VALUE...]
+//   alter TOPIC SETTING=VALUE...
+//   recreate TOPIC PARTITIONS REPLICATION_FACTOR deletes the topic, and creates another with its name
 //   elect-unclean TOPIC                          forces an election until every partition has a leader
 //   snapshot                                     prints all topics, end offsets, settings, groups and ACLs
 
@@ -20,6 +22,11 @@ public class SecureKafkaAdmin {
             switch (args[1]) {
                 case "allow" -> allow(admin, rest);
                 case "create" -> create(admin, rest);
+                case "alter" -> alter(admin, rest);
+                case "recreate" -> {
+                    admin.deleteTopics(rest.subList(0, 1)).all().get();
+                    create(admin, rest);
+                }
                 case "elect-unclean" -> electUnclean(admin, rest.get(0));
                 case "snapshot" -> snapshot(admin).forEach(System.out::println);
                 default -> throw new IllegalArgumentException("unknown command " + args[1]);
@@ -46,6 +53,14 @@ public class SecureKafkaAdmin {
         NewTopic topic = new NewTopic(args.get(0), Integer.parseInt(args.get(1)), Short.parseShort(args.get(2)));
         admin.createTopics(List.of(topic.configs(settings))).all().get();
         while (!admin.listTopics(new ListTopicsOptions().listInternal(true)).names().get().contains(topic.name())) Thread.sleep(50);
+    }
+
+    static void alter(Admin admin, List<String> args) throws Exception {
+        List<AlterConfigOp> changes = new ArrayList<>();
+        for (String setting : args.subList(1, args.size())) {
+            changes.add(new AlterConfigOp(new ConfigEntry(setting.split("=")[0], setting.split("=")[1]), AlterConfigOp.OpType.SET));
+        }
+        admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.TOPIC, args.get(0)), changes)).all().get();
     }
 
     static void electUnclean(Admin admin, String topic) throws Exception {

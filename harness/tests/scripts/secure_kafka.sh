@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Runs Apache Kafka on loopback with TLS, SASL and ACLs, and otherwise default settings.
 #
-#   secure_kafka.sh DIR start [NODES [SETTING=VALUE...]]   format and start 1 (default) or 3 nodes
+#   secure_kafka.sh DIR start [NODES [SETTING=VALUE...]]   format and start 1 (default) to 3 nodes
 #   secure_kafka.sh DIR stop [N]                           SIGTERM one node or all, and wait
 #   secure_kafka.sh DIR kill [N]                           SIGKILL one node or all
 #   secure_kafka.sh DIR up N | restart N                   start a node again, and wait until it serves
+#   secure_kafka.sh DIR wipe N                             give a stopped node an empty disk
 #   secure_kafka.sh DIR admin COMMAND...                   run SecureKafkaAdmin.java as a super user
 #
 # DIR/bootstrap has the SASL_SSL address of node 1. DIR/bootstrap-{mtls,expired,plaintext} have its
@@ -186,6 +187,7 @@ stop) signal TERM "${3:-}" ;;
 kill) signal KILL "${3:-}" ;;
 up) launch "$3" && await "$3" ;;
 restart) signal TERM "$3" && launch "$3" && await "$3" ;;
+wipe) rm -r "${dir:?}/$3/data" && format "$3" ;;
 admin) admin "${@:3}" ;;
 *) echo "unknown command $2; see the top of $0" >&2 && exit 64 ;;
 esac

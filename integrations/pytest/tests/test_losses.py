@@ -107,7 +107,10 @@ def test_a_deleted_topic_is_not_a_loss(kafka):
     for check in (kafka.assert_no_loss, kafka.check):
         with pytest.raises(PlimsollError, match="deleted orders"):
             check()
-    assert kafka.reports[0].duplicated is None
+    assert kafka.reports[0].acknowledged == 0
+    kafka.create_topic("orders")
+    Writer(kafka).write([2, 3])
+    assert kafka.assert_no_loss().acknowledged == 2
 
 
 @pytest.mark.kafka(system="builtin", bug="ack-all-on-local-append")

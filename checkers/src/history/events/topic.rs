@@ -71,8 +71,30 @@ pub struct TopicDeleted {
 impl TopicChange {
     /// Returns whether the topic is gone, or another one has its name.
     pub fn ends_topic(&self) -> bool {
-        let after = self.after.as_ref().map(|it| &it.id);
-        (self.before.as_ref()).is_some_and(|before| Some(&before.id) != after)
+        match (&self.before, &self.after) {
+            (Some(before), Some(after)) => before.is_other_than(after),
+            (before, _) => before.is_some(),
+        }
+    }
+}
+
+impl TopicState {
+    /// Returns whether the ids differ. During an upgrade, only some brokers report one.
+    pub fn is_other_than(&self, other: &Self) -> bool {
+        self.id.is_some() && other.id.is_some() && self.id != other.id
+    }
+
+    /// Returns the settings that differ in `after`, including one named `partitions`.
+    pub fn changes(&self, after: &Self) -> Vec<SettingChange> {
+        let mut changes = self.config.changes(&after.config);
+        if self.partitions != after.partitions {
+            changes.push(SettingChange {
+                name: "partitions",
+                from: self.partitions.to_string(),
+                to: after.partitions.to_string(),
+            });
+        }
+        changes
     }
 }
 

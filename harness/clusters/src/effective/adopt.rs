@@ -119,7 +119,7 @@ impl Effective<'_> {
 
     /// Takes the topic settings that no option sets from the cluster's defaults, the weakest if nodes
     /// differ. They are then set on the topic, so that they hold whichever node leads.
-    pub(crate) fn inherit_topic_defaults(&mut self) -> Result<(), String> {
+    pub(crate) fn inherit_topic_defaults(&mut self) {
         if self.options.cluster_defaults {
             self.inherit_topic_size();
         }
@@ -133,11 +133,11 @@ impl Effective<'_> {
         let options = &self.options;
         let (min_insync, factor) = (options.min_insync(), options.replication_factor);
         if min_insync > factor && options.acks == Acks::All {
-            return Err(format!(
-                "the cluster's {MIN_INSYNC}={min_insync} cannot be met with replication factor {factor}; add --min-insync {factor}"
-            ));
+            // No request tells whether a broker caps it, so the first write has to.
+            say!(
+                "plimsoll: the cluster's {MIN_INSYNC}={min_insync} exceeds the replication factor {factor}. Kafka 4 caps it; if an older broker rejects every write, add --min-insync {factor}"
+            );
         }
-        Ok(())
     }
 
     fn inherit_topic_size(&mut self) {

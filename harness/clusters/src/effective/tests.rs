@@ -31,7 +31,7 @@ fn adopted(options: &str, brokers: &str, controllers: &str) -> Result<Effective<
     let checked = effective.check_config(Key::BrokerConfig);
     checked.map_err(|error| error.to_string())?;
     effective.adopt_timers(false)?;
-    effective.inherit_topic_defaults()?;
+    effective.inherit_topic_defaults();
     Ok(effective)
 }
 
@@ -87,6 +87,12 @@ fn the_topic_inherits_the_cluster_defaults_unless_an_option_overrides_them() {
     assert_eq!(settings(""), (1, true));
     assert_eq!(settings("min-insync=3 unclean-elections=false"), (3, false));
     assert_eq!(settings("topic-config=min.insync.replicas=2"), (2, true));
+}
+
+#[test]
+fn a_default_minimum_isr_above_the_replication_factor_is_adopted() {
+    let effective = adopted("replication-factor=1", "min.insync.replicas=2", "").unwrap();
+    assert_eq!(effective.options.min_insync(), 2);
 }
 
 #[test]

@@ -89,11 +89,11 @@ fn adopt_nodes(info: &ClusterInfo, effective: &mut Effective<'_>) -> Result<(), 
         !info.capabilities.is_discovered && info.system.description.uses("session_timeout_ms");
     effective.adopt_timers(configured_by_us)?;
     effective.elr = effective.reported_elr().unwrap_or(effective.elr);
-    match info.capabilities.is_shared {
-        // The replication factor is known only once the topic exists.
-        true => Ok(()),
-        false => effective.inherit_topic_defaults(),
+    // On a shared cluster, the replication factor is known only once the topic exists.
+    if !info.capabilities.is_shared {
+        effective.inherit_topic_defaults();
     }
+    Ok(())
 }
 
 /// Prints the cluster's settings, since they determine how long the run takes.

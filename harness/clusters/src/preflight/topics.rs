@@ -89,9 +89,8 @@ pub(super) fn adopt_replication_factor(
         .into_iter()
         .map(|it| it.replicas.len());
     effective.options.replication_factor = u16::try_from(replicas.min().unwrap_or(0))?;
-    let inherited = effective.inherit_topic_defaults();
-    inherited
-        .map_err(|reason| usage_error(&format!("{reason}, or raise --replication-factor")).into())
+    effective.inherit_topic_defaults();
+    Ok(())
 }
 
 /// Accepts an existing topic, because a compose file often creates those of its application.

@@ -43,9 +43,10 @@ impl Recorder {
             },
             ApiKey::DeleteTopics => {
                 let body: DeleteTopicsRequest = request.body(frame)?;
-                let names = body.topics.into_iter().map(|it| it.name);
-                for name in names.chain(body.topic_names.into_iter().map(Some)) {
-                    self.report(Traffic::Deletion(name.map(|it| it.to_string())));
+                // Only the monitor sees the deletion of a topic that is named by its id.
+                let names = body.topics.into_iter().filter_map(|it| it.name);
+                for name in names.chain(body.topic_names) {
+                    self.report(Traffic::Deletion(name.to_string()));
                 }
             }
             ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs

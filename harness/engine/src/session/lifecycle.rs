@@ -14,6 +14,7 @@ use super::messages::{Command, Event};
 use super::placement::Side;
 use super::stats::Stats;
 use super::timers::TimerKind;
+use super::topics::TopicTracker;
 use super::workload::Workload;
 use super::{MS, Out, record};
 
@@ -25,6 +26,7 @@ pub struct Session<W: Workload> {
     workload: W,
     cx: Context<W::Request>,
     faults: Faults,
+    topics: TopicTracker,
     /// Set by the first event, because starting the client libraries may have taken a long time.
     setup_deadline_ns: Option<u64>,
     clients_started_ns: u64,
@@ -38,6 +40,7 @@ impl<W: Workload> Session<W> {
             workload,
             cx: Context::new(settings),
             faults: Faults::new(schedule),
+            topics: TopicTracker::default(),
             setup_deadline_ns: None,
             clients_started_ns: 0,
             stopping: false,
@@ -75,6 +78,11 @@ impl<W: Workload> Session<W> {
                 }
                 self.with_faults(Faults::record_recovered);
                 self.workload.on_observation(&mut self.cx);
+            }
+            Event::Topics { node, report } => {
+                for change in self.topics.observe(node, report, cx.now_ns) {
+                    cx.record(change.to_op());
+                }
             }
             Event::Member(event) => {
                 if event.node == cx.settings.nodes.len() {

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::config::NodeIndex;
 use super::group::{GroupReport, InstanceEvent};
 use super::membership::MemberEvent;
+use super::topics::TopicReport;
 use crate::client::{ClientError, NodeRole};
 
 /// A logical client, with at most one request in flight. Workers have the lowest ids, followed by
@@ -113,6 +114,13 @@ pub enum Event {
         node: NodeIndex,
         /// The node's state, or `None` if it did not respond.
         report: Option<NodeReport>,
+    },
+    /// A broker has been asked for the ids, sizes and settings of the monitored topics.
+    Topics {
+        /// The polled broker.
+        node: NodeIndex,
+        /// Its view, or `None` if it did not respond.
+        report: Option<TopicReport>,
     },
     /// A node's role has been queried through the client. It is used only to explain setup failures.
     Role {

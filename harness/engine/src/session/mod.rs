@@ -22,6 +22,7 @@ pub mod record;
 mod script;
 mod stats;
 mod timers;
+mod topics;
 mod workload;
 
 pub use cluster::{AgreedState, Agreement, Cluster, PartitionState};
@@ -38,6 +39,7 @@ pub use placement::{ClientPlan, Placement, Role, Side, plan_clients};
 pub use plimsoll_checkers::history::events::Phase;
 pub use stats::Stats;
 pub use timers::{TimerKind, Timers};
+pub use topics::TopicReport;
 pub use workload::Workload;
 
 const MS: u64 = 1_000_000;

@@ -1,10 +1,12 @@
-//! Lists what changed in a cluster that the harness did not start: its brokers, leaders and ISRs.
+//! Lists what changed in a cluster that the harness did not start: its brokers, topics, leaders and ISRs.
 //!
 //! The monitor polls, so a change happened shortly before its time, and a brief one can be missed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::history::events::{MemberChange, Membership, Phase, PhaseStart};
+use plimsoll_checkers::history::events::{
+    MemberChange, Membership, Phase, PhaseStart, SettingChange, TopicChange, topic_of,
+};
 use serde::Serialize;
 
 use crate::events::{ReplicaState, RunEvents, fault_label};
@@ -17,7 +19,7 @@ const MERGE_NS: u64 = 2_000_000_000;
 const REACTION_NS: u64 = 2_000_000_000;
 const LISTED_PARTITIONS_MAX: usize = 6;
 
-/// What happened to a broker.
+/// What happened to a broker or a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum ChangeKind {
@@ -33,6 +35,10 @@ pub(crate) enum ChangeKind {
     LeftLeaderless,
     LeftIsr,
     JoinedIsr,
+    TopicDeleted,
+    TopicCreated,
+    /// A setting or the number of partitions has another value.
+    TopicAltered,
 }
 
 /// One observed change.
@@ -40,7 +46,12 @@ pub(crate) enum ChangeKind {
 pub(crate) struct Change {
     pub time_ns: u64,
     pub kind: ChangeKind,
+    /// Empty if a topic changed.
     pub node: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub topic: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub setting: Option<SettingChange>,
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub partitions: BTreeSet<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -50,6 +61,19 @@ pub(crate) struct Change {
 }
 
 impl Change {
+    fn new(time_ns: u64, kind: ChangeKind, node: String) -> Self {
+        Self {
+            time_ns,
+            kind,
+            node,
+            topic: String::new(),
+            setting: None,
+            partitions: BTreeSet::new(),
+            address: None,
+            during_fault: None,
+        }
+    }
+
     pub fn describe(&self) -> String {
         let (node, partitions) = (&self.node, self.describe_partitions());
         match self.kind {
@@ -67,6 +91,14 @@ impl Change {
             ChangeKind::LeftLeaderless => format!("{partitions} had no leader after {node}"),
             ChangeKind::LeftIsr => format!("{node} left the ISR of {partitions}"),
             ChangeKind::JoinedIsr => format!("{node} joined the ISR of {partitions}"),
+            ChangeKind::TopicDeleted => format!("topic {} was deleted", self.topic),
+            ChangeKind::TopicCreated => format!("topic {} was created", self.topic),
+            ChangeKind::TopicAltered => String::from_iter(self.setting.iter().map(|it| {
+                format!(
+                    "{} of {} changed from {} to {}",
+                    it.name, self.topic, it.from, it.to
+                )
+            })),
         }
     }
 
@@ -101,12 +133,8 @@ impl Changes {
         match recent.find(is_same) {
             Some(same) => same.partitions.extend(partition),
             None => self.0.push(Change {
-                time_ns,
-                kind,
-                node,
                 partitions: partition.into_iter().collect(),
-                address: None,
-                during_fault: None,
+                ..Change::new(time_ns, kind, node)
             }),
         }
     }
@@ -144,8 +172,14 @@ fn partition_number(key: &str) -> Option<u32> {
 pub(super) fn observed(events: &RunEvents<'_>) -> Vec<Change> {
     let mut changes = Changes::default();
     let (mut is_up, mut partitions) = (BTreeMap::new(), BTreeMap::new());
+    let deletions = events.all::<TopicChange>().filter(|it| it.1.ends_topic());
+    let mut deletions = deletions.peekable();
     for observation in &events.observations {
         let (time_ns, node) = (observation.time_ns, &observation.node);
+        // The leader epochs of the next topic with this name start over.
+        while let Some((_, deleted)) = deletions.next_if(|it| it.0 <= time_ns) {
+            partitions.retain(|key: &&String, _| topic_of(key) != deleted.topic);
+        }
         let mut add = |kind| changes.add(time_ns, kind, node.to_owned(), None);
         match (is_up.insert(node, observation.is_up), observation.is_up) {
             (Some(Some(true)), Some(false)) => add(ChangeKind::Unresponsive),
@@ -168,6 +202,7 @@ pub(super) fn observed(events: &RunEvents<'_>) -> Vec<Change> {
     }
     let mut changes = changes.0;
     changes.extend(events.all().filter_map(membership_change));
+    changes.extend(topic_changes(events));
     let mut phases = events.all::<PhaseStart>();
     let warm_up = phases.find(|(_, phase)| phase.name == Phase::WarmUp);
     changes.retain(|change| warm_up.is_some_and(|(start_ns, _)| change.time_ns >= start_ns));
@@ -179,19 +214,44 @@ pub(super) fn observed(events: &RunEvents<'_>) -> Vec<Change> {
 }
 
 fn membership_change((time_ns, member): (u64, Membership)) -> Option<Change> {
+    let kind = match member.change {
+        MemberChange::Joined => ChangeKind::Joined,
+        MemberChange::Left => ChangeKind::Left,
+        MemberChange::Moved => ChangeKind::Moved,
+        MemberChange::Offline => return None,
+    };
     Some(Change {
-        time_ns,
-        kind: match member.change {
-            MemberChange::Joined => ChangeKind::Joined,
-            MemberChange::Left => ChangeKind::Left,
-            MemberChange::Moved => ChangeKind::Moved,
-            MemberChange::Offline => return None,
-        },
-        node: member.node,
-        partitions: BTreeSet::new(),
         address: member.address,
-        during_fault: None,
+        ..Change::new(time_ns, kind, member.node)
     })
+}
+
+/// Lists what happened to each topic after it was first seen.
+fn topic_changes(events: &RunEvents<'_>) -> Vec<Change> {
+    let (mut changes, mut known) = (Vec::new(), BTreeSet::new());
+    for (time_ns, change) in events.all::<TopicChange>() {
+        let mut add = |kind, setting| {
+            changes.push(Change {
+                topic: change.topic.clone(),
+                setting,
+                ..Change::new(time_ns, kind, String::new())
+            });
+        };
+        let is_known = !known.insert(change.topic.clone());
+        if change.ends_topic() {
+            add(ChangeKind::TopicDeleted, None);
+        }
+        match (&change.before, &change.after) {
+            (Some(before), Some(after)) if !change.ends_topic() => {
+                for setting in before.changes(after) {
+                    add(ChangeKind::TopicAltered, Some(setting));
+                }
+            }
+            (_, Some(_)) if is_known => add(ChangeKind::TopicCreated, None),
+            _ => {}
+        }
+    }
+    changes
 }
 
 fn active_fault(events: &RunEvents<'_>, time_ns: u64) -> Option<String> {

@@ -13,13 +13,17 @@ use crate::binary::{assert_exit_code, plimsoll_command};
 use crate::fixtures::fixture_path;
 use crate::prerequisites::{require_java, require_programs};
 
-/// Three brokers and a dedicated controller.
-struct Kafka(TempDir);
+/// Brokers and a dedicated controller.
+pub struct Kafka(TempDir);
 
 impl Kafka {
     fn start() -> Kafka {
+        Kafka::start_with(3, "default.replication.factor=3 min.insync.replicas=2")
+    }
+
+    pub fn start_with(brokers: usize, settings: &str) -> Kafka {
         let kafka = Kafka(TempDir::new().unwrap());
-        kafka.control("start 3 default.replication.factor=3 min.insync.replicas=2");
+        kafka.control(&format!("start {brokers} {settings}"));
         kafka
     }
 
@@ -35,7 +39,7 @@ impl Kafka {
         command
     }
 
-    fn control(&self, line: &str) -> String {
+    pub fn control(&self, line: &str) -> String {
         let output = self.script().args(line.split(' ')).output().unwrap();
         assert_exit_code(&output, 0);
         String::from_utf8(output.stdout).unwrap()
@@ -48,7 +52,7 @@ impl Kafka {
             .to_owned()
     }
 
-    fn watch(&self, name: &str, options: &str) -> Run {
+    pub fn watch(&self, name: &str, options: &str) -> Run {
         let bootstrap = self.address("bootstrap");
         let line = format!(
             "watch --bootstrap-server {bootstrap} --command-config scram512.properties {options}"

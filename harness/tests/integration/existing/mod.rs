@@ -5,4 +5,5 @@ mod faults;
 mod kafka;
 mod run;
 mod ssh;
+mod topics;
 mod watch;

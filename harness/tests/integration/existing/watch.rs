@@ -66,8 +66,8 @@ fn an_uneventful_watch_is_inconclusive_and_no_other_topic_is_touched() {
     assert_exit_code(&output, 64);
     assert!(stderr(&output).contains("already has a topic orders"));
     // This is found only after the topic has been created.
-    let output = cluster.test("--replication-factor 1").output().unwrap();
-    assert_exit_code(&output, 64);
+    let output = cluster.test("--client exec:false").output().unwrap();
+    assert_exit_code(&output, 3);
     assert!(
         stderr(&output).contains("deleted the topic plimsoll-"),
         "{}",

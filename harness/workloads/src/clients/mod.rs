@@ -14,6 +14,7 @@ pub mod registers;
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::StoredBatch;
+use plimsoll_checkers::history::events::TopicConfig;
 pub(crate) use record_format::parse_number;
 pub use record_format::{Compression, RecordFormat};
 
@@ -144,6 +145,8 @@ pub enum Request {
     LogDirs(Vec<i32>),
     /// Fetches the effective configuration of a node or the topic.
     DescribeConfigs(ConfigResource),
+    /// Fetches the durability and retention settings of these topics.
+    TopicConfigs(Vec<String>),
     /// Fetches the cluster's finalized feature levels.
     Features,
     /// Fetches the highest feature levels that the node's software supports.
@@ -216,6 +219,8 @@ pub struct Metadata {
     pub controller: Option<i32>,
     /// The topic's error code, or 0.
     pub code: i16,
+    /// The topic's id in Kafka's text form. `None` before Metadata version 10 (KIP-516).
+    pub topic_id: Option<String>,
     /// The topic's partitions.
     pub partitions: Vec<PartitionMetadata>,
 }
@@ -231,6 +236,8 @@ pub struct ClusterMetadata {
     pub racks: BTreeMap<i32, String>,
     /// The partitions of each topic.
     pub topics: BTreeMap<String, Vec<PartitionMetadata>>,
+    /// The id of each topic that has one, as in [`Metadata::topic_id`].
+    pub topic_ids: BTreeMap<String, String>,
 }
 
 /// The data in a Fetch response for one partition.
@@ -274,6 +281,8 @@ pub enum Response {
         /// The resource's settings.
         entries: Vec<ConfigEntry>,
     },
+    /// The response to [`Request::TopicConfigs`], by topic. Topics that returned an error are omitted.
+    TopicConfigs(BTreeMap<String, TopicConfig>),
     /// Feature levels by name. Empty if the cluster has none.
     Features(BTreeMap<String, i16>),
     /// The response to [`Request::CreateTopic`].

@@ -57,6 +57,10 @@ pub async fn final_read(
         give_up(
             "a Produce request could not be decoded; clients must use the record format of Kafka 0.11 or later",
         );
+    } else if let Some(topic) = ledger.deleted.as_ref().filter(|_| partitions.is_empty()) {
+        give_up(&format!(
+            "a client deleted {topic} before the check, and no other topic has a record"
+        ));
     } else if partitions.is_empty() && ledger.last_number > 0 {
         give_up("an earlier check has reported every record as lost");
     } else if partitions.is_empty() {
@@ -69,13 +73,6 @@ pub async fn final_read(
     };
     for partition in partitions {
         let name = key(&partition.0, partition.1);
-        if ledger.deleted.contains(&partition.0) {
-            give_up(&format!(
-                "a client deleted {} before the check",
-                partition.0
-            ));
-            continue;
-        }
         let mut read = read_partition(topics, ledger, &partition).await;
         // A client with old metadata can try a partition that does not exist.
         if read.is_err() && !ledger.expects_records(&partition) {

@@ -5,7 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
-use plimsoll_checkers::history::{Attempt, Op, OpType, Outcome, Process, SendMop, Value};
+use plimsoll_checkers::history::events::TopicDeleted;
+use plimsoll_checkers::history::{
+    Attempt, Observation, Op, OpType, Outcome, Process, SendMop, Value,
+};
 use plimsoll_engine::session::key;
 
 use super::traffic::{Batch, Fingerprint, Partition, Traffic};
@@ -84,8 +87,8 @@ pub struct Ledger {
     /// The records of which another copy would be a retry. Without a sequence number, those are the
     /// ones whose last attempt has failed: two records can be equal in everything else.
     retriable: HashMap<(Partition, Fingerprint, i16), VecDeque<i64>>,
-    /// The topics that a client deleted after writing to them.
-    pub(super) deleted: BTreeSet<String>,
+    /// The last topic that a client deleted after writing to it.
+    pub(super) deleted: Option<String>,
     pub(super) has_undecodable: bool,
     /// Whether a client switched unclean elections, so that the final setting was not always in force.
     pub has_switched_elections: bool,
@@ -120,13 +123,22 @@ impl Ledger {
             }
             Traffic::Undecodable => self.has_undecodable = true,
             Traffic::ElectionSwitch => self.has_switched_elections = true,
-            Traffic::Deletion(name) => {
-                let topics = self.partitions().into_iter().map(|it| it.0);
-                self.deleted
-                    .extend(topics.filter(|it| name.as_ref().is_none_or(|name| name == it)));
+            Traffic::Deletion(topic) => {
+                self.forget_topic(&topic);
+                ops.push(TopicDeleted { topic }.to_op());
             }
         }
         ops
+    }
+
+    /// Forgets the records of a deleted topic. A later retry of one of them is a new record.
+    fn forget_topic(&mut self, topic: &str) {
+        let count = self.records.len();
+        self.records.retain(|_, it| it.partition.0 != topic);
+        self.retriable.retain(|(it, ..), _| it.0 != topic);
+        if self.records.len() < count {
+            self.deleted = Some(topic.to_owned());
+        }
     }
 
     fn send(

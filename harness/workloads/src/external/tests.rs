@@ -114,3 +114,13 @@ fn a_copy_that_no_client_sent_is_a_duplicate_only_with_a_sequence_number() {
         );
     }
 }
+
+#[test]
+fn a_retry_after_the_deletion_of_its_topic_is_a_new_record() {
+    let mut ledger = Ledger::default();
+    produce(&mut ledger, true, &[7], Some((0, 0)));
+    ledger.observe(Traffic::Deletion(partition().0), 0);
+    assert!(ledger.begin_run().is_empty());
+    produce(&mut ledger, true, &[7], Some((0, 0)));
+    assert_eq!(ledger.identify(&partition(), &[(0, 7)]), [(0, 2)]);
+}

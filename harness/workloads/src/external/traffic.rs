@@ -38,8 +38,8 @@ pub enum Traffic {
     Undecodable,
     /// A client has asked to change `unclean.leader.election.enable`.
     ElectionSwitch,
-    /// A client has asked to delete this topic, or one that it named only by its id.
-    Deletion(Option<String>),
+    /// A client has asked to delete the topic with this name.
+    Deletion(String),
 }
 
 /// The records that a request has for one partition.

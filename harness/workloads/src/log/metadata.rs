@@ -1,7 +1,7 @@
 //! The metadata cache shared by the clients on one side of a network partition.
 //!
 //! Clients pinned to a node query only that node. The others rotate through all brokers. An older
-//! leader epoch never replaces a newer one.
+//! leader epoch never replaces a newer one, unless it is of another topic with the same name.
 
 use std::collections::BTreeMap;
 
@@ -22,6 +22,7 @@ pub struct SideMetadata {
     pub requested_ns: u64,
     pub requested_node: NodeIndex,
     turn: usize,
+    topic_id: Option<String>,
     partitions: BTreeMap<i32, PartitionMetadata>,
 }
 
@@ -34,6 +35,7 @@ impl SideMetadata {
             requested_ns: 0,
             requested_node: 0,
             turn: 0,
+            topic_id: None,
             partitions,
         }
     }
@@ -49,7 +51,11 @@ impl SideMetadata {
         }
     }
 
-    pub fn update(&mut self, partitions: Vec<PartitionMetadata>) {
+    pub fn update(&mut self, topic_id: Option<String>, partitions: Vec<PartitionMetadata>) {
+        if topic_id.is_some() && topic_id != self.topic_id {
+            self.topic_id = topic_id;
+            self.partitions.clear();
+        }
         for partition in partitions {
             let known = self.partitions.get(&partition.partition);
             if known.is_none_or(|old| old.leader_epoch <= partition.leader_epoch) {
@@ -93,17 +99,25 @@ mod tests {
     #[test]
     fn ignores_metadata_with_an_older_epoch() {
         let mut side = SideMetadata::new(Side::Everywhere);
-        side.update(partitions(2, 5));
-        side.update(partitions(1, 4));
+        side.update(None, partitions(2, 5));
+        side.update(None, partitions(1, 4));
         assert_eq!(side.leader(0), Some((2, 5)));
-        side.update(partitions(-1, 6));
+        side.update(None, partitions(-1, 6));
         assert_eq!(side.leader(0), None);
+    }
+
+    #[test]
+    fn the_epochs_of_a_recreated_topic_start_over() {
+        let mut side = SideMetadata::new(Side::Everywhere);
+        side.update(Some("old".to_owned()), partitions(2, 5));
+        side.update(Some("new".to_owned()), partitions(1, 0));
+        assert_eq!(side.leader(0), Some((1, 0)));
     }
 
     #[test]
     fn forgets_only_partitions_of_the_given_leader() {
         let mut side = SideMetadata::new(Side::Everywhere);
-        side.update(partitions(2, 5));
+        side.update(None, partitions(2, 5));
         side.forget_led_by(1);
         assert_eq!(side.leader(0), Some((2, 5)));
         side.forget_led_by(2);

@@ -50,7 +50,7 @@ impl LogWorkload {
                 if let Some(id) = queried_id.filter(|_| response.partitions.is_empty()) {
                     metadata.forget_led_by(id);
                 }
-                metadata.update(response.partitions);
+                metadata.update(response.topic_id, response.partitions);
                 !metadata.knows_all_leaders(self.config.topic.partitions)
             }
             _ => true,

@@ -38,7 +38,7 @@ const REMOTE: Pace = Pace {
     slow_interval: Duration::from_secs(30),
 };
 /// A client ID without a network namespace, which is therefore never partitioned.
-const MONITOR_CLIENT: usize = usize::MAX;
+pub(super) const MONITOR_CLIENT: usize = usize::MAX;
 
 /// The monitor of one broker.
 pub(super) struct BrokerMonitor {

@@ -18,6 +18,7 @@ mod remote;
 mod security;
 mod socket;
 mod stream;
+mod topic_state_monitor;
 mod version_fallback;
 
 pub use admin::{Admin, AdminError};
@@ -36,4 +37,5 @@ pub use registers::RegisterConnection;
 pub use remote::{RemoteCluster, broker_name};
 pub use security::{AclResource, Security};
 pub use stream::Io;
+pub use topic_state_monitor::with_topic_state_monitor;
 pub use version_fallback::VersionFallback;

@@ -1,14 +1,14 @@
 //! The sections for a cluster that the harness did not start: what changed, and what was not read.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::history::events::ReplicaUnread;
+use plimsoll_checkers::history::events::{ReplicaUnread, TopicDeleted};
 
 use crate::document::{NarrowLayout, Section, Table};
 use crate::numbers::counted;
 use crate::row;
 use crate::run::context::{Context, Medium, omission_note, time_link};
-use crate::text::text_if;
+use crate::text::{and_list, text_if};
 
 const TERMINAL_ROWS_MAX: usize = 30;
 
@@ -32,6 +32,17 @@ pub(super) fn section(context: &Context<'_>) -> Section {
     let title = "Observed changes".to_owned() + &text_if(!has_faults, " (not injected)");
     let omitted = omission_note(changes.len(), limit, "change", "verdict.json");
     Section::new(&title, vec![table.into(), omitted])
+}
+
+/// Names the topics that clients deleted before the final read, if there are any.
+pub(super) fn deleted_topics(context: &Context<'_>) -> String {
+    let deleted = context.events.all::<TopicDeleted>();
+    let names = Vec::from_iter(BTreeSet::from_iter(deleted.map(|(_, it)| it.topic)));
+    let text = format!(
+        "A client deleted {}, so the records before that were not checked.",
+        and_list(&names)
+    );
+    text_if(!names.is_empty(), text)
 }
 
 /// Says which replicas the final read left out. Empty if it read all of them.

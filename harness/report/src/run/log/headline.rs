@@ -53,7 +53,9 @@ pub(super) fn headline(context: &Context<'_>, verdict: &Verdict) -> Headline {
     let caveat = format!("{unread} could not be verified because of retention or compaction.");
     let caveat = text_if(measures.removed.unread > 0, caveat);
     let replicas = super::changes::unread_replicas(context);
-    headline.explanation = join([headline.explanation, narrative, caveat, replicas], " ");
+    let deleted = super::changes::deleted_topics(context);
+    let sentences = [headline.explanation, narrative, caveat, replicas, deleted];
+    headline.explanation = join(sentences, " ");
     headline
 }
 
@@ -142,8 +144,12 @@ fn why_permitted(context: &Context<'_>, guarantees: &Guarantees) -> String {
             "an asynchronous primary"
         }
         CauseKind::LeaderChange => "acks=1",
-        CauseKind::UncleanElection if settings.unclean_elections => "unclean leader election",
-        CauseKind::UncleanElection => "a forced election",
+        CauseKind::UncleanElection
+            if guarantees.classes.forced_election && !settings.unclean_elections =>
+        {
+            "a forced election"
+        }
+        CauseKind::UncleanElection => "unclean leader election",
         CauseKind::PowerLoss => "power loss without fsync",
         CauseKind::DiskLoss => "a disk fault",
         _ => "the list of guarantees",

@@ -95,13 +95,17 @@ pub(super) fn remedies<'a>(
         settings.acks = Acks::All;
         needed.push(Remedy::AcksAll);
     }
-    if settings.unclean_elections {
+    let causes = Vec::from_iter(causes.into_iter().copied());
+    // The header has the settings at the start, which the topic may not have kept.
+    let was_enabled = settings.mode == Replication::Isr
+        && causes.contains(&CauseKind::UncleanElection)
+        && !guarantees.classes.forced_election;
+    if settings.unclean_elections || was_enabled {
         settings.unclean_elections = false;
         needed.push(Remedy::CleanElections);
     }
     let mut classes = guarantees.classes;
-    let is_storage = |kind: &CauseKind| matches!(kind, CauseKind::PowerLoss | CauseKind::DiskLoss);
-    if !causes.into_iter().any(is_storage) {
+    if !causes.iter().any(|kind| kind.is_storage()) {
         // A fault that destroyed no record needs no remedy.
         (classes.disk, classes.only_unsynced) = (false, false);
     } else if classes.only_unsynced {

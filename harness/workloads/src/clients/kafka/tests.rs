@@ -35,7 +35,8 @@ fn in_every_version(request: &Request, message: &impl Encodable, check: impl Fn(
         // DescribeLogDirs version 0 must be encoded as the identical version 1.
         let encoder_version = version.max(i16::from(matches!(request, Request::LogDirs(_))));
         let mut frame = framed(message, encoder_version);
-        if matches!(request, Request::Group(_)) && key.response_header_version(version) == 1 {
+        let has_both_encodings = matches!(request, Request::Group(_)) || key == Api::Metadata.key();
+        if has_both_encodings && key.response_header_version(version) == 1 {
             frame.insert(4, 0); // The header's tagged fields.
         }
         let read = decode(request, version, "log", 7, &frame);
@@ -189,6 +190,7 @@ fn decodes_metadata_with_leader_and_epoch() {
         .with_isr_nodes(vec![BrokerId(3)]);
     let topic = MetadataResponseTopic::default()
         .with_name(Some(name("log")))
+        .with_topic_id("00000000-0000-0000-0000-000000000001".parse().unwrap())
         .with_partitions(vec![partition]);
     let broker = MetadataResponseBroker::default()
         .with_node_id(BrokerId(3))
@@ -207,6 +209,8 @@ fn decodes_metadata_with_leader_and_epoch() {
         let partition = &metadata.partitions[0];
         let epoch = if version >= 7 { 8 } else { -1 };
         assert_eq!((partition.leader, partition.leader_epoch), (3, epoch));
+        let id = (version >= 10).then_some("AAAAAAAAAAAAAAAAAAAAAQ");
+        assert_eq!(metadata.topic_id.as_deref(), id);
         assert_eq!(partition.replicas, [3, 1]);
         assert_eq!(partition.isr, [3]);
         assert_eq!((metadata.code, metadata.controller), (0, Some(5)));
@@ -461,6 +465,34 @@ fn distinguishes_an_undefined_setting_from_a_secret() {
         let recognized: Vec<bool> = entries.iter().map(|entry| entry.recognized).collect();
         assert_eq!(recognized, [false, true], "v{version}");
     });
+}
+
+#[test]
+fn reads_the_settings_of_the_topics_without_errors() {
+    use kafka_protocol::messages::describe_configs_response::{
+        DescribeConfigsResourceResult, DescribeConfigsResponse, DescribeConfigsResult,
+    };
+    let retention = DescribeConfigsResourceResult::default()
+        .with_name(StrBytes::from_static_str("retention.ms"))
+        .with_value(Some(StrBytes::from_static_str("-1")));
+    let results = [("denied", 29), ("log", 0)].map(|(topic, code)| {
+        DescribeConfigsResult::default()
+            .with_resource_name(StrBytes::from_static_str(topic))
+            .with_error_code(code)
+            .with_configs(vec![retention.clone()])
+    });
+    let message = DescribeConfigsResponse::default().with_results(results.into());
+    in_every_version(
+        &Request::TopicConfigs(Vec::new()),
+        &message,
+        |_, response| {
+            let Response::TopicConfigs(configs) = response else {
+                panic!("{response:?}")
+            };
+            assert_eq!(Vec::from_iter(configs.keys()), ["log"]);
+            assert_eq!(configs["log"].retention_ms, Some(-1));
+        },
+    );
 }
 
 #[test]

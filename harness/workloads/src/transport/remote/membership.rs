@@ -17,6 +17,7 @@ use crate::transport::ConnectionContext;
 use crate::transport::directory::Broker;
 use crate::transport::endpoint::Endpoint;
 use crate::transport::kafka_monitor::BrokerMonitor;
+use crate::transport::topic_state_monitor::TopicStateMonitor;
 
 const INTERVAL: Duration = Duration::from_millis(250);
 /// How often to repeat a failed name lookup, and to ask the bootstrap servers if no broker responds.
@@ -63,6 +64,8 @@ impl Membership {
         let (node, messages) = (self.listed.len(), self.messages.clone());
         self.listed.push(is_listed);
         tokio::spawn(keep_resolving(self.cluster.clone(), node));
+        let topics = TopicStateMonitor::new(Arc::clone(&self.context), node, false);
+        tokio::spawn(topics.watch(messages.clone()));
         tokio::spawn(BrokerMonitor::new(Arc::clone(&self.context), node, id, messages).watch());
     }
 

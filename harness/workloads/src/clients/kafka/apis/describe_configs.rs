@@ -1,9 +1,12 @@
-//! DescribeConfigs: the effective configuration of a node or of the topic (KIP-133).
+//! DescribeConfigs: the effective configuration of a node or of topics (KIP-133).
+
+use std::collections::BTreeMap;
 
 use kafka_protocol::messages::describe_configs_request::{
     DescribeConfigsRequest, DescribeConfigsResource,
 };
 use kafka_protocol::protocol::StrBytes;
+use plimsoll_checkers::history::events::TopicConfig;
 
 use super::Versions;
 use crate::clients::kafka::reader::{Malformed, Reader};
@@ -33,14 +36,46 @@ pub fn request(resource: ConfigResource, topic: &str) -> DescribeConfigsRequest 
     DescribeConfigsRequest::default().with_resources(vec![resource])
 }
 
+/// Requests only the settings of a [`TopicConfig`], which keeps the response small.
+pub fn topics_request(topics: &[String]) -> DescribeConfigsRequest {
+    let keys = TopicConfig::NAMES.map(StrBytes::from_static_str);
+    let resources = topics.iter().map(|topic| {
+        DescribeConfigsResource::default()
+            .with_resource_type(TOPIC)
+            .with_resource_name(StrBytes::from_string(topic.clone()))
+            .with_configuration_keys(Some(keys.to_vec()))
+    });
+    DescribeConfigsRequest::default().with_resources(resources.collect())
+}
+
 pub fn response(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malformed> {
     let _throttle_ms = reader.i32()?;
     reader.non_empty(11, "the response lists no resource")?;
-    let code = reader.i16()?;
-    let (_message, _kind, _name) = (reader.string()?, reader.i8()?, reader.string()?);
-    let entries = (0..reader.count(11)?).map(|_| entry(reader, version));
-    let entries = entries.collect::<Result<_, _>>()?;
+    let (code, _name, entries) = resource(reader, version)?;
     Ok(Response::Configs { code, entries })
+}
+
+pub fn topics_response(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malformed> {
+    let _throttle_ms = reader.i32()?;
+    let mut configs = BTreeMap::new();
+    for _ in 0..reader.count(11)? {
+        if let (0, topic, entries) = resource(reader, version)? {
+            let value = |name: &str| entries.iter().find(|it| it.name == name)?.value.as_deref();
+            configs.insert(topic.to_owned(), TopicConfig::parse(value));
+        }
+    }
+    Ok(Response::TopicConfigs(configs))
+}
+
+/// Reads the error code, name and settings of one resource.
+fn resource<'a>(
+    reader: &mut Reader<'a>,
+    version: i16,
+) -> Result<(i16, &'a str, Vec<ConfigEntry>), Malformed> {
+    let code = reader.i16()?;
+    let (_message, _kind, name) = (reader.string()?, reader.i8()?, reader.string()?);
+    let entries = (0..reader.count(11)?).map(|_| entry(reader, version));
+    Ok((code, name, entries.collect::<Result<_, _>>()?))
 }
 
 fn entry(reader: &mut Reader<'_>, version: i16) -> Result<ConfigEntry, Malformed> {

@@ -119,7 +119,7 @@ impl Api {
             }
             Request::DescribeQuorum => Api::DescribeQuorum,
             Request::LogDirs(_) => Api::DescribeLogDirs,
-            Request::DescribeConfigs(_) => Api::DescribeConfigs,
+            Request::DescribeConfigs(_) | Request::TopicConfigs(_) => Api::DescribeConfigs,
             Request::Features | Request::SupportedFeatures => Api::ApiVersions,
             Request::Group(request) => groups::api(request),
         }
@@ -227,6 +227,9 @@ pub(super) fn encode(
         Request::DescribeConfigs(resource) => {
             describe_configs::request(*resource, topic).encode(out, version)
         }
+        Request::TopicConfigs(topics) => {
+            describe_configs::topics_request(topics).encode(out, version)
+        }
         Request::Features | Request::SupportedFeatures => features::request().encode(out, version),
         Request::ProduceBatch(batch) => {
             produce::batch_request(batch, topic, timestamp_ms)?.encode(out, version)
@@ -263,6 +266,7 @@ pub(super) fn decode(
         Request::DescribeQuorum => describe_quorum::response(reader),
         Request::LogDirs(_) => describe_log_dirs::response(reader),
         Request::DescribeConfigs(_) => describe_configs::response(reader, version),
+        Request::TopicConfigs(_) => describe_configs::topics_response(reader, version),
         Request::Features => features::response(reader, features::FINALIZED_TAG),
         Request::SupportedFeatures => features::response(reader, features::SUPPORTED_TAG),
         Request::FetchLog(query) => fetch::log_response(reader, query, version),

@@ -1,5 +1,7 @@
 //! Each rule for permitting a loss, with a history that satisfies it and one that does not.
 
+mod changes;
+
 use plimsoll_checkers::guarantees::{FaultClasses, Guarantees, Settings};
 use plimsoll_checkers::{CauseKind, Component, Validity, Verdict, check, evaluate, formats};
 use serde_json::{Value, json};
@@ -100,7 +102,8 @@ impl Run {
         let settings: Settings = serde_json::from_value(run.settings).unwrap();
         let classes = FaultClasses {
             process: true,
-            disk: true,
+            // A watch injects no storage faults.
+            disk: run.extra.get("external").is_none(),
             ..FaultClasses::default()
         };
         let guarantees = Guarantees::resolve(&settings, classes, false);

@@ -1,0 +1,129 @@
+//! Polls the ids, partition counts and settings of topics, over connections that faults do not affect.
+//!
+//! A poll is one Metadata and one DescribeConfigs request. No error ends the run: the monitor of the
+//! replicas reports a broker that cannot be tested.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use plimsoll_checkers::history::events::{TopicConfig, TopicState};
+use plimsoll_engine::runner::real::{Message, Messages, Monitor};
+use plimsoll_engine::session::{Event, NodeIndex, TopicReport};
+
+use super::connection::{Connection, ConnectionContext, REMOTE_TIMEOUT};
+use super::error::TransportError;
+use super::kafka_client::KafkaClient;
+use super::kafka_monitor::MONITOR_CLIENT;
+use crate::clients::{Request, Response};
+
+const INTERVAL: Duration = Duration::from_millis(500);
+/// An existing cluster has other users.
+const REMOTE_INTERVAL: Duration = Duration::from_secs(1);
+const UNKNOWN_TOPIC: i16 = 3;
+
+/// Extends the monitor of the `replicas` to the topic of `client`, or to all topics.
+pub fn with_topic_state_monitor(
+    replicas: Monitor,
+    client: KafkaClient,
+    has_all_topics: bool,
+) -> Monitor {
+    Box::new(move |messages| {
+        for node in 0..client.nodes.iter().filter(|it| it.is_broker).count() {
+            let monitor = TopicStateMonitor::new(Arc::clone(&client.shared), node, has_all_topics);
+            tokio::spawn(monitor.watch(messages.clone()));
+        }
+        replicas(messages);
+    })
+}
+
+/// The monitor of one broker's view.
+pub(super) struct TopicStateMonitor {
+    shared: Arc<ConnectionContext>,
+    node: NodeIndex,
+    connection: Connection,
+    has_all_topics: bool,
+    /// The last reported settings. They stand in while the broker withholds those of a topic.
+    configs: BTreeMap<String, TopicConfig>,
+}
+
+impl TopicStateMonitor {
+    pub fn new(shared: Arc<ConnectionContext>, node: NodeIndex, has_all_topics: bool) -> Self {
+        Self {
+            connection: Connection::new(Arc::clone(&shared), MONITOR_CLIENT, node),
+            shared,
+            node,
+            has_all_topics,
+            configs: BTreeMap::new(),
+        }
+    }
+
+    /// Polls until the receiver of the messages is dropped.
+    pub async fn watch(mut self, messages: Messages) {
+        let interval = (self.shared.nodes.directory()).map_or(INTERVAL, |_| REMOTE_INTERVAL);
+        loop {
+            let (node, report) = (self.node, self.poll().await);
+            let event = Event::Topics { node, report };
+            if messages.send(Message::Event(event)).is_err() {
+                return;
+            }
+            tokio::time::sleep(interval).await;
+        }
+    }
+
+    async fn poll(&mut self) -> Option<TopicReport> {
+        let mut topics = self.topics().await?;
+        if !topics.is_empty() {
+            let request = Request::TopicConfigs(topics.keys().cloned().collect());
+            match self.send(request).await {
+                Ok(Response::TopicConfigs(configs)) => self.configs.extend(configs),
+                Err(TransportError::Connection(_)) => return None,
+                _ => {}
+            }
+        }
+        self.configs.retain(|name, _| topics.contains_key(name));
+        for (name, state) in &mut topics {
+            state.config = self.configs.get(name).cloned().unwrap_or_default();
+        }
+        Some(topics)
+    }
+
+    /// Returns the topics without their settings. A broker that lists no brokers has no metadata yet.
+    async fn topics(&mut self) -> Option<TopicReport> {
+        let request = match self.has_all_topics {
+            true => Request::Cluster { topics: true },
+            false => Request::Metadata,
+        };
+        let state = |id, partitions| TopicState {
+            id,
+            partitions,
+            config: TopicConfig::default(),
+        };
+        match self.send(request).await.ok()? {
+            Response::Cluster(mut cluster) if !cluster.brokers.is_empty() => {
+                let each = cluster.topics.into_iter().map(|(name, partitions)| {
+                    let id = cluster.topic_ids.remove(&name);
+                    (name, state(id, partitions.len()))
+                });
+                Some(each.collect())
+            }
+            Response::Metadata(metadata) if !metadata.brokers.is_empty() => {
+                let own = state(metadata.topic_id, metadata.partitions.len());
+                match metadata.code {
+                    0 => Some(TopicReport::from([(self.shared.topic.clone(), own)])),
+                    UNKNOWN_TOPIC => Some(TopicReport::new()),
+                    _ => None,
+                }
+            }
+            _ => None,
+        }
+    }
+
+    async fn send(&mut self, request: Request) -> Result<Response, TransportError> {
+        let result = self.connection.call(&request, REMOTE_TIMEOUT).await;
+        if let Err(TransportError::Connection(_)) = result {
+            self.connection.close();
+        }
+        result
+    }
+}
