@@ -73,7 +73,10 @@ impl Cluster {
             min_insync: 1,
             replication_factor: brokers,
             elr: resolved.elr,
-            broker_config: KAFKA_DEFAULTS.replace(' ', "\n"),
+            broker_config: match resolved.description.needs_kafka {
+                true => KAFKA_DEFAULTS.replace(' ', "\n"),
+                false => String::new(),
+            },
             bug: None,
             replica_lag_max_messages: None,
             seed: 1,

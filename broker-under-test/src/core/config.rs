@@ -28,6 +28,9 @@ pub struct Timers {
     pub retention_check_ms: u64,
     /// `group.initial.rebalance.delay.ms`: how long an empty group waits for further members.
     pub initial_rebalance_delay_ms: u64,
+    /// `group.min.session.timeout.ms`: the shortest session that a group member may ask for. It
+    /// limits clients, so its default is not scaled down.
+    pub group_min_session_ms: u64,
     /// The interval between ticks, which bounds how late a timer can fire.
     pub tick_ms: u64,
 }
@@ -45,6 +48,7 @@ impl Default for Timers {
             checkpoint_interval_ms: 5_000,
             retention_check_ms: 1_000,
             initial_rebalance_delay_ms: 0,
+            group_min_session_ms: 6_000,
             tick_ms: 10,
         }
     }

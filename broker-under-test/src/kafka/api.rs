@@ -30,7 +30,11 @@ pub enum Api {
     DescribeLogDirs = 35,
     ElectLeaders = 43,
     IncrementalAlterConfigs = 44,
-    /// The broker always refuses it.
+    // The broker always refuses the others.
+    DeleteRecords = 21,
+    AlterConfigs = 33,
+    CreatePartitions = 37,
+    DeleteGroups = 42,
     ConsumerGroupHeartbeat = 68,
 }
 
@@ -60,7 +64,34 @@ const SUPPORTED: &[(Api, RangeInclusive<i16>)] = &[
     (Api::SyncGroup, 0..=5),
     (Api::DescribeGroups, 0..=5),
     (Api::ListGroups, 0..=4),
+    (Api::DeleteRecords, 0..=2),
+    (Api::AlterConfigs, 0..=2),
+    (Api::CreatePartitions, 0..=3),
+    (Api::DeleteGroups, 0..=2),
     (Api::ConsumerGroupHeartbeat, 0..=1),
+];
+
+/// Rarer APIs that are advertised although a request for one only closes its connection.
+///
+/// A client never sends a request that is not advertised, so the broker could not report that it
+/// was needed. APIs for which clients have a fallback, such as DescribeCluster, must not be here.
+const ADVERTISED_ONLY: [ApiKey; 16] = [
+    ApiKey::DescribeAcls,
+    ApiKey::CreateAcls,
+    ApiKey::DeleteAcls,
+    ApiKey::AlterReplicaLogDirs,
+    ApiKey::AlterPartitionReassignments,
+    ApiKey::ListPartitionReassignments,
+    ApiKey::OffsetDelete,
+    ApiKey::DescribeClientQuotas,
+    ApiKey::AlterClientQuotas,
+    ApiKey::DescribeUserScramCredentials,
+    ApiKey::AlterUserScramCredentials,
+    ApiKey::UpdateFeatures,
+    ApiKey::DescribeProducers,
+    ApiKey::ListTransactions,
+    ApiKey::ListConfigResources,
+    ApiKey::ShareGroupHeartbeat,
 ];
 
 impl Api {
@@ -75,6 +106,15 @@ impl Api {
     pub fn supported() -> impl Iterator<Item = (i16, i16, i16)> {
         let apis = SUPPORTED.iter();
         apis.map(|(api, versions)| (*api as i16, *versions.start(), *versions.end()))
+    }
+
+    /// Like [`Self::supported`], but for every API of the ApiVersions response.
+    pub fn advertised() -> impl Iterator<Item = (i16, i16, i16)> {
+        let others = ADVERTISED_ONLY.into_iter().map(|key| {
+            let versions = key.valid_versions();
+            (key as i16, versions.min, versions.max)
+        });
+        Self::supported().chain(others)
     }
 
     /// Returns whether `version` is supported.

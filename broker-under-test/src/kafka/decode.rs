@@ -11,7 +11,7 @@ use super::apis::{
     create_topics, delete_topics, describe_configs, describe_groups, describe_log_dirs,
     elect_leaders, fetch, find_coordinator, heartbeat, incremental_alter_configs, init_producer_id,
     join_group, leave_group, list_groups, list_offsets, metadata, offset_commit, offset_fetch,
-    offset_for_leader_epoch, produce, sync_group,
+    offset_for_leader_epoch, produce, refused_admin, sync_group,
 };
 use super::reader::{Reader, WireError};
 use super::unsupported::Unsupported;
@@ -133,6 +133,22 @@ fn decode_body(
             (_, keys) => return refuse(Unsupported::TransactionCoordinator(keys)),
         },
         Api::ConsumerGroupHeartbeat => return refuse(Unsupported::ConsumerProtocol),
+        Api::DeleteRecords => {
+            let partitions = refused_admin::decode_delete_records(reader)?;
+            return refuse(Unsupported::DeleteRecords(partitions));
+        }
+        Api::AlterConfigs => {
+            let resources = refused_admin::decode_alter_configs(reader)?;
+            return refuse(Unsupported::AlterConfigs(resources));
+        }
+        Api::CreatePartitions => {
+            let topics = refused_admin::decode_create_partitions(reader)?;
+            return refuse(Unsupported::CreatePartitions(topics));
+        }
+        Api::DeleteGroups => {
+            let groups = refused_admin::decode_delete_groups(reader)?;
+            return refuse(Unsupported::DeleteGroups(groups));
+        }
         Api::OffsetCommit => group(offset_commit::decode(reader, version)?),
         Api::OffsetFetch => group(offset_fetch::decode(reader)?),
         Api::JoinGroup => group(join_group::decode(reader, version, client_id)?),

@@ -11,7 +11,7 @@ use super::apis::{
     describe_groups, describe_log_dirs, elect_leaders, fetch_response, find_coordinator, heartbeat,
     incremental_alter_configs, init_producer_id, join_group, leave_group, list_groups,
     list_offsets, metadata, offset_commit, offset_fetch, offset_for_leader_epoch, produce,
-    sync_group,
+    refused_admin, sync_group,
 };
 use super::decode::Header;
 use super::unsupported::Unsupported;
@@ -129,6 +129,21 @@ pub fn refusal(header: &Header, request: Unsupported) -> Encoded {
         Unsupported::ConsumerProtocol => {
             frame(header, &consumer_group_heartbeat::encode(error, message))
         }
+        Unsupported::DeleteRecords(partitions) => frame(
+            header,
+            &refused_admin::encode_delete_records(partitions, error),
+        ),
+        Unsupported::AlterConfigs(resources) => frame(
+            header,
+            &refused_admin::encode_alter_configs(resources, error, message),
+        ),
+        Unsupported::CreatePartitions(topics) => frame(
+            header,
+            &refused_admin::encode_create_partitions(&topics, error, message),
+        ),
+        Unsupported::DeleteGroups(groups) => {
+            frame(header, &refused_admin::encode_delete_groups(groups, error))
+        }
     }
 }
 
@@ -151,7 +166,7 @@ pub fn api_versions(version: i16, correlation_id: i32) -> Encoded {
     } else {
         ErrorCode::UNSUPPORTED_VERSION
     };
-    frame(&header, &api_versions::encode(error, Api::supported()))
+    frame(&header, &api_versions::encode(error, Api::advertised()))
 }
 
 /// Encodes an empty response to a Produce request older than version 3.

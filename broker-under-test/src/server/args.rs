@@ -10,6 +10,7 @@ use clap::{Args, ValueEnum};
 
 use super::BrokerError;
 use super::access::AccessPolicy;
+use super::broker_config;
 use super::limits::{MEMORY_BYTES, MEMORY_BYTES_MIN};
 use crate::core::bugs::{Bug, Bugs};
 use crate::core::config::{GROUP_LOG_BYTES, NodeConfig, Timers, TopicDefaults};
@@ -74,6 +75,14 @@ pub struct BrokerArgs {
     /// Enable eligible leader replicas (KIP-966); must match on all nodes [default: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true", require_equals = true)]
     pub elr: Option<bool>,
+    /// Set auto.create.topics.enable, default.replication.factor, group.min.session.timeout.ms or
+    /// num.partitions; must match on all nodes
+    #[arg(long, value_name = "NAME=VALUE,...")]
+    pub broker_config: Option<String>,
+    /// Append a line of JSON to this file for each feature that a client asks for and the broker
+    /// lacks
+    #[arg(long, value_name = "FILE")]
+    pub missing_features: Option<PathBuf>,
     /// Accept data loss in these damaged partitions and continue with the remaining records
     #[arg(long, value_name = "TOPIC-N,...|all", value_delimiter = ',')]
     pub accept_loss: Vec<String>,
@@ -121,6 +130,8 @@ pub struct Settings {
     pub data_dir: PathBuf,
     /// Names of the logs for which the operator accepts data loss.
     pub accept_loss: Vec<String>,
+    /// The file that lists the features that clients ask for in vain.
+    pub missing_features: Option<PathBuf>,
 }
 
 impl BrokerArgs {
@@ -180,7 +191,7 @@ impl BrokerArgs {
             Some(size) => parse_memory(size)?,
             None => MEMORY_BYTES,
         };
-        let node = NodeConfig {
+        let mut node = NodeConfig {
             node_id,
             controllers,
             is_broker,
@@ -196,6 +207,8 @@ impl BrokerArgs {
             elr: self.elr.unwrap_or(false),
             bugs: Bugs::new(self.bug),
         };
+        broker_config::apply_all(self.broker_config.as_deref().unwrap_or_default(), &mut node)
+            .map_err(|reason| usage(format!("--broker-config: {reason}")))?;
         Ok(Settings {
             node,
             admin_access: AccessPolicy {
@@ -209,6 +222,7 @@ impl BrokerArgs {
             admin_listen,
             data_dir: self.data_dir,
             accept_loss: self.accept_loss,
+            missing_features: self.missing_features,
         })
     }
 
@@ -556,6 +570,35 @@ mod tests {
             rejected.contains("--listen and --admin-listen"),
             "{rejected}"
         );
+    }
+
+    #[test]
+    fn broker_config_is_applied_in_order_or_rejected() {
+        let resolve = |pairs: &str| {
+            let args = BrokerArgs {
+                broker_config: Some(pairs.to_owned()),
+                ..args()
+            };
+            args.resolve().map(|settings| settings.node)
+        };
+        assert_eq!(resolve("").unwrap().timers.group_min_session_ms, 6_000);
+        let node = resolve(
+            "num.partitions=2\nauto.create.topics.enable=False\nnum.partitions=5,\
+             default.replication.factor=2,group.min.session.timeout.ms=10",
+        )
+        .unwrap();
+        let topics = node.topic_defaults;
+        assert_eq!((topics.partitions, topics.replication_factor), (5, 2));
+        assert!(!topics.auto_create);
+        assert_eq!(node.timers.group_min_session_ms, 10);
+        for (pairs, hint) in [
+            ("num.io.threads=2", "--system kafka"),
+            ("num.partitions=0", "from 1 to"),
+            ("num.partitions", "NAME=VALUE"),
+        ] {
+            let error = resolve(pairs).unwrap_err().to_string();
+            assert!(error.contains(hint), "{error}");
+        }
     }
 
     #[test]

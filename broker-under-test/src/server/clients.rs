@@ -26,6 +26,7 @@ use crate::core::io::Input;
 use crate::core::messages::client::{ProduceRequest, ProduceResult};
 use crate::core::messages::consumer_groups::GroupRequest;
 use crate::core::messages::{ClientRequest, ClientResponse, Request, Response};
+use crate::kafka::MissingFeature;
 use crate::kafka::api::Api;
 use crate::kafka::apis::fetch_response;
 use crate::kafka::decode::{self, DecodeError, Decoded, Header};
@@ -267,23 +268,28 @@ impl<R: AsyncRead + Unpin, W: AsyncWrite + Unpin> Connection<R, W> {
             Decoded::ApiVersions => encode::api_versions(header.version, header.correlation_id)?,
             Decoded::UnknownFetchSession => encode::unknown_fetch_session(&header)?,
             Decoded::LegacyProduce => encode::legacy_produce(&header),
-            Decoded::Unsupported(request) => {
-                let message = format!("refusing client {}: {}", self.from, request.message());
-                self.plane_limits().log_throttle.warn(message);
-                encode::refusal(&header, request)?
-            }
+            Decoded::Unsupported(request) => encode::refusal(&header, request)?,
         };
         self.write_parts(vec![response]).await
     }
 
-    /// Decodes a request and reserves the memory needed to process it.
+    fn report(&self, missing: impl IntoIterator<Item = MissingFeature>) {
+        for feature in missing {
+            self.registry.feature_log().report(&feature, self.from);
+        }
+    }
+
+    /// Decodes a request, reports the features that it needs in vain, and reserves the memory
+    /// needed to process it.
     async fn read_request(
         &self,
         frame: Bytes,
     ) -> Result<(Header, Decoded, Option<Reservation>), CloseReason> {
         let names = self.core.names();
         let read = || decode::request(frame.clone(), &|id| names.name_of(id));
-        let (header, decoded) = read()?;
+        let (header, decoded) =
+            read().inspect_err(|error| self.report(MissingFeature::in_error(error)))?;
+        self.report(MissingFeature::in_request(&header, &decoded));
         let cost = match &decoded {
             Decoded::Core(request) => request_cost::estimate(request, names),
             _ => 0,

@@ -8,11 +8,13 @@ mod access;
 mod admin;
 mod allocation;
 pub mod args;
+mod broker_config;
 mod budget;
 mod clients;
 mod core_handle;
 mod core_loop;
 mod data_loss;
+mod feature_log;
 #[doc(hidden)]
 pub mod fuzzing;
 mod guards;
@@ -47,8 +49,10 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use self::args::Settings;
 pub use self::args::{BrokerArgs, Flush, Role};
+pub use self::broker_config::BrokerSetting;
 use self::core_handle::CoreHandle;
 use self::core_loop::CoreExit;
+use self::feature_log::FeatureLog;
 use self::limits::{Limits, Plane};
 use self::registry::ConnectionRegistry;
 use crate::core::ids::NodeId;
@@ -141,7 +145,8 @@ async fn serve(settings: Settings, peers: &Handle) -> Result<(), BrokerError> {
     let (data_dir, recovered) = data_loss::recover(&settings)?;
     let listeners = Listeners::bind(&settings, peers).await?;
     let limits = Limits::new(settings.memory_limit, limits::descriptors());
-    let registry = Arc::new(ConnectionRegistry::new(limits));
+    let feature_log = FeatureLog::new(settings.missing_features.clone());
+    let registry = Arc::new(ConnectionRegistry::new(limits).with_feature_log(feature_log));
     let (core, exit) =
         core_loop::start(&settings, data_dir, recovered, Arc::clone(&registry), peers)?;
     tracing::info!(

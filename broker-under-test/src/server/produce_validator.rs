@@ -13,7 +13,8 @@ use crate::core::errors::ErrorCode;
 use crate::core::ids::TopicPartition;
 use crate::core::messages::client::{ProduceRequest, ProduceResult};
 use crate::core::metadata::Image;
-use crate::record::batch::{BATCH_BYTES_MAX, BatchHeader};
+use crate::core::metadata::log_config::MESSAGE_BYTES;
+use crate::record::batch::BatchHeader;
 use crate::record::compression::Codec;
 use crate::record::validation::{self, recompressed};
 
@@ -47,7 +48,7 @@ struct TopicPolicy {
 
 const DEFAULT_POLICY: TopicPolicy = TopicPolicy {
     codec: None,
-    bytes_max: BATCH_BYTES_MAX,
+    bytes_max: MESSAGE_BYTES,
     with_keys: false,
 };
 

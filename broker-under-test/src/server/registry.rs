@@ -6,6 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
+use super::feature_log::FeatureLog;
 use super::limits::{Limits, Plane, PlaneLimits, Usage};
 use crate::core::ids::{ConnId, RequestId};
 use crate::core::messages::Response;
@@ -25,6 +26,7 @@ pub struct ConnectionRegistry {
     limits: Limits,
     connections: Mutex<BTreeMap<ConnId, UnboundedSender<ConnectionCommand>>>,
     next: AtomicU64,
+    feature_log: FeatureLog,
 }
 
 impl ConnectionRegistry {
@@ -34,7 +36,21 @@ impl ConnectionRegistry {
             limits,
             connections: Mutex::default(),
             next: AtomicU64::default(),
+            feature_log: FeatureLog::default(),
         }
+    }
+
+    /// Replaces the default log of missing features, which only warns.
+    pub fn with_feature_log(self, feature_log: FeatureLog) -> Self {
+        Self {
+            feature_log,
+            ..self
+        }
+    }
+
+    /// Returns the log of the features that clients ask for in vain.
+    pub fn feature_log(&self) -> &FeatureLog {
+        &self.feature_log
     }
 
     /// Allocates a connection ID and its response channel. Use [`ReplyChannel`](super::guards::ReplyChannel) instead

@@ -1,7 +1,5 @@
 //! The join phase of a rebalance, which decides the members, leader and protocol of a generation.
 
-use std::ops::RangeInclusive;
-
 use bytes::Bytes;
 
 use super::Effects;
@@ -13,16 +11,21 @@ use crate::core::messages::consumer_groups::{
 };
 use crate::core::metadata::consumer_groups::{GroupState, Member};
 
-/// Kafka's default minimum of 6 s is not enforced, so that tests can be short.
-const SESSION_TIMEOUT_MS: RangeInclusive<u64> = 1..=1_800_000;
+/// Kafka's default `group.max.session.timeout.ms`.
+const SESSION_MS_MAX: u64 = 1_800_000;
 /// The maximum number of protocols per member, which bounds the time to select one.
 const PROTOCOLS_MAX: usize = 16;
 
 impl Group {
     /// Checks the timeouts, the memory limit and that all members would share a protocol.
-    pub fn check_join(&self, request: &JoinRequest, free_bytes: usize) -> Result<(), ErrorCode> {
+    pub fn check_join(
+        &self,
+        request: &JoinRequest,
+        session_ms_min: u64,
+        free_bytes: usize,
+    ) -> Result<(), ErrorCode> {
         let member = &request.member;
-        if !SESSION_TIMEOUT_MS.contains(&member.session_timeout_ms)
+        if !(session_ms_min.max(1)..=SESSION_MS_MAX).contains(&member.session_timeout_ms)
             || i32::try_from(member.rebalance_timeout_ms).is_err()
         {
             return Err(ErrorCode::INVALID_SESSION_TIMEOUT);

@@ -12,6 +12,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::group::Group;
+use super::config::Timers;
 use super::controller::Token;
 use super::errors::ErrorCode;
 use super::messages::consumer_groups::{GroupRequest, GroupResponse, JoinRequest};
@@ -43,17 +44,20 @@ pub struct Coordinator {
     term: u64,
     /// `group.initial.rebalance.delay.ms`.
     initial_delay_ms: u64,
+    /// `group.min.session.timeout.ms`.
+    session_ms_min: u64,
 }
 
 impl Coordinator {
     /// Loads the groups from the image of the entire log. Every member gets a fresh session.
-    pub fn new(image: &Image, term: u64, initial_delay_ms: u64, now_ms: u64) -> Self {
+    pub fn new(image: &Image, term: u64, timers: &Timers, now_ms: u64) -> Self {
         let stored = image.consumer_groups.iter();
         let groups = stored.map(|(id, group)| (id.clone(), Group::new(id, group.clone(), now_ms)));
         Self {
             groups: groups.collect(),
             term,
-            initial_delay_ms,
+            initial_delay_ms: timers.initial_rebalance_delay_ms,
+            session_ms_min: timers.group_min_session_ms,
         }
     }
 
@@ -135,9 +139,9 @@ impl Coordinator {
         // A term has one coordinator, and its tokens are unique, so member IDs never repeat.
         let new_id = format!("{:.64}-{}-{token}", request.member.client_id, self.term);
         let free = self.free_bytes();
-        let earliest_ms = now_ms + self.initial_delay_ms;
+        let (earliest_ms, session_ms_min) = (now_ms + self.initial_delay_ms, self.session_ms_min);
         let group = self.group_or_new(&request.group, now_ms)?;
-        group.check_join(request, free)?;
+        group.check_join(request, session_ms_min, free)?;
         if group.metadata.members.is_empty() {
             group.earliest_join_ms = earliest_ms;
         }

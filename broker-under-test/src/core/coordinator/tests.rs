@@ -18,6 +18,14 @@ struct Fixture {
     responses: BTreeMap<Token, GroupResponse>,
 }
 
+fn timers(initial_rebalance_delay_ms: u64) -> Timers {
+    Timers {
+        initial_rebalance_delay_ms,
+        group_min_session_ms: SESSION_MS,
+        ..Timers::default()
+    }
+}
+
 fn request(id: &str, instance_id: Option<&str>) -> JoinRequest {
     JoinRequest {
         group: "g".into(),
@@ -52,7 +60,7 @@ impl Fixture {
     fn new() -> Self {
         let image = Image::default();
         Self {
-            coordinator: Coordinator::new(&image, 1, 0, 0),
+            coordinator: Coordinator::new(&image, 1, &timers(0), 0),
             image,
             now_ms: 0,
             token: 0,
@@ -106,7 +114,7 @@ impl Fixture {
     }
 
     fn fail_over(&mut self) {
-        self.coordinator = Coordinator::new(&self.image, 2, 0, self.now_ms);
+        self.coordinator = Coordinator::new(&self.image, 2, &timers(0), self.now_ms);
     }
 
     fn join(&mut self, request: JoinRequest) -> JoinResponse {
@@ -273,7 +281,7 @@ fn rejected_join_does_not_disturb_the_group() {
 #[test]
 fn members_that_join_during_the_initial_delay_share_the_first_generation() {
     let mut test = Fixture::new();
-    test.coordinator = Coordinator::new(&test.image, 1, 500, 0);
+    test.coordinator = Coordinator::new(&test.image, 1, &timers(500), 0);
     let tokens = [0, 499].map(|now_ms| {
         test.now_ms = now_ms;
         test.send(GroupRequest::Join(request("", None)))

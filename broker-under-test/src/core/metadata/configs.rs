@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::log_config::{LogConfig, SEGMENT_BYTES, SEGMENT_MS};
+use super::log_config::{LogConfig, MESSAGE_BYTES, SEGMENT_BYTES, SEGMENT_MS};
 use super::replication::{Mode, Replication};
 use super::topic::TopicConfig;
 use crate::core::config::TopicDefaults;
@@ -146,7 +146,7 @@ pub static KEYS: [ConfigDef; 18] = [
     topic_only(
         "max.message.bytes",
         ConfigType::Int(0, BATCH_BYTES),
-        |_| BATCH_BYTES.to_string(),
+        |_| MESSAGE_BYTES.to_string(),
         "The maximum batch size, both as produced and after recompression. Larger batches are \
          rejected with MESSAGE_TOO_LARGE.",
     ),
@@ -248,7 +248,10 @@ pub static KEYS: [ConfigDef; 18] = [
 /// `INVALID_CONFIG` if the name is unknown.
 pub fn key(name: &str) -> Result<&'static ConfigDef, ApiError> {
     KEYS.iter().find(|key| key.name == name).ok_or_else(|| {
-        let message = format!("Unknown topic config name: {name}");
+        let message = format!(
+            "Unknown topic config name: {name}. The built-in broker lacks some of Kafka's \
+             settings; use --system kafka."
+        );
         (ErrorCode::INVALID_CONFIG, message)
     })
 }

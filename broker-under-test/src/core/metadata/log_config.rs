@@ -5,9 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::record::batch::{BATCH_BYTES_MAX, BatchHeader};
+use crate::record::batch::BatchHeader;
 use crate::record::compression::Codec;
 
+/// The default for `max.message.bytes`, which is Kafka's.
+pub const MESSAGE_BYTES: usize = 1_048_588;
 /// The default for `segment.bytes`.
 pub const SEGMENT_BYTES: u32 = 128 << 20;
 /// The default for `segment.ms`: one week.
@@ -82,7 +84,7 @@ impl Retention {
 impl Default for LogConfig {
     fn default() -> Self {
         Self {
-            max_message_bytes: BATCH_BYTES_MAX,
+            max_message_bytes: MESSAGE_BYTES,
             codec: None,
             flush_messages: i64::MAX,
             log_append_time: false,

@@ -173,7 +173,7 @@ fn topic_defaults(defaults: &TopicDefaults) -> Vec<(&'static str, String, Config
     pairs
 }
 
-fn timers(timers: &Timers) -> [(&'static str, String); 8] {
+fn timers(timers: &Timers) -> [(&'static str, String); 9] {
     [
         ("replica.lag.time.max.ms", timers.replica_lag_time_max_ms),
         ("broker.session.timeout.ms", timers.session_timeout_ms),
@@ -189,6 +189,7 @@ fn timers(timers: &Timers) -> [(&'static str, String); 8] {
         ),
         ("replica.socket.timeout.ms", timers.request_timeout_ms),
         ("log.retention.check.interval.ms", timers.retention_check_ms),
+        ("group.min.session.timeout.ms", timers.group_min_session_ms),
     ]
     .map(|(name, value)| (name, value.to_string()))
 }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::registers::Caller;
 use super::{CallContext, Node, Requester, reply};
+use crate::core::config::Timers;
 use crate::core::controller::Token;
 use crate::core::coordinator::{Coordinator, Effects};
 use crate::core::errors::ErrorCode;
@@ -49,9 +50,9 @@ struct DelayedResponse {
 }
 
 impl ActiveCoordinator {
-    pub fn new(image: &Image, term: u64, initial_delay_ms: u64, now_ms: u64) -> Self {
+    pub fn new(image: &Image, term: u64, timers: &Timers, now_ms: u64) -> Self {
         Self {
-            state: Coordinator::new(image, term, initial_delay_ms, now_ms),
+            state: Coordinator::new(image, term, timers, now_ms),
             requests: BTreeMap::new(),
             responses: VecDeque::new(),
             has_reported_full_log: false,

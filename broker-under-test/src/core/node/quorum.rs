@@ -174,11 +174,10 @@ impl Node {
             "controller: node {} leads the quorum in term {term}",
             self.config.node_id
         ))));
-        let delay_ms = self.config.timers.initial_rebalance_delay_ms;
         self.coordinator = Some(ActiveCoordinator::new(
             &image,
             term,
-            delay_ms,
+            &self.config.timers,
             self.now.mono_ms,
         ));
         let controller = Controller::new(

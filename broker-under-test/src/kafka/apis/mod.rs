@@ -25,6 +25,7 @@ pub mod offset_commit;
 pub mod offset_fetch;
 pub mod offset_for_leader_epoch;
 pub mod produce;
+pub mod refused_admin;
 pub mod sync_group;
 #[cfg(test)]
 mod tests;

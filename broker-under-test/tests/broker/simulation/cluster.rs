@@ -643,6 +643,7 @@ fn timers() -> Timers {
         checkpoint_interval_ms: 500,
         retention_check_ms: 150,
         initial_rebalance_delay_ms: 0,
+        group_min_session_ms: 20,
         tick_ms: 10,
     }
 }

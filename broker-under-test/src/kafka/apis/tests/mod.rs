@@ -2,5 +2,6 @@
 
 mod consumer_groups;
 mod malformed;
+mod missing_features;
 mod requests;
 mod responses;

@@ -39,7 +39,12 @@ impl Cluster {
     }
 
     /// Joins as a new member whose session is `session_timeout_ms`.
-    fn join(&mut self, node: NodeId, group: &str, session_timeout_ms: u64) -> Option<Sender> {
+    pub(super) fn join(
+        &mut self,
+        node: NodeId,
+        group: &str,
+        session_timeout_ms: u64,
+    ) -> Option<Sender> {
         let request = GroupRequest::Join(JoinRequest {
             group: group.into(),
             member_id: String::new(),
@@ -95,7 +100,7 @@ impl Cluster {
     }
 
     /// Lets elections finish, then asks `node` for the coordinator.
-    fn find_coordinator(&mut self, node: NodeId) -> NodeId {
+    pub(super) fn find_coordinator(&mut self, node: NodeId) -> NodeId {
         self.run_until(self.now() + 2_000, |_| false).unwrap();
         match self.call(node, ClientRequest::FindCoordinator(vec![GROUP.into()])) {
             ClientResponse::FindCoordinator(_, Some((coordinator, _))) => coordinator,

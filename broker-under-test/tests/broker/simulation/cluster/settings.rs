@@ -253,6 +253,12 @@ fn check_setting(name: &str, value: &str) {
         "log.retention.check.interval.ms" => {
             assert_period("clean", |timers, ms| timers.retention_check_ms = ms, 100);
         }
+        "group.min.session.timeout.ms" => {
+            let mut cluster = with_timers(|timers| timers.group_min_session_ms = 700);
+            let node = cluster.find_coordinator(1);
+            assert!(cluster.join(node, "g", 699).is_none());
+            assert!(cluster.join(node, "g", 700).is_some());
+        }
         "replica.socket.timeout.ms" => {
             let longest = |set_ms| {
                 let mut cluster = with_timers(|timers| timers.request_timeout_ms = set_ms);

@@ -37,21 +37,18 @@ pub struct Client<'a> {
 }
 
 impl<'a> Client<'a> {
-    /// Connects and auto-creates `topic`.
+    /// Connects and creates `topic`, which accepts large records.
     pub fn new(broker: &'a Cluster, topic: &'static str) -> Self {
-        let mut client = Self {
+        let client = Self {
             broker,
             stream: broker.connect(1, Port::Client),
             topic,
             next_offset: 0,
         };
-        let mut metadata = vec![0, 0, 0, 1];
-        metadata.extend(string(topic));
-        metadata.push(1);
-        let metadata = request(3, 4, &metadata);
+        let configs = [("max.message.bytes", "8388608")];
         broker.wait_for("a leader", || {
-            client.call(&metadata);
-            broker.replica(1, topic)["role"] == "leader"
+            broker.producer(1).create(topic, 1, &configs)
+                && broker.replica(1, topic)["role"] == "leader"
         });
         client
     }
