@@ -11,7 +11,9 @@ use crate::finding::FindingSink;
 use crate::history::events::Unchecked;
 use crate::history::{History, Process};
 use crate::measures::{Measures, measure};
-use crate::run_status::{faults_incomplete, harness_failure, recorded_reason, stopped};
+use crate::run_status::{
+    faults_incomplete, harness_failure, missing_features, recorded_reason, stopped,
+};
 use crate::stream::{Accuracy, Excerpts, LogStream};
 
 /// Checks a log history for every anomaly.
@@ -79,7 +81,8 @@ pub fn check_full(history: &History) -> Findings {
 }
 
 fn unknown_reasons(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
-    let mut unknown_reasons = Vec::from_iter(faults_incomplete(facts.history));
+    let mut unknown_reasons = Vec::from_iter(missing_features(facts.history));
+    unknown_reasons.extend(faults_incomplete(facts.history));
     if let Some(reason) = recorded_reason(facts.history, |it: Unchecked| it.reason) {
         unknown_reasons.push(reason);
         return unknown_reasons;

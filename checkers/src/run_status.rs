@@ -1,7 +1,9 @@
-//! Detects runs that ended abnormally: harness failures, failed restarts, unfinished scenarios and
-//! early stops.
+//! Detects runs that did not go as planned: harness failures, failed restarts, unfinished scenarios,
+//! early stops and missing features.
 
-use crate::history::events::{AfterExit, HarnessFailed, NodeExit, ScenarioIncomplete, Stopped};
+use crate::history::events::{
+    AfterExit, HarnessFailed, MissingFeature, NodeExit, ScenarioIncomplete, Stopped,
+};
 use crate::history::{History, Observation, Op};
 
 /// Returns the last exit of a node that stayed down, if `op` records one.
@@ -30,6 +32,12 @@ pub(crate) fn faults_incomplete(history: &History) -> Option<String> {
     }
     let reason = recorded_reason(history, |it: ScenarioIncomplete| it.reason)?;
     Some(format!("the scenario did not finish: {reason}"))
+}
+
+/// Explains what clients asked the built-in broker for in vain, if they did.
+pub(crate) fn missing_features(history: &History) -> Option<String> {
+    let features = history.observations::<MissingFeature>();
+    MissingFeature::explain(&features.map(|(_, it)| it).collect())
 }
 
 /// Returns the reason of the first `T`. The event counts even if its value is malformed.

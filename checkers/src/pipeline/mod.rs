@@ -28,6 +28,7 @@ pub use verdict::VerdictBuilder;
 use crate::checker::{AnyVerdict, CheckError, Checker};
 use crate::history::{History, HistoryError};
 pub use crate::models::Unit;
+use crate::run_status::missing_features;
 use crate::statistics::seconds;
 
 /// Checks a history against the workload and settings in its header.
@@ -40,6 +41,12 @@ impl Checker for PipelineChecker {
     fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
         let facts = Facts::new(history)?;
         let mut verdict = VerdictBuilder::new(&facts.info.workload);
+        if let Some(reason) = missing_features(history) {
+            // A subject that did not get what it asked for may misbehave for that reason alone.
+            verdict.unknown(reason);
+            input::check(&facts, &mut verdict);
+            return Ok(verdict.finish().into());
+        }
         if let Some(reason) = facts.incomplete_reason() {
             verdict.unknown(reason);
         }

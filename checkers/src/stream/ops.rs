@@ -3,7 +3,7 @@
 use super::event::{Event, EventKind, FetchResponse};
 use super::{LogStream, NO_PARTITION, Pass, client_number};
 use crate::history::events::{
-    HarnessFailed, ScenarioIncomplete, Settled, Stopped, TopicChange, TopicDeleted,
+    HarnessFailed, MissingFeature, ScenarioIncomplete, Settled, Stopped, TopicChange, TopicDeleted,
 };
 use crate::history::{Observation, Op, OpType, Process};
 use crate::run_status::failed_restart;
@@ -118,6 +118,9 @@ impl LogStream {
         }
         if failed_restart(op).is_some() {
             self.require_full_check("a node that did not restart");
+        }
+        if MissingFeature::is(op) {
+            self.require_full_check("a request for a feature that the broker lacks");
         }
         if HarnessFailed::is(op) {
             self.require_full_check("a run in which the harness failed");

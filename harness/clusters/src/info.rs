@@ -13,6 +13,7 @@ use plimsoll_workloads::transport::{
 };
 use serde_json::{Value, json};
 
+use crate::missing_features::MissingFeatureFiles;
 use crate::proxy::{HostProxy, Proxy};
 use crate::system::ResolvedSystem;
 
@@ -45,6 +46,8 @@ pub struct ClusterInfo {
     pub host_proxy: Option<HostProxy>,
     /// The prefix of Kafka's variables in each compose service that takes its settings from them.
     pub services: BTreeMap<String, String>,
+    /// Where built-in brokers that run as local processes report what they lack.
+    pub missing_features: MissingFeatureFiles,
     /// Set if the brokers are found through their metadata instead of the layout.
     pub(crate) remote: Option<RemoteCluster>,
 }
@@ -69,6 +72,7 @@ impl ClusterInfo {
             proxy: None,
             host_proxy: None,
             services: BTreeMap::new(),
+            missing_features: MissingFeatureFiles::default(),
             remote: None,
         }
     }

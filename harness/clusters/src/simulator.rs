@@ -194,6 +194,7 @@ impl Simulator {
             min_insync: Some(options.min_insync().into()),
             unclean_elections: Some(options.unclean_elections),
             elr: Some(effective.elr),
+            broker_config: Some(options.broker_config.lines()),
             bug: bugs
                 .map(str::parse)
                 .collect::<Result<_, _>>()

@@ -351,7 +351,11 @@ fn errors_suggest_a_fix() {
         ),
         ("topic=a/b", "letters"),
         ("system=redis:fsync=always workload=log", "key-value store"),
-        ("broker-config=a=1", "docs/reference/broker.md"),
+        ("broker-config=a=1", "use --system kafka"),
+        (
+            "broker-config=auto.create.topics.enable=no",
+            "true or false",
+        ),
         ("system=kafka broker-config=a", "not NAME=VALUE"),
         (
             "scenario=isr-expand-missing-records simulate",

@@ -129,6 +129,7 @@ pub fn finished(
         tests_producer: applies(run, Key::Idempotent),
         settings: settings(run).into_iter().collect(),
         services: run.cluster.services.clone(),
+        missing_features: history.observations().map(|(_, it)| it).collect(),
         situations: crate::situation::reached(history),
         scenario: has_steps.then(|| {
             ScenarioMeasures::new(

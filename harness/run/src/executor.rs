@@ -17,6 +17,7 @@ use crate::failure::report_failure;
 use crate::follow_up::run_follow_up;
 use crate::header::{header, write_test_files};
 use crate::job::Job;
+use crate::missing_features;
 use crate::progress::Progress;
 use crate::result::RunResult;
 use crate::workloads::library;
@@ -129,14 +130,16 @@ impl Executor<'_> {
             start,
             watcher: &mut Progress::new(effective),
         };
-        let outcome = self.cluster.execute(effective, execution)?;
+        let mut outcome = self.cluster.execute(effective, execution)?;
+        let run = Run::new(effective, self.cluster.info(), record);
+        missing_features::record(run, &mut outcome)?;
         if let Some(script) = self
             .job
             .follow_up
             .as_ref()
             .filter(|_| outcome.is_complete())
         {
-            run_follow_up(script, Run::new(effective, self.cluster.info(), record))?;
+            run_follow_up(script, run)?;
         }
         Ok(outcome)
     }

@@ -19,6 +19,7 @@ mod guarantees;
 mod header;
 mod job;
 mod measure;
+mod missing_features;
 mod progress;
 mod reference;
 mod reference_file;

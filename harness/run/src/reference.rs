@@ -129,7 +129,8 @@ pub fn record_reference(
 
 fn run(options: &Overrides, out: &Path, interrupted: &AtomicBool) -> anyhow::Result<History> {
     let child = Child::new(Job::new(vec![child_spec(options, out)?]))?;
-    let finished = match child.run_one(child.command()?, interrupted)? {
+    let result = child.run_one(child.command()?, interrupted)?;
+    let finished = match result.require_features() {
         RunResult::Finished(finished) => finished,
         RunResult::Unsupported(reason, _) => return Err(unsupported(reason)),
         RunResult::Usage(reason, _) => bail!(UsageError(reason)),

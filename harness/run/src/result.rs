@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use plimsoll_checkers::StoredVerdict;
+use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_engine::exit::error_chain;
 use plimsoll_engine::usage::{Culprits, Unsupported, UsageError};
 use serde::de::DeserializeOwned;
@@ -49,6 +50,8 @@ pub struct Finished {
     pub settings: BTreeMap<String, String>,
     /// The prefix of Kafka's variables in each compose service that has any.
     pub services: BTreeMap<String, String>,
+    /// What clients asked the built-in broker for in vain.
+    pub missing_features: BTreeSet<MissingFeature>,
     /// The situations that the run reached.
     pub situations: BTreeSet<Situation>,
     /// Present if a scenario with steps ran.
@@ -79,6 +82,17 @@ impl RunResult {
         } else {
             Self::Failed(reason, names)
         }
+    }
+
+    /// Turns a test whose clients need another system into a usage error, for a caller that would
+    /// otherwise draw conclusions from its measurements.
+    #[must_use]
+    pub fn require_features(self) -> Self {
+        let reason = match &self {
+            Self::Finished(finished) => MissingFeature::explain(&finished.missing_features),
+            _ => None,
+        };
+        reason.map_or(self, |reason| Self::Usage(reason, Vec::new()))
     }
 
     /// Returns the results of a finished test.

@@ -155,7 +155,7 @@ fn describe_up(command: Command) -> Command {
         ),
         (
             Key::Partitions,
-            "Number of partitions of a topic that a `topic` request creates [default: 1]",
+            "Number of partitions of a new topic, unless its creator chooses one [default: 1]",
         ),
         (
             Key::TopicConfig,

@@ -8,6 +8,7 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use serde_json::Value;
 
 use crate::binary::{PLIMSOLL, assert_exit_code, plimsoll, plimsoll_command, stderr};
+use crate::broker::wire::{Producer, call, request, string};
 use crate::fixtures::fixture_path;
 use crate::prerequisites::{require_java, require_python};
 use crate::wait::eventually;
@@ -48,6 +49,12 @@ impl Up {
         let response = self.request(line);
         assert_eq!(response["ok"], true, "{line}: {response}");
         response
+    }
+
+    /// Connects to a cluster of one broker.
+    fn connect(&self) -> Producer {
+        let address = self.greeting["bootstrap_servers"].as_str().unwrap();
+        Producer(TcpStream::connect(address).unwrap())
     }
 
     fn is_listening(&self) -> bool {
@@ -116,6 +123,64 @@ fn steps_act_on_the_users_topics_and_a_bad_one_ends_nothing() {
     assert!(up.is_listening());
     assert_eq!(up.child.wait().unwrap().code(), Some(2));
     assert!(!up.is_listening() && !has_process_in(dir.path()));
+}
+
+#[test]
+fn a_request_for_a_missing_feature_prevents_a_pass_and_negotiation_does_not() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut up = Up::start(&mut plimsoll_command(dir.path(), "up --nodes 1"));
+    up.ok(r#"{"topic":"a"}"#);
+    let mut client = up.connect();
+    call(&mut client.0, &request(18, 99, &[])).unwrap();
+    assert!(client.send("a", &["x".repeat(1_000_000)]));
+    assert!(!client.send("a", &["x".repeat(1 << 20)]), "Kafka's limit");
+    up.ok(r#"{"supported":true}"#);
+    assert_eq!(up.ok(r#"{"check":true}"#)["verdict"], "valid");
+
+    assert!(!client.create("b", 1, &[("delete.retention.ms", "1")]));
+    up.ok(r#"{"inject":"kill","target":"n1"}"#);
+    let expected = "(the topic setting delete.retention.ms); use --system kafka";
+    let error = up.request(r#"{"supported":true}"#)["error"].to_string();
+    assert!(error.contains(expected), "{error}");
+    let report = up.ok(r#"{"check":true}"#);
+    assert_eq!(report["verdict"], "unknown");
+    let summary = report["summary"].to_string();
+    assert!(summary.contains("delete.retention.ms"), "{summary}");
+    assert_eq!(up.child.wait().unwrap().code(), Some(2));
+}
+
+/// Checks whether asking for a topic's metadata creates it, with the partitions of `--partitions`.
+fn assert_automatic_creation_follows_the_options(system: &str) {
+    for is_automatic in [true, false] {
+        let dir = tempfile::tempdir().unwrap();
+        let mut line = format!("up --system {system} --nodes 1 --partitions 3");
+        if !is_automatic {
+            line += " --broker-config auto.create.topics.enable=false";
+        }
+        let mut up = Up::start(&mut plimsoll_command(dir.path(), &line));
+        let metadata = [&[0, 0, 0, 1][..], &string("a"), &[1]].concat();
+        call(&mut up.connect().0, &request(3, 4, &metadata)).unwrap();
+        // The controller creates topics in order.
+        up.ok(r#"{"topic":"later"}"#);
+        let count = if is_automatic { 3 } else { 2 };
+        let is_created = up.request(r#"{"topic":"a","partitions":2}"#)["ok"] == true;
+        assert_eq!(is_created, !is_automatic);
+        let topic = up.ok(r#"{"topic":"a"}"#);
+        assert_eq!(topic["partitions"].as_array().unwrap().len(), count);
+        up.child.wait().unwrap();
+    }
+}
+
+#[test]
+fn automatic_creation_follows_the_options() {
+    assert_automatic_creation_follows_the_options("builtin");
+}
+
+#[test]
+#[ignore = "requires Java and Maven"]
+fn nightly_automatic_creation_follows_the_options_on_kafka() {
+    require_java();
+    assert_automatic_creation_follows_the_options("kafka");
 }
 
 #[test]

@@ -83,11 +83,30 @@ def kafka(
             cluster.reset(delete_topics=True)
 
 
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_call(item: pytest.Item) -> None:
+    """Runs after a test has passed, which proves nothing if the built-in broker lacked something that it needed."""
+    __tracebackhide__ = True
+    if _CLUSTER in item.stash and (reason := _missing_features(item.stash[_CLUSTER])):
+        raise PlimsollError(reason)
+
+
+def _missing_features(cluster: Cluster) -> str | None:
+    try:
+        if cluster.is_running():
+            cluster.step(supported=True)
+    except PlimsollError as error:
+        return f"{error} (in pytest: --kafka system=...)"
+    return None
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
     report = (yield).get_result()
     if call.when == "call" and report.failed and _CLUSTER in item.stash:
         report.is_plimsoll_error = bool(call.excinfo and call.excinfo.errisinstance(PlimsollError))
+        if reason := _missing_features(item.stash[_CLUSTER]):
+            report.sections.append(("plimsoll: missing features", reason))
         report.sections.append(("plimsoll", _describe_faults(item.stash[_CLUSTER])))
 
 

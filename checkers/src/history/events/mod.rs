@@ -4,6 +4,7 @@
 
 mod cluster;
 mod fault;
+mod missing_feature;
 mod progress;
 #[cfg(test)]
 mod tests;
@@ -13,6 +14,7 @@ use serde::Deserialize;
 
 pub use cluster::*;
 pub use fault::*;
+pub use missing_feature::*;
 pub use progress::*;
 pub use topic::*;
 
@@ -40,6 +42,7 @@ pub(super) fn validate(op: &Op) -> Result<(), String> {
         TopicChange::NAME => TopicChange::deserialize(fields).err(),
         TopicDeleted::NAME => TopicDeleted::deserialize(fields).err(),
         LogEnd::NAME => LogEnd::deserialize(fields).err(),
+        MissingFeature::NAME => MissingFeature::deserialize(fields).err(),
         _ => FaultEvent::parse(op).and_then(Result::err),
     };
     error.map_or(Ok(()), |error| {
@@ -62,6 +65,7 @@ super::observation::observations! {
     ReplicaUnread = "replica-unread",
     ReplicaValues = "replica",
     Disagreement = "disagree",
+    MissingFeature = "missing-feature",
     PhaseStart = "phase",
     StepDone = "step",
     Stopped = "stopped",

@@ -105,6 +105,26 @@ fn assert_verdict(run: &TestRun, valid: Validity, violations: &[&str]) {
 }
 
 #[test]
+fn an_application_that_asked_for_a_missing_feature_neither_passes_nor_fails() {
+    use crate::history::events::{FeatureKind, MissingFeature};
+
+    let reference = learn(&copies(), &copies());
+    let feature = MissingFeature {
+        kind: FeatureKind::RemovedVersion,
+        name: "Fetch version 3".to_owned(),
+    };
+    for (records, otherwise) in [(copies(), Valid), (without(&copies(), 4), Invalid)] {
+        let mut run = run("at-least-once", &reference, &records);
+        assert_eq!(run.check().valid, otherwise);
+        run.push(feature.to_op());
+        assert_verdict(&run, Unknown, &[]);
+        let reason = run.check().reason.unwrap();
+        assert!(reason.contains("(Fetch version 3)"), "{reason}");
+        assert!(reason.contains("--system kafka:3"), "{reason}");
+    }
+}
+
+#[test]
 fn a_loss_is_found_in_every_shape_and_the_reference_itself_passes() {
     let filtered = each(|id| (id % 3 > 0).then(|| id.to_string()));
     let doubled = [copies(), each(|id| Some(format!("{id} again")))].concat();

@@ -155,6 +155,7 @@ impl<P: Strategy> Executor<'_, P> {
         wall_ms: u64,
         planned: &[P::Trial],
     ) -> anyhow::Result<()> {
+        let result = result.require_features();
         let has_run = state.records.iter().any(|it| it.measurements().is_some());
         state.failed_starts +=
             usize::from(!has_run && matches!(result, RunResult::Usage(..) | RunResult::Failed(..)));

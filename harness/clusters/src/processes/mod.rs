@@ -24,6 +24,7 @@ use crate::effective::{Effective, disk_config};
 use crate::evidence;
 use crate::info::{ClusterInfo, INSTANCE_LOG_DIR};
 use crate::live::LiveNodes;
+use crate::missing_features::MissingFeatureFiles;
 
 /// Fields are dropped in this order, so the lab outlives everything inside it.
 struct Processes {
@@ -133,7 +134,8 @@ impl Processes {
         let nodes_dir = self.shared_dir.clone().unwrap_or_else(|| dir.nodes());
         let absolute = std::path::absolute(&nodes_dir)?;
         info.layout = info.layout.clone().in_dir(&absolute);
-        let settings = cluster_settings(effective, &info.system.version);
+        info.missing_features = MissingFeatureFiles::new(&info.layout);
+        let settings = cluster_settings(effective, info);
         let system = self
             .system
             .insert(info.system.instantiate(&info.layout, &settings, absolute));
@@ -225,18 +227,23 @@ impl Cluster for Processes {
 }
 
 /// Returns the settings that the nodes are started with.
-fn cluster_settings(effective: &Effective<'_>, version: &str) -> ClusterSettings {
+fn cluster_settings(effective: &Effective<'_>, info: &ClusterInfo) -> ClusterSettings {
     let options = &effective.options;
     // A later line replaces an earlier one, so these replace the description's and yield to the user's.
     let defaults = KAFKA_OTHER_TIMERS
         .iter()
         .filter(|_| options.keeps_kafka_timers());
     let mut defaults = String::from_iter(defaults.map(|(name, ms)| format!("{name}={ms}\n")));
-    if options.workload.properties().has_user_clients && options.system.properties.kafka.is_some() {
+    let takes_kafka_names = options.system.properties.kafka.is_some() || info.is_built_in_broker();
+    if options.workload.properties().has_user_clients && takes_kafka_names {
         // Applications rely on Kafka's default for topics such as those of dead letters.
         let replicas = options.replication_factor;
         defaults +=
             &format!("auto.create.topics.enable=true\ndefault.replication.factor={replicas}\n");
+        if options.workload.is_external() {
+            // `up` has no topic of its own for the option to describe.
+            defaults += &format!("num.partitions={}\n", options.partitions);
+        }
     }
     ClusterSettings {
         replica_lag_time_max_ms: options.replica_lag_time_max.ms,
@@ -251,6 +258,6 @@ fn cluster_settings(effective: &Effective<'_>, version: &str) -> ClusterSettings
         elr: effective.elr,
         bug: options.bug.clone(),
         seed: effective.seed,
-        version: version.to_owned(),
+        version: info.system.version.clone(),
     }
 }

@@ -10,6 +10,7 @@ mod workload;
 use std::path::PathBuf;
 use std::rc::Rc;
 
+use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::point_latest;
 use plimsoll_engine::runner::RunOutcome;
@@ -51,6 +52,14 @@ pub(crate) fn serve(executor: &mut Executor<'_>, spec: &RunSpec) -> anyhow::Resu
                 let _ = std::fs::remove_file(&link);
                 earlier.as_deref().into_iter().for_each(point_latest);
                 say!("plimsoll: stopped before any record or fault, so there is no report");
+                worst = Exit::Unknown;
+            }
+        }
+        // A run without records has no report to say this.
+        let features = executor.cluster.info().missing_features.read()?;
+        if let Some(reason) = MissingFeature::explain(&features) {
+            say!("plimsoll: {reason}");
+            if worst == Exit::Valid {
                 worst = Exit::Unknown;
             }
         }

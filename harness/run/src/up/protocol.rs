@@ -20,6 +20,8 @@ const STEPS: [&str; 7] = ["inject", "heal", "wait", "sleep", "assign", "for-each
 pub enum Request {
     Step(Box<Step>),
     Topic(TopicRequest),
+    /// Fails if a client has asked the built-in broker for something that it lacks.
+    Supported,
     End(Ending),
 }
 
@@ -54,12 +56,13 @@ impl Request {
         let has_flag = fields.contains_key("reset")
             && fields.get("delete-topics").is_some_and(Value::is_boolean);
         let deletes_topics = has_flag && fields.remove("delete-topics") == Some(true.into());
-        for (name, ending) in [
-            ("check", Ending::Check),
-            ("reset", Ending::Reset { deletes_topics }),
+        for (name, request) in [
+            ("check", Self::End(Ending::Check)),
+            ("reset", Self::End(Ending::Reset { deletes_topics })),
+            ("supported", Self::Supported),
         ] {
             match fields.get(name) {
-                Some(Value::Bool(true)) if fields.len() == 1 => return Ok(Self::End(ending)),
+                Some(Value::Bool(true)) if fields.len() == 1 => return Ok(request),
                 Some(_) => return Err(format!(r#"expected {{"{name}":true}}"#)),
                 None => {}
             }
@@ -69,7 +72,7 @@ impl Request {
                 .map(Self::Topic)
                 .map_err(|it| it.to_string()),
             false if !STEPS.iter().any(|it| fields.contains_key(*it)) => Err(format!(
-                "expected one of topic, check, reset, {}",
+                "expected one of topic, check, reset, supported, {}",
                 STEPS.join(", ")
             )),
             false => steps.step(fields, number).map(|it| Self::Step(it.into())),

@@ -4,9 +4,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
+use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_checkers::history::{Header, OpType, Outcome};
 use plimsoll_checkers::{Checker, LogChecker};
-use plimsoll_clusters::{BoundWorkload, Effective};
+use plimsoll_clusters::{BoundWorkload, Effective, MissingFeatureFiles};
 use plimsoll_engine::session::{Cluster, Phase};
 use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
 use plimsoll_nemesis::faults::FaultKind;
@@ -36,6 +37,7 @@ struct Server {
     /// The faults that steps may inject, or `None` if the faults are random.
     enabled: Option<Vec<FaultKind>>,
     capabilities: Capabilities,
+    missing_features: MissingFeatureFiles,
     is_disposable: bool,
 }
 
@@ -60,6 +62,7 @@ pub fn bind(run: Run<'_>, console: Rc<Console>) -> anyhow::Result<BoundWorkload>
             .takes_steps()
             .then(|| run.options.faults.kinds.clone()),
         capabilities: cluster.capabilities.clone(),
+        missing_features: cluster.missing_features.clone(),
         is_disposable: cluster.is_disposable,
     };
     Ok(bind_async(run, Rc::new(server), settings))
@@ -197,10 +200,17 @@ impl Server {
                 Ok(Request::End(ending)) => return ending,
                 Ok(Request::Step(step)) => self.step(*step, topics).await,
                 Ok(Request::Topic(request)) => self.topic(&request, topics).await,
+                Ok(Request::Supported) => self.supported(),
                 Err(reason) => Err(reason),
             });
         }
         Ending::Close
+    }
+
+    fn supported(&self) -> Result<Value, String> {
+        let features = self.missing_features.read();
+        let features = features.map_err(|error| format!("{error:#}"))?;
+        MissingFeature::explain(&features).map_or(Ok(json!({})), Err)
     }
 
     async fn topic(&self, request: &TopicRequest, topics: &Topics) -> Result<Value, String> {

@@ -1,6 +1,7 @@
 //! Merges the sources of option values, from the highest precedence to the lowest.
 
 use plimsoll_broker::core::metadata::configs::KEYS;
+use plimsoll_broker::server::BrokerSetting;
 use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
 use plimsoll_systems::{Description, Protocol, SystemChoice};
 use plimsoll_workloads::WorkloadChoice;
@@ -200,7 +201,7 @@ fn check_topic_config(options: &Options) -> Result<(), UsageError> {
     let mut names = options.topic_config.iter().map(|(name, _)| name);
     match names.find(|name| !known().any(|known| known == *name)) {
         Some(name) if options.system == SystemChoice::BUILTIN => Err(UsageError(format!(
-            "--topic-config: the built-in broker does not support {name}{}; docs/reference/broker.md lists its settings",
+            "--topic-config: the built-in broker does not support {name}{}; use --system kafka, or see docs/reference/broker.md",
             suggestion(name, known())
         ))),
         _ => Ok(()),
@@ -208,11 +209,16 @@ fn check_topic_config(options: &Options) -> Result<(), UsageError> {
 }
 
 fn check_broker_config(options: &Options, description: &Description) -> Result<(), UsageError> {
+    if options.system == SystemChoice::BUILTIN {
+        for (name, value) in options.broker_config.iter() {
+            BrokerSetting::parse(name, value)
+                .map_err(|reason| UsageError(format!("--broker-config: {reason}")))?;
+        }
+    }
     if options.broker_config.is_empty() || description.uses("broker_config") {
         return Ok(());
     }
-    Err(usage_error(match options.system == SystemChoice::BUILTIN {
-        true => "--broker-config applies only to third-party brokers; see docs/reference/broker.md",
-        false => "--broker-config requires a {broker_config} placeholder in the system description",
-    }))
+    Err(usage_error(
+        "--broker-config requires a {broker_config} placeholder in the system description",
+    ))
 }

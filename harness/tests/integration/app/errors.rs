@@ -27,6 +27,16 @@ fn an_application_that_exits_is_reported_with_its_log() {
 }
 
 #[test]
+fn an_application_that_needs_what_the_broker_lacks_is_told_so() {
+    let fetch_v3 = r"\0\0\0\x0a\0\x01\0\x03\0\0\0\x01\xff\xff";
+    let app = format!(
+        r#"bash -c 'exec 3<>/dev/tcp/$(echo $KAFKA_BOOTSTRAP_SERVERS | tr : /); printf "{fetch_v3}" >&3; cat <&3; exit 1'"#
+    );
+    let parts = ["(Fetch version 3)", "--system kafka:3"];
+    assert_error(&Sandbox::new(), &app, &[], 64, &parts);
+}
+
+#[test]
 fn an_application_that_never_consumes_is_reported_with_its_log() {
     let (app, parts) = (
         "echo idle $((6 * 7)); sleep 600",

@@ -14,4 +14,4 @@ mod register_memory;
 mod script;
 mod settings;
 mod startup;
-mod wire;
+pub mod wire;

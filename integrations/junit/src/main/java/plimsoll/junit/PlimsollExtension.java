@@ -79,6 +79,8 @@ final class PlimsollExtension implements BeforeEachCallback, AfterEachCallback, 
             return;
         }
         try {
+            // A test proves nothing if the built-in broker lacked something that a client asked for.
+            cluster.process.request(Map.of("supported", true));
             cluster.heal();
         } finally {
             List<Report> reports = cluster.reset(annotation(context.getRequiredTestClass()).deleteTopics());

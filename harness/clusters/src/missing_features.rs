@@ -1,0 +1,44 @@
+//! Reads what clients have asked the built-in brokers for in vain.
+
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+use std::path::PathBuf;
+
+use anyhow::Context;
+use plimsoll_checkers::history::events::MissingFeature;
+use plimsoll_engine::system::Layout;
+
+/// The value of `--missing-features` in `systems/builtin.toml`. No fault affects this file, because
+/// it is outside the data directory.
+const FILE: &str = "missing-features.jsonl";
+
+/// The files in which nodes report the features that they lack. Other systems never create them.
+#[derive(Clone, Debug, Default)]
+pub struct MissingFeatureFiles(Vec<PathBuf>);
+
+impl MissingFeatureFiles {
+    pub(crate) fn new(layout: &Layout) -> Self {
+        Self(layout.nodes.iter().map(|it| it.dir.join(FILE)).collect())
+    }
+
+    /// Returns the features that were asked for since the cluster started. Earlier tests count,
+    /// because a client or a topic that did not get what it asked for can outlive its test.
+    ///
+    /// # Errors
+    /// If a file cannot be read or is malformed.
+    pub fn read(&self) -> anyhow::Result<BTreeSet<MissingFeature>> {
+        let mut features = BTreeSet::new();
+        for path in &self.0 {
+            let context = || format!("reading {}", path.display());
+            let text = match std::fs::read_to_string(path) {
+                Err(error) if error.kind() == ErrorKind::NotFound => continue,
+                text => text.with_context(context)?,
+            };
+            // An incomplete line is still being written, and its request has no response yet.
+            for line in text.split_inclusive('\n').filter(|it| it.ends_with('\n')) {
+                features.insert(serde_json::from_str(line).with_context(context)?);
+            }
+        }
+        Ok(features)
+    }
+}

@@ -1,0 +1,32 @@
+//! Adds the features that the built-in broker lacked to a run's history.
+
+use anyhow::bail;
+use plimsoll_checkers::history::Observation;
+use plimsoll_checkers::history::events::{MissingFeature, Phase};
+use plimsoll_engine::runner::RunOutcome;
+use plimsoll_engine::usage::UsageError;
+
+use crate::context::Run;
+
+/// Records the features in the journal of a session that has ended.
+///
+/// # Errors
+/// A usage error if the clients failed to start without them, since the failure's own advice would
+/// mislead.
+pub fn record(run: Run<'_>, outcome: &mut RunOutcome) -> anyhow::Result<()> {
+    let features = run.cluster.missing_features.read()?;
+    for feature in &features {
+        // The recorder raises the time to that of the last operation.
+        outcome.recorder.record(&mut feature.to_op(), 0);
+    }
+    let has_failed_to_start = outcome.failure.is_some()
+        && outcome.session.phase() == Phase::Setup
+        && !run.options.workload.is_external();
+    if let Some(reason) = MissingFeature::explain(&features).filter(|_| has_failed_to_start) {
+        let dir = run.record.dir.path().display();
+        bail!(UsageError(format!(
+            "the test could not start: {reason}. The logs are in {dir}"
+        )));
+    }
+    Ok(())
+}
