@@ -23,6 +23,7 @@ mod check_result;
 mod checker;
 mod choice;
 mod consistency;
+mod coverage;
 mod exercised;
 mod facts;
 mod fault_description;
@@ -54,6 +55,7 @@ pub use checker::{
     AnyVerdict, CheckError, Checker, KeyValueChecker, LogChecker, ModelChecker, check_all,
 };
 pub use consistency::Consistency;
+pub use coverage::{Conclusion, Coverage, Gap};
 pub use facts::faults::{FAULT_MARGIN_NS, FaultWindow};
 pub use fault_description::{DataLoss, FaultDescription, FaultEffect};
 pub use finding::Finding;
