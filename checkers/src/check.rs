@@ -6,6 +6,7 @@ use crate::causes::LossEvidence;
 use crate::check_result::Findings;
 use crate::consistency;
 use crate::exercised::FaultCoverage;
+use crate::exposure::Exposure;
 use crate::facts::Facts;
 use crate::finding::FindingSink;
 use crate::history::events::Unchecked;
@@ -100,6 +101,10 @@ fn unknown_reasons(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
             "not recovered at the settle limit: {}",
             settled.unsettled.join(", ")
         ));
+    }
+    if measures.is_from_proxy {
+        let gaps = Exposure::gaps(&Exposure::measure(facts.history), &|_| true);
+        unknown_reasons.extend(gaps.iter().map(ToString::to_string));
     }
     if facts.has_final_reads {
         unknown_reasons.extend(unread(facts, measures));

@@ -25,6 +25,7 @@ mod choice;
 mod consistency;
 mod coverage;
 mod exercised;
+mod exposure;
 mod facts;
 mod fault_description;
 mod finding;
@@ -56,6 +57,7 @@ pub use checker::{
 };
 pub use consistency::Consistency;
 pub use coverage::{Conclusion, Coverage, Gap};
+pub use exposure::Exposure;
 pub use facts::faults::{FAULT_MARGIN_NS, FaultWindow};
 pub use fault_description::{DataLoss, FaultDescription, FaultEffect};
 pub use finding::Finding;

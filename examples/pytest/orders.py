@@ -1,17 +1,24 @@
-"""A service that publishes orders. With ORDERS_BUGGY=1, it has two common mistakes."""
+"""A service that publishes orders. ORDERS_BUG gives it one of three common mistakes."""
 
 import os
 
 from confluent_kafka import Producer
 
-# The leader acknowledges before it replicates, and a retry can write an order again.
-BUGGY = {"acks": 1, "enable.idempotence": False}
-FIXED = {"acks": "all", "enable.idempotence": True}
+SETTINGS = {"acks": "all", "enable.idempotence": True}
+BUGS = {
+    # The leader acknowledges before it replicates.
+    "acks-1": {"acks": 1, "enable.idempotence": False},
+    # A retry can write an order again.
+    "no-idempotence": {"enable.idempotence": False},
+    # The producer gives up before a failover has finished.
+    "short-timeout": {"delivery.timeout.ms": 100},
+}
 
 
 class OrderService:
     def __init__(self, bootstrap_servers: str) -> None:
-        settings = BUGGY if os.environ.get("ORDERS_BUGGY") == "1" else FIXED
+        bug = os.environ.get("ORDERS_BUG")
+        settings = SETTINGS | (BUGS[bug] if bug else {})
         self._producer = Producer({"bootstrap.servers": bootstrap_servers, **settings})
         self.confirmed: list[str] = []
 

@@ -8,7 +8,7 @@ use super::producers::ProducerInstances;
 use super::records::{Barrier, Event, NEVER, Read, Send};
 use super::topics::Topics;
 use super::{Facts, Partition, holes};
-use crate::history::events::{LogEnd, Settled, TopicGone};
+use crate::history::events::{LogEnd, RecordsRemoved, Settled, TopicGone};
 use crate::history::txn::POLL_UNCOMMITTED;
 use crate::history::{History, Observation, Op, OpType, Outcome, Process, SendMop};
 
@@ -71,6 +71,12 @@ pub(super) fn facts<'h>(
             .filter(|(_, keys)| keys.iter().any(|key| key == partition.key))
             .map(|(position, _)| *position);
         partition.topic_gone = confirmed.or(partition.topic_gone);
+    }
+    for (_, removed) in history.observations::<RecordsRemoved>() {
+        let mut partitions = facts.partitions.iter_mut();
+        if let Some(partition) = partitions.find(|it| it.key == removed.key) {
+            partition.accept_removals(removed);
+        }
     }
     facts.has_final_reads = facts
         .partitions

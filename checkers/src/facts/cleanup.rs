@@ -16,6 +16,7 @@ use super::Partition;
 use super::records::{Absence, Send, widen};
 use super::topics::Topics;
 use crate::guarantees::{Scope, Settings};
+use crate::history::events::RecordsRemoved;
 use crate::history::{Cleanup, History, Outcome, record_key};
 
 /// Brokers measure age by the wall clock, histories by a monotonic one.
@@ -35,6 +36,8 @@ pub(crate) struct CleanupBounds {
     newest: BTreeMap<i64, i64>,
     /// The settings permit losing committed records, so a read does not prove that a record stayed.
     reads_may_vanish: bool,
+    /// The values that the final read itself found to be removed.
+    observed: BTreeSet<i64>,
 }
 
 impl CleanupBounds {
@@ -72,7 +75,25 @@ impl Partition<'_> {
     /// Returns whether a replica may lack this record because of retention or compaction.
     pub(crate) fn is_removable(&self, offset: i64, value: i64) -> bool {
         let expired = |row: usize| self.cleanup.is_expired(offset, &self.sends[row]);
-        self.cleanup.is_superseded(offset, value) || self.send_of(value).is_some_and(expired)
+        self.cleanup.observed.contains(&value)
+            || self.cleanup.is_superseded(offset, value)
+            || self.send_of(value).is_some_and(expired)
+    }
+
+    /// Takes over what the final read of the user's own records found to be removed.
+    pub(super) fn accept_removals(&mut self, removed: RecordsRemoved) {
+        for (values, absence) in [
+            (removed.deleted, Absence::Expired),
+            (removed.compacted, Absence::Compacted),
+        ] {
+            for &value in &values {
+                let send = self.send_of(value).map(|row| &mut self.sends[row]);
+                if let Some(send) = send.filter(|it| it.final_offsets.is_none()) {
+                    send.absence = Some(absence);
+                }
+            }
+            self.cleanup.observed.extend(values);
+        }
     }
 
     /// Returns whether compaction can explain a consumer skipping this record.
@@ -161,6 +182,7 @@ impl Partition<'_> {
             newest: BTreeMap::new(),
             reads_may_vanish: offsets_reused.is_some()
                 || header.guarantees.settings.as_ref().is_some_and(was_unclean),
+            observed: BTreeSet::new(),
         })
     }
 

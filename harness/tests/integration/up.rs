@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::binary::{PLIMSOLL, assert_exit_code, plimsoll, plimsoll_command, stderr};
 use crate::broker::wire::{Producer, call, request, string};
 use crate::fixtures::fixture_path;
-use crate::prerequisites::{require_java, require_python};
+use crate::prerequisites::{require_java, require_programs, require_python};
 use crate::wait::eventually;
 
 struct Up {
@@ -94,6 +94,7 @@ fn steps_act_on_the_users_topics_and_a_bad_one_ends_nothing() {
             "b-0",
         ),
         (r#"{"kill":1}"#, "topic, check"),
+        (r#"{"check":true,"topics":[]}"#, "NAME"),
         (r#"{"inject":"power"}"#, "enable-faults=power"),
         (r#"{"heal":"nothing"}"#, "no earlier step"),
         (
@@ -114,6 +115,7 @@ fn steps_act_on_the_users_topics_and_a_bad_one_ends_nothing() {
     }
     up.ok(r#"{"inject":"kill","target":"leader","partition":"a-1"}"#);
     up.ok(r#"{"wait":"leader-changes","partition":"a-1"}"#);
+    eventually("a refused connection", || !up.is_listening());
     assert_ne!(up.ok(r#"{"topic":"a"}"#)["partitions"][1]["leader"], leader);
     assert_eq!(
         up.ok(r#"{"reset":true,"delete-topics":true}"#)["verdict"],
@@ -258,7 +260,7 @@ fn expect(command: &mut Command, code: i32, texts: &[&str]) {
 }
 
 fn pytest(arguments: &str) -> Command {
-    let mut command = Command::new(require_python("confluent_kafka, pytest, xdist"));
+    let mut command = Command::new(require_python("aiokafka, confluent_kafka, pytest, xdist"));
     command
         .args(["-m", "pytest"])
         .args(arguments.split(' '))
@@ -275,14 +277,39 @@ fn the_pytest_plugin_passes_its_tests() {
 
 #[test]
 #[ignore = "requires pytest and confluent-kafka"]
-fn the_pytest_example_fails_only_for_the_buggy_service() {
-    let mut example = pytest("-n2 examples/pytest");
-    expect(&mut example, 0, &["3 passed"]);
-    expect(
-        example.env("ORDERS_BUGGY", "1"),
-        1,
-        &["2 failed", "was lost", "use acks=all"],
-    );
+fn each_test_of_the_pytest_example_fails_for_its_bug() {
+    expect(&mut pytest("-n2 examples/pytest"), 0, &["3 passed"]);
+    for (bug, test, evidence) in [
+        ("acks-1", "isolated_leader", "use acks=all"),
+        ("short-timeout", "broker_is_down", "assert [] == ['tea']"),
+        ("no-idempotence", "lost_response", "assert 1 == 0"),
+    ] {
+        let mut example = pytest(&format!("-k {test} examples/pytest"));
+        expect(example.env("ORDERS_BUG", bug), 1, &["1 failed", evidence]);
+    }
+}
+
+/// The other tests show that this code fails for a buggy service.
+#[test]
+fn every_documented_test_is_one_that_is_run() {
+    let read = |path| std::fs::read_to_string(fixture_path("../..").join(path)).unwrap();
+    let tested = [
+        "examples/pytest/test_orders.py",
+        "examples/spring-boot/src/test/java/orders/OrderServiceTest.java",
+        "integrations/pytest/tests/test_coverage.py",
+    ];
+    let tested = tested.map(read).concat();
+    for page in ["README.md", "docs/how-to/your-tests.md"].map(read) {
+        let blocks = page.split("```").skip(1).step_by(2);
+        let is_test = |it: &&str| it.contains("assert_no_loss") || it.contains("assertNoLoss");
+        let tests = Vec::from_iter(blocks.filter(is_test));
+        assert!(!tests.is_empty());
+        for block in tests {
+            let (_language, code) = block.split_once('\n').unwrap();
+            // A Java class can have further tests.
+            assert!(tested.contains(code.trim_end_matches("}\n")), "{code}");
+        }
+    }
 }
 
 #[test]
@@ -292,11 +319,29 @@ fn nightly_the_pytest_plugin_works_on_kafka_with_default_timers() {
     let options = "--kafka=system=kafka --kafka=default-timers=true";
     expect(
         &mut pytest(&format!(
-            "{options} examples/pytest integrations/pytest/tests/test_losses.py"
+            "{options} examples/pytest integrations/pytest/tests --ignore=integrations/pytest/tests/test_plugin.py"
         )),
         0,
         &[],
     );
+}
+
+#[test]
+#[ignore = "requires Node.js and npm"]
+fn nightly_a_retry_of_kafkajs_is_a_duplicate() {
+    require_programs(&["node", "npm"]);
+    let dir = tempfile::tempdir().unwrap();
+    let mut install = Command::new("npm");
+    install
+        .args(["install", "kafkajs@2.2.4", "--prefix"])
+        .arg(dir.path());
+    expect(&mut install, 0, &[]);
+    let mut script = Command::new("node");
+    script
+        .args(["harness/tests/scripts/retried_send.js", "--out"])
+        .arg(dir.path())
+        .env("NODE_PATH", dir.path().join("node_modules"));
+    expect(&mut script, 0, &["valid: 2 acknowledged, 1 duplicated"]);
 }
 
 fn maven(project: &str, goal: &str) -> Command {

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import itertools
 import warnings
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
+from .aio import AsyncCluster
 from .process import PlimsollError, Process, to_text
 
 
@@ -30,9 +31,11 @@ class Report:
     duplicated: int | None
     """The number of records that were written more than once, or ``None`` if the logs could not be read."""
     lost: list[LostRecord]
+    missing: int
+    """The number of records that were sent with ``acks=0``, and that no replica has."""
     summary: str = field(repr=False)
     timeline: list[str] = field(repr=False)
-    """One line for each fault since the previous check."""
+    """One line for each fault since the previous check, with the number of Produce requests that met it."""
     path: Path
     """The HTML report."""
 
@@ -81,6 +84,8 @@ class Cluster:
         self.system: str = self._process.greeting["system"]
         self.reports: list[Report] = []
         """The results of the checks since the last reset."""
+        self.aio = AsyncCluster(self)
+        """The same methods for a test with an event loop, which the blocking ones would stop."""
 
     def create_topic(
         self,
@@ -153,34 +158,36 @@ class Cluster:
             self._may_have_faults = False
             self.step(heal="all")
 
-    def check(self) -> Report:
+    def check(self, topics: Iterable[str] | None = None) -> Report:
         """Heals all faults, and compares what was acknowledged with every replica. Flush the producers first.
 
-        Raises ``PlimsollError`` if the check is inconclusive.
+        It covers all topics unless it gets some. Raises ``PlimsollError`` if the check is inconclusive, as it is
+        if no record was sent during a network fault.
         """
         __tracebackhide__ = True
-        return _conclusive(self._check())
+        return _conclusive(self._check(topics))
 
-    def _check(self) -> Report:
+    def _check(self, topics: Iterable[str] | None) -> Report:
         __tracebackhide__ = True
         self.heal()
-        response = self.step(check=True)
+        if topics is not None:
+            topics = [topics] if isinstance(topics, str) else list(topics)
+        response = self.step(check=True, topics=topics)
         if response["partitions"] and self._looked_up and self._looked_up.isdisjoint(response["partitions"]):
             names = ", ".join(sorted(self._looked_up))
             warnings.warn(f"the test looked up the leader of {names}, but no client wrote there", stacklevel=3)
         self.reports.append(_parse_report(response))
         return self.reports[-1]
 
-    def assert_no_loss(self) -> Report:
+    def assert_no_loss(self, topics: Iterable[str] | None = None) -> Report:
         """Like ``check``, but fails if a record was lost, even if the settings permit that, or a guarantee was violated.
 
         Raises ``PlimsollError`` if the check is inconclusive, or nothing was acknowledged.
         """
         __tracebackhide__ = True
-        report = self._check()
-        for it in self.reports:
-            if it.lost or it.verdict == "invalid":
-                raise AssertionError(it.summary)
+        report = self._check(topics)
+        if report.lost or report.missing or report.verdict == "invalid":
+            raise AssertionError(report.summary)
         if _conclusive(report).acknowledged == 0:
             raise PlimsollError(f"no record was acknowledged, as with acks=0; see {report.path}")
         return report
@@ -221,5 +228,5 @@ def _parse_report(response: Mapping[str, Any]) -> Report:
     return Report(
         lost=[LostRecord(**record) for record in response["lost"]],
         path=Path(response["report"]),
-        **{name: response[name] for name in ("verdict", "acknowledged", "duplicated", "summary", "timeline")},
+        **{name: response[name] for name in ("verdict", "acknowledged", "duplicated", "missing", "summary", "timeline")},
     )

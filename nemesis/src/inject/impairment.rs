@@ -38,6 +38,13 @@ impl ImpairmentNemesis {
         Self::with_topology(switch, Topology::from_lab(lab, ports, pinned_clients))
     }
 
+    /// Sets whether a fault also impairs the links between its targets and the unpinned clients.
+    #[must_use]
+    pub fn with_unpinned_clients(mut self, are_impaired: bool) -> Self {
+        self.topology.includes_unpinned = are_impaired;
+        self
+    }
+
     pub(super) fn with_topology(switch: SwitchControl, topology: Topology) -> Self {
         ImpairmentNemesis {
             switch,

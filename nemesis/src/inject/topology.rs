@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use super::link_map::LinkMap;
-use crate::faults::{ClusterView, Fault, GrudgeShape, LinkSelection, NodePair, PlanePorts};
+use crate::faults::{ClusterView, Fault, Grudge, GrudgeShape, LinkSelection, NodePair, PlanePorts};
 use crate::lab::{Lab, Netns, Overlay, UNPINNED_NETNS};
 use crate::links::Links;
 
@@ -20,6 +20,8 @@ pub(super) struct Topology {
     pub namespaces: BTreeMap<Ipv4Addr, Netns>,
     /// Whether clients are pinned to nodes.
     pinned_clients: bool,
+    /// Whether a fault also selects the links between its targets and the unpinned clients.
+    pub includes_unpinned: bool,
 }
 
 impl Topology {
@@ -29,6 +31,7 @@ impl Topology {
             links: LinkMap::new(lab.namespaces(), ports),
             namespaces: by_address(lab.namespaces()),
             pinned_clients,
+            includes_unpinned: false,
         }
     }
 
@@ -38,6 +41,7 @@ impl Topology {
             links: LinkMap::from_nodes(overlay.namespaces().zip(ports.iter().cloned())),
             namespaces: by_address(overlay.namespaces()),
             pinned_clients: false,
+            includes_unpinned: false,
         }
     }
 
@@ -49,11 +53,14 @@ impl Topology {
         view: &ClusterView,
     ) -> Result<Selection, String> {
         let placement = LinkSelection {
-            pinned_clients: self.pinned_clients,
+            pinned_clients: self.pinned_clients || self.includes_unpinned,
             outside: Some(UNPINNED_NETNS).filter(|name| self.links.contains(name)),
         };
         let plane = fault.plane().unwrap_or_default();
-        let (nodes, grudge) = placement.choose(shape, fault.selector(), plane, view)?;
+        let (nodes, mut grudge) = placement.choose(shape, fault.selector(), plane, view)?;
+        if self.includes_unpinned && plane.includes_clients() {
+            grudge.extend(links_to_unpinned(&nodes, &grudge));
+        }
         if let Some(name) = nodes.iter().find(|name| !self.links.contains(name)) {
             return Err(format!("{name} has no network of its own"));
         }
@@ -63,6 +70,20 @@ impl Topology {
             pairs: Vec::from_iter(grudge),
         })
     }
+}
+
+/// Returns the links between `targets` and the unpinned clients, in the directions that `grudge` has.
+fn links_to_unpinned(targets: &[String], grudge: &Grudge) -> Grudge {
+    let mut links = Grudge::new();
+    for (from, to) in grudge {
+        if targets.contains(from) {
+            links.insert((from.clone(), UNPINNED_NETNS.to_owned()));
+        }
+        if targets.contains(to) {
+            links.insert((UNPINNED_NETNS.to_owned(), to.clone()));
+        }
+    }
+    links
 }
 
 fn by_address<'a>(namespaces: impl Iterator<Item = &'a Netns>) -> BTreeMap<Ipv4Addr, Netns> {

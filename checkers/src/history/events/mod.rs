@@ -6,6 +6,7 @@ mod cluster;
 mod fault;
 mod missing_feature;
 mod progress;
+mod proxy;
 #[cfg(test)]
 mod tests;
 mod topic;
@@ -16,6 +17,7 @@ pub use cluster::*;
 pub use fault::*;
 pub use missing_feature::*;
 pub use progress::*;
+pub use proxy::*;
 pub use topic::*;
 
 use super::observation::{Observation, fields};
@@ -43,6 +45,7 @@ pub(super) fn validate(op: &Op) -> Result<(), String> {
         TopicDeleted::NAME => TopicDeleted::deserialize(fields).err(),
         LogEnd::NAME => LogEnd::deserialize(fields).err(),
         MissingFeature::NAME => MissingFeature::deserialize(fields).err(),
+        RecordsRemoved::NAME => RecordsRemoved::deserialize(fields).err(),
         _ => FaultEvent::parse(op).and_then(Result::err),
     };
     error.map_or(Ok(()), |error| {
@@ -62,6 +65,8 @@ super::observation::observations! {
     TopicChange = "topic-change",
     TopicDeleted = "topic-deleted",
     LogEnd = "log-end",
+    ProduceSent = "produce-sent",
+    RecordsRemoved = "records-removed",
     ReplicaUnread = "replica-unread",
     ReplicaValues = "replica",
     Disagreement = "disagree",

@@ -67,9 +67,10 @@ pub fn nemeses(
         let switch = lab
             .switch()
             .context("link impairments require the lab's switch")?;
-        members.push(Box::new(ImpairmentNemesis::new(
-            switch, lab, planes, pinned,
-        )));
+        // All of the user's own clients are unpinned, so they would never notice an impairment.
+        let nemesis = ImpairmentNemesis::new(switch, lab, planes, pinned)
+            .with_unpinned_clients(options.workload.is_external());
+        members.push(Box::new(nemesis));
     }
     Ok(members)
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{SocketAddr, TcpListener};
 use std::os::fd::{AsRawFd, FromRawFd, RawFd};
 use std::sync::{Arc, Mutex, Once};
 
@@ -24,7 +24,7 @@ use super::recorder::Recorder;
 use super::rewrite::Endpoints;
 use super::rules::{Route, Rules};
 use super::tap::Tap;
-use super::{LOCAL_CLIENTS, serve, spawn};
+use super::{LOCAL_CLIENTS, port, serve, spawn};
 
 /// Lists the descriptors of the inherited sockets.
 const VARIABLE: &str = "PLIMSOLL_LAB_LISTENERS";
@@ -40,7 +40,7 @@ impl HostPorts {
     /// # Errors
     /// If a socket cannot be bound.
     pub fn bind(count: usize) -> io::Result<Self> {
-        let listeners = (0..count).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)));
+        let listeners = (0..count).map(|_| port::bind());
         listeners.collect::<Result<_, _>>().map(Self)
     }
 
@@ -129,14 +129,13 @@ impl HostProxy {
                 },
                 recorder: Some(recorder.clone()),
             };
-            let _context = runtime.enter();
-            listener.set_nonblocking(true)?;
-            runtime.spawn(serve(
-                listener.try_into()?,
-                node.socket(port),
-                endpoints.clone(),
-                tap,
-            ));
+            let (broker, endpoints) = (node.socket(port), endpoints.clone());
+            let serve = move |it| serve(it, broker, endpoints.clone(), tap.clone());
+            runtime.spawn(async move {
+                if let Err(error) = port::mirror(listener, broker, serve).await {
+                    say!("plimsoll: clients can no longer reach the broker at {broker}: {error}");
+                }
+            });
         }
         Ok(Self {
             addresses,

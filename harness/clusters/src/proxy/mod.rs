@@ -7,6 +7,7 @@
 pub(crate) mod frame;
 mod host;
 mod nemesis;
+mod port;
 mod recorder;
 pub(crate) mod relay;
 mod request;

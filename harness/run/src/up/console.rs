@@ -10,17 +10,19 @@ use std::time::Duration;
 
 use nix::sys::signal::{SigSet, Signal, kill};
 use nix::unistd::Pid;
-use plimsoll_checkers::{AnyVerdict, Validity};
+use plimsoll_checkers::Validity;
+use plimsoll_checkers::history::History;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::runner::real::stop;
 use plimsoll_nemesis::faults::FaultKind;
-use plimsoll_report::{RunReport, Screen};
+use plimsoll_report::RunReport;
 use plimsoll_spec::scenario::StepParser;
 use plimsoll_workloads::external::{Ledger, TopicSettings};
 use serde_json::{Value, json};
 use tokio::sync::{Mutex, mpsc, watch};
 
-use super::protocol::{self, Ending};
+use super::protocol::Ending;
+use super::results::{Results, Scope, log_verdict};
 
 const PARENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The waits after the signal that stops an orphan's run, and after the one that aborts it.
@@ -30,6 +32,10 @@ const ORPHAN_WAITS: [Duration; 2] = [Duration::from_millis(400), Duration::from_
 #[derive(Default)]
 pub struct RunLog {
     pub ending: Ending,
+    /// The topics of the check that ended it.
+    pub scope: Scope,
+    /// The verdict of that check.
+    pub verdict: Option<Validity>,
     pub has_traffic: bool,
     /// Whether it has ended without a record, a check or a step that injects a fault.
     pub is_idle: bool,
@@ -47,10 +53,7 @@ pub struct Console {
     pub initial_topics: RefCell<BTreeSet<String>>,
     pub parser: RefCell<StepParser>,
     pub ledger: RefCell<Ledger>,
-    /// The records that were lost since the last reset.
-    pub lost: RefCell<Vec<Value>>,
-    /// The summary of the first invalid run since the last reset.
-    pub violation: RefCell<Option<String>>,
+    pub results: RefCell<Results>,
     pub run: RefCell<RunLog>,
 }
 
@@ -73,8 +76,7 @@ impl Console {
             initial_topics: RefCell::default(),
             parser: RefCell::default(),
             ledger: RefCell::default(),
-            lost: RefCell::default(),
-            violation: RefCell::default(),
+            results: RefCell::default(),
             run: RefCell::default(),
         })
     }
@@ -113,35 +115,22 @@ impl Console {
     }
 
     /// Responds with the report in `dir`.
-    pub fn deliver(&self, report: &RunReport<'_>, dir: &Path) -> anyhow::Result<()> {
-        let AnyVerdict::Log(verdict) = report.verdict() else {
-            anyhow::bail!("the history was not checked as a log");
-        };
-        let (measures, mut lost) = (&verdict.measures, self.lost.borrow_mut());
-        let acknowledged = measures.acked + lost.len() as u64;
-        for record in &measures.lost {
+    pub fn deliver(
+        &self,
+        history: &History,
+        report: &RunReport<'_>,
+        dir: &Path,
+    ) -> anyhow::Result<()> {
+        for record in &log_verdict(report)?.measures.lost {
             // A later history would lack the cause of this loss.
             self.ledger.borrow_mut().forget(record.value);
-            lost.extend(protocol::lost_record(record));
         }
-        // The run's command starts the cluster, but does not repeat the caller's test.
-        let summary = report.terminal_with_replay(Screen::PLAIN, None);
-        let summary = summary.trim_end().to_owned();
-        let mut violation = self.violation.borrow_mut();
-        if verdict.valid == Validity::Invalid {
-            violation.get_or_insert_with(|| summary.clone());
-        }
-        let partitions = json!(Vec::from_iter(self.run.borrow().topics.keys()));
-        self.answer_ending(json!({
-            "partitions": partitions,
-            "verdict": protocol::verdict_name(violation.as_ref().map_or(verdict.valid, |_| Validity::Invalid)),
-            "acknowledged": acknowledged,
-            "duplicated": report.verdict().totals().duplicates,
-            "lost": *lost,
-            "summary": violation.as_ref().unwrap_or(&summary),
-            "timeline": protocol::timeline(measures),
-            "report": std::path::absolute(dir.join("report.html"))?,
-        }));
+        let scope = self.run.borrow().scope.clone();
+        let (verdict, mut response) = self.results.borrow_mut().add(history, report, &scope)?;
+        self.run.borrow_mut().verdict = Some(verdict);
+        response["partitions"] = json!(Vec::from_iter(self.run.borrow().topics.keys()));
+        response["report"] = json!(std::path::absolute(dir.join("report.html"))?);
+        self.answer_ending(response);
         Ok(())
     }
 }

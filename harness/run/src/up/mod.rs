@@ -5,6 +5,7 @@
 
 mod console;
 mod protocol;
+mod results;
 mod workload;
 
 use std::path::PathBuf;
@@ -42,8 +43,7 @@ pub(crate) fn serve(executor: &mut Executor<'_>, spec: &RunSpec) -> anyhow::Resu
             (Ending::Check, _) => continue,
             (Ending::Reset { .. }, _) => {
                 console.ledger.take();
-                console.lost.take();
-                console.violation.take();
+                console.results.take();
                 continue;
             }
             (Ending::Close, Some(dir)) => point_latest(dir),
@@ -100,10 +100,12 @@ fn run(
         if outcome.is_complete() {
             saved?;
         }
-        conclude(run, outcome, Vec::new(), &|_, report| {
-            console.deliver(report, record.dir.path())
+        conclude(run, outcome, Vec::new(), &|history, report| {
+            console.deliver(history, report, record.dir.path())
         })
     });
     let exit = concluded.map_err(|error| report_failure(run, error))?;
+    let verdict = console.run.borrow().verdict;
+    let exit = verdict.map_or(exit, Exit::from_validity);
     Ok(Some((exit, record.dir.path().to_owned())))
 }

@@ -1,11 +1,11 @@
 //! The requests and responses of `docs/reference/up.md`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::{NonZeroU8, NonZeroU16};
 
 use plimsoll_checkers::LostRecord;
 use plimsoll_checkers::history::events::StepOutcome;
-use plimsoll_checkers::{Measures, Validity};
+use plimsoll_checkers::{Exposure, FaultEffect, Validity};
 use plimsoll_engine::session::PartitionState;
 use plimsoll_nemesis::faults::{ClusterView, TargetRole};
 use plimsoll_nemesis::schedule::script::{Action, Step};
@@ -22,6 +22,8 @@ pub enum Request {
     Topic(TopicRequest),
     /// Fails if a client has asked the built-in broker for something that it lacks.
     Supported,
+    /// A check of only these topics.
+    CheckOf(BTreeSet<String>),
     End(Ending),
 }
 
@@ -47,12 +49,26 @@ pub struct TopicRequest {
     config: BTreeMap<String, String>,
 }
 
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct LimitedCheck {
+    check: bool,
+    topics: BTreeSet<String>,
+}
+
 impl Request {
     /// Parses the request with this `number`.
     pub fn parse(line: &[u8], number: u64, steps: &mut StepParser) -> Result<Self, String> {
         let mut fields: Map<String, Value> = serde_json::from_slice(line).map_err(|error| {
             format!(r#"expected a JSON object such as {{"inject":"kill","target":"n1"}}: {error}"#)
         })?;
+        if fields.contains_key("check") && fields.contains_key("topics") {
+            return LimitedCheck::deserialize(fields)
+                .ok()
+                .filter(|it| it.check && !it.topics.is_empty())
+                .map(|it| Self::CheckOf(it.topics))
+                .ok_or_else(|| r#"expected {"check":true,"topics":["NAME"]}"#.to_owned());
+        }
         let has_flag = fields.contains_key("reset")
             && fields.get("delete-topics").is_some_and(Value::is_boolean);
         let deletes_topics = has_flag && fields.remove("delete-topics") == Some(true.into());
@@ -169,16 +185,16 @@ pub fn lost_record(record: &LostRecord) -> Option<Value> {
     )
 }
 
-/// Returns one line per fault.
-pub fn timeline(measures: &Measures) -> Vec<String> {
+/// Returns one line per fault, with the number of requests for the topics that are checked.
+pub fn timeline(faults: &[Exposure], is_checked: &dyn Fn(&str) -> bool) -> Vec<String> {
     let seconds = |ns| {
         format!(
             "{:6.2} s",
             std::time::Duration::from_nanos(ns).as_secs_f64()
         )
     };
-    let windows = measures.fault_windows.iter().map(|it| &it.window);
-    let lines = windows.map(|it| {
+    let lines = faults.iter().map(|fault| {
+        let it = &fault.window;
         let (from, to) = (
             seconds(it.from_ns),
             it.to_ns.map_or(" the end".to_owned(), seconds),
@@ -188,8 +204,13 @@ pub fn timeline(measures: &Measures) -> Vec<String> {
             ("", scope) => format!(" ({scope})"),
             (strength, scope) => format!(" ({strength}, {scope})"),
         };
+        // A request fault begins only after it has hit its first request.
+        let requests = match it.description.effect {
+            FaultEffect::Other => String::new(),
+            _ => format!("; Produce requests: {}", fault.requests(is_checked)),
+        };
         format!(
-            "{from} to {to}  {} {}{detail}",
+            "{from} to {to}  {} {}{detail}{requests}",
             it.fault,
             it.targets.join(", "),
         )

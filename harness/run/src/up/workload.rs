@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, ensure};
 use plimsoll_checkers::history::events::MissingFeature;
-use plimsoll_checkers::history::{Header, OpType, Outcome};
+use plimsoll_checkers::history::{Header, Observation, OpType, Outcome};
 use plimsoll_checkers::{Checker, LogChecker};
 use plimsoll_clusters::{BoundWorkload, Effective, MissingFeatureFiles};
 use plimsoll_engine::session::{Cluster, Phase};
@@ -24,6 +24,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::console::Console;
 use super::protocol::{self, Ending, Request, TopicRequest};
+use super::results::Scope;
 use crate::context::Run;
 use crate::workloads::{bind_async, session_settings};
 
@@ -157,6 +158,9 @@ impl Server {
 
     fn record(&self, event: Traffic, cx: &TaskContext) {
         self.console.run.borrow_mut().has_traffic = true;
+        if let Some(request) = event.produce_sent() {
+            cx.record(request.to_op());
+        }
         for op in self.console.ledger.borrow_mut().observe(event, cx.now_ns()) {
             if op.kind == OpType::Ok {
                 cx.count_send(Outcome::Ok);
@@ -198,6 +202,10 @@ impl Server {
             );
             console.respond(match request {
                 Ok(Request::End(ending)) => return ending,
+                Ok(Request::CheckOf(topics)) => {
+                    console.run.borrow_mut().scope = Scope(topics);
+                    return Ending::Check;
+                }
                 Ok(Request::Step(step)) => self.step(*step, topics).await,
                 Ok(Request::Topic(request)) => self.topic(&request, topics).await,
                 Ok(Request::Supported) => self.supported(),

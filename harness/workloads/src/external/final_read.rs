@@ -1,6 +1,7 @@
 //! Reads every replica of each partition that the clients wrote to.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use plimsoll_checkers::history::events::{LogEnd, Settled, Unchecked};
@@ -8,12 +9,15 @@ use plimsoll_checkers::history::{Observation, Op, OpType, Process, ReadInfo, Val
 use plimsoll_engine::session::{Cluster, NodeIndex, NodeInfo, key};
 use tokio::time::{Instant, sleep};
 
+use super::removal::FinalLogs;
 use super::topics::POLL_INTERVAL;
 use super::traffic::{Fingerprint, Partition, fingerprints};
 use super::{Ledger, Topics};
 use crate::clients::{ConfigResource, Fetch, Request, Response, outcome};
 
 const RECORDS_PER_POLL: usize = 1000;
+/// The time that a broker gets to append a record with `acks=0`, because no response shows that it has.
+const APPEND_GRACE: Duration = Duration::from_secs(1);
 
 /// The settings of a partition's topic.
 pub struct TopicSettings {
@@ -51,6 +55,9 @@ pub async fn final_read(
         }
     };
     tasks.record(tasks.with_cluster(settled).await.to_op());
+    if ledger.has_records_without_acks() {
+        sleep(APPEND_GRACE).await;
+    }
     tasks.begin_final_read();
     let partitions = ledger.partitions();
     if ledger.has_undecodable {
@@ -140,9 +147,21 @@ async fn read_partition(
         let polls = log.polls(&name, &ledger.identify(partition, &log.records));
         polls.into_iter().for_each(|op| topics.tasks.record(op));
     }
+    let configs = configs(topics, &partition.0, leader).await;
+    let policy = configs.get("cleanup.policy");
+    let logs = FinalLogs {
+        start,
+        end,
+        is_compacted: policy.is_some_and(|it| it.contains("compact")),
+        replicas: logs.iter().map(|it| it.records.as_slice()).collect(),
+    };
+    if !logs.are_complete() {
+        let written = ledger.written(partition, &logs.replicas);
+        topics.tasks.record(logs.removed(name, &written).to_op());
+    }
     Ok(TopicSettings {
-        replicas: logs.len(),
-        configs: configs(topics, &partition.0, leader).await,
+        replicas: logs.replicas.len(),
+        configs,
     })
 }
 

@@ -11,6 +11,7 @@ use plimsoll_checkers::history::{
 };
 use plimsoll_engine::session::key;
 
+use super::removal::Written;
 use super::traffic::{Batch, Fingerprint, Partition, Traffic};
 use crate::clients::outcome;
 
@@ -20,10 +21,13 @@ const NO_RESPONSE: &str = "no response reached the client";
 
 struct Record {
     partition: Partition,
+    /// That of the acknowledged attempt, or else of the first.
     fingerprint: Fingerprint,
     is_idempotent: bool,
     acks: i16,
     attempts: Vec<Attempt>,
+    /// The fingerprint of each attempt.
+    sent: Vec<Fingerprint>,
     /// Whether it was acknowledged, or sent with `acks=0`.
     is_done: bool,
     offset: Option<i64>,
@@ -52,12 +56,16 @@ impl Record {
         op
     }
 
-    /// Returns how many copies the brokers can have appended.
-    fn copies_max(&self) -> usize {
-        self.attempts
-            .iter()
-            .filter(|it| it.outcome != Outcome::Fail)
-            .count()
+    /// Returns the copies that the brokers can have appended at offsets that no client learned.
+    fn unplaced_copies(&self) -> Vec<Fingerprint> {
+        let attempts = self.attempts.iter().zip(&self.sent);
+        let appended = attempts.filter(|(it, _)| it.outcome != Outcome::Fail);
+        let mut copies = Vec::from_iter(appended.map(|(_, copy)| *copy));
+        let acknowledged = copies.iter().position(|it| *it == self.fingerprint);
+        if let (Some(index), Some(_)) = (acknowledged, self.offset) {
+            copies.remove(index);
+        }
+        copies
     }
 }
 
@@ -86,7 +94,7 @@ pub struct Ledger {
     requests: HashMap<u64, Vec<InFlight>>,
     /// The records of which another copy would be a retry. Without a sequence number, those are the
     /// ones whose last attempt has failed: two records can be equal in everything else.
-    retriable: HashMap<(Partition, Fingerprint, i16), VecDeque<i64>>,
+    retriable: HashMap<(Partition, u64, i16), VecDeque<i64>>,
     /// The last topic that a client deleted after writing to it.
     pub(super) deleted: Option<String>,
     pub(super) has_undecodable: bool,
@@ -156,10 +164,12 @@ impl Ledger {
                 is_idempotent: batch.is_idempotent,
                 acks,
                 attempts: Vec::with_capacity(1),
+                sent: Vec::with_capacity(1),
                 is_done: false,
                 offset: None,
             });
             record.attempts.push(attempt.clone());
+            record.sent.push(*fingerprint);
             let attempt = record.attempts.len() - 1;
             ops.extend((attempt == 0).then(|| record.op(number, OpType::Invoke)));
             InFlight {
@@ -173,7 +183,7 @@ impl Ledger {
 
     /// Returns the number of the record that this copy retries, or else a new one.
     fn number(&mut self, batch: &Batch, fingerprint: Fingerprint, acks: i16) -> i64 {
-        let identity = (batch.partition.clone(), fingerprint, acks);
+        let identity = (batch.partition.clone(), fingerprint.contents, acks);
         let retried = self
             .retriable
             .get_mut(&identity)
@@ -202,12 +212,17 @@ impl Ledger {
         match result {
             Some((0, base)) if !record.is_done => {
                 record.is_done = true;
+                record.fingerprint = record.sent[sent.attempt];
                 record.offset = base.checked_add(sent.index_in_batch).filter(|_| *base >= 0);
                 return Some(record.op(sent.number, OpType::Ok));
             }
             _ if record.is_idempotent => {}
             _ => {
-                let identity = (record.partition.clone(), record.fingerprint, record.acks);
+                let identity = (
+                    record.partition.clone(),
+                    record.fingerprint.contents,
+                    record.acks,
+                );
                 self.retriable
                     .entry(identity)
                     .or_default()
@@ -234,7 +249,7 @@ impl Ledger {
     /// Returns the completions of the sends that are still open.
     pub fn end_run(&self) -> Vec<Op> {
         let open = self.records.iter().filter(|(_, it)| !it.is_done);
-        let complete = |(number, record): (&i64, &Record)| match record.copies_max() {
+        let complete = |(number, record): (&i64, &Record)| match record.unplaced_copies().len() {
             0 => record.op(*number, OpType::Fail),
             _ => record.op(*number, OpType::Info),
         };
@@ -260,6 +275,10 @@ impl Ledger {
         })
     }
 
+    pub(super) fn has_records_without_acks(&self) -> bool {
+        self.records.values().any(|it| it.acks == 0)
+    }
+
     /// Returns whether a client takes any record of `partition` for written.
     pub(super) fn expects_records(&self, partition: &Partition) -> bool {
         self.records
@@ -270,6 +289,37 @@ impl Ledger {
     pub(super) fn partitions(&self) -> BTreeSet<Partition> {
         let partitions = BTreeSet::from_iter(self.records.values().map(|it| &it.partition));
         partitions.into_iter().cloned().collect()
+    }
+
+    /// Returns the copies that were acknowledged or are in one of the `logs`, and the records with
+    /// `acks=0` that are in none.
+    pub(super) fn written(
+        &self,
+        partition: &Partition,
+        logs: &[&[(i64, Fingerprint)]],
+    ) -> Vec<Written> {
+        let mut written = Vec::new();
+        for log in logs {
+            let fingerprints: HashMap<_, _> = log.iter().copied().collect();
+            let known = self.identify(partition, log).into_iter();
+            written.extend(known.map(|(offset, number)| Written {
+                number,
+                offset: Some(offset),
+                fingerprint: fingerprints[&offset],
+            }));
+        }
+        let found = BTreeSet::from_iter(written.iter().map(|it| it.number));
+        let done = self.records.iter().filter(|(number, it)| {
+            it.is_done
+                && it.partition == *partition
+                && (it.offset.is_some() || !found.contains(number))
+        });
+        written.extend(done.map(|(number, it)| Written {
+            number: *number,
+            offset: it.offset,
+            fingerprint: it.fingerprint,
+        }));
+        written
     }
 
     /// Returns the offset and number of each record of `log` that is in the ledger.
@@ -296,9 +346,10 @@ impl Ledger {
             if record.is_idempotent && record.is_done {
                 unique.insert(record.fingerprint, *number);
             }
-            for copy in usize::from(record.offset.is_some())..record.copies_max() {
+            let first = usize::from(record.offset.is_some());
+            for (fingerprint, copy) in record.unplaced_copies().into_iter().zip(first..) {
                 unplaced
-                    .entry(record.fingerprint)
+                    .entry(fingerprint)
                     .or_default()
                     .insert((copy, *number));
             }

@@ -6,6 +6,7 @@
 
 mod final_read;
 mod ledger;
+mod removal;
 #[cfg(test)]
 mod tests;
 mod topics;

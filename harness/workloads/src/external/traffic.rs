@@ -6,12 +6,24 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use bytes::Bytes;
 use plimsoll_broker::record::batch::batches;
 use plimsoll_broker::record::compression::DecompressedBatch;
+use plimsoll_checkers::history::events::ProduceSent;
 
 /// A topic and a partition index.
 pub type Partition = (String, i32);
 
-/// A hash of a record's key, value, headers, timestamp and sequence number. A retry has the same one.
-pub(super) type Fingerprint = u64;
+/// What is kept of one copy of a record, to find it in a log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Fingerprint {
+    /// A hash of its key, value, headers and sequence number. A retry has the same one.
+    pub contents: u64,
+    /// Tells equal records apart if they have no sequence number. KafkaJS and kafka-go give a retry a
+    /// new timestamp.
+    pub timestamp: Option<i64>,
+    /// A hash of its key.
+    pub key: u64,
+    /// Whether compaction can remove the last record of this key: a tombstone, or one that may be aborted.
+    pub needs_no_successor: bool,
+}
 
 /// One observation of the proxy.
 #[derive(Debug)]
@@ -42,6 +54,19 @@ pub enum Traffic {
     Deletion(String),
 }
 
+impl Traffic {
+    /// Returns the observation of a Produce request.
+    pub fn produce_sent(&self) -> Option<ProduceSent> {
+        let Self::Request { node, batches, .. } = self else {
+            return None;
+        };
+        Some(ProduceSent {
+            node: node.clone(),
+            topics: batches.iter().map(|it| it.partition.0.clone()).collect(),
+        })
+    }
+}
+
 /// The records that a request has for one partition.
 #[derive(Debug)]
 pub struct Batch {
@@ -69,19 +94,29 @@ pub(super) fn fingerprints(bytes: &Bytes) -> Option<Vec<(i64, Fingerprint)>> {
         let (header, batch) = batch.ok()?;
         let mut records = DecompressedBatch::new(&header, &batch)?.iter();
         while let Some(record) = records.next() {
-            let mut hasher = DefaultHasher::new();
             // With LogAppendTime, a broker replaces only the batch's maximum timestamp.
             let timestamp = header
                 .base_timestamp
                 .wrapping_add(records.timestamp_delta());
-            (record.key, record.value, records.headers()?, timestamp).hash(&mut hasher);
-            if header.producer_id >= 0 {
+            let sequence = (header.producer_id >= 0).then(|| {
                 let index = record.offset.wrapping_sub(header.base_offset);
                 let sequence = index.wrapping_add(header.base_sequence.into());
-                (header.producer_id, header.producer_epoch, sequence).hash(&mut hasher);
-            }
-            found.push((record.offset, hasher.finish()));
+                (header.producer_id, header.producer_epoch, sequence)
+            });
+            let fingerprint = Fingerprint {
+                contents: hash(&(&record.key, &record.value, records.headers()?, sequence)),
+                timestamp: sequence.is_none().then_some(timestamp),
+                key: hash(&record.key),
+                needs_no_successor: record.value.is_none() || header.is_transactional(),
+            };
+            found.push((record.offset, fingerprint));
         }
     }
     Some(found)
+}
+
+fn hash(value: &impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
 }

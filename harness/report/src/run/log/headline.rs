@@ -106,6 +106,10 @@ fn no_loss(measures: &Measures) -> String {
             "With acks=0, nothing is acknowledged. {} went missing.",
             counted(measures.missing_unacknowledged, "record")
         ),
+        _ if measures.missing_unacknowledged > 0 => format!(
+            "{} sent with acks=0 went missing. None of the {acked} acknowledged was found to be lost.",
+            counted(measures.missing_unacknowledged, "record")
+        ),
         _ if measures.unverified > 0 => format!("No loss was found ({acked} acknowledged)."),
         _ => format!("No acknowledged record was lost ({acked} acknowledged)."),
     }

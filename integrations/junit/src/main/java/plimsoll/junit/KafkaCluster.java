@@ -127,15 +127,17 @@ public final class KafkaCluster {
     /**
      * Heals all faults, and compares what was acknowledged with every replica. Flush the producers first.
      *
-     * @throws PlimsollException if the check is inconclusive
+     * @param topics the topics to check, or none for all
+     * @throws PlimsollException if the check is inconclusive, as it is if no record was sent during a network fault
      */
-    public synchronized Report check() {
-        return conclusive(requestCheck());
+    public synchronized Report check(String... topics) {
+        return conclusive(requestCheck(topics));
     }
 
-    private Report requestCheck() {
+    private Report requestCheck(String[] topics) {
         heal();
-        Report report = parse(process.request(Map.of("check", true)));
+        Map<String, ?> request = topics.length == 0 ? Map.of("check", true) : Map.of("check", true, "topics", topics);
+        Report report = parse(process.request(request));
         reports.add(report);
         return report;
     }
@@ -157,14 +159,13 @@ public final class KafkaCluster {
     /**
      * Like {@link #check}, but fails if a record was lost, even if the settings permit that, or a guarantee was violated.
      *
+     * @param topics the topics to check, or none for all
      * @throws PlimsollException if the check is inconclusive, or nothing was acknowledged
      */
-    public synchronized Report assertNoLoss() {
-        Report last = requestCheck();
-        for (Report report : reports) {
-            if (!report.lost().isEmpty() || report.verdict() == Report.Verdict.INVALID) {
-                throw new AssertionError(report.summary());
-            }
+    public synchronized Report assertNoLoss(String... topics) {
+        Report last = requestCheck(topics);
+        if (!last.lost().isEmpty() || last.missing() > 0 || last.verdict() == Report.Verdict.INVALID) {
+            throw new AssertionError(last.summary());
         }
         if (conclusive(last).acknowledged() == 0) {
             throw new PlimsollException("no record was acknowledged, as with acks=0; see " + last.path());

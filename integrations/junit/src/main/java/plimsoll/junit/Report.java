@@ -10,8 +10,9 @@ import java.util.List;
  * @param acknowledged the number of records whose acknowledgment reached a client
  * @param duplicated the number of records that a client library's retries wrote more than once
  * @param lost the acknowledged records that no replica has
+ * @param missing the number of records that were sent with {@code acks=0}, and that no replica has
  * @param summary the verdict and its evidence as text
- * @param timeline one line for each fault since the previous check
+ * @param timeline one line for each fault since the previous check, with the number of Produce requests that met it
  * @param path the HTML report
  */
 public record Report(
@@ -19,6 +20,7 @@ public record Report(
         long acknowledged,
         long duplicated,
         List<LostRecord> lost,
+        long missing,
         String summary,
         List<String> timeline,
         @SerializedName("report") String path) {

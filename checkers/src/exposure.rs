@@ -1,0 +1,136 @@
+//! Counts the Produce requests of the user's own clients that met each fault.
+//!
+//! A network fault threatens only the records that are written while it lasts. Without such a
+//! write, the absence of loss says nothing about the clients.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::coverage::Gap;
+use crate::facts::faults::FaultWindow;
+use crate::history::History;
+use crate::history::events::ProduceSent;
+
+const REMEDY: &str = "Send records while the fault lasts. A client on an asyncio event loop cannot \
+                      send during a blocking call, so await the methods of kafka.aio there";
+
+/// A fault, and the Produce requests that were sent while it was in effect.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Exposure {
+    /// The fault.
+    pub window: FaultWindow,
+    /// The number of requests for each combination of topics.
+    requests: BTreeMap<BTreeSet<String>, u64>,
+}
+
+impl Exposure {
+    /// Returns the faults of a history that a proxy recorded, ordered by start time.
+    pub fn measure(history: &History) -> Vec<Self> {
+        let windows = FaultWindow::from_ops(history.ops().iter()).into_iter();
+        let mut faults = Vec::from_iter(windows.map(|window| Self {
+            window,
+            requests: BTreeMap::new(),
+        }));
+        for (op, request) in history.observations::<ProduceSent>() {
+            for fault in faults.iter_mut().filter(|it| it.window.contains(op.time)) {
+                *fault.requests.entry(request.topics.clone()).or_default() += 1;
+            }
+        }
+        faults
+    }
+
+    /// Returns the number of requests that had records for a topic that `is_checked`.
+    pub fn requests(&self, is_checked: &dyn Fn(&str) -> bool) -> u64 {
+        let requests = self.requests.iter();
+        requests
+            .filter(|(topics, _)| topics.iter().any(|it| is_checked(it)))
+            .map(|(_, count)| count)
+            .sum()
+    }
+
+    /// Returns a gap for each network fault that tested none of the topics that are checked.
+    ///
+    /// A fault that the test held until it healed it must have met a request. Faults that end by
+    /// themselves, such as random ones, are a sample, in which one is enough.
+    pub fn gaps(faults: &[Self], is_checked: &dyn Fn(&str) -> bool) -> Vec<Gap> {
+        let (held, timed): (Vec<_>, Vec<_>) = faults
+            .iter()
+            .filter(|it| it.window.description.affects_links())
+            .partition(|it| it.window.injection.lasts_ms.is_none());
+        let is_unmet = |fault: &&Self| fault.requests(is_checked) == 0;
+        let mut unmet = Vec::from_iter(held.into_iter().filter(is_unmet));
+        if timed.iter().all(is_unmet) {
+            unmet.extend(timed.first());
+        }
+        unmet.into_iter().map(Self::gap).collect()
+    }
+
+    fn gap(&self) -> Gap {
+        let (fault, targets) = (&self.window.description.label, &self.window.targets);
+        let missing = format!(
+            "no client sent a record during the {fault} of {}, so that fault tested nothing",
+            targets.join(", ")
+        );
+        Gap::new(missing, REMEDY)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::history::{Observation, Op, OpType, Process, Value};
+
+    fn fault(name: &str, phase: &str, id: u64, lasts_ms: Option<u64>) -> Op {
+        let value = json!({ "id": id, "phase": phase, "targets": ["n1"], "lasts_ms": lasts_ms, "applied_late": 0 });
+        Op::new(Process::Nemesis, OpType::Info, name, Value::Other(value))
+    }
+
+    fn request(topic: &str) -> Op {
+        let (node, topics) = ("n1".to_owned(), [topic.to_owned()].into());
+        ProduceSent { node, topics }.to_op()
+    }
+
+    /// Measures consecutive faults, each with requests for these topics, and one request between them.
+    fn measure(name: &str, lasts_ms: Option<u64>, faults: &[&[&str]]) -> Vec<Exposure> {
+        let mut ops = Vec::new();
+        for (topics, id) in faults.iter().zip(1..) {
+            ops.extend([request("a"), fault(name, "installed", id, lasts_ms)]);
+            ops.extend(topics.iter().map(|it| request(it)));
+            ops.extend([fault(name, "healed", id, lasts_ms), request("a")]);
+        }
+        for (op, index) in ops.iter_mut().zip(0..) {
+            (op.index, op.time) = (index, index);
+        }
+        Exposure::measure(&History::new(None, ops).unwrap())
+    }
+
+    #[test]
+    fn each_held_network_fault_must_meet_a_request() {
+        let faults = measure("partition", None, &[&["a", "b"], &[]]);
+        let counts = Vec::from_iter(faults.iter().map(|it| it.requests(&|_| true)));
+        assert_eq!(counts, [2, 0]);
+        assert_eq!(Exposure::gaps(&faults, &|_| true).len(), 1);
+        assert_eq!(Exposure::gaps(&faults[..1], &|_| true), []);
+    }
+
+    #[test]
+    fn a_request_for_an_unchecked_topic_does_not_count() {
+        let faults = measure("delay", None, &[&["b"]]);
+        assert_eq!(Exposure::gaps(&faults, &|it| it == "a").len(), 1);
+        assert_eq!(Exposure::gaps(&faults, &|it| it == "b"), []);
+    }
+
+    #[test]
+    fn one_of_the_random_faults_must_meet_a_request() {
+        let faults = measure("partition", Some(500), &[&[], &[], &["a"]]);
+        assert_eq!(Exposure::gaps(&faults, &|_| true), []);
+        assert_eq!(Exposure::gaps(&faults[..2], &|_| true).len(), 1);
+    }
+
+    #[test]
+    fn a_crash_tests_the_earlier_records() {
+        let faults = measure("kill", None, &[&[]]);
+        assert_eq!(Exposure::gaps(&faults, &|_| true), []);
+    }
+}

@@ -1,0 +1,26 @@
+//! What the harness saw of the writes of the user's own clients.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+/// A client has sent a Produce request through the proxy. A retry is another request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProduceSent {
+    /// The broker that it was sent to.
+    pub node: String,
+    /// The topics that it has records for.
+    pub topics: BTreeSet<String>,
+}
+
+/// The values of the records that a replica may lack by design. A history has no record keys, so the
+/// final read decides this.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordsRemoved {
+    /// The partition.
+    pub key: String,
+    /// Those below the log start offset, which retention and DeleteRecords (KIP-107) advance.
+    pub deleted: BTreeSet<i64>,
+    /// Those that compaction has removed.
+    pub compacted: BTreeSet<i64>,
+}

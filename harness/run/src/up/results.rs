@@ -1,0 +1,183 @@
+//! Answers a check, which covers all runs since the last reset, and all topics or some.
+//!
+//! The report of a run always covers every topic, because only that run has the cause of a loss. A check
+//! of some topics applies the same checker to their part of the history.
+
+use std::collections::BTreeSet;
+
+use anyhow::bail;
+use plimsoll_checkers::history::events::ProduceSent;
+use plimsoll_checkers::history::{History, HistoryError, Observation, Op};
+use plimsoll_checkers::{
+    AnyVerdict, Checker, Conclusion, Exposure, Gap, LogChecker, LostRecord, Permission, Validity,
+    Verdict,
+};
+use plimsoll_report::{RunMeta, RunReport, Screen};
+use serde_json::{Value, json};
+
+use super::protocol;
+
+/// The topics of a check. It covers all of them if it names none.
+#[derive(Clone, Default)]
+pub struct Scope(pub BTreeSet<String>);
+
+impl Scope {
+    fn has_topic(&self, topic: &str) -> bool {
+        self.0.is_empty() || self.0.contains(topic)
+    }
+
+    /// A `key` that names no partition concerns every topic.
+    fn has_partition(&self, key: &str) -> bool {
+        topic_of(key).is_none_or(|topic| self.has_topic(topic))
+    }
+
+    /// Returns `history` without the clients' operations on other topics.
+    fn limit(&self, history: &History) -> Result<History, HistoryError> {
+        let is_kept = |op: &&Op| match ProduceSent::from_op(op) {
+            Some(request) => request.topics.iter().any(|it| self.has_topic(it)),
+            None => {
+                let sent = op.value.sends().iter().map(|it| &it.key);
+                let mut keys = sent.chain(op.reads.iter().map(|(key, _)| key));
+                keys.all(|key| self.has_partition(key))
+            }
+        };
+        let ops = history.ops().iter().filter(is_kept).cloned().collect();
+        History::new(history.header().cloned(), ops)
+    }
+}
+
+fn topic_of(key: &str) -> Option<&str> {
+    Some(key.rsplit_once('-')?.0)
+}
+
+/// What one run found that a later run cannot find again.
+struct RunFindings {
+    lost: Vec<LostRecord>,
+    /// The partitions with a violation.
+    violated: BTreeSet<String>,
+    summary: String,
+}
+
+impl RunFindings {
+    fn new(report: &RunReport<'_>) -> anyhow::Result<Self> {
+        let verdict = log_verdict(report)?;
+        let (lost, causes) = (&verdict.measures.lost, &verdict.measures.causes);
+        let findings = verdict.anomalies.iter().filter(|it| {
+            it.permission() == Permission::Forbidden && verdict.violations.contains(&it.kind)
+        });
+        // The findings list only the first losses.
+        let losses = lost
+            .iter()
+            .filter(|it| causes[it.cause].permission == Permission::Forbidden);
+        let keys = findings.map(|it| &it.finding.key);
+        // The run's command starts the cluster, but does not repeat the caller's test.
+        let summary = report.terminal_with_replay(Screen::PLAIN, None);
+        Ok(Self {
+            lost: lost.clone(),
+            violated: keys.chain(losses.map(|it| &it.key)).cloned().collect(),
+            summary: summary.trim_end().to_owned(),
+        })
+    }
+
+    fn lost_in<'a>(&'a self, scope: &'a Scope) -> impl Iterator<Item = &'a LostRecord> {
+        self.lost.iter().filter(|it| scope.has_partition(&it.key))
+    }
+
+    fn has_violation_in(&self, scope: &Scope) -> bool {
+        self.violated.iter().any(|key| scope.has_partition(key))
+    }
+}
+
+pub fn log_verdict<'r>(report: &'r RunReport<'_>) -> anyhow::Result<&'r Verdict> {
+    match report.verdict() {
+        AnyVerdict::Log(verdict) => Ok(verdict),
+        _ => bail!("the history was not checked as a log"),
+    }
+}
+
+/// The findings and faults of the runs since the last reset.
+#[derive(Default)]
+pub struct Results {
+    earlier: Vec<RunFindings>,
+    faults: Vec<Exposure>,
+}
+
+impl Results {
+    /// Adds the run of `report`, and returns the verdict and the response for `scope`.
+    pub fn add(
+        &mut self,
+        history: &History,
+        report: &RunReport<'_>,
+        scope: &Scope,
+    ) -> anyhow::Result<(Validity, Value)> {
+        let faults = Exposure::measure(history);
+        let timeline = protocol::timeline(&faults, &|it| scope.has_topic(it));
+        self.faults.extend(faults);
+        let (valid, mut response) = if scope.0.is_empty() {
+            self.answer(history, report, scope)?
+        } else {
+            let history = scope.limit(history)?;
+            let verdict = LogChecker::default().check(&history)?;
+            let meta = RunMeta::from_history(&history, "");
+            self.answer(&history, &RunReport::new(&history, verdict, meta), scope)?
+        };
+        response["timeline"] = timeline.into();
+        self.earlier.push(RunFindings::new(report)?);
+        Ok((valid, response))
+    }
+
+    fn answer(
+        &self,
+        history: &History,
+        report: &RunReport<'_>,
+        scope: &Scope,
+    ) -> anyhow::Result<(Validity, Value)> {
+        let (verdict, current) = (log_verdict(report)?, RunFindings::new(report)?);
+        let earlier = Vec::from_iter(
+            (self.earlier.iter())
+                .filter(|it| it.has_violation_in(scope) || it.lost_in(scope).next().is_some()),
+        );
+        let has_violation = verdict.valid == Validity::Invalid
+            || earlier.iter().any(|it| it.has_violation_in(scope));
+        let mut gaps = unwritten_topics(history, scope);
+        match &verdict.reason {
+            Some(reason) if gaps.is_empty() => gaps.push(reason.clone().into()),
+            Some(_) => {}
+            None => gaps.extend(Exposure::gaps(&self.faults, &|it| scope.has_topic(it))),
+        }
+        let conclusion = Conclusion::of_run(has_violation, gaps);
+
+        let reason = conclusion.reason();
+        let mut summary = Vec::from_iter(earlier.iter().map(|it| it.summary.clone()));
+        summary.push(current.summary.clone());
+        if reason != verdict.reason || !earlier.is_empty() {
+            summary.splice(..0, reason.map(|it| format!("UNKNOWN: {it}.")));
+        }
+        let mut lost = Vec::from_iter(earlier.iter().flat_map(|it| it.lost_in(scope)));
+        let acknowledged = verdict.measures.acked + lost.len() as u64;
+        lost.extend(&current.lost);
+        let response = json!({
+            "verdict": protocol::verdict_name(conclusion.valid),
+            "acknowledged": acknowledged,
+            "duplicated": verdict.totals.duplicates,
+            "lost": Vec::from_iter(lost.into_iter().filter_map(protocol::lost_record)),
+            "missing": verdict.measures.missing_unacknowledged,
+            "summary": summary.join("\n\n"),
+        });
+        Ok((conclusion.valid, response))
+    }
+}
+
+/// Returns a gap for each topic that a check names, and for which `history` has no record.
+fn unwritten_topics(history: &History, scope: &Scope) -> Vec<Gap> {
+    let sends = || history.ops().iter().flat_map(|op| op.value.sends());
+    let names = scope.0.iter();
+    let unwritten = names.filter(|name| sends().all(|it| topic_of(&it.key) != Some(name.as_str())));
+    let gap = |name| {
+        Gap::new(
+            format!("the topic {name} has no record to check"),
+            "Check its name, and flush its producer",
+        )
+    };
+    unwritten.map(gap).collect()
+}
