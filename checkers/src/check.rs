@@ -12,6 +12,7 @@ use crate::finding::FindingSink;
 use crate::history::events::Unchecked;
 use crate::history::{History, Process};
 use crate::measures::{Measures, measure};
+use crate::other_topics::OtherTopics;
 use crate::run_status::{
     faults_incomplete, harness_failure, missing_features, recorded_reason, stopped,
 };
@@ -33,7 +34,9 @@ fn check_streaming(history: &History) -> Option<Findings> {
         }
         stream.push(op).ok()?;
     }
-    let (findings, _) = stream.finish().conclude(Accuracy::Exact)?;
+    let (mut findings, _) = stream.finish().conclude(Accuracy::Exact)?;
+    // A `LogStream` does not retain their observations.
+    findings.other_topics = OtherTopics::check(history);
     Some(findings)
 }
 
@@ -73,6 +76,7 @@ pub fn check_full(history: &History) -> Findings {
         loss_evidence,
         findings: sink.findings,
         excerpts: Excerpts::default(),
+        other_topics: OtherTopics::check(history),
         unknown_reasons,
         measures,
         harness_failure: harness_failure(history),

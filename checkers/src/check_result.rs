@@ -5,6 +5,7 @@ use crate::causes::LossEvidence;
 use crate::consistency::Consistency;
 use crate::finding::Finding;
 use crate::measures::Measures;
+use crate::other_topics::OtherTopics;
 use crate::stream::Excerpts;
 
 /// The anomalies and measurements of a log history, before [`evaluate`](crate::evaluate) compares
@@ -16,6 +17,8 @@ pub struct Findings {
     /// The operations on the missing records of a streamed history. There can be too many findings to
     /// hold, so `evaluate` derives them and the list of lost records from these.
     pub(crate) excerpts: Excerpts,
+    /// The findings in the topics that a watch only follows.
+    pub(crate) other_topics: Option<OtherTopics>,
     /// The evidence for attributing them.
     pub provenance: Provenance,
     /// The evidence for deciding whether a failure permits them.

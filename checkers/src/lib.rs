@@ -35,6 +35,7 @@ pub mod history;
 mod level;
 mod measures;
 pub mod models;
+pub mod other_topics;
 pub mod pipeline;
 mod rulings;
 mod run_status;

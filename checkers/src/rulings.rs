@@ -100,6 +100,14 @@ impl Rulings {
             &mut all.measures,
             guarantees,
         );
+        if let Some(other_topics) = &mut all.other_topics {
+            for found in std::mem::take(&mut other_topics.findings) {
+                if !rulings.has_harness_failed && rulings.count(&found.finding, found.permission())
+                {
+                    rulings.listed.push(found);
+                }
+            }
+        }
         // The sort is stable, so each group stays in order of severity.
         (rulings.listed).sort_by_key(|it| std::cmp::Reverse(it.permission()));
         rulings

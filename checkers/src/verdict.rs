@@ -12,7 +12,9 @@ use crate::check_result::Findings;
 use crate::consistency::Consistency;
 use crate::finding::LISTED_IN_JSON;
 use crate::guarantees::Guarantees;
+use crate::history::events::TopicsFollowed;
 use crate::measures::Measures;
+use crate::other_topics;
 use crate::rulings::{EvaluatedFinding, Rulings};
 use crate::totals::Totals;
 use crate::validity::Validity;
@@ -156,6 +158,9 @@ pub struct LogDetail {
     /// The names of the fields that are empty because the history was checked as a stream.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unmeasured: Vec<&'static str>,
+    /// The other topics that a watch followed, and those that it could not see.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub other_topics: Option<TopicsFollowed>,
     /// The guarantees that the history was checked against.
     pub guarantees: Guarantees,
 }
@@ -174,7 +179,11 @@ impl Detail for LogDetail {
 pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> Verdict {
     let rulings = Rulings::new(&mut findings, guarantees);
     let (failed, anomaly_counts) = (findings.harness_failure.take(), rulings.by_anomaly());
-    let checked_anomalies = checked_anomalies(&rulings, guarantees, &findings.measures);
+    let checked_anomalies = checked_anomalies(&rulings, guarantees, &findings);
+    let gaps = findings.other_topics.iter().flat_map(|it| it.gaps());
+    findings
+        .unknown_reasons
+        .extend(gaps.map(|it| it.to_string()));
     let evaluated = rulings.listed;
     let found: u64 = anomaly_counts.values().sum();
     let violated = evaluated.iter().any(is_violation);
@@ -221,6 +230,7 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> Verdict {
             ),
             measures: findings.measures,
             unmeasured: Vec::new(),
+            other_topics: findings.other_topics.map(|it| it.followed),
             guarantees: guarantees.clone(),
         },
     }
@@ -275,13 +285,13 @@ fn shared_counts(
 fn checked_anomalies(
     rulings: &Rulings,
     guarantees: &Guarantees,
-    measures: &Measures,
+    findings: &Findings,
 ) -> Vec<AnomalySummary> {
     let found = rulings.by_anomaly();
     // Omit the anomalies whose checks do not apply to this run.
     let is_checked = |anomaly: &str| match anomaly {
         stale_read::NAME | "monotonic-reads" | "read-your-writes" => guarantees.linearizable_reads,
-        producer_order::NAME => measures.reordered.is_some(),
+        producer_order::NAME => findings.measures.reordered.is_some(),
         failed_restart::NAME => found.contains_key(anomaly),
         "never-converged" => guarantees.eventual,
         _ => true,
@@ -290,14 +300,17 @@ fn checked_anomalies(
         let count = rulings.counts.get(&(anomaly, Permission::Forbidden));
         count.copied().filter(|_| is_about_safety(anomaly))
     };
+    let others = findings.other_topics.iter();
     CHECKS
         .iter()
-        .filter(|checker| is_checked(checker.anomaly))
-        .map(|checker| AnomalySummary {
-            anomaly: checker.anomaly,
-            definition: checker.definition,
-            found: found.get(checker.anomaly).copied().unwrap_or(0),
-            violations: violations(checker.anomaly).unwrap_or(0),
+        .map(|checker| (checker.anomaly, checker.definition))
+        .filter(|(anomaly, _)| is_checked(anomaly))
+        .chain(others.flat_map(|_| other_topics::ANOMALIES))
+        .map(|(anomaly, definition)| AnomalySummary {
+            anomaly,
+            definition,
+            found: found.get(anomaly).copied().unwrap_or(0),
+            violations: violations(anomaly).unwrap_or(0),
         })
         .collect()
 }

@@ -17,6 +17,7 @@ const RESERVED_NAMES: &[&str] = &[
     "node-exit",
     "none",
     "observe",
+    "partition-event",
     "phase",
     "replica",
     "settled",
@@ -27,6 +28,7 @@ const RESERVED_NAMES: &[&str] = &[
     "topic-change",
     "topic-deleted",
     "topic-gone",
+    "topics-followed",
 ];
 
 static KINDS: LazyLock<Mutex<Vec<FaultKind>>> =

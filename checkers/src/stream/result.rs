@@ -10,6 +10,7 @@ use crate::facts::faults::FaultWindow;
 use crate::history::{Header, History, Op};
 use crate::level::Level;
 use crate::measures::Measures;
+use crate::other_topics::OtherTopics;
 use crate::run_status::stopped;
 
 /// A possible anomaly, or another reason that the history needs a full check.
@@ -78,6 +79,7 @@ impl StreamResult {
         let findings = Findings {
             findings: Vec::new(),
             excerpts,
+            other_topics: OtherTopics::check(&history),
             provenance: Provenance::default(),
             loss_evidence,
             consistency: self.consistency,

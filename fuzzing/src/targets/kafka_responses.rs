@@ -27,6 +27,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::{Encodable, StrBytes};
 
 use plimsoll_broker::record::batch::BatchBuilder;
+use plimsoll_workloads::clients::bulk::{BulkRequest, ByPartition};
 use plimsoll_workloads::clients::groups::{CoordinatorKey, GroupRequest};
 use plimsoll_workloads::clients::kafka::{self, Api, api_versions};
 use plimsoll_workloads::clients::{
@@ -53,7 +54,7 @@ pub const RESPONSES: Target = Target {
 const TOPIC: &str = "log";
 
 /// One of each request that the harness sends to a Kafka broker.
-static KAFKA_REQUESTS: LazyLock<[Request; 17]> = LazyLock::new(|| {
+static KAFKA_REQUESTS: LazyLock<[Request; 22]> = LazyLock::new(|| {
     let partitions = vec![0];
 
     let from = vec![(0, 1)];
@@ -102,6 +103,11 @@ static KAFKA_REQUESTS: LazyLock<[Request; 17]> = LazyLock::new(|| {
         }),
         Request::Group(GroupRequest::DescribeClassic("g".to_owned())),
         Request::Group(GroupRequest::DescribeConsumer("g".to_owned())),
+        Request::Bulk(BulkRequest::EpochEnds(ByPartition::new())),
+        Request::Bulk(BulkRequest::Commits(Vec::new())),
+        Request::Bulk(BulkRequest::GroupCommits("g".to_owned())),
+        Request::Bulk(BulkRequest::EligibleLeaders(Vec::new())),
+        Request::Bulk(BulkRequest::StoredTopics),
     ]
 });
 

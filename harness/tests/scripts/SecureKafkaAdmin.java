@@ -4,16 +4,24 @@
 //   create TOPIC PARTITIONS REPLICATION_FACTOR [SETTING=VALUE...]
 //   alter TOPIC SETTING=VALUE...
 //   recreate TOPIC PARTITIONS REPLICATION_FACTOR deletes the topic, and creates another with its name
+//   delete TOPIC
+//   reassign TOPIC BROKER                        moves partition 0 to this broker alone, and waits
+//   traffic TOPIC [RECORDS]                      writes records and commits them as the group TOPIC. Without a
+//                                                number, it also deletes them, until the topic is deleted
 //   elect-unclean TOPIC                          forces an election until every partition has a leader
 //   snapshot                                     prints all topics, end offsets, settings, groups and ACLs
 
 import java.util.*;
+import java.util.concurrent.*;
 import org.apache.kafka.clients.admin.*;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.ElectionType;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.*;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.resource.*;
+import org.apache.kafka.common.serialization.StringSerializer;
 
 public class SecureKafkaAdmin {
     public static void main(String[] args) throws Exception {
@@ -27,6 +35,9 @@ public class SecureKafkaAdmin {
                     admin.deleteTopics(rest.subList(0, 1)).all().get();
                     create(admin, rest);
                 }
+                case "delete" -> admin.deleteTopics(rest).all().get();
+                case "reassign" -> reassign(admin, new TopicPartition(rest.get(0), 0), Integer.parseInt(rest.get(1)));
+                case "traffic" -> traffic(admin, args[0], rest);
                 case "elect-unclean" -> electUnclean(admin, rest.get(0));
                 case "snapshot" -> snapshot(admin).forEach(System.out::println);
                 default -> throw new IllegalArgumentException("unknown command " + args[1]);
@@ -61,6 +72,46 @@ public class SecureKafkaAdmin {
             changes.add(new AlterConfigOp(new ConfigEntry(setting.split("=")[0], setting.split("=")[1]), AlterConfigOp.OpType.SET));
         }
         admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.TOPIC, args.get(0)), changes)).all().get();
+    }
+
+    static void reassign(Admin admin, TopicPartition partition, int broker) throws Exception {
+        admin.alterPartitionReassignments(Map.of(partition, Optional.of(new NewPartitionReassignment(List.of(broker))))).all().get();
+        while (!admin.listPartitionReassignments().reassignments().get().isEmpty()) Thread.sleep(100);
+    }
+
+    static void traffic(Admin admin, String servers, List<String> args) throws Exception {
+        String topic = args.get(0);
+        Map<String, Object> settings = Map.of("bootstrap.servers", servers, "max.block.ms", 5000, "request.timeout.ms", 5000, "delivery.timeout.ms", 6000);
+        try (Producer<String, String> producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            if (args.size() > 1) {
+                writeAndCommit(admin, producer, topic, Integer.parseInt(args.get(1)));
+                return;
+            }
+            // One broker may not know the topic just after its restart.
+            for (int misses = 0; misses < 3; Thread.sleep(500)) {
+                try {
+                    misses = admin.listTopics().names().get().contains(topic) ? 0 : misses + 1;
+                    if (misses == 0) admin.deleteRecords(writeAndCommit(admin, producer, topic, 20)).all().get(5, TimeUnit.SECONDS);
+                } catch (ExecutionException | TimeoutException error) {
+                    System.err.println(error);
+                }
+            }
+        }
+    }
+
+    /** Returns the records that the group has committed. */
+    static Map<TopicPartition, RecordsToDelete> writeAndCommit(Admin admin, Producer<String, String> producer, String topic, int count) throws Exception {
+        List<Future<RecordMetadata>> sends = new ArrayList<>();
+        for (int key = 0; key < count; key++) sends.add(producer.send(new ProducerRecord<>(topic, "key" + key, "value")));
+        Map<TopicPartition, OffsetAndMetadata> commits = new HashMap<>();
+        Map<TopicPartition, RecordsToDelete> committed = new HashMap<>();
+        for (Future<RecordMetadata> send : sends) {
+            TopicPartition partition = new TopicPartition(topic, send.get().partition());
+            commits.put(partition, new OffsetAndMetadata(send.get().offset() + 1));
+            committed.put(partition, RecordsToDelete.beforeOffset(send.get().offset() + 1));
+        }
+        admin.alterConsumerGroupOffsets(topic, commits).all().get();
+        return committed;
     }
 
     static void electUnclean(Admin admin, String topic) throws Exception {

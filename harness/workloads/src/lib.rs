@@ -12,6 +12,7 @@ pub mod group;
 pub mod key_value;
 pub mod log;
 pub mod member;
+mod other_topics;
 mod pacing;
 pub mod pipeline;
 pub mod simulated;

@@ -5,6 +5,7 @@
 mod cluster;
 mod fault;
 mod missing_feature;
+mod other_topics;
 mod progress;
 mod proxy;
 #[cfg(test)]
@@ -16,6 +17,7 @@ use serde::Deserialize;
 pub use cluster::*;
 pub use fault::*;
 pub use missing_feature::*;
+pub use other_topics::*;
 pub use progress::*;
 pub use proxy::*;
 pub use topic::*;
@@ -39,6 +41,8 @@ pub(super) fn validate(op: &Op) -> Result<(), String> {
         NodePoll::NAME => NodePoll::deserialize(fields).err(),
         InstanceStart::NAME => InstanceStart::deserialize(fields).err(),
         InstanceExit::NAME => InstanceExit::deserialize(fields).err(),
+        PartitionEvent::NAME => PartitionEvent::deserialize(fields).err(),
+        TopicsFollowed::NAME => TopicsFollowed::deserialize(fields).err(),
         Settled::NAME => Settled::deserialize(fields).err(),
         TopicGone::NAME => TopicGone::deserialize(fields).err(),
         TopicChange::NAME => TopicChange::deserialize(fields).err(),
@@ -58,6 +62,8 @@ super::observation::observations! {
     NodeExit = "node-exit",
     NodePoll = "observe",
     Membership = "member",
+    PartitionEvent = "partition-event",
+    TopicsFollowed = "topics-followed",
     InstanceStart = "instance-start",
     InstanceExit = "instance-exit",
     Settled = "settled",

@@ -5,6 +5,8 @@ mod commands;
 mod faults;
 
 use anyhow::{Context, bail};
+use plimsoll_checkers::history::events::PartitionEvent;
+use plimsoll_checkers::other_topics::evaluate_event;
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::RunDir;
@@ -18,7 +20,7 @@ use plimsoll_spec::options::{
     FaultSet, Format, Key, Options, Overrides, Setting, security_settings,
 };
 use plimsoll_systems::SystemChoice;
-use plimsoll_workloads::transport::RemoteCluster;
+use plimsoll_workloads::transport::{RemoteCluster, TopicMonitor};
 
 pub use self::commands::GUARD_COMMAND;
 use self::faults::Faults;
@@ -50,6 +52,7 @@ struct Existing {
     faults: Option<Faults>,
     /// The topic that the run has asked the cluster to create.
     topic: Option<OwnTopic>,
+    other_topics: Option<TopicMonitor>,
 }
 
 struct OwnTopic {
@@ -133,6 +136,7 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
         remote,
         faults,
         topic: None,
+        other_topics: None,
     })))
 }
 
@@ -192,7 +196,12 @@ impl Cluster for Existing {
             is_kept: effective.spec.is_set(Key::Topic)
                 || was_created && effective.options.keep_topic,
         });
-        prepared.inspect(|()| announce(effective))
+        prepared?;
+        // The operator starts the maintenance at the announcement, so the first offsets are read before it.
+        let monitor = TopicMonitor::new(&self.remote, &effective.options.topic);
+        self.other_topics = Some(monitor.context("starting to follow the other topics")?);
+        announce(effective);
+        Ok(())
     }
 
     fn execute(
@@ -200,7 +209,17 @@ impl Cluster for Existing {
         _: &Effective<'_>,
         execution: Execution<'_>,
     ) -> anyhow::Result<RunOutcome> {
-        self.live.execute(&self.info.layout, None, execution)
+        let (start, monitor) = (execution.start, self.other_topics.take());
+        let monitor = monitor.context("the cluster has not been started")?;
+        let monitor = monitor.spawn(start, warn)?;
+        let mut outcome = self.live.execute(&self.info.layout, None, execution)?;
+        if outcome.is_complete() {
+            for mut op in monitor.finish()? {
+                let now_ns = u64::try_from(start.elapsed().as_nanos())?;
+                outcome.recorder.record(&mut op, now_ns);
+            }
+        }
+        Ok(outcome)
     }
 
     fn stop(&mut self) -> anyhow::Result<()> {
@@ -248,6 +267,15 @@ fn announce(effective: &Effective<'_>) {
         say!(
             "plimsoll: the cluster's default is one replica; if your topics have more, set --replication-factor"
         );
+    }
+}
+
+/// Prints the worst finding of a poll at once, so that the operator can stop the maintenance.
+fn warn(events: &[PartitionEvent]) {
+    let findings = events.iter().filter_map(evaluate_event);
+    let worst = findings.min_by_key(|found| std::cmp::Reverse(found.permission()));
+    if let Some(found) = worst.filter(|found| !found.permitted) {
+        say!("plimsoll: {} {}", found.message, found.attribution.evidence);
     }
 }
 

@@ -27,7 +27,7 @@ impl Kafka {
         kafka
     }
 
-    fn script(&self) -> Command {
+    pub fn script(&self) -> Command {
         let found = plimsoll_systems::Kafka::find(None, plimsoll_systems::DEFAULT_VERSION);
         let mut command = Command::new("bash");
         command
@@ -45,7 +45,7 @@ impl Kafka {
         String::from_utf8(output.stdout).unwrap()
     }
 
-    fn address(&self, file: &str) -> String {
+    pub fn address(&self, file: &str) -> String {
         fs::read_to_string(self.0.path().join(file))
             .unwrap()
             .trim()
@@ -54,9 +54,15 @@ impl Kafka {
 
     pub fn watch(&self, name: &str, options: &str) -> Run {
         let bootstrap = self.address("bootstrap");
-        let line = format!(
-            "watch --bootstrap-server {bootstrap} --command-config scram512.properties {options}"
-        );
+        let login = "--command-config scram512.properties";
+        self.watch_with(
+            name,
+            &format!("--bootstrap-server {bootstrap} {login} {options}"),
+        )
+    }
+
+    pub fn watch_with(&self, name: &str, options: &str) -> Run {
+        let line = format!("watch {options}");
         let run = Run::start(
             plimsoll_command(self.0.path(), &line),
             self.0.path().join(name),
@@ -103,7 +109,9 @@ fn rolling_restart_is_valid(kafka: &Kafka, name: &str, options: &str) {
         run.wait_for_acks(100);
     }
     run.signal(Signal::SIGINT);
-    let changes = changes(&run.finish(0));
+    let verdict = run.finish(0);
+    assert_eq!(verdict["other_topics"]["hidden"]["names"][0], "orders");
+    let changes = changes(&verdict);
     for change in (1..=3).flat_map(|n| [format!("n{n} left-isr"), format!("n{n} joined")]) {
         assert!(changes.contains(&change), "{change}: {}", run.stderr());
     }

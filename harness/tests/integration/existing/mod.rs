@@ -3,6 +3,7 @@
 mod cluster;
 mod faults;
 mod kafka;
+mod other_topics;
 mod run;
 mod ssh;
 mod topics;

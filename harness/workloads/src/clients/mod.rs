@@ -3,6 +3,7 @@
 //! Workloads exchange [`Request`] and [`Response`] values. The [`kafka`] module converts them to
 //! and from bytes and performs no I/O.
 
+pub mod bulk;
 pub mod groups;
 pub mod kafka;
 pub mod library;
@@ -171,6 +172,8 @@ pub enum Request {
     ConsumerEnds(Vec<i32>, records::Isolation),
     /// Observes a group.
     Group(groups::GroupRequest),
+    /// Observes many topics or groups.
+    Bulk(bulk::BulkRequest),
 }
 
 impl Request {
@@ -323,6 +326,8 @@ pub enum Response {
     Log(records::LogSlice),
     /// The response to [`Request::Group`].
     Group(groups::GroupResponse),
+    /// The response to [`Request::Bulk`].
+    Bulk(bulk::BulkResponse),
     /// The response to [`Request::LogDirs`].
     LogDirs(LogDirs),
     /// The response to [`Request::DescribeQuorum`].

@@ -34,7 +34,7 @@ pub use known_nodes::KnownNodes;
 pub(crate) use producers::LibraryChild;
 pub use producers::LibraryPlan;
 pub use registers::RegisterConnection;
-pub use remote::{RemoteCluster, broker_name};
+pub use remote::{RemoteCluster, RunningTopicMonitor, TopicMonitor, broker_name};
 pub use security::{AclResource, Security};
 pub use stream::Io;
 pub use topic_state_monitor::with_topic_state_monitor;

@@ -26,7 +26,8 @@ pub(super) fn headline(context: &Context<'_>, verdict: &Verdict) -> Headline {
             let comment = join([why_forbidden(verdict), custom_violations(context)], " ");
             loss(Status::Invalid, measures, &comment)
         }
-        Validity::Invalid => invalid(context, &violated_guarantee(context)),
+        Validity::Invalid => super::other_topics::headline(verdict)
+            .unwrap_or_else(|| invalid(context, &violated_guarantee(context))),
         Validity::Valid if verdict.permitted.is_empty() => {
             Headline::new(Status::Valid, no_loss(measures))
         }
@@ -47,6 +48,7 @@ pub(super) fn headline(context: &Context<'_>, verdict: &Verdict) -> Headline {
             }
         }
     };
+    let other_topics = super::other_topics::summary(verdict);
     let needs_narrative = headline.explanation.is_empty() || verdict.valid == Validity::Valid;
     let narrative = text_if(needs_narrative, &context.losses.narrative);
     let unread = counted(measures.removed.unread, "record");
@@ -54,7 +56,14 @@ pub(super) fn headline(context: &Context<'_>, verdict: &Verdict) -> Headline {
     let caveat = text_if(measures.removed.unread > 0, caveat);
     let replicas = super::changes::unread_replicas(context);
     let deleted = super::changes::deleted_topics(context);
-    let sentences = [headline.explanation, narrative, caveat, replicas, deleted];
+    let sentences = [
+        headline.explanation,
+        other_topics,
+        narrative,
+        caveat,
+        replicas,
+        deleted,
+    ];
     headline.explanation = join(sentences, " ");
     headline
 }

@@ -7,6 +7,7 @@ mod headline;
 mod lost;
 mod metrics;
 mod next_step;
+mod other_topics;
 mod recovery;
 
 use plimsoll_checkers::{Measures, Verdict};
@@ -30,6 +31,7 @@ pub(super) fn document(context: &Context<'_>, verdict: &Verdict) -> Document {
         context.timeline(acks_during_faults(measures)),
         lost::section(context, measures),
         changes::section(context),
+        other_topics::section(verdict),
         recovery::faults(context, verdict),
         recovery::outages_by_side(context, measures),
         disks::section(context),

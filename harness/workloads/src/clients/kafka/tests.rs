@@ -21,6 +21,7 @@ use plimsoll_broker::record::compression::{Codec, compressed_batch};
 use plimsoll_broker::record::validation::recompressed;
 
 use super::*;
+use crate::clients::bulk::{BulkRequest, BulkResponse};
 use crate::clients::groups::{CoordinatorKey, GroupRequest, GroupResponse};
 use crate::clients::records::{LogEntry, Record};
 use crate::clients::{
@@ -35,7 +36,8 @@ fn in_every_version(request: &Request, message: &impl Encodable, check: impl Fn(
         // DescribeLogDirs version 0 must be encoded as the identical version 1.
         let encoder_version = version.max(i16::from(matches!(request, Request::LogDirs(_))));
         let mut frame = framed(message, encoder_version);
-        let has_both_encodings = matches!(request, Request::Group(_)) || key == Api::Metadata.key();
+        let has_both_encodings =
+            matches!(request, Request::Group(_) | Request::Bulk(_)) || key == Api::Metadata.key();
         if has_both_encodings && key.response_header_version(version) == 1 {
             frame.insert(4, 0); // The header's tagged fields.
         }
@@ -614,4 +616,68 @@ fn decodes_the_current_assignments_of_a_consumer_group() {
     };
     assert_eq!(group.epoch, Some(4));
     assert_eq!(group.members[1].partitions, ["log-1"]);
+}
+
+#[test]
+fn an_epoch_end_is_omitted_after_an_error_or_if_it_is_undefined() {
+    use kafka_protocol::messages::offset_for_leader_epoch_response::*;
+    let ends = [(0, 5, 0), (1, -1, 0), (2, 9, 74)].map(|(index, end, code)| {
+        EpochEndOffset::default()
+            .with_partition(index)
+            .with_end_offset(end)
+            .with_error_code(code)
+    });
+    let topic = OffsetForLeaderTopicResult::default()
+        .with_topic(name("a"))
+        .with_partitions(ends.to_vec());
+    let message = OffsetForLeaderEpochResponse::default().with_topics(vec![topic]);
+    let request = Request::Bulk(BulkRequest::EpochEnds(Default::default()));
+    let expected = BulkResponse::Offsets([("a".to_owned(), [(0, 5)].into())].into());
+    in_every_version(&request, &message, |_, response| {
+        assert_eq!(response, Response::Bulk(expected.clone()))
+    });
+}
+
+#[test]
+fn decodes_the_commits_of_several_groups() {
+    use kafka_protocol::messages::offset_fetch_response::*;
+    let groups = [("denied", 30), ("g", 0)].map(|(group, code)| {
+        let partition = OffsetFetchResponsePartitions::default().with_committed_offset(5);
+        let topic = OffsetFetchResponseTopics::default()
+            .with_name(name("a"))
+            .with_partitions(vec![partition]);
+        OffsetFetchResponseGroup::default()
+            .with_group_id(StrBytes::from_static_str(group).into())
+            .with_topics(vec![topic])
+            .with_error_code(code)
+    });
+    let message = OffsetFetchResponse::default().with_groups(groups.to_vec());
+    let offsets = [("a".to_owned(), [(0, 5)].into())].into();
+    let expected = BulkResponse::Commits([("g".to_owned(), offsets)].into());
+    let request = Request::Bulk(BulkRequest::Commits(Vec::new()));
+    in_every_version(&request, &message, |_, response| {
+        assert_eq!(response, Response::Bulk(expected.clone()))
+    });
+}
+
+#[test]
+fn decodes_the_eligible_leader_replicas() {
+    use kafka_protocol::messages::describe_topic_partitions_response::*;
+    let partition = DescribeTopicPartitionsResponsePartition::default()
+        .with_leader_epoch(4)
+        .with_replica_nodes(vec![BrokerId(1), BrokerId(2)])
+        .with_eligible_leader_replicas(Some(vec![BrokerId(2)]))
+        .with_last_known_elr(Some(vec![BrokerId(1)]));
+    let topics = ["a", "b"].map(|topic| {
+        DescribeTopicPartitionsResponseTopic::default()
+            .with_name(Some(name(topic)))
+            .with_partitions(vec![partition.clone()])
+    });
+    let message = DescribeTopicPartitionsResponse::default().with_topics(topics.to_vec());
+    let elrs = ["a", "b"].map(|topic| (topic.to_owned(), [(0, (4, vec![2]))].into()));
+    let expected = BulkResponse::EligibleLeaders(elrs.into());
+    let request = Request::Bulk(BulkRequest::EligibleLeaders(Vec::new()));
+    in_every_version(&request, &message, |_, response| {
+        assert_eq!(response, Response::Bulk(expected.clone()))
+    });
 }

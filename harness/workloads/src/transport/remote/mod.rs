@@ -4,6 +4,7 @@
 //! servers, so they keep working when brokers restart or change their addresses.
 
 mod membership;
+mod topic_monitor;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -11,6 +12,7 @@ use std::time::{Duration, Instant};
 use plimsoll_engine::runner::real::Monitor;
 use plimsoll_engine::system::{Layout, NodeSpec};
 
+pub use self::topic_monitor::{RunningTopicMonitor, TopicMonitor};
 use super::connection::REMOTE_TIMEOUT;
 use super::directory::{Broker, Directory};
 use super::endpoint::{Bootstrap, Endpoint};

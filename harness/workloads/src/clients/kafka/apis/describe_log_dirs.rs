@@ -1,5 +1,7 @@
 //! DescribeLogDirs: partition sizes and offline log directories (KIP-113).
 
+use std::collections::BTreeSet;
+
 use kafka_protocol::messages::describe_log_dirs_request::{
     DescribableLogDirTopic, DescribeLogDirsRequest,
 };
@@ -11,12 +13,34 @@ use crate::clients::{LogDirs, Response};
 pub const VERSIONS: Versions = (0, 1);
 /// `kafka-protocol` cannot encode version 0, which has the same layout as version 1.
 pub const ENCODER_VERSION: i16 = 1;
+const PARTITION_BYTES: usize = 21;
 
 pub fn request(partitions: &[i32], topic: &str) -> DescribeLogDirsRequest {
     let topic = DescribableLogDirTopic::default()
         .with_topic(topic_name(topic))
         .with_partitions(partitions.to_vec());
     DescribeLogDirsRequest::default().with_topics(Some(vec![topic]))
+}
+
+pub fn all_topics_request() -> DescribeLogDirsRequest {
+    DescribeLogDirsRequest::default().with_topics(None)
+}
+
+/// Returns the names of the topics. A client that may not describe the cluster gets no directory.
+pub fn topic_names(reader: &mut Reader<'_>) -> Result<Option<BTreeSet<String>>, Malformed> {
+    let _throttle_ms = reader.i32()?;
+    let (dirs, mut names) = (reader.count(8)?, BTreeSet::new());
+    for _ in 0..dirs {
+        let (_code, _path) = (reader.i16()?, reader.string()?);
+        for _ in 0..reader.count(6)? {
+            let (name, partitions) = (reader.string()?, reader.count(PARTITION_BYTES)?);
+            reader.take(partitions * PARTITION_BYTES)?;
+            if partitions > 0 {
+                names.insert(name.to_owned());
+            }
+        }
+    }
+    Ok((dirs > 0).then_some(names))
 }
 
 /// Decodes the response, ignoring future replicas that are being moved between directories.
@@ -31,7 +55,7 @@ pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
         }
         for _ in 0..reader.count(6)? {
             reader.string()?;
-            for _ in 0..reader.count(21)? {
+            for _ in 0..reader.count(PARTITION_BYTES)? {
                 let partition = reader.i32()?;
                 let bytes = reader.i64()?;
                 let _offset_lag = reader.i64()?;

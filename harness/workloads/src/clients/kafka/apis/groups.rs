@@ -4,12 +4,12 @@ use bytes::BytesMut;
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, DescribeGroupsRequest, FindCoordinatorRequest, GroupId,
-    LeaveGroupRequest, ListGroupsRequest, OffsetFetchRequest,
+    LeaveGroupRequest, ListGroupsRequest,
 };
 use kafka_protocol::protocol::{Encodable, StrBytes};
 use plimsoll_engine::session::key;
 
-use super::{Api, Versions, topic_name};
+use super::{Api, Versions, of_one_topic, offset_fetch, topic_name};
 use crate::clients::BrokerMetadata;
 use crate::clients::groups::{
     CoordinatorKey, GroupDescription, GroupRequest, GroupResponse, MemberDescription,
@@ -18,13 +18,9 @@ use crate::clients::kafka::reader::{Malformed, Reader};
 
 pub const LIST_VERSIONS: Versions = (1, 2);
 pub const FIND_VERSIONS: Versions = (1, 2);
-pub const OFFSETS_VERSIONS: Versions = (3, 7);
 pub const CLASSIC_VERSIONS: Versions = (1, 4);
 pub const CONSUMER_VERSIONS: Versions = (0, 0);
 pub const LEAVE_VERSIONS: Versions = (1, 2);
-
-const OFFSETS_FLEXIBLE: i16 = 6;
-const OFFSETS_WITH_REQUIRE_STABLE: i16 = 7;
 
 type Decoded = Result<GroupResponse, Malformed>;
 
@@ -63,10 +59,8 @@ pub fn encode(
             let topic = OffsetFetchRequestTopic::default()
                 .with_name(topic_name(topic))
                 .with_partition_indexes(partitions.clone());
-            OffsetFetchRequest::default()
-                .with_group_id(GroupId(text(group)))
+            offset_fetch::request(group, *require_stable, version)
                 .with_topics(Some(vec![topic]))
-                .with_require_stable(*require_stable && version >= OFFSETS_WITH_REQUIRE_STABLE)
                 .encode(out, version)
         }
         GroupRequest::Evict { group, member } => LeaveGroupRequest::default()
@@ -84,7 +78,7 @@ pub fn encode(
 
 pub fn decode(request: &GroupRequest, reader: &mut Reader<'_>, version: i16) -> Decoded {
     let is_flexible = match request {
-        GroupRequest::Offsets { .. } => version >= OFFSETS_FLEXIBLE,
+        GroupRequest::Offsets { .. } => version >= offset_fetch::FLEXIBLE,
         GroupRequest::DescribeConsumer(_) => true,
         _ => false,
     };
@@ -97,8 +91,10 @@ pub fn decode(request: &GroupRequest, reader: &mut Reader<'_>, version: i16) -> 
         GroupRequest::List => unless_error(reader, groups),
         GroupRequest::Evict { .. } => unless_error(reader, |_| Ok(GroupResponse::Evicted)),
         GroupRequest::FindCoordinator(_) => unless_error(reader, coordinator),
-        GroupRequest::Offsets { .. } if is_flexible => flexible_offsets(reader),
-        GroupRequest::Offsets { .. } => offsets(reader, version),
+        GroupRequest::Offsets { .. } => {
+            let offsets = of_one_topic(offset_fetch::group_offsets(reader, version)?);
+            unless_error(reader, |_| Ok(GroupResponse::Offsets(offsets)))
+        }
         GroupRequest::DescribeClassic(_) => {
             let _one_group = reader.count(1)?;
             unless_error(reader, |reader| classic_group(reader, version))
@@ -134,41 +130,6 @@ fn coordinator(reader: &mut Reader<'_>) -> Decoded {
         host: reader.string()?.to_owned(),
         port: reader.i32()?,
     }))
-}
-
-fn offsets(reader: &mut Reader<'_>, version: i16) -> Decoded {
-    let mut offsets = Vec::new();
-    for _ in 0..reader.count(6)? {
-        let _topic = reader.string()?;
-        for _ in 0..reader.count(16)? {
-            let committed = (reader.i32()?, reader.i64()?);
-            if version >= 5 {
-                let _leader_epoch = reader.i32()?;
-            }
-            let _metadata = reader.string()?;
-            if reader.i16()? == 0 {
-                offsets.push(committed);
-            }
-        }
-    }
-    unless_error(reader, |_| Ok(GroupResponse::Offsets(offsets)))
-}
-
-fn flexible_offsets(reader: &mut Reader<'_>) -> Decoded {
-    let mut offsets = Vec::new();
-    for _ in 0..reader.compact_count(3)? {
-        let _topic = reader.compact_string()?;
-        for _ in 0..reader.compact_count(20)? {
-            let committed = (reader.i32()?, reader.i64()?);
-            let (_leader_epoch, _metadata) = (reader.i32()?, reader.compact_string()?);
-            if reader.i16()? == 0 {
-                offsets.push(committed);
-            }
-            reader.tags()?;
-        }
-        reader.tags()?;
-    }
-    unless_error(reader, |_| Ok(GroupResponse::Offsets(offsets)))
 }
 
 fn classic_group(reader: &mut Reader<'_>, version: i16) -> Decoded {

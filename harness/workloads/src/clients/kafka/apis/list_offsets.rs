@@ -1,12 +1,15 @@
 //! ListOffsets: the log start or log end offsets of a leader or follower.
 
+use std::collections::BTreeMap;
+
 use kafka_protocol::messages::BrokerId;
 use kafka_protocol::messages::list_offsets_request::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
 
-use super::{Versions, topic_name};
+use super::{Versions, add_topic, of_one_topic, topic_name};
 use crate::clients::Response;
+use crate::clients::bulk::ByPartition;
 use crate::clients::kafka::DEBUGGING_REPLICA_ID;
 use crate::clients::kafka::reader::{Malformed, Reader};
 use crate::clients::records::Isolation;
@@ -42,13 +45,38 @@ pub fn consumer_request(
         .with_isolation_level(isolation as i8)
 }
 
+/// Builds a consumer's request that only the leader of each partition's epoch in `epochs` serves.
+pub fn fenced_request(epochs: &ByPartition<i32>, timestamp: i64) -> ListOffsetsRequest {
+    let topics = epochs.iter().map(|(topic, epochs)| {
+        let partitions = epochs.iter().map(|(partition, epoch)| {
+            ListOffsetsPartition::default()
+                .with_partition_index(*partition)
+                .with_current_leader_epoch(*epoch)
+                .with_timestamp(timestamp)
+        });
+        ListOffsetsTopic::default()
+            .with_name(topic_name(topic))
+            .with_partitions(partitions.collect())
+    });
+    ListOffsetsRequest::default()
+        .with_replica_id(BrokerId(-1))
+        .with_topics(topics.collect())
+}
+
 pub fn response(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malformed> {
+    Ok(Response::Offsets(of_one_topic(by_partition(
+        reader, version,
+    )?)))
+}
+
+/// Returns the offsets of the partitions without an error.
+pub fn by_partition(reader: &mut Reader<'_>, version: i16) -> Result<ByPartition<i64>, Malformed> {
     if version >= 2 {
         let _throttle_ms = reader.i32()?;
     }
-    let mut offsets = Vec::new();
+    let mut topics = ByPartition::new();
     for _ in 0..reader.count(6)? {
-        reader.string()?;
+        let (topic, mut offsets) = (reader.string()?, BTreeMap::new());
         for _ in 0..reader.count(22)? {
             let partition = reader.i32()?;
             let code = reader.i16()?;
@@ -58,9 +86,10 @@ pub fn response(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malfo
                 let _leader_epoch = reader.i32()?;
             }
             if code == 0 {
-                offsets.push((partition, offset));
+                offsets.insert(partition, offset);
             }
         }
+        add_topic(&mut topics, topic, offsets);
     }
-    Ok(Response::Offsets(offsets))
+    Ok(topics)
 }

@@ -3,11 +3,13 @@
 //! Most ranges reach back to Kafka 0.11 and end before the first flexible version (KIP-482).
 
 pub mod api_versions;
+mod bulk;
 mod create_topics;
 mod delete_topics;
 mod describe_configs;
 mod describe_log_dirs;
 mod describe_quorum;
+mod describe_topic_partitions;
 mod elect_leaders;
 mod features;
 mod fetch;
@@ -15,8 +17,12 @@ pub(super) mod groups;
 mod init_producer_id;
 mod list_offsets;
 mod metadata;
+mod offset_fetch;
+mod offset_for_leader_epoch;
 mod produce;
 pub(crate) mod sasl;
+
+use std::collections::BTreeMap;
 
 use bytes::BytesMut;
 use kafka_protocol::messages::{ApiKey, TopicName};
@@ -24,6 +30,7 @@ use kafka_protocol::protocol::{Encodable, StrBytes};
 
 use super::framing::RequestContext;
 use super::reader::{Malformed, Reader};
+use crate::clients::bulk::ByPartition;
 use crate::clients::{Request, Response};
 
 /// An inclusive range of API versions.
@@ -68,6 +75,12 @@ pub enum Api {
     ElectLeaders,
     /// Removes a member from a group.
     LeaveGroup,
+    /// Looks up where a leader epoch ends (KIP-320).
+    OffsetForLeaderEpoch,
+    /// The versions of OffsetFetch that read several groups at once (KIP-709).
+    BatchedOffsetFetch,
+    /// Describes partitions with their eligible leader replicas (KIP-966).
+    DescribeTopicPartitions,
 }
 
 /// How much a test depends on an API.
@@ -83,7 +96,7 @@ pub enum Requirement {
 
 impl Api {
     /// All supported APIs, in declaration order.
-    pub const ALL: [Api; 18] = [
+    pub const ALL: [Api; 21] = [
         Api::Metadata,
         Api::CreateTopics,
         Api::Produce,
@@ -102,6 +115,9 @@ impl Api {
         Api::DeleteTopics,
         Api::ElectLeaders,
         Api::LeaveGroup,
+        Api::OffsetForLeaderEpoch,
+        Api::BatchedOffsetFetch,
+        Api::DescribeTopicPartitions,
     ];
 
     /// Returns the API that carries `request`.
@@ -122,6 +138,7 @@ impl Api {
             Request::DescribeConfigs(_) | Request::TopicConfigs(_) => Api::DescribeConfigs,
             Request::Features | Request::SupportedFeatures => Api::ApiVersions,
             Request::Group(request) => groups::api(request),
+            Request::Bulk(request) => bulk::api(request),
         }
     }
 
@@ -152,7 +169,16 @@ impl Api {
             Api::LeaveGroup => (ApiKey::LeaveGroup, groups::LEAVE_VERSIONS),
             Api::ListGroups => (ApiKey::ListGroups, groups::LIST_VERSIONS),
             Api::FindCoordinator => (ApiKey::FindCoordinator, groups::FIND_VERSIONS),
-            Api::OffsetFetch => (ApiKey::OffsetFetch, groups::OFFSETS_VERSIONS),
+            Api::OffsetFetch => (ApiKey::OffsetFetch, offset_fetch::VERSIONS),
+            Api::BatchedOffsetFetch => (ApiKey::OffsetFetch, offset_fetch::BATCHED_VERSIONS),
+            Api::OffsetForLeaderEpoch => (
+                ApiKey::OffsetForLeaderEpoch,
+                offset_for_leader_epoch::VERSIONS,
+            ),
+            Api::DescribeTopicPartitions => (
+                ApiKey::DescribeTopicPartitions,
+                describe_topic_partitions::VERSIONS,
+            ),
             Api::DescribeGroups => (ApiKey::DescribeGroups, groups::CLASSIC_VERSIONS),
             Api::ConsumerGroupDescribe => {
                 (ApiKey::ConsumerGroupDescribe, groups::CONSUMER_VERSIONS)
@@ -185,6 +211,15 @@ impl Api {
             Api::ListGroups | Api::LeaveGroup => Requirement::ForOption("--workload app"),
             Api::FindCoordinator | Api::OffsetFetch => {
                 Requirement::ForOption("--workload app, group or txn")
+            }
+            Api::OffsetForLeaderEpoch => {
+                Requirement::ForReport("truncations of other topics in a watch")
+            }
+            Api::BatchedOffsetFetch => {
+                Requirement::ForReport("every group in each poll of a watch")
+            }
+            Api::DescribeTopicPartitions => {
+                Requirement::ForReport("eligible leader replicas in a watch")
             }
             Api::DescribeGroups => Requirement::ForReport("partition owners in classic groups"),
             Api::ConsumerGroupDescribe => {
@@ -238,6 +273,7 @@ pub(super) fn encode(
             list_offsets::consumer_request(partitions, topic, *isolation).encode(out, version)
         }
         Request::Group(request) => groups::encode(request, topic, out, version),
+        Request::Bulk(request) => bulk::encode(request, out, version),
         Request::LogDirs(partitions) => describe_log_dirs::request(partitions, topic)
             .encode(out, describe_log_dirs::ENCODER_VERSION),
     }
@@ -271,7 +307,23 @@ pub(super) fn decode(
         Request::SupportedFeatures => features::response(reader, features::SUPPORTED_TAG),
         Request::FetchLog(query) => fetch::log_response(reader, query, version),
         Request::Group(request) => groups::decode(request, reader, version).map(Response::Group),
+        Request::Bulk(request) => bulk::decode(request, reader, version).map(Response::Bulk),
     }
+}
+
+/// Adds decoded partitions to `topics`. A response may list a topic more than once.
+fn add_topic<T>(topics: &mut ByPartition<T>, topic: &str, partitions: BTreeMap<i32, T>) {
+    if !partitions.is_empty() {
+        topics
+            .entry(topic.to_owned())
+            .or_default()
+            .extend(partitions);
+    }
+}
+
+/// Returns the `(partition, offset)` pairs of a response about one topic.
+fn of_one_topic(offsets: ByPartition<i64>) -> Vec<(i32, i64)> {
+    offsets.into_values().flatten().collect()
 }
 
 fn topic_name(topic: &str) -> TopicName {

@@ -1,0 +1,197 @@
+//! Checks the topics that a watch follows without writing to them or reading their records.
+//!
+//! Every offset below a high watermark is committed, so its loss is a violation whatever the
+//! producers asked for. The polls prove some things and miss others: a finding states only what
+//! follows from them, and a partition that could not be checked at the end prevents a pass.
+
+mod truncation;
+
+use crate::attribution::Component;
+use crate::causes::{Permission, Ruling, and_list};
+use crate::coverage::Gap;
+use crate::finding::Finding;
+use crate::guarantees::Scope;
+use crate::history::History;
+use crate::history::events::{
+    Leadership, LogBound, NameList, PartitionChange, PartitionEvent, TopicsFollowed,
+    UncheckedReason,
+};
+use crate::rulings::EvaluatedFinding;
+use crate::statistics::seconds;
+
+/// The anomaly of a log that no longer reaches an earlier high watermark.
+pub const LOG_TRUNCATION: &str = "log-truncation";
+const UNCLEAN_ELECTION: &str = "unclean-election";
+const OFFSET_OUT_OF_LOG: &str = "offset-out-of-log";
+
+/// The name and definition of each anomaly.
+pub(crate) const ANOMALIES: [(&str, &str); 3] = [
+    (
+        LOG_TRUNCATION,
+        "the log of another topic was truncated below its earlier high watermark",
+    ),
+    (
+        UNCLEAN_ELECTION,
+        "a partition of another topic elected a leader from outside the ISR",
+    ),
+    (
+        OFFSET_OUT_OF_LOG,
+        "the committed offset of a group is no longer in the log",
+    ),
+];
+
+const NAMES_SHOWN: usize = 5;
+
+/// The result of checking the other topics.
+#[derive(Debug, Clone)]
+pub(crate) struct OtherTopics {
+    pub followed: TopicsFollowed,
+    pub findings: Vec<EvaluatedFinding>,
+}
+
+impl OtherTopics {
+    /// Returns `None` if the run followed no other topics.
+    pub(crate) fn check(history: &History) -> Option<Self> {
+        let (_, followed) = history.observations::<TopicsFollowed>().next_back()?;
+        let events = history.observations::<PartitionEvent>();
+        let findings = events.filter_map(|(_, event)| evaluate_event(&event));
+        Some(Self {
+            followed,
+            findings: findings.collect(),
+        })
+    }
+
+    /// Returns what the watch should have checked, and could not.
+    pub(crate) fn gaps(&self) -> Vec<Gap> {
+        if self.followed.topics.is_none() {
+            return vec![Gap::new(
+                "no broker listed the other topics in time",
+                "Watch from a machine that is closer to the cluster",
+            )];
+        }
+        let unchecked = self.followed.unchecked.iter();
+        unchecked.map(|(why, topics)| gap(*why, topics)).collect()
+    }
+}
+
+fn gap(reason: UncheckedReason, topics: &NameList) -> Gap {
+    let (reason, remedy) = match reason {
+        UncheckedReason::NoLeader => (
+            "a partition had no leader",
+            "Watch until every partition has one",
+        ),
+        UncheckedReason::NoOffsets => (
+            "a leader did not report its offsets",
+            "Watch until the brokers have recovered",
+        ),
+        UncheckedReason::NoEpochs => (
+            "the brokers report no leader epochs",
+            "They require Kafka 2.1",
+        ),
+    };
+    let topics = name_some(topics);
+    let missing = format!("could not check {topics} at the end, because {reason}");
+    Gap::new(missing, remedy)
+}
+
+/// Formats the first names, as in "a, b, c, d, e and 7 more".
+pub fn name_some(list: &NameList) -> String {
+    let mut shown = Vec::from_iter(list.names.iter().take(NAMES_SHOWN).cloned());
+    let omitted = list.count.saturating_sub(shown.len() as u64);
+    if omitted > 0 {
+        shown.push(format!("{omitted} more"));
+    }
+    and_list(&shown)
+}
+
+/// What an event means.
+struct Assessment {
+    anomaly: &'static str,
+    offset: Option<i64>,
+    /// What happened, without the time and the final period.
+    clause: String,
+    /// Why it happened or what follows from it, in complete sentences.
+    explanation: String,
+    permission: Permission,
+    component: Component,
+}
+
+/// Returns the finding that `event` proves, if any.
+pub fn evaluate_event(event: &PartitionEvent) -> Option<EvaluatedFinding> {
+    let key = format!("{}-{}", event.topic, event.partition);
+    let mut assessment = match &event.change {
+        PartitionChange::ShortLog(log) => truncation::assess(&key, log)?,
+        PartitionChange::Election { before, after } => election(&key, before, after)?,
+        PartitionChange::Commit {
+            group,
+            offset,
+            bound,
+        } => commit(&key, group, *offset, *bound)?,
+    };
+    if event.topic_id.is_none() && assessment.permission == Permission::Forbidden {
+        assessment.permission = Permission::Undecided;
+        assessment.component = Component::Unknown;
+        assessment.explanation =
+            "The brokers report no topic ids, so the topic may have been recreated.".to_owned();
+    }
+    let finding = Finding {
+        anomaly: assessment.anomaly,
+        key,
+        offset: assessment.offset,
+        values: Vec::new(),
+        ops: Vec::new(),
+        time_ns: event.seen_ns,
+        sentence: format!("At {}, {}.", seconds(event.seen_ns), assessment.clause),
+        scope: Scope::Any,
+    };
+    let attribution = assessment.component.because(&assessment.explanation);
+    let ruling = Ruling {
+        permission: assessment.permission,
+        reason: assessment.explanation,
+    };
+    Some(EvaluatedFinding::ruled(ruling, attribution, finding))
+}
+
+fn election(key: &str, before: &Leadership, after: &Leadership) -> Option<Assessment> {
+    let leader = after.leader?;
+    (before.was_eligible(after) == Some(false)).then(|| Assessment {
+        anomaly: UNCLEAN_ELECTION,
+        offset: None,
+        clause: format!("n{leader} had become leader of {key} from outside the ISR"),
+        explanation: "An election from outside the ISR can lose records that were committed after the last poll.".to_owned(),
+        permission: Permission::Undecided,
+        component: Component::Unknown,
+    })
+}
+
+fn commit(key: &str, group: &str, offset: i64, bound: LogBound) -> Option<Assessment> {
+    let (place, explanation, permission, component) = match bound {
+        LogBound::Start(start) if offset < start => (
+            format!("the log starts at {start}"),
+            "Retention or DeleteRecords removed records that the group had not committed.",
+            Permission::Permitted,
+            Component::Configuration,
+        ),
+        LogBound::End(end) if offset > end => (
+            format!("the log ends at {end}"),
+            "Either the log was truncated, or a client committed an offset that it had not read.",
+            Permission::Undecided,
+            Component::Unknown,
+        ),
+        LogBound::Truncation(end) if offset > end => (
+            format!("the log was truncated at {end}"),
+            "This follows from the truncation. Reset the group's offsets, or it can skip new records.",
+            Permission::Forbidden,
+            Component::Unknown,
+        ),
+        _ => return None,
+    };
+    Some(Assessment {
+        anomaly: OFFSET_OUT_OF_LOG,
+        offset: Some(offset),
+        clause: format!("group {group} had committed offset {offset} of {key}, but {place}"),
+        explanation: explanation.to_owned(),
+        permission,
+        component,
+    })
+}

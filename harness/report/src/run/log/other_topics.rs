@@ -1,0 +1,86 @@
+//! What a watch found in the topics that it does not write to, and which of them it could not see.
+
+use plimsoll_checkers::history::events::{NameList, TopicsFollowed, topic_of};
+use plimsoll_checkers::other_topics::{LOG_TRUNCATION, name_some};
+use plimsoll_checkers::{EvaluatedFinding, Permission, Verdict};
+
+use crate::document::{Block, Headline, Section, Status};
+use crate::numbers::{count, counted};
+use crate::text::{join, text_if};
+
+fn truncations(verdict: &Verdict) -> impl Iterator<Item = &EvaluatedFinding> {
+    let findings = verdict.anomalies.iter();
+    findings.filter(|it| it.kind == LOG_TRUNCATION && it.permission() == Permission::Forbidden)
+}
+
+/// Returns the headline of a run in which a log was truncated.
+pub(super) fn headline(verdict: &Verdict) -> Option<Headline> {
+    let topics = truncations(verdict).map(|found| topic_of(&found.finding.key));
+    let topics = NameList::from_iter(std::collections::BTreeSet::from_iter(topics));
+    let noun = if topics.count == 1 { "topic" } else { "topics" };
+    let text = format!("The {noun} {} lost committed offsets.", name_some(&topics));
+    (topics.count > 0).then(|| Headline::new(Status::Invalid, text))
+}
+
+/// Returns the sentences that qualify any headline. Empty if the run followed no other topics.
+pub(super) fn summary(verdict: &Verdict) -> String {
+    let Some(followed) = &verdict.other_topics else {
+        return String::new();
+    };
+    let result = match (truncations(verdict).next(), followed.topics) {
+        (Some(first), _) => format!("{} {}", first.message, first.attribution.evidence),
+        (None, None) => String::new(),
+        (None, Some(0)) => "No other topic was visible.".to_owned(),
+        (None, Some(_)) if verdict.anomaly_counts.contains_key(LOG_TRUNCATION) => String::new(),
+        (None, Some(topics)) => format!(
+            "No truncation was seen in {}.",
+            counted(topics, "other topic")
+        ),
+    };
+    let hidden = followed.hidden.clone().unwrap_or_default();
+    let hidden = listed("Not checked, for lack of the Describe ACL", &hidden);
+    let deleted = listed("Deleted during the watch", &followed.deleted);
+    join([result, hidden, deleted], " ")
+}
+
+pub(super) fn section(verdict: &Verdict) -> Section {
+    let Some(followed) = &verdict.other_topics else {
+        return Section::default();
+    };
+    let no_groups = "No broker listed its groups.";
+    let maybe_hidden = "Topics that the client may not describe are invisible. Grant Describe on the cluster to have them named.";
+    let notes = [
+        elections(followed),
+        text_if(followed.hidden.is_none(), maybe_hidden),
+        text_if(followed.groups.is_none(), no_groups),
+        listed("Groups that could not be read", &followed.unread_groups),
+        listed(
+            "Groups whose offsets were already outside the log",
+            &followed.stale_groups,
+        ),
+    ];
+    let scope = followed.topics.map(|topics| {
+        format!(
+            "Followed {} with {}, and the offsets of {}.",
+            counted(topics, "topic"),
+            counted(followed.partitions, "partition"),
+            counted(followed.groups.unwrap_or(0), "group")
+        )
+    });
+    let text = join(scope.into_iter().chain(notes), " ");
+    Section::new("Other topics", vec![Block::Paragraph(text)])
+}
+
+fn elections(followed: &TopicsFollowed) -> String {
+    let seen = format!("Observed {}.", counted(followed.elections, "leader change"));
+    let unconfirmed = format!(
+        "For {} of them, the polls do not show whether the new leader had joined the ISR.",
+        count(followed.unconfirmed_elections)
+    );
+    let unconfirmed = text_if(followed.unconfirmed_elections > 0, unconfirmed);
+    text_if(followed.elections > 0, join([seen, unconfirmed], " "))
+}
+
+fn listed(label: &str, names: &NameList) -> String {
+    text_if(names.count > 0, format!("{label}: {}.", name_some(names)))
+}
