@@ -10,6 +10,7 @@ use crate::anomalies::{CHECKS, failed_restart, not_recovered, producer_order, st
 use crate::causes::Permission;
 use crate::check_result::Findings;
 use crate::consistency::Consistency;
+use crate::coverage::Conclusion;
 use crate::finding::LISTED_IN_JSON;
 use crate::guarantees::Guarantees;
 use crate::history::events::TopicsFollowed;
@@ -197,19 +198,15 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> Verdict {
             .unknown_reasons
             .insert(0, format!("the harness failed: {cause}"));
     }
-    let (valid, reason) = match (violated, findings.unknown_reasons.is_empty()) {
-        (true, _) => (Validity::Invalid, None),
-        (false, true) => (Validity::Valid, None),
-        (false, false) => (Validity::Unknown, Some(findings.unknown_reasons.join("; "))),
-    };
+    let conclusion = Conclusion::of_run(violated, findings.unknown_reasons);
     let names_where = |keep: fn(&EvaluatedFinding) -> bool| -> Vec<&'static str> {
         let names = evaluated.iter().filter(|entry| keep(entry));
         let names: BTreeSet<_> = names.map(|entry| entry.finding.anomaly).collect();
         names.into_iter().collect()
     };
     Verdict {
-        valid,
-        reason,
+        valid: conclusion.valid,
+        reason: conclusion.reason(),
         harness_failure: failed,
         stopped: findings.stopped,
         permitted: names_where(|entry| entry.permitted),

@@ -18,13 +18,13 @@ use super::{
 };
 use crate::attribution::Attribution;
 use crate::causes::{Cause, Permission, Ruling};
+use crate::coverage::Conclusion;
 use crate::finding::Finding;
 use crate::guarantees::Store;
 use crate::guarantees::{GuaranteedLevel, StoreGuarantees};
 use crate::models::{Level, Model};
 use crate::rulings::EvaluatedFinding;
 use crate::run_status::{UNRELIABLE_RUN, harness_failure, stopped};
-use crate::validity::Validity;
 use crate::verdict::{Detail, Verdict, undecided_reason};
 
 /// Anomalies that rule out every level above eventual consistency.
@@ -146,11 +146,7 @@ pub(super) fn check(
     if let Some(reason) = &failed {
         unknown_reasons.insert(0, format!("the harness failed: {reason}"));
     }
-    let (valid, reason) = match (tally.violations.is_empty(), unknown_reasons.is_empty()) {
-        (false, _) => (Validity::Invalid, None),
-        (true, true) => (Validity::Valid, None),
-        (true, false) => (Validity::Unknown, Some(unknown_reasons.join("; "))),
-    };
+    let conclusion = Conclusion::of_run(!tally.violations.is_empty(), unknown_reasons);
 
     let findings: u64 = tally.counts.values().sum();
     let losses = anomalies.iter().filter(|it| is_loss(it.kind));
@@ -159,8 +155,8 @@ pub(super) fn check(
         Some(worst) => (worst != Permission::Undecided).then_some(worst == Permission::Permitted),
     };
     StoreVerdict {
-        valid,
-        reason,
+        valid: conclusion.valid,
+        reason: conclusion.reason(),
         harness_failure: failed,
         stopped: stopped(indexed.history),
         totals: totals::measure(indexed, &analysis, permits_loss),

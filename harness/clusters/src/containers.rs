@@ -90,6 +90,7 @@ fn discovered_capabilities(spec: &RunSpec, compose: &ComposeCluster) -> Capabili
     if compose.dependencies.is_empty() {
         let reason = "the application's service names no other running service; list any that it uses in depends_on";
         cluster.refuse_faults(FaultKind::affects_dependency, reason);
+        cluster.inapplicable_faults = FaultKind::affects_dependency;
     }
     if let Some(reason) = compose.topology.network_bypass() {
         cluster.refuse_faults(FaultKind::affects_links, advise(reason));

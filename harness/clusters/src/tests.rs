@@ -1,7 +1,7 @@
 //! Tests of how options resolve against each kind of cluster.
 
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
-use plimsoll_engine::usage::{Unsupported, UsageError};
+use plimsoll_engine::usage::{NotApplicable, Unsupported, UsageError};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Key, Options};
 use plimsoll_spec::scenario::{BUILT_IN, INCIDENTS};
@@ -75,6 +75,19 @@ fn a_spec_crosses_a_process_boundary_unchanged() {
         );
         assert!(!text.contains("hunter2"));
     }
+}
+
+#[test]
+fn a_rack_outage_needs_the_rack_of_every_node_unless_none_has_one() {
+    let no_racks = parse("scenario=audit-rack-outage").unwrap_err();
+    assert!(no_racks.is::<NotApplicable>());
+    let spec = parse("scenario=audit-rack-outage racks=3 controllers=1").unwrap();
+    let mut layout = spec.faults().layout(spec.options());
+    layout.nodes[3].rack = None;
+    let error = plimsoll_spec::check_nodes(spec.options(), spec.scenario(), Some(&layout));
+    let error = error.unwrap_err();
+    assert!(error.is::<Unsupported>() && !error.is::<NotApplicable>());
+    assert!(error.to_string().contains("the rack of c1 is unknown"));
 }
 
 #[test]

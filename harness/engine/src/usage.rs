@@ -21,6 +21,18 @@ pub fn unsupported(message: impl Into<String>) -> anyhow::Error {
     anyhow::Error::new(UsageError(message.clone())).context(Unsupported(message))
 }
 
+/// Marks an [`Unsupported`] request for something that cannot happen to the subject, such as a rack
+/// outage without racks. Any other such request leaves something untested.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct NotApplicable(pub String);
+
+/// Returns an [`unsupported`] error that is also [`NotApplicable`].
+pub fn not_applicable(message: impl Into<String>) -> anyhow::Error {
+    let message = message.into();
+    unsupported(message.clone()).context(NotApplicable(message))
+}
+
 /// Marks an error that particular kinds of fault or options have caused.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers::history::events::{Phase, ScenarioIncomplete, StepDone, StepOutcome};
 use plimsoll_checkers::history::{History, OpType};
 use plimsoll_checkers::{Latency, Totals, quantile, stalled_ns};
-use plimsoll_nemesis::schedule::script::Condition;
+use plimsoll_nemesis::schedule::script::{Condition, NodeGroup};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -24,6 +24,8 @@ pub struct ScenarioMeasures {
     pub writes_stalled_ms: Option<u64>,
     /// The same for consumers.
     pub consumers_stalled_ms: Option<u64>,
+    /// The first rack of a loop over racks during whose outage either of them waited in vain.
+    pub stalled_rack: Option<String>,
     /// The time from the first fault until the cluster had recovered.
     pub incident_ms: u64,
     /// Whether a step waited in vain for the system to recover, although no fault was left.
@@ -40,6 +42,7 @@ impl ScenarioMeasures {
             },
             writes_stalled_ms: stalled_ms(history, &Condition::Writes),
             consumers_stalled_ms: stalled_ms(history, &Condition::Consumed),
+            stalled_rack: stalled_rack(history),
             incident_ms: incident_ms(history),
             is_unrecovered: history
                 .observations::<ScenarioIncomplete>()
@@ -70,6 +73,22 @@ fn stalled_ms(history: &History, awaited: &Condition) -> Option<u64> {
         }
     }
     longest
+}
+
+fn stalled_rack(history: &History) -> Option<String> {
+    let mut rack = None;
+    for (_, step) in history.observations::<StepDone>() {
+        match step.outcome {
+            StepOutcome::Assigned { mut assign } => {
+                rack = assign.remove(NodeGroup::Racks.variable());
+            }
+            StepOutcome::Waited { timed_out, .. } if timed_out.is_some() && rack.is_some() => {
+                return rack;
+            }
+            _ => {}
+        }
+    }
+    None
 }
 
 fn first_fault_ns(history: &History) -> Option<u64> {

@@ -132,7 +132,9 @@ fn run(options: &Overrides, out: &Path, interrupted: &AtomicBool) -> anyhow::Res
     let result = child.run_one(child.command()?, interrupted)?;
     let finished = match result.require_features() {
         RunResult::Finished(finished) => finished,
-        RunResult::Unsupported(reason, _) => return Err(unsupported(reason)),
+        RunResult::Unsupported(reason, _) | RunResult::NotApplicable(reason, _) => {
+            return Err(unsupported(reason));
+        }
         RunResult::Usage(reason, _) => bail!(UsageError(reason)),
         RunResult::Failed(reason, _) => bail!(reason),
     };

@@ -9,7 +9,7 @@ use anyhow::Context;
 use plimsoll_checkers::StoredVerdict;
 use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_engine::exit::error_chain;
-use plimsoll_engine::usage::{Culprits, Unsupported, UsageError};
+use plimsoll_engine::usage::{Culprits, NotApplicable, Unsupported, UsageError};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -25,6 +25,8 @@ pub enum RunResult {
     Finished(Box<Finished>),
     /// The cluster does not support the test's faults or workload, for this reason.
     Unsupported(String, Vec<String>),
+    /// The test's faults cannot happen to the subject, for this reason.
+    NotApplicable(String, Vec<String>),
     /// The options are invalid, or the cluster contradicts them.
     Usage(String, Vec<String>),
     /// The harness failed, or the child timed out or crashed.
@@ -75,7 +77,9 @@ impl RunResult {
         let reason = error_chain(error);
         let culprits = error.downcast_ref::<Culprits>();
         let names = culprits.map_or_else(Vec::new, |it| it.names.clone());
-        if error.is::<Unsupported>() {
+        if error.is::<NotApplicable>() {
+            Self::NotApplicable(reason, names)
+        } else if error.is::<Unsupported>() {
             Self::Unsupported(reason, names)
         } else if error.is::<UsageError>() {
             Self::Usage(reason, names)
@@ -102,7 +106,10 @@ impl RunResult {
     pub fn finished(self) -> Result<Box<Finished>, String> {
         match self {
             Self::Finished(finished) => Ok(finished),
-            Self::Unsupported(why, _) | Self::Usage(why, _) | Self::Failed(why, _) => Err(why),
+            Self::Unsupported(why, _)
+            | Self::NotApplicable(why, _)
+            | Self::Usage(why, _)
+            | Self::Failed(why, _) => Err(why),
         }
     }
 

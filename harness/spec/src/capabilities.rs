@@ -1,6 +1,6 @@
 //! What a cluster supports. Other crates consult this instead of asking which kind it is.
 
-use plimsoll_engine::usage::{caused_by, unsupported};
+use plimsoll_engine::usage::{caused_by, not_applicable, unsupported};
 use plimsoll_nemesis::faults::{FaultKind, Need};
 
 use crate::options::{Key, Options, Overrides};
@@ -27,6 +27,8 @@ pub struct Capabilities {
     pub isolates_instances: bool,
     /// Selects the faults for which the nodes' data must be on the fault-injecting file system.
     pub needs_fuse: FaultFilter,
+    /// Selects the refused faults that have nothing to act on, and so leave nothing untested.
+    pub inapplicable_faults: FaultFilter,
     refused_faults: Vec<(FaultFilter, String)>,
     pub(crate) refused_options: Vec<(Key, &'static str)>,
 }
@@ -42,6 +44,7 @@ impl Capabilities {
             has_virtual_time: false,
             isolates_instances: true,
             needs_fuse: |kind| kind.needs(Need::Fuse),
+            inapplicable_faults: |_| false,
             refused_faults: Vec::new(),
             refused_options: Vec::new(),
         }
@@ -78,10 +81,15 @@ impl Capabilities {
         let (mut options, mut notes) = (spec.options().clone(), Vec::new());
         let is_requested = spec.scenario().is_some() || spec.is_set(Key::Faults);
         for (filter, reason) in &self.refused_faults {
-            match PlannedFaults::new(&options, spec.scenario()).find(filter) {
+            let faults = PlannedFaults::new(&options, spec.scenario());
+            match faults.find(filter) {
                 Some(name) if is_requested => {
                     let message = format!("cannot inject {name}: {reason}");
-                    return Err(caused_by([name], unsupported(message)));
+                    let error = match faults.any(self.inapplicable_faults) {
+                        true => not_applicable(message),
+                        false => unsupported(message),
+                    };
+                    return Err(caused_by([name], error));
                 }
                 Some(name) => notes.push(format!("this run has no {name} faults: {reason}")),
                 None => {}

@@ -5,6 +5,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use plimsoll_campaign::audit::incident_names;
 use serde_json::{Value, json};
 
 use crate::binary::{assert_exit_code, send_signal, stderr, stdout_json};
@@ -24,6 +25,14 @@ pub fn incident<'a>(audit: &'a Value, name: &str) -> &'a Value {
     incidents.iter().find(|it| it["name"] == name).unwrap()
 }
 
+/// Asserts that `rack-outage` failed because writes stopped while `rack` was down.
+pub fn assert_stopped_without(audit: &Value, rack: &str) {
+    let failure = &incident(audit, "rack-outage")["failures"][0];
+    assert_eq!(failure["kind"], "writes-stopped", "{audit:#}");
+    let message = failure["message"].as_str().unwrap();
+    assert!(message.contains(&format!("rack {rack} ")), "{message}");
+}
+
 fn with_status<'a>(audit: &'a Value, status: &str) -> Vec<&'a str> {
     let incidents = audit["incidents"].as_array().unwrap().iter();
     let matching = incidents.filter(|it| it["status"] == status);
@@ -38,7 +47,7 @@ fn the_verified_changes_make_the_whole_audit_pass() {
         with_status(&first, "failed"),
         ["lagging-followers", "power-outage"]
     );
-    assert_eq!(with_status(&first, "not-applicable"), ["coordinator-loss"]);
+    assert_eq!(with_status(&first, "inconclusive"), ["coordinator-loss"]);
     assert_eq!(
         first["changes"],
         json!({"eligible.leader.replicas.version": "1"})
@@ -52,7 +61,7 @@ fn the_verified_changes_make_the_whole_audit_pass() {
     assert_eq!(
         (
             junit.matches("<failure").count(),
-            junit.matches("<skipped").count()
+            junit.matches("<error").count()
         ),
         (2, 1)
     );
@@ -64,10 +73,51 @@ fn the_verified_changes_make_the_whole_audit_pass() {
 
     let fixed = audit(
         &sandbox,
-        &format!("{SIMULATED} --seed 2 --elr --flush batch"),
+        &format!("{SIMULATED} --seed 2 --elr --flush batch --skip coordinator-loss"),
         0,
     );
     assert_eq!(with_status(&fixed, "survived").len(), 12);
+}
+
+#[test]
+fn an_incident_that_could_not_be_tested_prevents_a_pass_unless_it_is_skipped() {
+    let sandbox = Sandbox::new();
+    let kept = ["long-pause", "rack-outage", "coordinator-loss"];
+    let others = incident_names().filter(|it| !kept.contains(it));
+    // Four nodes have no racks, so `rack-outage` does not apply.
+    let line = format!(
+        "audit {SIMULATED} --nodes 4 --skip {}",
+        Vec::from_iter(others).join(",")
+    );
+    let output = sandbox.run(&format!("{line} --out gap"));
+    assert_exit_code(&output, 2);
+    let report = fs::read_to_string(sandbox.path().join("gap/audit.md")).unwrap();
+    let opening = String::from_iter(report.lines().take(3));
+    for part in [
+        "Survived 1 of 3 incidents, 1 not tested, 1 not applicable",
+        "remove --simulate",
+        "--skip coordinator-loss",
+    ] {
+        assert!(opening.contains(part), "{report}");
+    }
+    assert_exit_code(&sandbox.run(&format!("{line},coordinator-loss")), 0);
+}
+
+#[test]
+fn the_result_of_a_rack_outage_does_not_depend_on_the_seed() {
+    let sandbox = Sandbox::new();
+    // The brokers of the second layout are spread evenly, and its controllers are not.
+    let two_data_centers = "--nodes 4 --controllers 3 --replication-factor 4 --min-insync 2";
+    for seed in 1..=4 {
+        let options = format!(
+            "--simulate --seed {seed} --rate 20 --partitions 1 --incident rack-outage --no-reruns"
+        );
+        for layout in ["", two_data_centers] {
+            let result = audit(&sandbox, &format!("{options} {layout} --set racks=2"), 1);
+            assert_stopped_without(&result, "r1");
+        }
+        audit(&sandbox, &format!("{options} --set racks=3"), 0);
+    }
 }
 
 #[test]

@@ -46,6 +46,11 @@ impl TargetRole {
     pub fn is_rack(&self) -> bool {
         matches!(self, Self::Rack | Self::NamedRack(_))
     }
+
+    /// Returns whether the role selects replicas of one partition.
+    pub fn is_replica(&self) -> bool {
+        matches!(self, Self::Leader | Self::Followers | Self::Follower(_))
+    }
 }
 
 /// A rule for choosing target nodes. The same cluster state always yields the same nodes.

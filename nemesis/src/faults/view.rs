@@ -1,6 +1,6 @@
 //! The cluster state against which target selectors are resolved.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -20,6 +20,9 @@ pub struct ClusterView {
     pub nodes: Vec<String>,
     /// The nodes that host partitions.
     pub brokers: Vec<String>,
+    /// The members of the controller quorum, with or without partitions.
+    #[serde(default)]
+    pub voters: Vec<String>,
     /// The nodes in each rack, by rack name. Empty if no node has a rack.
     pub racks: BTreeMap<String, Vec<String>>,
     /// The active controller, if known.
@@ -43,9 +46,99 @@ impl ClusterView {
             Some((topic, number.parse().ok()?))
         })
     }
+
+    /// Returns the name of one rack of each kind, starting with that of the first partition's leader.
+    ///
+    /// Racks are of one kind if they have as many brokers, voters and replicas of one partition, and
+    /// neither has the group coordinator. The loss of one then stands for the loss of the others.
+    pub fn distinct_racks(&self) -> Vec<String> {
+        let leader = self.partitions.values().find_map(|it| it.leader.as_ref());
+        let mut racks = Vec::from_iter(&self.racks);
+        racks.sort_by_key(|(_, nodes)| !leader.is_some_and(|it| nodes.contains(it)));
+        let mut kinds = BTreeSet::new();
+        racks.retain(|(_, nodes)| kinds.insert(self.rack_kind(nodes)));
+        racks.into_iter().map(|(name, _)| name.clone()).collect()
+    }
+
+    fn rack_kind(&self, rack: &[String]) -> [usize; 4] {
+        let count = |nodes: &[String]| nodes.iter().filter(|it| rack.contains(it)).count();
+        let replicas = self.partitions.values().map(|it| count(&it.replicas));
+        [
+            count(&self.brokers),
+            count(&self.voters),
+            replicas.max().unwrap_or(0),
+            count(self.coordinator.as_slice()),
+        ]
+    }
+
+    /// Returns the partition to aim at instead of the first, if that one's leader is not a voter and
+    /// another's is. The failure of such a leader also weakens the quorum, so it is the harder test.
+    pub fn harder_partition(&self) -> Option<&String> {
+        let has_voting_leader =
+            |it: &PartitionView| it.leader.iter().any(|node| self.voters.contains(node));
+        let position = self.partitions.values().position(has_voting_leader)?;
+        (position > 0).then(|| self.partitions.keys().nth(position))?
+    }
 }
 
 /// Returns the name of a client instance, such as `app-1`. Numbers start at 1.
 pub fn instance_name(number: usize) -> String {
     format!("app-{number}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn names(text: &str) -> Vec<String> {
+        text.split_whitespace().map(str::to_owned).collect()
+    }
+
+    /// The racks are named `a`, `b` and so on. The first replica of each partition leads it.
+    fn view(racks: &[&str], voters: &str, partitions: &[&str]) -> ClusterView {
+        let partition = |(number, replicas): (usize, &&str)| {
+            let replicas = names(replicas);
+            let leader = replicas.first().cloned();
+            (format!("log-{number}"), PartitionView { leader, replicas })
+        };
+        let mut brokers = names(&racks.join(" "));
+        brokers.retain(|it| it.starts_with('n'));
+        let racks = racks.iter().map(|it| names(it));
+        ClusterView {
+            brokers,
+            voters: names(voters),
+            racks: ('a'..).map(String::from).zip(racks).collect(),
+            partitions: partitions.iter().enumerate().map(partition).collect(),
+            ..ClusterView::default()
+        }
+    }
+
+    #[test]
+    fn the_leaders_rack_stands_for_those_like_it() {
+        let view = view(&["n1", "n2", "n3"], "n1 n2 n3", &["n2 n3 n1"]);
+        assert_eq!(view.distinct_racks(), ["b"]);
+    }
+
+    #[test]
+    fn racks_differ_by_brokers_voters_replicas_or_the_coordinator() {
+        for (racks, voters, replicas) in [
+            (["n1 n2", "n3"], "", "n3 n1"),
+            (["n1 c1 c2", "n3 c3"], "c1 c2 c3", "n3 n1"),
+            (["n1 n2", "n3 n4"], "", "n3 n1 n2"),
+        ] {
+            let distinct = view(&racks, voters, &[replicas]).distinct_racks();
+            assert_eq!(distinct, ["b", "a"], "{racks:?}");
+        }
+        let mut view = view(&["n1", "n2", "n3"], "", &["n1 n2 n3"]);
+        view.coordinator = Some("n3".to_owned());
+        assert_eq!(view.distinct_racks(), ["a", "c"]);
+    }
+
+    #[test]
+    fn a_leader_that_votes_is_the_harder_test() {
+        for (voters, harder) in [("n2", Some("log-1")), ("n1 n2", None), ("c1", None)] {
+            let view = view(&[], voters, &["n1 n2", "n2 n1"]);
+            assert_eq!(view.harder_partition().map(String::as_str), harder);
+        }
+    }
 }

@@ -17,14 +17,17 @@ pub enum NodeGroup {
     Brokers,
     /// The brokers, followed by the dedicated controllers.
     All,
+    /// One rack [of each kind](crate::faults::ClusterView::distinct_racks).
+    Racks,
 }
 
 impl NodeGroup {
-    /// Returns the name that refers to the current node inside the loop.
+    /// Returns the name that refers to the current node or rack inside the loop.
     pub const fn variable(self) -> &'static str {
         match self {
             Self::Brokers => "broker",
             Self::All => "node",
+            Self::Racks => "rack",
         }
     }
 }
@@ -93,7 +96,7 @@ pub enum Action {
         /// Whether the next step begins as soon as the operation has started.
         in_background: bool,
     },
-    /// Runs the steps once per node, with [`NodeGroup::variable`] assigned to it.
+    /// Runs the steps once per node or rack, with [`NodeGroup::variable`] assigned to it.
     ForEach(NodeGroup, Vec<Step>),
     /// Runs the steps once per dependency. Faults of one kind hit the dependencies in turn.
     ForEachDependency(Vec<Step>),

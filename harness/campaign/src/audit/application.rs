@@ -1,7 +1,7 @@
 //! The incidents that an audit aims at an application. Each is a scenario for one class of bug.
 
 use plimsoll_checkers::history::pipeline::{Reference, Shape};
-use plimsoll_engine::usage::unsupported;
+use plimsoll_engine::usage::not_applicable;
 use plimsoll_run::{APP_RATE_MAX, pace, read_reference};
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
@@ -92,7 +92,7 @@ impl Incident {
     /// Adapts the options of the incident's `test` to the application's reference.
     ///
     /// # Errors
-    /// [`Unsupported`](plimsoll_engine::usage::Unsupported) if the incident does not apply.
+    /// [`NotApplicable`](plimsoll_engine::usage::NotApplicable) if the incident does not apply.
     pub fn adapt(&self, mut test: Overrides) -> anyhow::Result<Overrides> {
         let options = test.options();
         let reference = read_reference(&options)?;
@@ -121,7 +121,7 @@ impl Incident {
                 return Ok(test);
             }
         };
-        Err(unsupported(reason))
+        Err(not_applicable(reason))
     }
 }
 

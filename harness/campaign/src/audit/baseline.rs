@@ -68,7 +68,7 @@ pub fn regression(
     let before = before?;
     if now.status == Status::NotApplicable && before.status == Status::Survived {
         return Some(regression(
-            "it survived in the baseline, and can no longer be tested",
+            "it survived in the baseline, and no longer applies",
             false,
         ));
     }

@@ -89,7 +89,7 @@ fn check_changes(trial: &Trial, run: Measurements) -> Outcome {
         .filter(applies)
         .find(|it| !it.is_in_effect(&run.facts))
     {
-        Some(change) => Outcome::NotApplicable(format!("the cluster ignored {change}")),
+        Some(change) => Outcome::Unsupported(format!("the cluster ignored {change}")),
         None => Outcome::Measured(Box::new(run)),
     }
 }

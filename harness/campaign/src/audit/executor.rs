@@ -146,7 +146,7 @@ impl<P: Strategy> Executor<'_, P> {
         logged
     }
 
-    /// Only an unsupported trial is not applicable. Any other error leaves the result inconclusive.
+    /// Any error leaves the result inconclusive, unless it says that the trial does not apply.
     fn record(
         &self,
         state: &mut State<P::Trial>,
@@ -169,7 +169,8 @@ impl<P: Strategy> Executor<'_, P> {
                     Err(reason) => (run_dir, Outcome::Error(reason)),
                 }
             }
-            RunResult::Unsupported(reason, _) => (None, Outcome::NotApplicable(reason)),
+            RunResult::NotApplicable(reason, _) => (None, Outcome::NotApplicable(reason)),
+            RunResult::Unsupported(reason, _) => (None, Outcome::Unsupported(reason)),
             RunResult::Usage(reason, _) if is_hopeless => bail!(UsageError(reason)),
             RunResult::Failed(reason, _) if is_hopeless => bail!("no trial could be run: {reason}"),
             RunResult::Usage(reason, _) | RunResult::Failed(reason, _) => {

@@ -25,7 +25,7 @@ pub enum Status {
     Survived,
     /// A trial has a [`Failure`].
     Failed,
-    /// A trial has no conclusive verdict, the harness failed, or the audit was interrupted.
+    /// The incident applies, but a trial could not run or has no conclusive verdict.
     Inconclusive,
     /// The incident does not apply to the setup.
     NotApplicable,
@@ -153,7 +153,8 @@ impl Status {
         match self {
             Self::Survived => "survived",
             Self::Failed => "FAILED",
-            Self::Inconclusive | Self::NotApplicable => "not tested",
+            Self::Inconclusive => "not tested",
+            Self::NotApplicable => "n/a",
         }
     }
 }
@@ -162,8 +163,16 @@ impl<T> TrialRecord<T> {
     pub fn measurements(&self) -> Option<&Measurements> {
         match &self.outcome {
             Outcome::Measured(measurements) => Some(measurements),
-            Outcome::NotApplicable(_) | Outcome::Error(_) => None,
+            Outcome::NotApplicable(_) | Outcome::Unsupported(_) | Outcome::Error(_) => None,
         }
+    }
+
+    /// Returns whether another trial would be refused for the same reason.
+    pub fn is_refused(&self) -> bool {
+        matches!(
+            self.outcome,
+            Outcome::NotApplicable(_) | Outcome::Unsupported(_)
+        )
     }
 }
 
@@ -201,9 +210,13 @@ impl Thresholds {
         let duplicates = duplicates
             .filter(|(found, limit)| found > limit)
             .map(|(found, _)| format!("{} duplicated", counted(found, "record")));
+        let fault = match &run.stalled_rack {
+            Some(rack) => format!("rack {rack} was down"),
+            None => "the fault lasted".to_owned(),
+        };
         let stopped = |who: &str, ms: Option<u64>| {
             Some(format!(
-                "{who} stopped, and did not resume within {} while the fault lasted",
+                "{who} stopped, and did not resume within {} while {fault}",
                 time(ms?)
             ))
         };
@@ -248,7 +261,9 @@ impl Thresholds {
     fn doubt<T>(&self, record: &TrialRecord<T>) -> Option<(Status, String)> {
         let run = match &record.outcome {
             Outcome::NotApplicable(reason) => return Some((Status::NotApplicable, reason.clone())),
-            Outcome::Error(reason) => return Some((Status::Inconclusive, reason.clone())),
+            Outcome::Unsupported(reason) | Outcome::Error(reason) => {
+                return Some((Status::Inconclusive, reason.clone()));
+            }
             Outcome::Measured(run) => run,
         };
         let totals = &run.totals;

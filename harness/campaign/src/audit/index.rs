@@ -22,10 +22,12 @@ impl StoredAudit {
         };
         let (survived, failed) = (names(Status::Survived).len(), names(Status::Failed));
         let all = self.incidents.len();
-        let untested = all - survived - failed.len();
+        let inapplicable = names(Status::NotApplicable).len();
+        let untested = names(Status::Inconclusive).len();
         let parts = [
             format!("survived {survived} of {all}"),
             text_if(untested > 0, format!("{untested} not tested")),
+            text_if(inapplicable > 0, format!("{inapplicable} not applicable")),
             text_if(!failed.is_empty(), format!("failed {}", failed.join(", "))),
             text_if(
                 self.incidents.iter().any(|it| it.regression.is_some()),

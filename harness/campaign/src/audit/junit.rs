@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use plimsoll_checkers::Coverage;
 use plimsoll_report::document::{TestCase, TestResult, TestSuite};
 
 use super::gate::Status;
@@ -10,6 +11,22 @@ use super::result::{AuditResult, IncidentResult};
 
 pub fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite {
     let options = manifest.overrides.iter();
+    let cases = result.incidents.iter().map(|it| case(manifest, it));
+    let skipped = result.skipped.iter().map(|name| TestCase {
+        class: "audit".to_owned(),
+        name: (*name).to_owned(),
+        result: TestResult::Skipped("left out with --skip or --incident".to_owned()),
+        ..TestCase::default()
+    });
+    let mut cases = Vec::from_iter(cases.chain(skipped));
+    if result.count(Status::NotApplicable) == result.incidents.len() as u64 {
+        cases.push(TestCase {
+            class: "audit".to_owned(),
+            name: "an incident was tested".to_owned(),
+            result: TestResult::Error("no incident applies".to_owned()),
+            ..TestCase::default()
+        });
+    }
     TestSuite {
         name: "plimsoll audit".to_owned(),
         started_utc: Some(manifest.header.started_utc.clone()),
@@ -17,11 +34,7 @@ pub fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite {
         properties: options
             .map(|it| (it.key().name().to_owned(), it.text()))
             .collect(),
-        cases: result
-            .incidents
-            .iter()
-            .map(|it| case(manifest, it))
-            .collect(),
+        cases,
         output: String::new(),
     }
 }
@@ -29,16 +42,19 @@ pub fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite {
 fn case(manifest: &AuditManifest, incident: &IncidentResult) -> TestCase {
     let summary = &incident.summary;
     let explanation = summary.explanation();
-    let not_tested = format!("not tested: {explanation}");
-    let result = match summary.status {
+    let result = match manifest.coverage(summary) {
         _ if incident.fails_audit => {
             let regression = incident.regression.as_ref();
             TestResult::Failed(regression.map_or(explanation, |it| it.message.clone()))
         }
-        Status::Survived => TestResult::Passed,
-        Status::Failed => TestResult::Skipped(format!("fails as in the baseline: {explanation}")),
-        Status::NotApplicable if !manifest.are_required => TestResult::Skipped(not_tested),
-        Status::NotApplicable | Status::Inconclusive => TestResult::Error(not_tested),
+        Coverage::Exercised if summary.status == Status::Survived => TestResult::Passed,
+        Coverage::Exercised => {
+            TestResult::Skipped(format!("fails as in the baseline: {explanation}"))
+        }
+        Coverage::Untested(gap) => TestResult::Error(format!("not tested: {gap}")),
+        Coverage::NotApplicable | Coverage::Skipped => {
+            TestResult::Skipped(format!("does not apply: {explanation}"))
+        }
     };
     let evidence = summary
         .evidence

@@ -2,11 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use plimsoll_checkers::Coverage;
 use plimsoll_spec::options::Overrides;
 use serde::{Deserialize, Serialize};
 
 use super::baseline::Baseline;
-use super::gate::Thresholds;
+use super::catalog;
+use super::gate::{Status, Summary, Thresholds};
 use super::trial::{Trial, TrialRecord};
 use crate::engine::{CampaignDir, Header, Identity, Manifest, Resumable};
 
@@ -21,7 +23,7 @@ pub struct AuditManifest {
     #[serde(rename = "options")]
     pub overrides: Overrides,
     pub incidents: Vec<String>,
-    /// Whether the user named the incidents, so that one that does not apply is an error.
+    /// Whether the user named the incidents, so that one that does not apply prevents a pass.
     pub are_required: bool,
     /// The seed of each incident's first trial.
     pub seed: u64,
@@ -36,6 +38,25 @@ pub struct AuditManifest {
 }
 
 impl AuditManifest {
+    /// Returns the default incidents that the user left out.
+    pub fn skipped(&self) -> Vec<&'static str> {
+        let mut names = catalog::defaults(&self.overrides.options());
+        names.retain(|name| !self.incidents.iter().any(|it| it == name));
+        names
+    }
+
+    /// Returns how the incident with this `summary` counts toward a pass.
+    pub fn coverage(&self, summary: &Summary) -> Coverage {
+        let missing = match summary.status {
+            Status::NotApplicable if !self.are_required => return Coverage::NotApplicable,
+            Status::NotApplicable | Status::Inconclusive => summary.explanation(),
+            // A baseline can accept the failure, but not what the other trials would have shown.
+            Status::Failed if summary.trials < self.trials => "not every trial has run".to_owned(),
+            Status::Survived | Status::Failed => return Coverage::Exercised,
+        };
+        Coverage::Untested(missing.into())
+    }
+
     /// Returns whether `trial` was planned from the start, unlike a rerun.
     pub fn plans(&self, trial: &Trial) -> bool {
         trial.changes.is_empty()

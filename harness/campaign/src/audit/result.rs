@@ -1,6 +1,6 @@
 //! Derives an audit's result, and the trials that it still lacks, from the trials so far.
 
-use plimsoll_checkers::Validity;
+use plimsoll_checkers::{Conclusion, Validity};
 use plimsoll_report::ChangedTimers;
 use plimsoll_report::text::and_list;
 use plimsoll_spec::options::Options;
@@ -23,6 +23,8 @@ pub struct AuditResult {
     pub is_complete: bool,
     pub thresholds: Thresholds,
     pub incidents: Vec<IncidentResult>,
+    /// The default incidents that the user left out.
+    pub skipped: Vec<&'static str>,
     /// The recommended changes: the verified ones that have no price, and `weak_settings`.
     #[serde(serialize_with = "as_properties")]
     pub changes: Vec<Change>,
@@ -166,8 +168,11 @@ pub fn evaluate(manifest: &AuditManifest, records: &[TrialRecord]) -> (AuditResu
         true => trials.missing,
         false => first_round,
     };
+    let has_failure = incidents.iter().any(|it| it.fails_audit);
+    let parts = incidents.iter().map(|it| manifest.coverage(&it.summary));
     let result = AuditResult {
-        valid: validity(manifest, &incidents),
+        valid: Conclusion::new(has_failure, parts).valid,
+        skipped: manifest.skipped(),
         is_complete: missing.is_empty(),
         thresholds: manifest.thresholds,
         incidents,
@@ -187,22 +192,6 @@ pub fn evaluate(manifest: &AuditManifest, records: &[TrialRecord]) -> (AuditResu
         setup,
     };
     (result, missing)
-}
-
-fn validity(manifest: &AuditManifest, incidents: &[IncidentResult]) -> Validity {
-    let statuses = || incidents.iter().map(|it| it.summary.status);
-    let is_gap = |status| match status {
-        Status::Inconclusive => true,
-        Status::NotApplicable => manifest.are_required,
-        Status::Survived | Status::Failed => false,
-    };
-    if incidents.iter().any(|it| it.fails_audit) {
-        Validity::Invalid
-    } else if statuses().any(is_gap) || statuses().all(|it| it == Status::NotApplicable) {
-        Validity::Unknown
-    } else {
-        Validity::Valid
-    }
 }
 
 /// Describes how a change makes the reference incident fail in a new way.
@@ -255,7 +244,7 @@ impl<'a> Trials<'a> {
         let records = self.recorded(incident, changes);
         let summary = Summary::new(&records, self.manifest.trials, &self.manifest.thresholds);
         let mut is_final = true;
-        if summary.status != Status::NotApplicable {
+        if !records.iter().any(|it| it.is_refused()) {
             for number in 0..self.manifest.trials {
                 is_final &= self.require(incident, changes, number).is_some();
             }

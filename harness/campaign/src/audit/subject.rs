@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use plimsoll_clusters::{capabilities, resolve};
-use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
+use plimsoll_engine::usage::{UsageError, not_applicable, unsupported, usage_error};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::{
@@ -85,7 +85,8 @@ pub fn defaults(options: &Options) -> Vec<Setting> {
 /// Returns the options of the test that runs `incident`. `facts` are those of an earlier trial.
 ///
 /// # Errors
-/// [`Unsupported`](plimsoll_engine::usage::Unsupported) if the incident does not apply to this setup.
+/// [`Unsupported`](plimsoll_engine::usage::Unsupported) if the incident cannot be tested, and also
+/// [`NotApplicable`](plimsoll_engine::usage::NotApplicable) if it cannot happen to this setup.
 pub fn for_incident(
     setup: &Overrides,
     incident: &str,
@@ -111,14 +112,23 @@ pub fn for_incident(
     if let Some(incident) = application::find(incident) {
         return incident.adapt(test);
     }
-    let reason = match incident {
-        COORDINATOR_LOSS if !has_groups => "it requires Kafka's consumer groups",
-        CONTROLLER_LOSS if protocol.store().is_some() => "this system has no controller",
+    let error = match incident {
+        COORDINATOR_LOSS if !has_groups => not_applicable("it requires Kafka's consumer groups"),
+        CONTROLLER_LOSS if protocol.store().is_some() => {
+            not_applicable("this system has no controller")
+        }
+        COORDINATOR_LOSS if capabilities(&options).has_virtual_time => {
+            unsupported("consumer groups cannot be simulated; remove --simulate")
+        }
         COORDINATOR_LOSS if workload.is_log() => return with_consumer_group(test),
-        FORCED_ELECTION if workload.is_pipeline() => "it requires the log workload",
-        FORCED_ELECTION | LAGGING_FOLLOWERS if !has_isr => "it requires a log with an ISR",
+        FORCED_ELECTION | LAGGING_FOLLOWERS if !has_isr => {
+            not_applicable("it requires a log with an ISR")
+        }
         FORCED_ELECTION | LAGGING_FOLLOWERS if !has_followers => {
-            "the topic has one replica, so it has no followers"
+            not_applicable("the topic has one replica, so it has no followers")
+        }
+        FORCED_ELECTION if workload.is_pipeline() => {
+            unsupported("only the log workload can check a forced election; use --workload log")
         }
         _ => {
             let is_used = |name: &str| !workload.is_log() || !is_consumer_only(name);
@@ -126,7 +136,7 @@ pub fn for_incident(
             return Ok(test);
         }
     };
-    Err(unsupported(reason))
+    Err(error)
 }
 
 /// Replaces the log workload with a consumer group.

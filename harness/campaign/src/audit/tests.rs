@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::{Totals, Validity};
+use plimsoll_clusters::resolve;
+use plimsoll_engine::usage::{NotApplicable, Unsupported};
 use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::{Key, Overrides};
 use plimsoll_spec::scenario::INCIDENTS;
@@ -56,6 +58,7 @@ pub fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
         reordered: None,
         writes_stalled_ms: None,
         consumers_stalled_ms: None,
+        stalled_rack: None,
         incident_ms: 0,
         system: String::new(),
         facts: ClusterFacts {
@@ -127,6 +130,7 @@ fn an_incident_without_a_conclusive_trial_never_counts_as_survived() {
         (Outcome::Error("no Java".to_owned()), Validity::Unknown),
         (run(|it| it.valid = Validity::Unknown), Validity::Unknown),
         (run(|it| it.totals.faults = Some(0)), Validity::Unknown),
+        (Outcome::Unsupported("no lab".to_owned()), Validity::Unknown),
         (
             Outcome::NotApplicable("no racks".to_owned()),
             Validity::Valid,
@@ -146,6 +150,42 @@ fn an_incident_without_a_conclusive_trial_never_counts_as_survived() {
     let nothing = audit(&manifest, |_| Outcome::NotApplicable(String::new()));
     assert_eq!(nothing.valid, Validity::Unknown);
     assert_eq!(evaluate(&manifest, &[]).0.valid, Validity::Unknown);
+}
+
+#[test]
+fn an_incident_that_cannot_be_injected_differs_from_one_that_cannot_happen() {
+    for (setup, incident, applies) in [
+        ("simulate", "coordinator-loss", true),
+        ("workload=group", "forced-election", true),
+        ("system=compose:x.yml app-service=a", "first-commit", true),
+        ("isolation=none", "isolated-leader", true),
+        ("simulate workload=set", "coordinator-loss", false),
+        ("replication-factor=1", "lagging-followers", false),
+        ("system=kafka", "rack-outage", false),
+        ("system=kafka", "zombie", false),
+    ] {
+        let test = subject::for_incident(&overrides(setup), incident, None);
+        let error = test.and_then(|it| resolve(&it)).unwrap_err();
+        assert!(error.is::<Unsupported>(), "{setup}: {error}");
+        assert_eq!(!error.is::<NotApplicable>(), applies, "{setup}: {error}");
+    }
+}
+
+#[test]
+fn a_known_failure_does_not_stand_in_for_the_other_trials() {
+    let mut manifest = AuditManifest {
+        reruns: false,
+        trials: 2,
+        ..manifest(&["power-outage"])
+    };
+    let before = audit(&manifest, |_| losing(31)).incidents.into_iter();
+    manifest.baseline = Some(before.map(|it| (it.name, it.summary)).collect());
+    assert_eq!(audit(&manifest, |_| losing(31)).valid, Validity::Valid);
+    let result = audit(&manifest, |trial| match trial.number {
+        0 => losing(31),
+        _ => Outcome::Error("no Java".to_owned()),
+    });
+    assert_eq!(result.valid, Validity::Unknown);
 }
 
 #[test]
@@ -361,6 +401,11 @@ fn only_a_regression_from_the_baseline_fails_an_audit() {
             Validity::Invalid,
         ),
         (Outcome::Error(String::new()), losing(0), Validity::Unknown),
+        (
+            losing(0),
+            Outcome::Unsupported(String::new()),
+            Validity::Unknown,
+        ),
     ] {
         let description = format!("{pause:?} {outage:?}");
         assert_eq!(

@@ -40,6 +40,8 @@ pub enum Outcome {
     Measured(Box<Measurements>),
     /// The incident does not apply to the setup, for this reason.
     NotApplicable(String),
+    /// The incident applies, but cannot be injected into the setup, for this reason.
+    Unsupported(String),
     /// The harness failed, for this reason.
     Error(String),
 }
@@ -64,6 +66,8 @@ pub struct Measurements {
     pub writes_stalled_ms: Option<u64>,
     /// The same for consumers.
     pub consumers_stalled_ms: Option<u64>,
+    /// The rack during whose outage either of them waited in vain.
+    pub stalled_rack: Option<String>,
     /// The time from the first fault until the cluster had recovered.
     pub incident_ms: u64,
     /// The system's name and version.
@@ -150,6 +154,7 @@ impl Measurements {
             situations: run.situations,
             writes_stalled_ms: steps.and_then(|it| it.writes_stalled_ms),
             consumers_stalled_ms: steps.and_then(|it| it.consumers_stalled_ms),
+            stalled_rack: steps.and_then(|it| it.stalled_rack.clone()),
             incident_ms: steps.map_or(0, |it| it.incident_ms),
             system: run.system,
             facts: run.facts,

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use plimsoll_checkers::Validity;
+use plimsoll_checkers::{Conclusion, Coverage, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::numbers::{count, duration_ms, sum_measured};
 use plimsoll_report::text::{join, text_if};
@@ -236,15 +236,23 @@ impl<'a> ComparisonResult<'a> {
 /// A violation takes precedence, and permitted loss is not a failure.
 fn exit(rows: &[Vec<Cell>], failures: &[String], manifest: &CompareManifest) -> Exit {
     let cells = || rows.iter().flatten();
-    let is_untested = |row: &Vec<Cell>| match manifest.incidents.is_empty() {
-        true => !row.iter().any(Cell::applies),
-        false => !row.iter().all(Cell::applies),
+    let coverage = |cell: &Cell| {
+        // An incident that the user named must apply.
+        if cell.is_inconclusive() || !cell.applies() && !manifest.incidents.is_empty() {
+            Coverage::Untested(cell.summary.explanation().into())
+        } else if cell.applies() {
+            Coverage::Exercised
+        } else {
+            Coverage::NotApplicable
+        }
     };
+    let is_untested =
+        |row: &Vec<Cell>| Conclusion::new(false, row.iter().map(coverage)).valid != Validity::Valid;
     if cells().any(|cell| cell.invalid > 0) {
         Exit::Violation
     } else if !failures.is_empty() {
         Exit::HarnessFailure
-    } else if cells().any(Cell::is_inconclusive) || rows.iter().any(is_untested) {
+    } else if rows.iter().any(is_untested) {
         Exit::Unknown
     } else {
         Exit::Valid

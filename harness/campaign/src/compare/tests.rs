@@ -160,6 +160,10 @@ fn a_cell_marks_what_is_not_a_plain_measurement() {
         ),
         (Outcome::Error(String::new()), "no verdict, inconclusive"),
         (Outcome::NotApplicable(String::new()), "not applicable"),
+        (
+            Outcome::Unsupported(String::new()),
+            "no verdict, inconclusive",
+        ),
     ] {
         let trial = Trial {
             configuration: 0,

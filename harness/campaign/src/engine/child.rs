@@ -41,12 +41,13 @@ pub fn run_child<T: Serialize + DeserializeOwned>(
     let first = results.into_iter().next();
     let is_refused = matches!(
         first,
-        Some(RunResult::Unsupported(..) | RunResult::Usage(..))
+        Some(RunResult::Unsupported(..) | RunResult::NotApplicable(..) | RunResult::Usage(..))
     );
     let (finished, culprits) = match first {
         Some(RunResult::Finished(finished)) => (Ok(finished), Vec::new()),
         Some(
             RunResult::Unsupported(reason, names)
+            | RunResult::NotApplicable(reason, names)
             | RunResult::Usage(reason, names)
             | RunResult::Failed(reason, names),
         ) => (Err(reason), names),

@@ -484,6 +484,7 @@ impl Cluster {
             .partitions()
             .map(|(partition, key)| (key, self.partition_view(partition)));
         let coordinator = self.group.report.coordinator;
+        let voters = self.survivors().filter(|node| node.info.is_controller);
         ClusterView {
             coordinator: coordinator.and_then(|id| self.name_of(id)),
             instances: self.group.instances(),
@@ -491,6 +492,7 @@ impl Cluster {
             racks: self.racks(),
             nodes: names(false),
             brokers: names(true),
+            voters: voters.map(|node| node.info.name.clone()).collect(),
             controller: self.controller(),
             partitions: partitions.collect(),
         }

@@ -12,6 +12,8 @@ pub(super) struct Observation<'a> {
     pub cluster: &'a Cluster,
     /// The nodes that the condition's target referred to when the step began.
     pub nodes: &'a [String],
+    /// The partition that takes the place of the first.
+    pub default_partition: Option<&'a String>,
     /// The cluster when the last fault was injected.
     pub before_fault: &'a ClusterView,
     /// The time at which the step began.
@@ -28,9 +30,12 @@ impl Observation<'_> {
     /// Describes the observed state if it does not satisfy the condition.
     pub fn unmet(&self, wait: &Wait) -> Option<String> {
         let is_target = |node: &String| self.nodes.contains(node);
-        let first = |holds: &dyn Fn(&PartitionState) -> bool| self.first_failing(wait, 1, holds);
+        let named = wait.partition.as_ref();
+        let first = |holds: &dyn Fn(&PartitionState) -> bool| {
+            self.first_failing(named.or(self.default_partition), 1, holds)
+        };
         let every =
-            |holds: &dyn Fn(&PartitionState) -> bool| self.first_failing(wait, usize::MAX, holds);
+            |holds: &dyn Fn(&PartitionState) -> bool| self.first_failing(named, usize::MAX, holds);
         match &wait.condition {
             Condition::Serving(_) => {
                 let down = self
@@ -112,20 +117,20 @@ impl Observation<'_> {
             .map(|(_, key)| key)
     }
 
-    /// Checks the partition that the step names, or else the first `count` partitions.
+    /// Checks the `named` partition, or else the first `count` partitions.
     fn first_failing(
         &self,
-        wait: &Wait,
+        named: Option<&String>,
         count: usize,
         holds: &dyn Fn(&PartitionState) -> bool,
     ) -> Option<String> {
-        let is_wanted = |key: &String| wait.partition.as_ref().is_none_or(|wanted| wanted == key);
+        let is_wanted = |key: &String| named.is_none_or(|wanted| wanted == key);
         let mut partitions = self
             .cluster
             .partitions()
             .filter(|(_, key)| is_wanted(key))
             .peekable();
-        if let (None, Some(key)) = (partitions.peek(), &wait.partition) {
+        if let (None, Some(key)) = (partitions.peek(), named) {
             return Some(format!("no partition is named {key}"));
         }
         partitions.take(count).find_map(|(partition, key)| {

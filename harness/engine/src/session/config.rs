@@ -18,6 +18,8 @@ pub struct NodeInfo {
     pub id: i32,
     /// Whether the node stores data and serves clients.
     pub is_broker: bool,
+    /// Whether the node is a member of the controller quorum.
+    pub is_controller: bool,
     /// The node's rack, if it has one.
     pub rack: Option<String>,
     /// Whether the node starts only when a scenario adds it.

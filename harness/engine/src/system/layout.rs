@@ -167,6 +167,7 @@ impl Layout {
                 name: node.name.clone(),
                 id: node.id,
                 is_broker: node.is_broker,
+                is_controller: node.is_controller,
                 rack: node.rack.clone(),
                 is_spare: node.is_spare,
             })

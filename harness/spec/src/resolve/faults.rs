@@ -1,8 +1,10 @@
 //! Checks that the planned faults fit the workload and the nodes.
 
+use std::collections::BTreeSet;
+
 use plimsoll_engine::session::key;
 use plimsoll_engine::system::Layout;
-use plimsoll_engine::usage::unsupported;
+use plimsoll_engine::usage::{not_applicable, unsupported};
 use plimsoll_nemesis::faults::{FaultKind, Need, OperationKind, Plane, TargetRole, instance_name};
 
 use crate::options::{Key, Options};
@@ -90,23 +92,45 @@ pub fn check_nodes(
         replication_factor: options.replication_factor,
         time_limit_ms: options.time_limit.ms,
     };
-    let problem = layout
-        .and_then(|layout| missing_rack(&PlannedFaults::new(options, scenario), layout))
-        .or_else(|| scenario?.on_topic(&options.topic).bounds_error(&bounds));
+    if let Some(layout) = layout {
+        check_racks(options, scenario, layout)?;
+    }
+    let problem = scenario.and_then(|it| it.on_topic(&options.topic).bounds_error(&bounds));
     problem.map(unsupported).map_or(Ok(()), Err)
 }
 
-fn missing_rack(faults: &PlannedFaults, layout: &Layout) -> Option<String> {
-    let mut racks = Vec::from_iter(layout.nodes.iter().filter_map(|node| node.rack.as_deref()));
-    racks.sort_unstable();
-    racks.dedup();
-    faults.0.iter().find_map(|(_, role)| match role {
-        _ if role.is_rack() && racks.is_empty() => Some(
-            "faults target a rack, but no node has one; add --set racks=N, or set broker.rack in the compose file".to_owned(),
-        ),
-        TargetRole::NamedRack(name) if name != TargetRole::LEADER_RACK && !racks.contains(&name.as_str()) => {
-            Some(format!("unknown rack {name}; use one of {}", racks.join(", ")))
+fn check_racks(
+    options: &Options,
+    scenario: Option<&Scenario>,
+    layout: &Layout,
+) -> anyhow::Result<()> {
+    let racks = BTreeSet::from_iter(layout.nodes.iter().filter_map(|node| node.rack.as_deref()));
+    let faults = PlannedFaults::new(options, scenario);
+    let visits_racks = scenario.is_some_and(Scenario::visits_racks);
+    if racks.is_empty() && (visits_racks || faults.0.iter().any(|(_, role)| role.is_rack())) {
+        return Err(not_applicable(
+            "faults target a rack, but no node has one; add --set racks=N, or set broker.rack in the compose file",
+        ));
+    }
+    // A controller that no outage hits would keep a quorum alive that the real outage destroys.
+    let unplaced = layout.nodes.iter().filter(|node| node.rack.is_none());
+    let unplaced = Vec::from_iter(unplaced.map(|node| node.name.as_str()));
+    if visits_racks && !unplaced.is_empty() {
+        return Err(unsupported(format!(
+            "the rack of {} is unknown; in the compose file, give each node broker.rack or the label plimsoll.rack",
+            unplaced.join(", ")
+        )));
+    }
+    for (_, role) in &faults.0 {
+        if let TargetRole::NamedRack(name) = role
+            && name != TargetRole::LEADER_RACK
+            && !racks.contains(name.as_str())
+        {
+            let known = Vec::from_iter(racks).join(", ");
+            return Err(unsupported(format!(
+                "unknown rack {name}; use one of {known}"
+            )));
         }
-        _ => None,
-    })
+    }
+    Ok(())
 }

@@ -7,7 +7,7 @@ use plimsoll_engine::duration::Duration;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_nemesis::faults::{FaultKind, TargetRole};
 use plimsoll_nemesis::schedule::script::{
-    Action, ApplicationState, Condition, Script, Step, flatten,
+    Action, ApplicationState, Condition, NodeGroup, Script, Step, flatten,
 };
 use plimsoll_nemesis::schedule::{PlannedFault, Schedule};
 use serde::{Deserialize, Serialize};
@@ -190,6 +190,12 @@ impl Scenario {
             },
             action => matches!(action, Action::Feed(_)),
         })
+    }
+
+    /// Returns whether the steps have a loop over racks.
+    pub(crate) fn visits_racks(&self) -> bool {
+        let mut steps = self.steps.iter();
+        steps.any(|it| matches!(it.action, Action::ForEach(NodeGroup::Racks, _)))
     }
 
     /// Returns the kind of every fault and operation, in file order.

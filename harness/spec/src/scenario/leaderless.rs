@@ -23,9 +23,6 @@ pub fn adapt(steps: &mut [Step]) {
             Action::Wait(wait) if matches!(wait.condition, Condition::NotLeader(_)) => {
                 *action = Action::Sleep(DETECTION);
             }
-            Action::Inject { fault, .. } if fault.selector().role.is_rack() => {
-                fault.selector_mut().role = TargetRole::Rack;
-            }
             Action::ForEach(_, body) => adapt(body),
             _ => {}
         }

@@ -10,7 +10,7 @@ use toml::{Table, Value};
 
 use super::fault::{fault, partition, target, time};
 
-pub(super) const ACTIONS: [&str; 10] = [
+pub(super) const ACTIONS: [&str; 11] = [
     "inject",
     "heal",
     "wait",
@@ -19,6 +19,7 @@ pub(super) const ACTIONS: [&str; 10] = [
     "operation",
     "for-each-broker",
     "for-each-node",
+    "for-each-rack",
     "for-each-dependency",
     "feed",
 ];
@@ -96,6 +97,8 @@ impl StepParser {
             Action::ForEach(NodeGroup::Brokers, self.body(body, number)?)
         } else if let Some(body) = fields.take("for-each-node")? {
             Action::ForEach(NodeGroup::All, self.body(body, number)?)
+        } else if let Some(body) = fields.take("for-each-rack")? {
+            Action::ForEach(NodeGroup::Racks, self.body(body, number)?)
         } else if let Some(body) = fields.take("for-each-dependency")? {
             Action::ForEachDependency(self.body(body, number)?)
         } else if let Some(feed) = fields.take("feed")? {

@@ -105,6 +105,7 @@ pub fn step_table(step: &Step) -> Table {
         } => operation_fields(operation).with_flag("background", *in_background),
         Action::ForEach(NodeGroup::Brokers, body) => empty.with("for-each-broker", tables(body)),
         Action::ForEach(NodeGroup::All, body) => empty.with("for-each-node", tables(body)),
+        Action::ForEach(NodeGroup::Racks, body) => empty.with("for-each-rack", tables(body)),
         Action::ForEachDependency(body) => empty.with("for-each-dependency", tables(body)),
         Action::Feed(feed) => empty.with("feed", feed),
     };

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::fixture::{Fixture, run_valid, wait_until};
-use crate::audit::incident;
+use crate::audit::{assert_stopped_without, incident};
 use crate::binary::{assert_exit_code, plimsoll, stdout_json};
 
 const AUDIT: &str = "audit --system compose:compose.yml --replication-factor 3 --format json \
@@ -41,6 +41,30 @@ fn nightly_the_recipes_fix_a_new_kafka_cluster_and_one_that_has_data() {
         before
     );
     the_script_fixes_the_running_project(&fixture);
+}
+
+#[test]
+#[ignore = "nightly: requires Docker, Java and Maven"]
+fn nightly_a_rack_outage_fails_unless_no_zone_has_a_majority() {
+    // The last case moves a node of the larger zone to a third one.
+    let third_zone = r#"sed -i '0,/"az-a"/s//"az-c"/' compose.yml"#;
+    for (file, edit, replicas, failed_rack) in [
+        ("two-zones.yml", "true", 3, Some("az-a")),
+        ("two-data-centers.yml", "true", 4, Some("dc-a")),
+        ("two-zones.yml", third_zone, 3, None),
+    ] {
+        let fixture = Fixture::kafka(file, "4.4.0");
+        fixture.shell(edit);
+        let line = format!(
+            "audit --system compose:compose.yml --replication-factor {replicas} \
+             --incident rack-outage --no-reruns --format json"
+        );
+        let output = plimsoll(&fixture.path(""), &line);
+        assert_exit_code(&output, i32::from(failed_rack.is_some()));
+        if let Some(rack) = failed_rack {
+            assert_stopped_without(&stdout_json(&output), rack);
+        }
+    }
 }
 
 fn the_script_fixes_the_running_project(fixture: &Fixture) {

@@ -1,22 +1,20 @@
 //! Builds an audit's report: one table of incidents, and what to do about each failure.
 
+mod headline;
 mod recipes;
 mod recommendations;
 
 use std::path::Path;
 
-use plimsoll_checkers::Validity;
-use plimsoll_report::document::{
-    self, Block, Cell, Document, Fact, Headline, Item, Section, Table,
-};
-use plimsoll_report::numbers::{count, counted, outage_ms};
+use plimsoll_checkers::{Coverage, Validity};
+use plimsoll_report::document::{self, Block, Cell, Document, Fact, Item, Section, Table};
+use plimsoll_report::numbers::{count, outage_ms};
 use plimsoll_report::text::capitalize;
 use plimsoll_report::{Screen, render};
 use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
 use plimsoll_spec::options::{Options, Setting, shell_quote};
 
-use super::catalog;
 use super::gate::{Status, Summary};
 use super::manifest::AuditManifest;
 use super::result::{AuditResult, IncidentResult};
@@ -162,9 +160,14 @@ impl Report<'_> {
             .with(Setting::Seed(manifest.seed));
         let mut command = overrides.command_line("audit");
         let limits = &manifest.thresholds;
-        let is_subset = manifest.incidents != catalog::defaults(self.options);
+        let skipped = &self.result.skipped;
+        let has_skipped = !manifest.are_required && !skipped.is_empty();
         for (option, value) in [
-            ("incident", is_subset.then(|| manifest.incidents.join(","))),
+            (
+                "incident",
+                manifest.are_required.then(|| manifest.incidents.join(",")),
+            ),
+            ("skip", has_skipped.then(|| skipped.join(","))),
             (
                 "trials",
                 (manifest.trials > 1).then(|| manifest.trials.to_string()),
@@ -193,44 +196,6 @@ impl Report<'_> {
             command += " --no-reruns";
         }
         command
-    }
-
-    fn headline(&self) -> Headline {
-        let result = self.result;
-        let total = result.incidents.len() as u64;
-        let (survived, failed) = (result.count(Status::Survived), result.count(Status::Failed));
-        let mut text = format!("Survived {survived} of {}", counted(total, "incident"));
-        for (number, what) in [
-            (failed, "failed"),
-            (total - survived - failed, "not tested"),
-        ] {
-            text.extend((number > 0).then(|| format!(", {number} {what}")));
-        }
-        text.push('.');
-        if self.manifest.baseline.is_some() {
-            let regressions = result.incidents.iter().filter(|it| it.regression.is_some());
-            text += &format!(
-                " {} from the baseline.",
-                counted(regressions.count() as u64, "regression")
-            );
-        }
-        if !result.is_complete {
-            text += " The audit was interrupted.";
-        }
-        let (status, label) = match result.valid {
-            Validity::Valid if failed > 0 => {
-                (document::Status::Permitted, "Passed, with known failures")
-            }
-            Validity::Valid => (document::Status::Valid, "Passed"),
-            Validity::Invalid => (document::Status::Invalid, "Failed"),
-            Validity::Unknown => (document::Status::Unknown, "Inconclusive"),
-        };
-        let system = result.setup.as_ref().map_or("", |it| &it.system);
-        Headline {
-            label,
-            context: format!("Audit of {system}, {}", self.manifest.header.started_utc),
-            ..Headline::new(status, text)
-        }
     }
 
     fn settings(&self) -> Vec<Fact> {
@@ -263,7 +228,7 @@ impl Report<'_> {
         }
     }
 
-    /// Lists the reason for each failure, regression and gap.
+    /// Lists the reason for each failure, regression and gap that the headline does not explain.
     fn explanations(&self) -> Vec<Item> {
         let explain = |incident: &IncidentResult| {
             let summary = &incident.summary;
@@ -273,7 +238,16 @@ impl Report<'_> {
                     incident.regression.as_ref()?.message.clone(),
                 ),
                 Status::Failed => (document::Status::Invalid, summary.explanation()),
-                _ => (
+                _ if self.result.valid == Validity::Unknown
+                    && matches!(self.manifest.coverage(summary), Coverage::Untested(_)) =>
+                {
+                    return None;
+                }
+                Status::NotApplicable => (
+                    document::Status::Unknown,
+                    format!("does not apply: {}", summary.explanation()),
+                ),
+                Status::Inconclusive => (
                     document::Status::Unknown,
                     format!("not tested: {}", summary.explanation()),
                 ),

@@ -28,6 +28,8 @@ pub struct Server {
     pub is_broker: bool,
     pub is_controller: bool,
     pub is_zookeeper: bool,
+    /// The configured rack. Metadata responses have only those of brokers.
+    pub rack: Option<String>,
     /// Kafka ports in order of preference. If `None`, every open port is tried.
     pub client_ports: Option<Vec<u16>>,
     /// The Kafka listeners in its configuration, by port.
@@ -125,6 +127,7 @@ impl Server {
             }
         }
         self.id = number_label(container, "node-id")?.or(self.id);
+        self.rack = container.label("rack").map(str::to_owned).or(self.rack);
         self.client_ports = number_label(container, "client-port")?
             .map(|port| vec![port])
             .or(self.client_ports);
@@ -223,6 +226,7 @@ fn kafka(settings: &Properties) -> Server {
             .find_map(|name| get(name)?.parse().ok().filter(|id| *id >= 0)),
         is_broker: roles.contains("broker"),
         is_controller: roles.contains("controller"),
+        rack: get("broker.rack").map(str::to_owned),
         client_ports: (!broker.is_empty()).then(|| broker.iter().map(|it| it.port).collect()),
         listeners: endpoints(listeners)
             .map(|it| (it.port, listener_config(settings, &it, is_controller(&it))))

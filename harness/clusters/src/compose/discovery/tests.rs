@@ -251,6 +251,26 @@ fn replication_through_the_host_rules_out_network_faults() {
 }
 
 #[test]
+fn a_dedicated_controller_is_in_the_rack_of_its_setting_or_label() {
+    let controller = |id: i32, rack: &str| {
+        let pairs = format!("KAFKA_NODE_ID={id} KAFKA_PROCESS_ROLES=controller {rack}");
+        container(&format!("c{id}"), KAFKA, &pairs, None)
+    };
+    let containers = vec![
+        container("a", KAFKA, "KAFKA_NODE_ID=1 KAFKA_BROKER_RACK=dc-a", None),
+        controller(2, "KAFKA_BROKER_RACK=dc-a"),
+        controller(3, "plimsoll.rack=dc-b"),
+        controller(4, ""),
+    ];
+    let topology = assemble(containers, &[(1, "a", 9092)]).expect("complete");
+    let racks = topology.nodes.iter().map(|(spec, _)| spec.rack.as_deref());
+    assert_eq!(
+        Vec::from_iter(racks),
+        [Some("dc-a"), Some("dc-a"), Some("dc-b"), None]
+    );
+}
+
+#[test]
 fn data_on_tmpfs_rules_out_kills() {
     let volatile = |tmpfs: &str| {
         let mut broker = container("a", KAFKA, "KAFKA_LOG_DIRS=/data/kafka", None);

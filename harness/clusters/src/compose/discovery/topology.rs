@@ -90,6 +90,12 @@ impl Member {
         }
     }
 
+    /// Returns the configured rack, or else the one that the broker `id` reports.
+    fn rack(&self, id: i32) -> Option<String> {
+        let reported = self.listener.as_ref().and_then(|it| it.racks.get(&id));
+        self.server.rack.as_ref().or(reported).cloned()
+    }
+
     fn open_ports(&self) -> impl Iterator<Item = u16> {
         self.listening.iter().map(SocketAddrV4::port)
     }
@@ -190,10 +196,7 @@ impl Topology {
             let (is_controller, addr) = (is_controller || is_zookeeper, gateway_address(index));
             nodes.push((
                 NodeSpec {
-                    rack: member
-                        .listener
-                        .as_ref()
-                        .and_then(|it| it.racks.get(&id).cloned()),
+                    rack: member.rack(id),
                     is_broker,
                     is_controller,
                     addr,

@@ -62,8 +62,10 @@ pub(super) struct ScriptRunner {
     client_delay_ms: u64,
     start_limit_ms: u64,
     dependencies: usize,
-    /// Node names by assigned name.
+    /// Node and rack names by assigned name.
     roles: BTreeMap<String, String>,
+    /// The partition of the steps that name none, unless it is the first.
+    default_partition: Option<String>,
     /// The name and step number of every injected fault, by fault id.
     injected: BTreeMap<u64, (Option<String>, String)>,
     /// The ids of the faults that may be skipped.
@@ -110,6 +112,7 @@ impl ScriptRunner {
             if !has_leaders && faults.elapsed_ms(context) < FIRST_OBSERVATION_MS_MAX {
                 return context.set_timer_in(TimerKind::Fault, CHECK_INTERVAL_MS * MS);
             }
+            self.default_partition = view.harder_partition().cloned();
             self.before_fault = Some(view);
         }
         let mut previous = None;
@@ -331,7 +334,7 @@ impl ScriptRunner {
         let id = self.injected.len() as u64 + 1;
         self.injected.insert(id, origin);
         (self.before_fault, self.fault_ns) = (Some(context.cluster.view()), context.now_ns);
-        fault.selector_mut().role = self.substitute(&fault.selector().role);
+        self.complete(fault.selector_mut());
         PlannedFault {
             id,
             at_ms: faults.elapsed_ms(context),
@@ -340,7 +343,15 @@ impl ScriptRunner {
         }
     }
 
-    /// Replaces an assigned name with its node.
+    /// Fills in the assigned name and the default partition.
+    fn complete(&self, selector: &mut TargetSelector) {
+        selector.role = self.substitute(&selector.role);
+        if selector.role.is_replica() && selector.partition.is_none() {
+            selector.partition.clone_from(&self.default_partition);
+        }
+    }
+
+    /// Replaces an assigned name with its node or rack.
     fn substitute(&self, at: &TargetRole) -> TargetRole {
         match at {
             TargetRole::Node(name) => {
@@ -351,6 +362,11 @@ impl ScriptRunner {
                 .get(NodeGroup::Brokers.variable())
                 .cloned()
                 .map_or(TargetRole::Broker, TargetRole::Node),
+            TargetRole::Rack => self
+                .roles
+                .get(NodeGroup::Racks.variable())
+                .cloned()
+                .map_or(TargetRole::Rack, TargetRole::NamedRack),
             other => other.clone(),
         }
     }
@@ -365,8 +381,9 @@ impl ScriptRunner {
         if *at == TargetRole::All {
             return Ok(view.brokers);
         }
-        let mut selector = TargetSelector::new(self.substitute(at), 0);
+        let mut selector = TargetSelector::new(at.clone(), 0);
         selector.partition = partition.cloned();
+        self.complete(&mut selector);
         selector
             .resolve(&view)
             .map_err(|reason| format!("could not find {at}: {reason}"))
@@ -379,7 +396,10 @@ impl ScriptRunner {
     ) -> Result<StepOutcome, String> {
         let mut assigned = BTreeMap::new();
         for (name, selector) in roles {
-            let nodes = self.resolve(&selector.role, selector.partition.as_ref(), context)?;
+            let nodes = match &selector.role {
+                TargetRole::NamedRack(rack) => vec![rack.clone()],
+                role => self.resolve(role, selector.partition.as_ref(), context)?,
+            };
             assigned.extend(nodes.into_iter().map(|node| (name.clone(), node)));
         }
         self.roles.extend(assigned.clone());
@@ -394,13 +414,14 @@ impl ScriptRunner {
         context: &FaultContext<'_>,
     ) -> StepOutcome {
         let view = context.cluster.view();
-        let nodes = match group {
-            NodeGroup::Brokers => view.brokers,
-            NodeGroup::All => view.nodes,
+        let (nodes, role): (_, fn(String) -> TargetRole) = match group {
+            NodeGroup::Brokers => (view.brokers, TargetRole::Node),
+            NodeGroup::All => (view.nodes, TargetRole::Node),
+            NodeGroup::Racks => (view.distinct_racks(), TargetRole::NamedRack),
         };
         let rest = std::mem::take(&mut self.steps);
         for node in &nodes {
-            let selector = TargetSelector::new(TargetRole::Node(node.clone()), 0);
+            let selector = TargetSelector::new(role(node.clone()), 0);
             self.steps.push_back(Step {
                 number: number.to_owned(),
                 action: Action::Assign([(group.variable().to_owned(), selector)].into()),
@@ -438,6 +459,7 @@ impl ScriptRunner {
         let observation = Observation {
             cluster: context.cluster,
             nodes: &running.nodes,
+            default_partition: self.default_partition.as_ref(),
             before_fault: self.before_fault.get_or_insert_default(),
             since_ns: running.since_ns,
             fault_ns: self.fault_ns,

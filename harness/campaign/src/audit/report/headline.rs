@@ -1,0 +1,77 @@
+//! The first lines of an audit's report: the result, what it covers, and what a pass still lacks.
+
+use plimsoll_checkers::{Coverage, Gap, Validity};
+use plimsoll_report::document::{self, Headline};
+use plimsoll_report::numbers::counted;
+use plimsoll_report::text::{and_list, join, text_if};
+
+use super::Report;
+use crate::audit::gate::Status;
+
+impl Report<'_> {
+    pub(super) fn headline(&self) -> Headline {
+        let result = self.result;
+        let (status, label) = match result.valid {
+            Validity::Valid if result.count(Status::Failed) > 0 => {
+                (document::Status::Permitted, "Passed, with known failures")
+            }
+            Validity::Valid => (document::Status::Valid, "Passed"),
+            Validity::Invalid => (document::Status::Invalid, "Failed"),
+            Validity::Unknown => (document::Status::Unknown, "Inconclusive"),
+        };
+        let system = result.setup.as_ref().map_or("", |it| &it.system);
+        Headline {
+            label,
+            explanation: text_if(result.valid == Validity::Unknown, self.gaps()),
+            context: format!("Audit of {system}, {}", self.manifest.header.started_utc),
+            ..Headline::new(status, self.counts())
+        }
+    }
+
+    fn counts(&self) -> String {
+        let result = self.result;
+        let total = counted(result.incidents.len() as u64, "incident");
+        let mut text = format!("Survived {} of {total}", result.count(Status::Survived));
+        for (number, what) in [
+            (result.count(Status::Failed), "failed"),
+            (result.count(Status::Inconclusive), "not tested"),
+            (result.count(Status::NotApplicable), "not applicable"),
+        ] {
+            text += &text_if(number > 0, format!(", {number} {what}"));
+        }
+        let skipped = result.skipped.len();
+        text += &text_if(skipped > 0, format!("; skipped {skipped} more"));
+        text.push('.');
+        if self.manifest.baseline.is_some() {
+            let regressions = result.incidents.iter().filter(|it| it.regression.is_some());
+            let regressions = counted(regressions.count() as u64, "regression");
+            text += &format!(" {regressions} from the baseline.");
+        }
+        text + &text_if(!result.is_complete, " The audit was interrupted.")
+    }
+
+    /// Says why each incident was not tested, once per reason, and how to pass without them.
+    fn gaps(&self) -> String {
+        let mut gaps: Vec<(Gap, Vec<&str>)> = Vec::new();
+        for incident in &self.result.incidents {
+            if let Coverage::Untested(gap) = self.manifest.coverage(&incident.summary) {
+                match gaps.iter_mut().find(|(known, _)| *known == gap) {
+                    Some((_, names)) => names.push(&incident.name),
+                    None => gaps.push((gap, vec![&incident.name])),
+                }
+            }
+        }
+        let untested = Vec::from_iter(gaps.iter().flat_map(|(_, names)| names));
+        let sentences = gaps.iter().map(|(gap, names)| {
+            let reason = gap.missing.trim_end_matches('.');
+            format!("Could not test {}: {reason}.", and_list(names))
+        });
+        let can_skip = !untested.is_empty() && self.result.setup.is_some();
+        let skip = format!(
+            "To accept an audit without them, add --skip {}.",
+            join(untested, ",")
+        );
+        let skip = text_if(can_skip && self.result.is_complete, skip);
+        join(sentences.chain([skip]), " ")
+    }
+}
