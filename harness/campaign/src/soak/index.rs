@@ -2,10 +2,12 @@
 
 use std::path::Path;
 
+use plimsoll_checkers::Conclusion;
 use plimsoll_report::index::{Entry, TrendPoint};
 use plimsoll_spec::options::{Key, Setting};
 use serde::Deserialize;
 
+use super::conclusion::exit;
 use super::ledger::Outcomes;
 use super::manifest::SoakManifest;
 use crate::index::fields::{first_existing, outcome, read_json, system_names};
@@ -16,13 +18,13 @@ struct StoredSummary {
     #[serde(flatten)]
     outcomes: Outcomes,
     missed_canary: bool,
+    /// What a pass lacks. An older summary does not say.
+    gaps: Option<Vec<String>>,
     cells: Vec<StoredCell>,
 }
 
 #[derive(Deserialize)]
 struct StoredCell {
-    #[serde(flatten)]
-    outcomes: Outcomes,
     writes_unavailable_ms_max: Option<u64>,
 }
 
@@ -40,7 +42,12 @@ pub fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<Entry> 
         .iter()
         .map(|cell| cell.overrides.get(Key::System).map(Setting::text));
     let (outcomes, cells) = (summary.outcomes, summary.cells.iter());
-    let exit = outcomes.exit(cells.clone().map(|it| it.outcomes), summary.missed_canary);
+    let is_doubtful = outcomes.conclusive() < outcomes.runs.max(1);
+    let gaps = summary
+        .gaps
+        .unwrap_or_else(|| Vec::from_iter(is_doubtful.then(String::new)));
+    let valid = Conclusion::of_run(outcomes.invalid > 0, gaps).valid;
+    let exit = exit(valid, outcomes, summary.missed_canary);
     let point = TrendPoint {
         suite: title.clone(),
         valid: outcomes.valid,

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use plimsoll_engine::exit::Exit;
 use plimsoll_report::ChangedTimers;
 use plimsoll_report::numbers::sum_measured;
 use serde::{Deserialize, Serialize};
@@ -17,8 +16,6 @@ use crate::shard::Shard;
 
 /// The number of recent violations, and of inconclusive runs, that are kept for the summary.
 const RECENT_MAX: usize = 200;
-/// A cell with this many runs and no conclusive one has not been tested.
-const UNTESTED_RUNS: u64 = 3;
 
 /// The number of runs by status.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -62,33 +59,6 @@ impl Outcomes {
     /// Returns whether there were runs and none was conclusive.
     pub fn are_inconclusive(&self) -> bool {
         self.runs > 0 && self.conclusive() == 0
-    }
-
-    /// Returns whether these runs were inconclusive too often for that to be chance.
-    fn are_never_conclusive(&self) -> bool {
-        self.runs >= UNTESTED_RUNS && self.are_inconclusive()
-    }
-
-    /// Returns whether a run was conclusive, and the others were few or a minority.
-    fn are_mostly_conclusive(&self) -> bool {
-        let others = self.runs.saturating_sub(self.conclusive());
-        self.conclusive() > 0 && others < self.conclusive().max(UNTESTED_RUNS)
-    }
-
-    /// Returns the exit code of a soak with these totals. Isolated harness failures do not fail it, but
-    /// most runs must be conclusive, and each cell needs such a run.
-    pub fn exit(&self, mut cells: impl Iterator<Item = Outcomes>, missed_canary: bool) -> Exit {
-        if self.invalid > 0 {
-            Exit::Violation
-        } else if missed_canary {
-            Exit::MissedCanary
-        } else if self.are_mostly_conclusive() && !cells.any(|it| it.are_never_conclusive()) {
-            Exit::Valid
-        } else if self.only_failures() {
-            Exit::HarnessFailure
-        } else {
-            Exit::Unknown
-        }
     }
 }
 
@@ -360,11 +330,6 @@ impl Ledger {
     pub fn missed_canary(&self) -> bool {
         self.canaries.iter().any(|canary| canary.missed > 0)
     }
-
-    pub fn exit(&self) -> Exit {
-        let cells = self.cells.iter().map(|cell| cell.outcomes);
-        self.total.outcomes.exit(cells, self.missed_canary())
-    }
 }
 
 fn push_recent(latest: &mut VecDeque<Record>, record: &Record) {
@@ -400,54 +365,6 @@ mod tests {
             }),
             status,
             ..passed(round, "canary")
-        }
-    }
-
-    #[test]
-    fn the_exit_code_reflects_the_most_serious_outcome() {
-        use RunStatus::{HarnessFailure, Invalid, PermittedLoss, Unknown, Valid};
-        for (statuses, missed_trials, exit) in [
-            (
-                &[Valid, PermittedLoss, Unknown, HarnessFailure][..],
-                0,
-                Exit::Valid,
-            ),
-            (&[Valid, Invalid], 0, Exit::Violation),
-            (&[Valid, Invalid], 2, Exit::Violation),
-            (&[Valid, Unknown], 2, Exit::MissedCanary),
-            (&[HarnessFailure, HarnessFailure], 0, Exit::HarnessFailure),
-            (&[Unknown, HarnessFailure], 0, Exit::Unknown),
-            (
-                &[Valid, Valid, Valid, Unknown, Unknown, HarnessFailure],
-                0,
-                Exit::Unknown,
-            ),
-            (&[], 0, Exit::Unknown),
-        ] {
-            let mut ledger = Ledger::new(&suite(), Shard::WHOLE);
-            for (&status, run) in statuses.iter().zip(0..) {
-                ledger.add(&Record {
-                    status,
-                    ..passed(run, "a")
-                });
-            }
-            (1..=missed_trials).for_each(|nth| ledger.add(&trial(0, nth, false, Valid)));
-            assert_eq!(ledger.exit(), exit, "{statuses:?}");
-        }
-    }
-
-    #[test]
-    fn a_cell_that_never_has_a_verdict_makes_the_soak_inconclusive() {
-        let text = "[[soak.run]]\nname='a'\n[[soak.run]]\nname='hangs'\n";
-        let suite = Suite::parse("mine", text).expect("valid input");
-        let mut ledger = Ledger::new(&suite, Shard::WHOLE);
-        ledger.add(&passed(0, "a"));
-        for (run, exit) in (1..).zip([Exit::Valid, Exit::Valid, Exit::Unknown]) {
-            ledger.add(&Record {
-                status: RunStatus::HarnessFailure,
-                ..passed(run, "hangs")
-            });
-            assert_eq!(ledger.exit(), exit);
         }
     }
 

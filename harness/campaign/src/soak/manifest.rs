@@ -154,6 +154,9 @@ pub struct SoakManifest {
     pub definition: Suite,
     #[serde(default)]
     pub source: Source,
+    /// The themes that apply to the system, if the scenarios are generated.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub themes: Vec<String>,
     /// The signatures of the known findings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub known: Vec<String>,
@@ -183,6 +186,7 @@ impl SoakManifest {
             suite,
             definition,
             source: options.source(),
+            themes: Vec::new(),
             known: Vec::new(),
             options: options.run_options(),
             seed,
@@ -274,9 +278,24 @@ impl Resumable for SoakManifest {
 }
 
 #[cfg(test)]
-#[test]
-fn only_runs_without_a_jvm_share_a_core() {
-    let runs = |options: &str| runs_per_core(&options.parse::<Overrides>().unwrap().options());
-    assert_eq!(["system=nats", "client=franz-go"].map(runs), [2, 2]);
-    assert_eq!(["system=kafka", "client=java"].map(runs), [1, 1]);
+pub(super) mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// The manifest of a soak that runs a suite.
+    pub fn manifest() -> SoakManifest {
+        serde_json::from_value(json!({ "plimsoll": "0", "suite": "mine.toml", "seed": 7,
+            "started_utc": "2026-01-01T00:00:00Z", "time_limit_ms": 1000, "runs": null, "jobs": 1,
+            "stop_on_violation": false, "max_disk_bytes": 2_000_000_000, "run_limit_ms": null,
+            "finished": false, "options": [] }))
+        .expect("manifest")
+    }
+
+    #[test]
+    fn only_runs_without_a_jvm_share_a_core() {
+        let runs = |options: &str| runs_per_core(&options.parse::<Overrides>().unwrap().options());
+        assert_eq!(["system=nats", "client=franz-go"].map(runs), [2, 2]);
+        assert_eq!(["system=kafka", "client=java"].map(runs), [1, 1]);
+    }
 }

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use plimsoll_engine::exit::Exit;
 use plimsoll_spec::options::Format;
 
+use super::conclusion::Phase;
 use super::generate::CORPUS_FILE;
 use super::manifest::{SoakManifest, Source};
 use super::retention::kept_and_thinned;
 use super::scheduler::SoakScheduler;
-use super::summary::Phase;
 use crate::engine::{Shards, print_json};
 
 /// Merges the shards at `paths` into a new directory in `out`.
@@ -51,8 +51,5 @@ pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Ex
     summary.write(&dir)?;
     say!("{}", summary.terminal().trim_end());
     print_json(format, &summary.json().to_string())?;
-    Ok(state
-        .ledger
-        .exit()
-        .unless_incomplete(&dir.manifest.header.incomplete_shards))
+    Ok(summary.exit())
 }

@@ -5,6 +5,7 @@
 //! detected, the soak fails, because its lack of findings cannot be trusted.
 
 mod batch;
+mod conclusion;
 mod coverage;
 mod evidence;
 mod findings;
@@ -37,6 +38,7 @@ use plimsoll_engine::usage::usage_error;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::text_if;
 
+use self::conclusion::Phase;
 pub(crate) use self::generate::StoredCorpus;
 pub(crate) use self::index::index_entry;
 pub(crate) use self::manifest::SoakManifest;
@@ -50,7 +52,6 @@ use self::scheduler::SoakScheduler;
 use self::search::Search;
 pub use self::simulate::{SimulatedTest, with_search_defaults};
 pub use self::suite::{SUITE_KEYS, Suite};
-use self::summary::Phase;
 use crate::engine::{Manifest, Pool, interrupt_flag, print_json};
 
 /// Starts or resumes a soak, and writes its summaries.
@@ -82,10 +83,10 @@ pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
     scheduler.save(phase)?;
     let summary = scheduler.summary(phase);
     say!("{}", summary.terminal().trim_end());
-    let (json, exit) = (summary.json(), scheduler.ledger.exit());
+    let (json, exit) = (summary.json(), summary.exit());
     dir.finish(interrupted)?;
     print_json(options.test.options().format, &json.to_string())?;
-    Ok(exit.unless_interrupted(interrupted))
+    Ok(exit)
 }
 
 fn open(options: &SoakOptions) -> anyhow::Result<SoakDir> {
@@ -107,6 +108,9 @@ fn open(options: &SoakOptions) -> anyhow::Result<SoakDir> {
     options.shard.check_seed(test.seed)?;
     let mut manifest = SoakManifest::new(options, test.seed.unwrap_or_else(random_seed))?;
     manifest.to_suite()?.check()?;
+    if manifest.source == Source::Generated {
+        manifest.themes = generate::theme_names(&manifest.options)?;
+    }
     manifest.known = options
         .known
         .as_deref()

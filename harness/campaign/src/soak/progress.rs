@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use super::batch::unbatch;
+use super::conclusion::Phase;
 use super::ledger::Ledger;
 use super::manifest::SoakManifest;
 use super::summary;
@@ -25,7 +26,7 @@ pub fn progress(dir: &Path) -> anyhow::Result<Progress> {
             manifest.suite,
             manifest.header.shard.label_suffix(),
             ledger.at_ms / 60_000,
-            summary::headline(&ledger, &manifest)
+            summary::headline(&ledger, &manifest, Phase::Finished)
         ),
         runs,
         is_running,

@@ -8,6 +8,7 @@ use plimsoll_report::document::Status;
 use plimsoll_report::render::paint;
 
 use super::batch::{Batches, unbatch};
+use super::conclusion::Phase;
 use super::findings::TriageJob;
 use super::job::Job;
 use super::ledger::Ledger;
@@ -17,7 +18,7 @@ use super::run_order::RunOrder;
 use super::runner::Runner;
 use super::search::{Search, corpus_file};
 use super::suite::Suite;
-use super::summary::{self, Phase, Summary};
+use super::summary::{self, Summary};
 use super::{memory, retention};
 use crate::engine::{Scheduler, millis};
 

@@ -28,6 +28,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use self::episode::Builder;
 pub use self::experience::{CORPUS_FILE, Experience, StoredCorpus};
 use self::subject::Subject;
+pub use self::theme::theme_refusal;
 use self::theme::{Candidate, Theme};
 use super::plan::{Episode, Plan};
 use crate::shard::Shard;
@@ -38,6 +39,12 @@ const ALTERNATIVES: usize = 5;
 const MUTATED_SHARE: f64 = 0.25;
 /// The first runs of a theme are never mutations, because most of its mechanisms are still untried.
 const FRESH_RUNS: u64 = 3;
+
+/// Returns the names of the themes that apply to the system that the `given` options select.
+pub fn theme_names(given: &Overrides) -> anyhow::Result<Vec<String>> {
+    let themes = Subject::new(given)?.candidates();
+    Ok(themes.iter().map(|it| it.theme.name.to_owned()).collect())
+}
 
 /// Generates scenarios for one system.
 pub struct Generator {

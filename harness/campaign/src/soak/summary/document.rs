@@ -12,7 +12,7 @@ use plimsoll_spec::Invocation;
 use plimsoll_spec::options::shell_quote;
 
 use super::format::{bytes, excerpt, kib_as_mib, seconds};
-use super::{Phase, Summary, search};
+use super::{Phase, Summary, pending_themes, search};
 use crate::soak::ledger::{CanaryTally, Ledger};
 use crate::soak::manifest::Source;
 use crate::soak::record::Record;
@@ -43,6 +43,7 @@ impl Summary<'_> {
         });
         let list = |records| recent_runs(records, MAX_RUNS_IN_MARKDOWN);
         document.summary = cells(ledger);
+        document.summary.push(self.pending_themes());
         document
             .summary
             .push(search::unseen(ledger, &manifest.known));
@@ -62,6 +63,12 @@ impl Summary<'_> {
             Section::new("Memory and disk", self.resources()),
         ];
         document
+    }
+
+    fn pending_themes(&self) -> Block {
+        let pending = pending_themes(self.ledger, self.manifest);
+        let note = format!("Themes that did not run: {}.", pending.join(", "));
+        Block::Note(text_if(!pending.is_empty(), note))
     }
 
     fn has_suite(&self) -> bool {
@@ -103,6 +110,7 @@ impl Summary<'_> {
             Block::List(lines.map(Into::into).collect()),
         ];
         if self.manifest.source == Source::Generated {
+            blocks.push(self.pending_themes());
             blocks.extend(search::gaps(ledger));
         }
         blocks.extend(search::findings(ledger, self.dir));
@@ -265,20 +273,11 @@ fn problem_count(number: u64) -> Cell {
 mod tests {
     use super::*;
     use crate::shard::Shard;
-    use crate::soak::manifest::SoakManifest;
+    use crate::soak::manifest::tests::manifest;
     use crate::soak::record::RunStatus;
     use crate::soak::record::tests::passed;
     use crate::soak::suite::Suite;
-    use serde_json::json;
     use std::path::Path;
-
-    fn manifest() -> SoakManifest {
-        serde_json::from_value(json!({ "plimsoll": "0", "suite": "mine.toml", "seed": 7,
-            "started_utc": "2026-01-01T00:00:00Z", "time_limit_ms": 1000, "runs": null, "jobs": 1,
-            "stop_on_violation": false, "max_disk_bytes": 2_000_000_000, "run_limit_ms": null,
-            "finished": false, "options": [] }))
-        .expect("manifest")
-    }
 
     fn summarize(records: &[Record]) -> String {
         let text = "[[soak.run]]\nname='a|b'\n[[soak.run]]\nname='c'\n[[soak.canary]]\nbug='ignores-deposition'\n\
@@ -307,7 +306,7 @@ mod tests {
         };
         let text = summarize(&[passed(0, "a|b"), lossy]);
         assert!(
-            text.starts_with("## Soak: No violation in 2 runs.\n"),
+            text.starts_with("## Soak: No violation in 2 runs. 1 of 2 configurations ran.\n"),
             "{text}"
         );
         assert!(

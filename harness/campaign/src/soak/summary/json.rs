@@ -11,6 +11,8 @@ impl Summary<'_> {
         let (ledger, outcomes) = (self.ledger, self.ledger.total.outcomes);
         json!({
             "headline": self.headline(),
+            "gaps": Vec::from_iter(self.conclusion().gaps.iter().map(ToString::to_string)),
+            "themes": self.manifest.themes,
             "suite": self.manifest.suite,
             "seed": self.manifest.seed,
             "shard": self.manifest.header.shard,

@@ -8,12 +8,14 @@ mod search;
 use std::path::Path;
 
 use anyhow::Context;
+use plimsoll_checkers::{Conclusion, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::numbers::{count, counted, labeled};
 use plimsoll_report::render;
-use plimsoll_report::text::{join, text_if};
+use plimsoll_report::text::{capitalize, join, text_if};
 
 use self::format::{excerpt, seconds};
+use super::conclusion::{self, Phase, conclude};
 use super::junit;
 use super::ledger::Ledger;
 use super::manifest::{SoakDir, SoakManifest};
@@ -31,28 +33,22 @@ pub struct Summary<'a> {
     pub phase: Phase,
 }
 
-/// When a summary is written. A soak that is killed leaves one that says `Running`.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Phase {
-    Running,
-    Interrupted,
-    Finished,
-}
-
 impl Summary<'_> {
     fn headline(&self) -> String {
-        headline(self.ledger, self.manifest)
-            + match self.phase {
-                Phase::Running => " The soak has not finished.",
-                Phase::Interrupted => " The soak was interrupted.",
-                Phase::Finished => "",
-            }
+        headline(self.ledger, self.manifest, self.phase)
+    }
+
+    fn conclusion(&self) -> Conclusion {
+        conclude(self.ledger, self.manifest, self.phase)
+    }
+
+    pub fn exit(&self) -> Exit {
+        let (outcomes, valid) = (self.ledger.total.outcomes, self.conclusion().valid);
+        conclusion::exit(valid, outcomes, self.ledger.missed_canary())
     }
 
     fn is_inconclusive(&self) -> bool {
-        let shards = &self.manifest.header.incomplete_shards;
-        self.phase != Phase::Finished
-            || self.ledger.exit().unless_incomplete(shards) == Exit::Unknown
+        self.phase != Phase::Finished || self.exit() == Exit::Unknown
     }
 
     /// Replaces each summary file in `dir` atomically.
@@ -73,8 +69,37 @@ impl Summary<'_> {
     }
 }
 
-/// Returns the main result in a sentence or two.
-pub fn headline(ledger: &Ledger, manifest: &SoakManifest) -> String {
+/// Returns the main result, how much of the soak's plan it covers, and what a pass lacks.
+pub fn headline(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> String {
+    let conclusion = conclude(ledger, manifest, phase);
+    let label = text_if(conclusion.valid == Validity::Unknown, "Inconclusive: ");
+    let gaps = conclusion.gaps.iter().map(|it| capitalize(&it.to_string()));
+    let opening = [label + &result(ledger), sample_size(ledger, manifest)];
+    join(opening.into_iter().chain(gaps).chain(caveats(ledger)), ". ") + "."
+}
+
+/// Says how many themes ran. For a suite, it says how many configurations did, unless all did.
+fn sample_size(ledger: &Ledger, manifest: &SoakManifest) -> String {
+    let started = ledger
+        .cells
+        .iter()
+        .filter(|it| it.outcomes.runs > 0)
+        .count();
+    let of = |all: usize, noun| format!("{started} of {} ran", counted(all as u64, noun));
+    match (manifest.themes.len(), ledger.cells.len()) {
+        (0, cells) => text_if((1..cells).contains(&started), of(cells, "configuration")),
+        (themes, _) => of(themes, "theme"),
+    }
+}
+
+/// Returns the themes that have had no run.
+fn pending_themes<'m>(ledger: &Ledger, manifest: &'m SoakManifest) -> Vec<&'m str> {
+    let themes = manifest.themes.iter().map(String::as_str);
+    let is_pending = |theme: &&str| ledger.cells.iter().all(|it| it.name != *theme);
+    themes.filter(is_pending).collect()
+}
+
+fn result(ledger: &Ledger) -> String {
     let outcomes = ledger.total.outcomes;
     let runs = counted(outcomes.runs, "run");
     let conclusive = outcomes.conclusive();
@@ -83,7 +108,7 @@ pub fn headline(ledger: &Ledger, manifest: &SoakManifest) -> String {
     } else {
         "No violation"
     };
-    let result = match (outcomes.runs, outcomes.invalid) {
+    match (outcomes.runs, outcomes.invalid) {
         (0, _) if ledger.refused > 0 => "The system refused every scenario".to_owned(),
         (0, _) if ledger.lines > 0 => {
             "No run was completed, only canaries; give the soak more time".to_owned()
@@ -91,9 +116,7 @@ pub fn headline(ledger: &Ledger, manifest: &SoakManifest) -> String {
         (0, _) => "No run was completed".to_owned(),
         (1, 0) if outcomes.only_failures() => "The harness failed in the only run".to_owned(),
         (_, 0) if outcomes.only_failures() => format!("The harness failed in all {runs}"),
-        (_, 0) if conclusive == 0 => {
-            format!("Inconclusive: {runs}, none of them VALID")
-        }
+        (_, 0) if conclusive == 0 => format!("{runs}, none of them VALID"),
         (all, 0) if conclusive < all => format!(
             "{none} in {}; {} more ended UNKNOWN or failed",
             counted(conclusive, "run"),
@@ -101,16 +124,11 @@ pub fn headline(ledger: &Ledger, manifest: &SoakManifest) -> String {
         ),
         (_, 0) => format!("{none} in {runs}"),
         (_, invalid) => format!("VIOLATIONS in {} of {runs}", count(invalid)),
-    };
-    let sentences = [result].into_iter().chain(caveats(ledger));
-    join(
-        sentences.chain(manifest.header.incomplete_shards.clone()),
-        ". ",
-    ) + "."
+    }
 }
 
 /// Returns the reasons to distrust a lack of violations. Those that do not apply are empty.
-fn caveats(ledger: &Ledger) -> [String; 3] {
+fn caveats(ledger: &Ledger) -> [String; 2] {
     let has_result = ledger.total.outcomes.conclusive() > 0;
     let is_pending = ledger
         .canaries
@@ -121,21 +139,11 @@ fn caveats(ledger: &Ledger) -> [String; 3] {
             .into(),
         false => text_if(has_result && is_pending, "A canary has not been caught yet"),
     };
-    let cells = ledger.cells.iter().filter(|_| has_result);
-    let untested = Vec::from_iter(cells.filter(|cell| cell.outcomes.are_inconclusive()));
-    let untested = untested.first().map_or_else(String::new, |cell| {
-        let others = counted(untested.len() as u64 - 1, "other configuration");
-        let others = text_if(untested.len() > 1, format!(" or of {others}"));
-        format!(
-            "NOT TESTED: no run of \"{}\"{others} was conclusive",
-            cell.name
-        )
-    });
     let no_faults = text_if(
         has_result && ledger.total.faults == Some(0),
         "No fault was recorded, so fault tolerance was not tested",
     );
-    [canary, untested, no_faults]
+    [canary, no_faults]
 }
 
 /// Formats the progress line of a completed run.
@@ -207,19 +215,26 @@ pub fn progress(ledger: &Ledger, record: &Record) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
+    use super::super::manifest::tests::manifest;
     use super::super::record::tests::passed;
     use super::super::suite::Suite;
     use super::*;
     use crate::shard::Shard;
 
-    fn manifest() -> SoakManifest {
-        serde_json::from_value(json!({ "plimsoll": "0", "suite": "mine.toml",
-            "seed": 7, "started_utc": "2026-01-01T00:00:00Z", "time_limit_ms": 1000, "runs": null,
-            "jobs": 1, "stop_on_violation": false, "max_disk_bytes": 1, "run_limit_ms": null,
-            "finished": false, "options": [] }))
-        .expect("manifest")
+    #[test]
+    fn the_headline_says_how_many_themes_ran() {
+        let suite = Suite::of_one_cell("", "generated", Default::default());
+        let (mut ledger, mut manifest) = (Ledger::new(&suite, Shard::WHOLE), manifest());
+        manifest.themes = ["replication", "power", "disk"].map(String::from).into();
+        ledger.add(&Record {
+            episodes: vec!["walk".to_owned()],
+            ..passed(0, "power")
+        });
+        assert_eq!(
+            headline(&ledger, &manifest, Phase::Finished),
+            "No violation in 1 run. 1 of 3 themes ran."
+        );
+        assert_eq!(pending_themes(&ledger, &manifest), ["replication", "disk"]);
     }
 
     #[test]
@@ -232,11 +247,10 @@ mod tests {
             status: RunStatus::Unknown,
             ..passed(0, "b")
         });
-        assert_eq!(ledger.exit(), Exit::Unknown);
         ledger.add(&passed(1, "a"));
-        let text = headline(&ledger, &manifest());
+        let text = headline(&ledger, &manifest(), Phase::Finished);
         assert!(
-            text.ends_with("NOT TESTED: no run of \"b\" was conclusive."),
+            text.starts_with("Inconclusive: ") && text.contains("No run of \"b\" was conclusive."),
             "{text}"
         );
     }
@@ -252,7 +266,7 @@ mod tests {
                 ..passed(0, "a")
             });
             (ledger.canaries[0].trials, ledger.canaries[0].caught) = (1, count);
-            let text = headline(&ledger, &manifest());
+            let text = headline(&ledger, &manifest(), Phase::Finished);
             assert_eq!(
                 ["No fault", "canary"].map(|it| text.contains(it)),
                 [count == 0; 2]

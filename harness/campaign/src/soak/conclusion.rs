@@ -1,0 +1,175 @@
+//! Applies the rule for a pass to a soak.
+//!
+//! A soak is a sample of the size that the user chose, so a theme or configuration that never had its
+//! turn does not prevent a pass. One that had its turn needs a conclusive run.
+
+use plimsoll_checkers::{Conclusion, Coverage, Gap, Validity};
+use plimsoll_engine::exit::Exit;
+use plimsoll_report::numbers::{count, counted};
+use plimsoll_report::text::{text_if, truncate};
+
+use super::generate::theme_refusal;
+use super::ledger::{Ledger, Outcomes};
+use super::manifest::SoakManifest;
+
+/// Fewer inconclusive runs than this can be chance, even in a short soak.
+const INCONCLUSIVE_RUNS_MIN: u64 = 3;
+const REASON_CHARS_MAX: usize = 200;
+
+/// When a soak is evaluated. One that is killed leaves a summary that says `Running`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Phase {
+    Running,
+    Interrupted,
+    Finished,
+}
+
+/// Returns the result of the runs in `ledger`, apart from the canaries.
+pub fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Conclusion {
+    let total = ledger.total.outcomes;
+    let unfinished = match phase {
+        Phase::Running => Some("the soak has not finished".to_owned()),
+        Phase::Interrupted => Some("the soak was interrupted".to_owned()),
+        Phase::Finished => None,
+    };
+    let shards = manifest.header.incomplete_shards.iter().cloned();
+    let gaps = untested_cells(ledger)
+        .into_iter()
+        .chain(mostly_inconclusive(total))
+        .chain(refused_themes(ledger, manifest))
+        .chain(shards.chain(unfinished).map(Gap::from));
+    let runs = (total.conclusive() > 0).then_some(Coverage::Exercised);
+    Conclusion::new(total.invalid > 0, gaps.map(Coverage::Untested).chain(runs))
+}
+
+/// Returns the exit code of a soak whose runs have this result and these `outcomes`.
+pub fn exit(valid: Validity, outcomes: Outcomes, missed_canary: bool) -> Exit {
+    match valid {
+        Validity::Invalid => Exit::Violation,
+        _ if missed_canary => Exit::MissedCanary,
+        _ if outcomes.only_failures() => Exit::HarnessFailure,
+        _ => Exit::from_validity(valid),
+    }
+}
+
+fn untested_cells(ledger: &Ledger) -> Option<Gap> {
+    let cells = ledger.cells.iter();
+    let mut untested = cells.filter(|cell| cell.outcomes.are_inconclusive());
+    let name = &untested.next()?.name;
+    let others = untested.count() as u64;
+    let others = text_if(
+        others > 0,
+        format!(" or of {}", counted(others, "other configuration")),
+    );
+    let last = ledger.inconclusive.iter().rfind(|it| it.cell == *name);
+    let reason = last.map(|it| truncate(&it.finding, REASON_CHARS_MAX));
+    let reason = reason.unwrap_or_default();
+    let reason = text_if(!reason.is_empty(), format!(" ({reason})"));
+    Some(Gap::new(
+        format!("no run of \"{name}\"{others} was conclusive{reason}"),
+        "Remove the cause, or resume the soak with more runs",
+    ))
+}
+
+fn mostly_inconclusive(total: Outcomes) -> Option<Gap> {
+    let conclusive = total.conclusive();
+    let others = total.runs.saturating_sub(conclusive);
+    (conclusive > 0 && others >= conclusive.max(INCONCLUSIVE_RUNS_MIN)).then(|| {
+        Gap::new(
+            format!("{} runs were not conclusive", count(others)),
+            "Their reasons are in summary.md",
+        )
+    })
+}
+
+/// Returns a gap for the themes whose faults turned out to be impossible to inject.
+fn refused_themes(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
+    let has_run = |theme: &&String| ledger.cells.iter().any(|it| it.name == **theme);
+    let pending = manifest.themes.iter().filter(|it| !has_run(it));
+    let refused = pending.filter_map(|it| Some((&**it, theme_refusal(it, &ledger.experience)?)));
+    let (names, reasons): (Vec<_>, Vec<_>) = refused.unzip();
+    let (reason, names) = (reasons.first()?, names.join(", "));
+    Some(Gap::new(
+        format!("these themes could not run: {names} ({reason})"),
+        "Remove the cause, or choose the faults with --faults",
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::manifest::tests::manifest;
+    use super::super::record::Record;
+    use super::super::record::RunStatus::{
+        self, HarnessFailure, Invalid, PermittedLoss, Refused, Unknown, Valid,
+    };
+    use super::super::record::tests::passed;
+    use super::super::suite::Suite;
+    use super::*;
+    use crate::shard::Shard;
+
+    /// Returns the ledger of a suite with the cells `a` and `b`, after these runs of `a`.
+    fn ledger(statuses: &[RunStatus]) -> Ledger {
+        let suite = Suite::parse("mine", "[[soak.run]]\nname='a'\n[[soak.run]]\nname='b'\n");
+        let mut ledger = Ledger::new(&suite.expect("valid"), Shard::WHOLE);
+        for (&status, run) in statuses.iter().zip(0..) {
+            ledger.add(&Record {
+                status,
+                ..passed(run, "a")
+            });
+        }
+        ledger
+    }
+
+    #[test]
+    fn the_exit_code_reflects_the_most_serious_outcome() {
+        let few_failures = [Valid, PermittedLoss, Unknown, HarnessFailure];
+        let many_failures = [Valid, Valid, Valid, Unknown, Unknown, HarnessFailure];
+        for (statuses, missed_canary, expected) in [
+            (&few_failures[..], false, Exit::Valid),
+            (&many_failures, false, Exit::Unknown),
+            (&[Valid, Invalid], false, Exit::Violation),
+            (&[Valid, Invalid], true, Exit::Violation),
+            (&[Valid, Unknown], true, Exit::MissedCanary),
+            (&[HarnessFailure], false, Exit::HarnessFailure),
+            (&[Unknown, HarnessFailure], false, Exit::Unknown),
+            (&[], false, Exit::Unknown),
+        ] {
+            let ledger = ledger(statuses);
+            let valid = conclude(&ledger, &manifest(), Phase::Finished).valid;
+            let exit = exit(valid, ledger.total.outcomes, missed_canary);
+            assert_eq!(exit, expected, "{statuses:?}");
+        }
+    }
+
+    #[test]
+    fn a_cell_that_had_its_turn_needs_a_conclusive_run() {
+        let mut ledger = ledger(&[Valid]);
+        let reason = |ledger: &Ledger| conclude(ledger, &manifest(), Phase::Finished).reason();
+        assert_eq!(reason(&ledger), None);
+        ledger.add(&Record {
+            status: HarnessFailure,
+            finding: "no FUSE".to_owned(),
+            ..passed(1, "b")
+        });
+        let gap = reason(&ledger).expect("a gap");
+        assert!(gap.starts_with("no run of \"b\" was conclusive (no FUSE)"));
+        ledger.add(&passed(2, "b"));
+        assert_eq!(reason(&ledger), None);
+    }
+
+    #[test]
+    fn a_refused_theme_prevents_a_pass_but_one_that_never_had_its_turn_does_not() {
+        let (mut ledger, mut manifest) = (ledger(&[Valid]), manifest());
+        manifest.themes = vec!["power".to_owned()];
+        let reason = |ledger: &Ledger| conclude(ledger, &manifest, Phase::Finished).reason();
+        assert_eq!(reason(&ledger), None);
+        ledger.add(&Record {
+            status: Refused,
+            finding: "no data directory".to_owned(),
+            needs: vec!["power".to_owned()],
+            ..passed(1, "power")
+        });
+        let gap = reason(&ledger).expect("a gap");
+        assert!(gap.contains("power (no data directory)"), "{gap}");
+    }
+}
