@@ -67,10 +67,7 @@ impl Report<'_> {
             format!("Could not test {}: {reason}.", and_list(names))
         });
         let can_skip = !untested.is_empty() && self.result.setup.is_some();
-        let skip = format!(
-            "To accept an audit without them, add --skip {}.",
-            join(untested, ",")
-        );
+        let skip = format!("To accept that, add --skip {}.", join(untested, ","));
         let skip = text_if(can_skip && self.result.is_complete, skip);
         join(sentences.chain([skip]), " ")
     }
