@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Lines, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use anyhow::Context;
-use plimsoll_engine::system::die_with_parent;
+use plimsoll_engine::system::die_with_thread;
 use plimsoll_systems::Kafka;
 use plimsoll_systems::client_library::compile;
 use serde::de::DeserializeOwned;
@@ -34,7 +34,7 @@ impl JavaBench {
             .args(arguments)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped());
-        die_with_parent(&mut command);
+        die_with_thread(&mut command);
         let mut child = command.spawn().context("starting a Java client")?;
         let pipes = child.stdin.take().zip(child.stdout.take());
         let (stdin, stdout) = pipes.context("the Java client has no pipes")?;

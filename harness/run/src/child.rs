@@ -14,7 +14,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use plimsoll_clusters::resolve;
 use plimsoll_engine::enter::own_exe;
-use plimsoll_engine::system::die_with_parent;
+use plimsoll_engine::system::die_with_thread;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Format, Overrides, Setting};
 
@@ -93,7 +93,7 @@ impl Child {
         };
         command.env(&self.secrets.0, &self.secrets.1);
         // A separate process group keeps the terminal's Ctrl-C from reaching the child.
-        die_with_parent(command.stdin(Stdio::null()).process_group(0));
+        die_with_thread(command.stdin(Stdio::null()).process_group(0));
         let child = command.spawn().context("starting a child run")?;
         let pid = Pid::from_raw(i32::try_from(child.id())?);
         let (mut since, mut count, mut has_failed) = (Instant::now(), 0, false);

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
-use plimsoll_engine::system::{die_with_parent, excerpt};
+use plimsoll_engine::system::{die_with_thread, excerpt};
 
 use crate::context::Run;
 
@@ -22,7 +22,7 @@ pub fn run_follow_up(script: &str, run: Run<'_>) -> anyhow::Result<()> {
         .stdin(Stdio::null())
         .stdout(log.try_clone()?)
         .stderr(log);
-    die_with_parent(&mut command);
+    die_with_thread(&mut command);
     if command.status().context("starting sh")?.success() {
         return Ok(());
     }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, ensure};
-use plimsoll_engine::system::die_with_parent;
+use plimsoll_engine::system::die_with_thread;
 
 use crate::cache;
 
@@ -38,7 +38,7 @@ impl GoModule {
             let mut command = Command::new("go");
             command.args(["install", &target]).stdin(Stdio::null());
             command.env("GOBIN", dir).env("CGO_ENABLED", "0");
-            die_with_parent(&mut command);
+            die_with_thread(&mut command);
             let output = (command.output())
                 .with_context(|| format!("building {file} requires Go (https://go.dev/dl)"))?;
             let stderr = String::from_utf8_lossy(&output.stderr);

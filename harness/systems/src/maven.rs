@@ -99,7 +99,7 @@ fn run_maven(dir: &Path, jars: &JarSet) -> anyhow::Result<()> {
     if let Some(options) = user_home_options() {
         command.env(OPTIONS, options);
     }
-    plimsoll_engine::system::die_with_parent(&mut command);
+    plimsoll_engine::system::die_with_thread(&mut command);
     let title = &jars.title;
     tracing::info!(
         "running mvn dependency:copy-dependencies in {}",

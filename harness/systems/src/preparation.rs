@@ -9,7 +9,7 @@ use std::{io, thread};
 use anyhow::{Context, bail};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use plimsoll_engine::system::{BoundedLog, die_with_parent, log_tail};
+use plimsoll_engine::system::{BoundedLog, die_with_thread, log_tail};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
@@ -23,8 +23,7 @@ pub(super) fn run(
 ) -> anyhow::Result<()> {
     let output = BoundedLog::capture(&mut command, log)?;
     command.stdin(Stdio::null()).process_group(0);
-    // The parent-death signal is tied to this thread, which outlives the child.
-    die_with_parent(&mut command);
+    die_with_thread(&mut command);
     let line = command_line(&command);
     let spawned = command.spawn();
     drop(command);

@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use nix::libc;
+
 use crate::binary::{PLIMSOLL, stdout_json};
 
 pub const UNPRIVILEGED_ID: u32 = 65534;
@@ -82,6 +84,53 @@ impl Sandbox {
         let output = self.run(&format!("test --format json {line}"));
         (output.status.code().unwrap(), stdout_json(&output))
     }
+}
+
+/// Denies namespaces to `command` and its descendants, as Docker's default seccomp profile does.
+pub fn deny_namespaces(command: &mut Command) -> &mut Command {
+    let instruction = |code: u32, k: u32, jf: u8| libc::sock_filter {
+        code: code as u16,
+        jt: 0,
+        jf,
+        k,
+    };
+    let load = |offset| instruction(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS, offset, 0);
+    let skip_unless = |test: u32, value, count| instruction(libc::BPF_JMP | test, value, count);
+    let fail = |errno: i32| instruction(libc::BPF_RET, libc::SECCOMP_RET_ERRNO | errno as u32, 0);
+    // In `seccomp_data`, the number of the call is at offset 0, and its first argument at 16.
+    let mut filter = vec![load(0)];
+    for (call, errno) in [
+        (libc::SYS_unshare, libc::EPERM),
+        (libc::SYS_setns, libc::EPERM),
+        (libc::SYS_mount, libc::EPERM),
+        // A filter cannot read its flags. The C library then uses `clone`.
+        (libc::SYS_clone3, libc::ENOSYS),
+    ] {
+        filter.extend([skip_unless(libc::BPF_JEQ, call as u32, 1), fail(errno)]);
+    }
+    let namespaces =
+        libc::CLONE_NEWUSER | libc::CLONE_NEWNS | libc::CLONE_NEWPID | libc::CLONE_NEWNET;
+    filter.extend([
+        skip_unless(libc::BPF_JEQ, libc::SYS_clone as u32, 3),
+        load(16),
+        skip_unless(libc::BPF_JSET, namespaces as u32, 1),
+        fail(libc::EPERM),
+        instruction(libc::BPF_RET, libc::SECCOMP_RET_ALLOW, 0),
+    ]);
+    let install = move || {
+        let program = libc::sock_fprog {
+            len: filter.len() as u16,
+            filter: filter.as_mut_ptr(),
+        };
+        nix::sys::prctl::set_no_new_privs()?;
+        let mode = libc::c_ulong::from(libc::SECCOMP_MODE_FILTER);
+        // SAFETY: `program` points to `len` instructions, which the kernel copies.
+        let result = unsafe { libc::prctl(libc::PR_SET_SECCOMP, mode, &raw const program) };
+        nix::errno::Errno::result(result)?;
+        Ok(())
+    };
+    // SAFETY: the closure makes only system calls, and does not allocate.
+    unsafe { command.pre_exec(install) }
 }
 
 /// Serializes the tests that change or compare Docker objects, host interfaces and mounts.

@@ -4,14 +4,13 @@ use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, ExitStatus};
 
-use nix::errno::Errno;
-use nix::sys::prctl::set_pdeathsig;
 use nix::sys::signal::{Signal, kill, killpg};
-use nix::unistd::{Pid, getpgid, getppid};
+use nix::unistd::{Pid, getpgid};
 use plimsoll_nemesis::inject::process_tree;
 use plimsoll_nemesis::lab::Netns;
 
 use super::bounded_log::BoundedLog;
+use super::lifetime::spawn_until_exit;
 
 /// Drop this once all of its processes have exited, because their pids may then be reused.
 pub(super) struct ProcessGroup {
@@ -33,10 +32,6 @@ impl ProcessGroup {
     ) -> io::Result<Self> {
         // A separate process group is shielded from Ctrl-C in the terminal.
         command.process_group(0);
-        match netns {
-            Some(netns) => netns.apply_to(&mut command),
-            None => die_with_parent(&mut command),
-        }
         let program = command.get_program().to_string_lossy().into_owned();
         let starting = |e: io::Error| {
             let reason = match e.kind() {
@@ -45,8 +40,14 @@ impl ProcessGroup {
             };
             io::Error::new(e.kind(), reason)
         };
-        let spawned = command.spawn();
-        drop(command);
+        let spawned = match netns {
+            // The lab ends its processes.
+            Some(netns) => {
+                netns.apply_to(&mut command);
+                command.spawn()
+            }
+            None => spawn_until_exit(command),
+        };
         let child = spawned.map_err(starting)?;
         // Arguments and environment variables may contain credentials, so they are not logged.
         tracing::info!(node = name, pid = child.id(), program, "node started");
@@ -104,24 +105,6 @@ impl ProcessGroup {
         self.status = self.child.wait().ok();
         // Catch children that were forked during the first kill.
         self.signal(Signal::SIGKILL);
-    }
-}
-
-/// Makes the child receive SIGKILL when the harness dies (`PR_SET_PDEATHSIG`).
-///
-/// The signal is sent when the spawning *thread* exits, so that thread must outlive the child.
-pub fn die_with_parent(command: &mut std::process::Command) {
-    let harness = std::process::id();
-    // SAFETY: The closure makes only two async-signal-safe system calls and does not allocate.
-    unsafe {
-        command.pre_exec(move || {
-            set_pdeathsig(Signal::SIGKILL)?;
-            // If the harness died between fork and prctl, no signal will be sent.
-            if u32::try_from(getppid().as_raw()) != Ok(harness) {
-                return Err(Errno::ESRCH.into());
-            }
-            Ok(())
-        });
     }
 }
 

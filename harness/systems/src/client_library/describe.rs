@@ -4,7 +4,7 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
-use plimsoll_engine::system::die_with_parent;
+use plimsoll_engine::system::die_with_thread;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_workloads::clients::library::{ErrorKind, Hello, Ready};
 
@@ -25,7 +25,7 @@ impl AdapterProgram {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
-        die_with_parent(&mut command);
+        die_with_thread(&mut command);
         let mut child = command
             .spawn()
             .with_context(|| format!("cannot start {program} for {title}"))?;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, anyhow, ensure};
-use plimsoll_engine::system::die_with_parent;
+use plimsoll_engine::system::die_with_thread;
 
 use super::AdapterProgram;
 use crate::cache;
@@ -190,7 +190,7 @@ fn run(dir: &Path, words: &[&str]) -> anyhow::Result<String> {
         .stdin(Stdio::null());
     // Go must neither need a C compiler nor join a workspace that contains the cache.
     command.envs([("CGO_ENABLED", "0"), ("GOWORK", "off")]);
-    die_with_parent(&mut command);
+    die_with_thread(&mut command);
     let output = command
         .output()
         .map_err(|error| anyhow!("cannot start {program}: {error}"))?;

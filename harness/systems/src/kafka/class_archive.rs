@@ -8,7 +8,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use plimsoll_engine::system::die_with_parent;
+use plimsoll_engine::system::die_with_thread;
 
 use super::Kafka;
 use crate::{cache, preparation};
@@ -93,7 +93,7 @@ fn write_settings(dir: &Path) -> Result<SocketAddr> {
 }
 
 fn start_and_kill(mut command: Command, address: SocketAddr) -> Result<()> {
-    die_with_parent(&mut command);
+    die_with_thread(&mut command);
     command.stdin(Stdio::null());
     let mut broker = command
         .stdout(Stdio::null())

@@ -2,6 +2,7 @@
 //! still be checked.
 
 use std::collections::BTreeSet;
+use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use nix::sys::signal::Signal;
 
 use crate::binary::{assert_exit_code, send_signal, stderr};
 use crate::prerequisites::{require_programs, require_root};
-use crate::sandbox::{Sandbox, lock_host_network, processes_mentioning};
+use crate::sandbox::{Sandbox, deny_namespaces, lock_host_network, processes_mentioning};
 use crate::wait::eventually;
 
 /// Returns the host's network interfaces and mounts, which a lab must not change.
@@ -106,22 +107,30 @@ fn sigkill_leaves_only_a_checkable_journal() {
     killed_runs_leave_nothing(&Sandbox::unprivileged(), &[60, 350, 1500]);
 }
 
+/// Each check ends the thread that restarted the broker.
 #[test]
-fn sigkill_in_local_mode_leaves_no_processes() {
-    let sandbox = Sandbox::new();
+fn without_namespaces_a_restarted_broker_survives_checks_but_not_sigkill() {
+    let sandbox = Sandbox::unprivileged();
     let out = sandbox.results();
-    let line = format!(
-        "test --set isolation=none --time-limit 60 --out {}",
-        out.display()
-    );
-    let mut run = sandbox
-        .command(&line)
-        .stderr(Stdio::null())
-        .spawn()
-        .unwrap();
-    eventually("a broker", || processes_mentioning(&out).len() >= 3);
-    run.kill().unwrap();
-    run.wait().unwrap();
+    let mut command = sandbox.command(&format!("up --out {}", out.display()));
+    command.stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut up = deny_namespaces(&mut command).spawn().unwrap();
+    let mut responses = BufReader::new(up.stdout.take().unwrap()).lines();
+    // An empty line is no request, so its response is the greeting.
+    for request in [
+        "",
+        r#"{"inject":"kill","target":"n1"}"#,
+        r#"{"check":true}"#,
+        r#"{"check":true}"#,
+        r#"{"inject":"pause","target":"n1"}"#,
+    ] {
+        writeln!(up.stdin.as_ref().unwrap(), "{request}").unwrap();
+        let response = responses.next().expect(request).unwrap();
+        assert!(response.contains(r#""ok":true"#), "{request}: {response}");
+    }
+    assert!(processes_mentioning(&out).len() > 3);
+    up.kill().unwrap();
+    up.wait().unwrap();
     eventually("all brokers to exit", || {
         processes_mentioning(&out).is_empty()
     });

@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use plimsoll_engine::system::{die_with_parent, excerpt};
+use plimsoll_engine::system::{die_with_thread, excerpt};
 
 use crate::Kafka;
 use crate::client_library::compile;
@@ -58,7 +58,7 @@ impl MaintenanceTool {
             .stderr(output.try_clone()?)
             .stdout(output)
             .process_group(0);
-        die_with_parent(&mut command);
+        die_with_thread(&mut command);
         Ok(AdminCall {
             child: command.spawn()?,
             log: log.to_owned(),

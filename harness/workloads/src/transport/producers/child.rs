@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Stdio;
 
-use plimsoll_engine::system::{BoundedLog, die_with_parent};
+use plimsoll_engine::system::{BoundedLog, die_with_thread};
 use plimsoll_nemesis::lab::Netns;
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 
@@ -40,7 +40,7 @@ impl LibraryChild {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(pipe);
-        die_with_parent(&mut command);
+        die_with_thread(&mut command);
         if let Some(netns) = netns {
             netns.apply_to(&mut command);
         }
