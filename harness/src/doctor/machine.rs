@@ -15,7 +15,6 @@ use plimsoll_nemesis::lab::{self, Fabric, Lab, LabPlan, Stage, Step};
 /// Prints the status of each prerequisite. Returns [`Exit::HarnessFailure`] if no lab can be built.
 pub fn check() -> anyhow::Result<Exit> {
     if lab::stage() == Stage::Launcher {
-        outln!("user: {}", user());
         for (program, flag, feature, package) in OPTIONAL_PROGRAMS {
             outln!(
                 "{program} (for {feature}): {}",
@@ -72,14 +71,6 @@ fn program_status(program: &str, flag: &str, package: &str) -> String {
         Ok(output) if output.stdout.is_empty() => first_line(&output.stderr),
         Ok(output) => first_line(&output.stdout),
         Err(_) => format!("not found; on Debian, run apt-get install {package}"),
-    }
-}
-
-fn user() -> &'static str {
-    if nix::unistd::geteuid().is_root() {
-        "root (no user namespace is needed)"
-    } else {
-        "not root (a user namespace is needed)"
     }
 }
 

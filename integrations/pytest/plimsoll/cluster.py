@@ -141,6 +141,15 @@ class Cluster:
         self.step(inject=kind, name=name, **fields)
         return Fault(self, name)
 
+    def skip_unless_available(self, fault: str) -> None:
+        """Skips the running pytest test if a fault cannot be injected here, as ``"partition"`` in most containers."""
+        __tracebackhide__ = True
+        import pytest  # The rest of this class works without it.
+
+        response = self.step(available=fault)
+        if not response["available"]:
+            pytest.skip(f"cannot inject {fault}: {response['reason']}")
+
     def wait_for_failover(self, broker: str) -> None:
         """Waits until a broker leads no partition."""
         self.step(wait="not-leader", target=broker)

@@ -14,6 +14,7 @@ use nix::unistd::{geteuid, getgid, getuid, write};
 
 use super::steps::Step;
 
+const CAP_NET_ADMIN: libc::c_ulong = 12;
 const CAP_SYS_TIME: libc::c_ulong = 25;
 
 /// The child's inputs, allocated before `clone`.
@@ -79,6 +80,7 @@ impl<'a> ChildSetup<'a> {
             self.map_ids().map_err(|e| (Step::UidMap, e))?;
         }
         drop_sys_time().map_err(|e| (Step::BoundingSet, e))?;
+        require_net_admin().map_err(|e| (Step::NetAdmin, e))?;
         make_mounts_private().map_err(|e| (Step::MountPrivate, e))?;
         let restricted = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
         mount_new("proc", "/proc", restricted | MsFlags::MS_NOEXEC)
@@ -127,6 +129,16 @@ fn make_mounts_private() -> io::Result<()> {
     let none: Option<&str> = None;
     let private = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
     Ok(mount(none, "/", none, private, none)?)
+}
+
+/// Fails for root in a container that has only `CAP_SYS_ADMIN`. The runner would notice too late to
+/// do without the lab, because it could not even enable its loopback device.
+fn require_net_admin() -> io::Result<()> {
+    // SAFETY: prctl with these arguments touches no memory; nix has no call for it.
+    match unsafe { libc::prctl(libc::PR_CAPBSET_READ, CAP_NET_ADMIN, 0, 0, 0) } {
+        0 => Err(io::Error::from_raw_os_error(libc::EPERM)),
+        _ => Ok(()),
+    }
 }
 
 /// Prevents processes in the lab from setting the host's clock, even as root.

@@ -56,7 +56,10 @@ impl Lab {
                 plan.clients.len()
             )));
         }
-        let mut outer = Rtnl::open().map_err(|e| LabError::step(Step::Netlink, e))?;
+        // If a later step fails, the caller can still run nodes on the loopback device.
+        let mut outer = Rtnl::open()
+            .and_then(|mut outer| outer.set_up(LOOPBACK).map(|()| outer))
+            .map_err(|e| LabError::step(Step::Netlink, e))?;
         let created = namespace::create(count).map_err(|e| LabError::step(Step::Netns, e))?;
         make_runner_device(&mut outer, fabric).map_err(|e| LabError::step(fabric.step(), e))?;
         let mut namespaces = BTreeMap::new();
@@ -147,7 +150,6 @@ fn make_runner_device(outer: &mut Rtnl, fabric: Fabric) -> io::Result<()> {
             outer.set_up_without_arp(PORT_INDEX)?;
         }
     }
-    outer.set_up(LOOPBACK)?;
     outer.add_address(RUNNER_INDEX, RUNNER_ADDR, PREFIX)?;
     outer.set_up(RUNNER_INDEX)
 }

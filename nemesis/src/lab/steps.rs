@@ -5,6 +5,10 @@
 use std::fmt;
 use std::io;
 
+use nix::errno::Errno;
+
+use super::restriction::{Host, Restriction};
+
 /// A step in creating a lab.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Step {
@@ -22,6 +26,8 @@ pub enum Step {
     MountRun,
     /// Drop the capability to set the clock.
     BoundingSet,
+    /// Check for the capability to configure a network.
+    NetAdmin,
     /// Execute init.
     Exec,
     /// Open an rtnetlink socket.
@@ -38,11 +44,12 @@ pub enum Step {
 
 impl Step {
     /// All steps in execution order.
-    pub const ALL: [Step; 13] = [
+    pub const ALL: [Step; 14] = [
         Step::Pipe,
         Step::Clone,
         Step::UidMap,
         Step::BoundingSet,
+        Step::NetAdmin,
         Step::MountPrivate,
         Step::MountProc,
         Step::MountRun,
@@ -66,6 +73,7 @@ impl fmt::Display for Step {
             Step::Clone => "fork into new user, pid, mount and network namespaces",
             Step::UidMap => "write the user namespace's uid and gid maps",
             Step::BoundingSet => "drop CAP_SYS_TIME from the bounding set",
+            Step::NetAdmin => "keep CAP_NET_ADMIN",
             Step::MountPrivate => "make mount propagation private",
             Step::MountProc => "mount /proc for the new pid namespace",
             Step::MountRun => "mount a tmpfs on /run",
@@ -83,15 +91,14 @@ impl fmt::Display for Step {
 #[derive(Debug, thiserror::Error)]
 pub enum LabError {
     /// A setup step failed, typically because the system restricts namespaces.
-    #[error(
-        "could not create the lab: step \"{step}\" failed: {error}\n{}",
-        troubleshooting()
-    )]
+    #[error("{}", describe(*step, error, *restriction))]
     Step {
         /// The step that failed.
         step: Step,
         /// The underlying error.
         error: io::Error,
+        /// The cause, if it was observed.
+        restriction: Option<Restriction>,
     },
     /// The lab was started or configured incorrectly.
     #[error("lab setup failed: {0}")]
@@ -106,14 +113,13 @@ pub enum LabError {
 
 impl LabError {
     pub(crate) fn step(step: Step, error: io::Error) -> LabError {
-        LabError::Step { step, error }
-    }
-
-    /// Returns a one-line message without troubleshooting advice.
-    pub fn brief(&self) -> String {
-        match self {
-            LabError::Step { step, error } => format!("could not {step}: {error}"),
-            other => other.to_string(),
+        // A file that is not executable also fails with EACCES.
+        let errno = error.raw_os_error().filter(|_| step != Step::Exec);
+        let explain = |errno| Host::observe().explain(Errno::from_raw(errno), step == Step::Clone);
+        LabError::Step {
+            step,
+            restriction: errno.and_then(explain),
+            error,
         }
     }
 
@@ -126,13 +132,17 @@ impl LabError {
     }
 }
 
-/// Returns advice for systems that restrict user namespaces.
-fn troubleshooting() -> &'static str {
-    "To fix this, do one of the following:\n\
-     \x20 1. permit user namespaces: sysctl -w kernel.unprivileged_userns_clone=1 (Debian), \
-     sysctl -w user.max_user_namespaces=15000\n\
-     \x20 2. Ubuntu 23.10 and later: an AppArmor profile with `userns,` for this binary, or \
-     sysctl -w kernel.apparmor_restrict_unprivileged_userns=0\n\
-     \x20 3. run plimsoll as root\n\
-     Without a lab, `--set isolation=none` runs plain processes, with kill and pause only."
+/// Returns the one message that every command gives for a lab that cannot be created.
+fn describe(step: Step, error: &io::Error, restriction: Option<Restriction>) -> String {
+    let failure = format!("could not {step}: {error}");
+    let cause = match restriction {
+        Some(it) => format!(
+            ", because {it} ({failure}). To permit them, {}",
+            it.remedy()
+        ),
+        None => format!(" ({failure})"),
+    };
+    format!(
+        "Linux namespaces are not available{cause}. Process and request faults work without them"
+    )
 }

@@ -70,7 +70,10 @@ impl<'a> Effective<'a> {
         elr: bool,
     ) -> anyhow::Result<Self> {
         let (options, notes) = cluster.restrict(spec)?;
-        notes.iter().for_each(|note| say!("plimsoll: {note}"));
+        // A step that asks for such a fault gets the reason in its response.
+        if !spec.takes_steps() {
+            notes.iter().for_each(|note| say!("plimsoll: {note}"));
+        }
         Ok(Self {
             spec,
             seed,

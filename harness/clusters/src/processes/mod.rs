@@ -7,11 +7,12 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use plimsoll_engine::forward::Forwarding;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::system::{Instances, MachineSetup, NodeSet, System};
+use plimsoll_engine::usage::caused_by;
 use plimsoll_nemesis::faults::{FaultKind, Need, Plane};
 use plimsoll_nemesis::lab::{Lab, LabError, Stage, stage};
 use plimsoll_spec::options::KAFKA_OTHER_TIMERS;
@@ -47,18 +48,15 @@ pub fn capabilities(options: &Options) -> Capabilities {
             .set(Setting::ReplicationFactor(options.nodes));
     }
     if options.isolation == Isolation::None {
-        refuse_without_lab(
-            &mut cluster,
-            "it requires the lab; set `isolation` to namespaces",
-        );
+        let reason = "it requires the lab; set `isolation` to namespaces";
+        cluster.refuse_options(&[Key::AppForward], reason);
+        cluster.refuse_faults(needs_lab, reason);
     }
     cluster
 }
 
-fn refuse_without_lab(cluster: &mut Capabilities, reason: &'static str) {
-    cluster.refuse_options(&[Key::AppForward], reason);
-    let needs_lab = |kind: FaultKind| kind.affects_links() || kind.needs(Need::Lab);
-    cluster.refuse_faults(needs_lab, reason);
+fn needs_lab(kind: FaultKind) -> bool {
+    kind.affects_links() || kind.needs(Need::Lab)
 }
 
 /// Enters the lab, or falls back to the host's loopback if the test can do without namespaces.
@@ -94,31 +92,21 @@ pub fn open(mut request: OpenRequest<'_>) -> anyhow::Result<Opened> {
     })))
 }
 
-/// Removes what needs the lab from `cluster`. Returns `error` if the test asks for any of it.
+/// Removes what needs the lab from `cluster`. Fails if the test asks for any of it.
 fn fall_back(
     spec: &RunSpec,
     cluster: &mut Capabilities,
     error: anyhow::Error,
 ) -> anyhow::Result<()> {
-    refuse_without_lab(
-        cluster,
-        "they require the lab, which needs user namespaces; run `plimsoll doctor`",
-    );
-    let is_configured = spec.is_set(Key::AppForward) || spec.is_set(Key::Isolation);
-    match error
-        .downcast_ref::<LabError>()
-        .filter(|it| it.failed_step().is_some())
-    {
-        Some(cause) if !is_configured && cluster.restrict(spec).is_ok() => {
-            say!(
-                "plimsoll: cannot create the lab, so this run uses kill and pause only: {} (run \
-                 `plimsoll doctor` for advice)",
-                cause.brief()
-            );
-            Ok(())
-        }
-        _ => Err(error),
+    let failed_step = error.downcast_ref().and_then(LabError::failed_step);
+    if failed_step.is_none() || spec.is_set(Key::AppForward) || spec.is_set(Key::Isolation) {
+        return Err(error);
     }
+    cluster.refuse_faults(needs_lab, error.to_string());
+    // The options are valid, so this is not a usage error.
+    let failure =
+        |refusal: anyhow::Error| caused_by(spec.faults().find(needs_lab), anyhow!("{refusal}"));
+    cluster.restrict(spec).map(drop).map_err(failure)
 }
 
 impl Processes {

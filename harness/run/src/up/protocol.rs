@@ -7,7 +7,7 @@ use plimsoll_checkers::LostRecord;
 use plimsoll_checkers::history::events::StepOutcome;
 use plimsoll_checkers::{Exposure, FaultEffect, Validity};
 use plimsoll_engine::session::PartitionState;
-use plimsoll_nemesis::faults::{ClusterView, TargetRole};
+use plimsoll_nemesis::faults::{ClusterView, FaultKind, TargetRole};
 use plimsoll_nemesis::schedule::script::{Action, Step};
 use plimsoll_spec::scenario::StepParser;
 use plimsoll_workloads::clients::NewTopic;
@@ -25,6 +25,8 @@ pub enum Request {
     /// A check of only these topics.
     CheckOf(BTreeSet<String>),
     End(Ending),
+    /// Asks whether the cluster can inject this fault on this machine.
+    Available(FaultKind),
 }
 
 /// Why a run ends.
@@ -83,12 +85,16 @@ impl Request {
                 None => {}
             }
         }
+        if let Some(name) = fields.get("available").filter(|_| fields.len() == 1) {
+            let kind = FaultKind::deserialize(name).map_err(|it| it.to_string())?;
+            return Ok(Self::Available(kind));
+        }
         match fields.contains_key("topic") {
             true => TopicRequest::deserialize(fields)
                 .map(Self::Topic)
                 .map_err(|it| it.to_string()),
             false if !STEPS.iter().any(|it| fields.contains_key(*it)) => Err(format!(
-                "expected one of topic, check, reset, supported, {}",
+                "expected one of topic, check, reset, supported, available, {}",
                 STEPS.join(", ")
             )),
             false => steps.step(fields, number).map(|it| Self::Step(it.into())),

@@ -209,6 +209,10 @@ impl Server {
                 Ok(Request::Step(step)) => self.step(*step, topics).await,
                 Ok(Request::Topic(request)) => self.topic(&request, topics).await,
                 Ok(Request::Supported) => self.supported(),
+                Ok(Request::Available(kind)) => {
+                    let reason = self.capabilities.refusal(kind);
+                    Ok(json!({ "available": reason.is_none(), "reason": reason }))
+                }
                 Err(reason) => Err(reason),
             });
         }

@@ -2,7 +2,7 @@
 
 use std::process::Output;
 
-use crate::sandbox::Sandbox;
+use crate::sandbox::{Sandbox, deny_namespaces};
 
 fn combined_output(output: &Output) -> String {
     let (out, err) = (&output.stdout, &output.stderr);
@@ -67,7 +67,7 @@ fn run_without_namespaces(sandbox: &Sandbox, line: &str) -> Output {
 }
 
 #[test]
-fn forbidden_namespaces_error_names_the_step_and_workarounds() {
+fn forbidden_namespaces_error_names_the_step_and_the_remedy() {
     let sandbox = Sandbox::unprivileged();
     for line in [
         "doctor",
@@ -83,9 +83,8 @@ fn forbidden_namespaces_error_names_the_step_and_workarounds() {
         for hint in [
             "fork into new user",
             "No space left",
-            "AppArmor",
-            "as root",
-            "--set isolation=none",
+            "sysctl -w user.max_user_namespaces=",
+            "Process and request faults work",
         ] {
             assert!(text.contains(hint), "{line}: {hint}: {text}");
         }
@@ -99,8 +98,24 @@ fn default_options_fall_back_to_local_mode_without_namespaces() {
         run_without_namespaces(&sandbox, "test --seed 3 --time-limit 5 --fault-interval 2");
     let text = combined_output(&output);
     assert_eq!(output.status.code(), Some(0), "{text}");
-    assert!(
-        text.contains("kill and pause only") && text.contains("doctor"),
-        "{text}"
-    );
+    assert!(text.contains("this run has no partition faults"), "{text}");
+    assert_eq!(text.matches("To permit them").count(), 1, "{text}");
+}
+
+#[test]
+fn doctor_test_and_up_give_the_same_remedy_under_seccomp() {
+    for sandbox in [Sandbox::new(), Sandbox::unprivileged()] {
+        let steps = sandbox.path().join("steps");
+        std::fs::write(&steps, r#"{"inject":"partition","shape":"isolate-one"}"#).unwrap();
+        let messages = ["doctor", "test --faults partition", "up"].map(|line| {
+            let mut command = sandbox.command(line);
+            command.stdin(std::fs::File::open(&steps).unwrap());
+            let text = combined_output(&deny_namespaces(&mut command).output().unwrap());
+            let parts = Vec::from_iter(text.split("Linux namespaces are not available"));
+            assert_eq!(parts.len(), 2, "{line}: {text}");
+            parts[1].split(['\n', '"']).next().unwrap().to_owned()
+        });
+        assert!(messages[0].contains("To permit them"), "{messages:?}");
+        assert!(messages.iter().all(|it| *it == messages[0]), "{messages:?}");
+    }
 }

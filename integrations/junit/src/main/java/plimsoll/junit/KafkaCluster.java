@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Assumptions;
 
 /**
  * A running cluster that a test can break.
@@ -42,6 +43,14 @@ public final class KafkaCluster {
     /** Returns the names of the brokers. */
     public List<String> brokers() {
         return List.of(GSON.fromJson(process.greeting.get("brokers"), String[].class));
+    }
+
+    /** Skips the running test if a fault cannot be injected here, as {@code "partition"} in most containers. */
+    public void skipUnlessAvailable(String fault) {
+        var response = process.request(Map.of("available", fault));
+        Assumptions.assumeTrue(
+                response.get("available").getAsBoolean(),
+                () -> "cannot inject " + fault + ": " + response.get("reason").getAsString());
     }
 
     /** Creates a topic unless it exists. */
