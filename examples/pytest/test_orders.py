@@ -2,6 +2,7 @@ from orders import OrderService
 
 
 def test_orders_survive_an_isolated_leader(kafka):
+    kafka.skip_unless_available("partition")  # Most containers forbid it.
     service = OrderService(kafka.bootstrap_servers)
     leader = kafka.leader("orders", 0)
     service.place("tea")

@@ -11,6 +11,7 @@ use crate::binary::{PLIMSOLL, assert_exit_code, plimsoll, plimsoll_command, stde
 use crate::broker::wire::{Producer, call, request, string};
 use crate::fixtures::fixture_path;
 use crate::prerequisites::{require_java, require_programs, require_python};
+use crate::sandbox::deny_namespaces;
 use crate::wait::eventually;
 
 struct Up {
@@ -278,7 +279,9 @@ fn the_pytest_plugin_passes_its_tests() {
 #[test]
 #[ignore = "requires pytest and confluent-kafka"]
 fn each_test_of_the_pytest_example_fails_for_its_bug() {
-    expect(&mut pytest("-n2 examples/pytest"), 0, &["3 passed"]);
+    let mut example = pytest("-n2 -rs examples/pytest");
+    let outcome = ["2 passed, 1 skipped", "To permit them"];
+    expect(deny_namespaces(&mut example), 0, &outcome);
     for (bug, test, evidence) in [
         ("acks-1", "isolated_leader", "use acks=all"),
         ("short-timeout", "broker_is_down", "assert [] == ['tea']"),
@@ -360,13 +363,23 @@ fn maven(project: &str, goal: &str) -> Command {
 fn the_spring_example_fails_only_for_the_buggy_service() {
     require_java();
     expect(&mut maven("integrations/junit", "install"), 0, &[]);
-    let mut example = maven("examples/spring-boot", "test");
-    expect(&mut example, 0, &["Tests run: 2, Failures: 0"]);
+    let example = || maven("examples/spring-boot", "test");
+    let outcome = ["Tests run: 2, Failures: 0, Errors: 0, Skipped: 1"];
+    expect(deny_namespaces(&mut example()), 0, &outcome);
     let failure = [
         "Failures: 2, Errors: 0",
         "lost",
         "Faults during",
         "report.html",
     ];
-    expect(example.arg("-Dspring.profiles.active=buggy"), 1, &failure);
+    expect(example().arg("-Dspring.profiles.active=buggy"), 1, &failure);
+}
+
+#[test]
+#[ignore = "requires Java and Maven"]
+fn nightly_the_spring_example_passes_with_namespaces() {
+    require_java();
+    expect(&mut maven("integrations/junit", "install"), 0, &[]);
+    let outcome = ["Tests run: 2, Failures: 0, Errors: 0, Skipped: 0"];
+    expect(&mut maven("examples/spring-boot", "test"), 0, &outcome);
 }

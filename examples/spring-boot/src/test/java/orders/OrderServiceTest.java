@@ -23,6 +23,7 @@ class OrderServiceTest {
 
     @Test
     void ordersSurviveAnIsolatedLeader(KafkaCluster kafka) {
+        kafka.skipUnlessAvailable("partition"); // Most containers forbid it.
         service.place("tea").join();
         String leader = kafka.leader("orders", 0);
         CompletableFuture<?> confirmation;
