@@ -32,10 +32,9 @@ fn assert_separates_the_settings(result: &Value) {
     let unacknowledged = cell("acks=0", "forced-election");
     assert!(unacknowledged["missing"].as_u64() > Some(0));
     assert!(unacknowledged["lost"].is_null() && unacknowledged["producer_downtime_ms"].is_null());
-    assert_eq!(
-        result["headline"],
-        "Only acks=all min-insync=2 survived the 3 incidents tested."
-    );
+    let headline = result["headline"].as_str().unwrap();
+    let expected = "Only acks=all min-insync=2 survived the 3 incidents tested (";
+    assert!(headline.starts_with(expected), "{headline}");
 }
 
 #[test]
@@ -61,7 +60,8 @@ fn random_kills_support_no_conclusion_about_min_insync() {
         "{SIMULATED} --min-insync 1 --min-insync 2 --faults kill --time-limit 10 --fault-interval 3 --runs 1"
     ));
     assert_eq!(result["unexercised"], json!(["min-insync"]));
-    assert_eq!(result["headline"], "The runs did not exercise min-insync.");
+    let headline = result["headline"].as_str().unwrap();
+    assert!(headline.starts_with("The runs did not exercise min-insync (built-in broker"));
     assert!(!result["summary"].to_string().contains("lost nothing"));
 }
 

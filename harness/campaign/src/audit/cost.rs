@@ -31,25 +31,27 @@ pub struct Cost {
 /// was measured. Further trials can only remove costs.
 pub fn above_noise(before: &[&Measurements], after: &[&Measurements]) -> Option<Vec<Cost>> {
     let compare = |(measure, get): Measure| {
-        let range = |runs: &[&Measurements]| {
-            let mut values: Vec<f64> = runs.iter().map(|it| get(it)).collect::<Option<_>>()?;
-            values.sort_by(f64::total_cmp);
-            Some([*values.first()?, *values.last()?])
-        };
+        let range_of = |runs: &[&Measurements]| range(runs.iter().map(|it| get(it)));
         Some(Cost {
             measure,
-            before_ms: range(before)?,
-            after_ms: range(after)?,
+            before_ms: range_of(before)?,
+            after_ms: range_of(after)?,
         })
     };
     let compared = Vec::from_iter(MEASURES.into_iter().filter_map(compare));
-    (!compared.is_empty()).then(|| compared.into_iter().filter(Cost::exceeds_noise).collect())
+    let is_cost = |it: &Cost| exceeds_noise(it.before_ms, it.after_ms);
+    (!compared.is_empty()).then(|| compared.into_iter().filter(is_cost).collect())
 }
 
-impl Cost {
-    fn exceeds_noise(&self) -> bool {
-        let ([low, high], [after_low, after_high]) = (self.before_ms, self.after_ms);
-        let noise = (high - low).max(after_high - after_low);
-        after_low - high > noise.max(high * NOISE_SHARE_MIN)
-    }
+/// Returns the lowest and the highest value, or `None` if there is none or one was not measured.
+pub fn range(values: impl Iterator<Item = Option<f64>>) -> Option<[f64; 2]> {
+    let mut values: Vec<f64> = values.collect::<Option<_>>()?;
+    values.sort_by(f64::total_cmp);
+    Some([*values.first()?, *values.last()?])
+}
+
+/// Returns whether the second range is above the first by more than the noise.
+pub fn exceeds_noise([low, high]: [f64; 2], [after_low, after_high]: [f64; 2]) -> bool {
+    let noise = (high - low).max(after_high - after_low);
+    after_low - high > noise.max(high * NOISE_SHARE_MIN)
 }

@@ -8,7 +8,7 @@ mod application;
 mod baseline;
 pub(crate) mod catalog;
 mod change;
-mod cost;
+pub(crate) mod cost;
 mod execute;
 pub(crate) mod executor;
 pub(crate) mod gate;

@@ -1,6 +1,8 @@
 //! States what a comparison showed. It says nothing about a setting that its runs did not exercise.
 
-use plimsoll_report::numbers::{counted, duration_ms, sum_measured};
+use std::collections::BTreeSet;
+
+use plimsoll_report::numbers::{count, counted, duration_ms, sum_measured};
 use plimsoll_report::text::{and_list, join, sentence, text_if};
 use plimsoll_run::Situation;
 use plimsoll_spec::options::Key;
@@ -44,8 +46,16 @@ impl ComparisonResult<'_> {
             .collect()
     }
 
-    /// Returns the main result in one sentence.
+    /// Returns the main result in one sentence, which names the systems that ran.
     pub fn headline(&self) -> String {
+        let systems = BTreeSet::from_iter(self.runs.iter().map(|it| &it.system));
+        match join(systems, "; ").as_str() {
+            "" => format!("{}.", self.main_result()),
+            systems => format!("{} ({systems}).", self.main_result()),
+        }
+    }
+
+    fn main_result(&self) -> String {
         let rows_with =
             |has: fn(&Cell) -> bool| self.rows.iter().filter(|row| row.iter().any(has)).count();
         let all = counted(self.rows.len() as u64, "configuration");
@@ -61,17 +71,17 @@ impl ComparisonResult<'_> {
         let is_decided = self.comparison.has_incidents() && self.cells().all(Cell::applies);
         let incidents = counted(self.rows.first().map_or(0, Vec::len) as u64, "incident");
         match &survivors[..] {
-            _ if invalid > 0 => format!("{invalid} of {all} violated a guarantee."),
-            _ if is_inconclusive => "The comparison is inconclusive.".to_owned(),
+            _ if invalid > 0 => format!("{invalid} of {all} violated a guarantee"),
+            _ if is_inconclusive => "The comparison is inconclusive".to_owned(),
             _ if !unexercised.is_empty() => {
-                format!("The runs did not exercise {}.", and_list(&unexercised))
+                format!("The runs did not exercise {}", and_list(&unexercised))
             }
-            _ if !is_decided => format!("{lossy} of {all} lost records."),
+            _ if !is_decided => format!("{lossy} of {all} lost records"),
             [only] if self.rows.len() > 1 => {
-                format!("Only {only} survived the {incidents} tested.")
+                format!("Only {only} survived the {incidents} tested")
             }
             _ => format!(
-                "{} of {all} survived the {incidents} tested.",
+                "{} of {all} survived the {incidents} tested",
                 survivors.len()
             ),
         }
@@ -119,13 +129,18 @@ fn describe(row: &[Cell]) -> Option<String> {
         |get: fn(&Cell) -> Option<u64>| sum_measured(row.iter().map(get)).filter(|it| *it > 0);
     let lossy = during(row, |it| it.runs_with_loss > 0).unwrap_or_default();
     let inconclusive = during(row, Cell::is_inconclusive);
+    let share = |lost: u64, noun: &str| {
+        let cells = row.iter().filter(|it| it.runs_with_loss > 0);
+        let all = sum_measured(cells.map(|it| Some(it.checked))).unwrap_or(lost);
+        format!("lost {} of {}{lossy}", count(lost), counted(all, noun))
+    };
     let loss = match (
         sum(|it| it.summary.missing),
         sum(|it| it.summary.lost),
         inconclusive,
     ) {
-        (Some(missing), ..) => format!("lost {}{lossy}", counted(missing, "unacknowledged record")),
-        (_, Some(lost), _) => format!("lost {}{lossy}", counted(lost, "acknowledged record")),
+        (Some(missing), ..) => share(missing, "unacknowledged record"),
+        (_, Some(lost), _) => share(lost, "acknowledged record"),
         (_, _, Some(incidents)) => format!("was inconclusive{incidents}"),
         _ => "lost nothing".to_owned(),
     };

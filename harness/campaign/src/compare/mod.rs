@@ -7,6 +7,7 @@ mod comparison;
 mod conclusion;
 mod index;
 mod intervals;
+mod latency;
 mod manifest;
 mod merge;
 mod output;

@@ -13,10 +13,10 @@ use crate::engine::print_json;
 
 /// The keys of a cell that are the columns of `compare.csv`.
 #[rustfmt::skip]
-const CSV_COLUMNS: [&str; 18] = [
+const CSV_COLUMNS: [&str; 19] = [
     "label", "incident", "status", "trials", "invalid", "unknown", "failed_runs", "runs_with_loss",
     "acked", "lost", "missing", "unverified", "duplicated", "reordered", "producer_downtime_ms",
-    "consumer_downtime_ms", "latency_p50_ms", "latency_p99_ms",
+    "consumer_downtime_ms", "latency_p50_ms", "latency_p99_ms", "checked",
 ];
 
 /// Writes the report files and prints the summary.

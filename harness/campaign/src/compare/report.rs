@@ -13,6 +13,7 @@ use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
 
 use super::intervals::Interval;
+use super::latency;
 use super::result::{Cell, ComparisonResult};
 use crate::audit::catalog::{self, REFERENCE};
 use crate::audit::gate::{FailureKind, Status};
@@ -191,22 +192,12 @@ impl ComparisonResult<'_> {
         Section::new(incident.unwrap_or("Details"), blocks)
     }
 
-    fn latencies(&self, cells: &[&Cell]) -> [Block; 2] {
-        let mut table = Table::new(&[KEY_COLUMN, "median write latency", "p99"]).align_right(1..);
-        let latency = |ms: Option<f64>| ms.map_or(NOT_MEASURED.to_owned(), duration_ms);
-        for Cell { label, summary, .. } in cells {
-            table.push(row![
-                label,
-                latency(summary.latency_p50_ms),
-                latency(summary.latency_p99_ms)
-            ]);
-        }
+    fn latencies(&self, cells: &[&Cell]) -> Vec<Block> {
+        let mut blocks = latency::blocks(KEY_COLUMN, cells);
         let mut specs = self.comparison.configurations.iter().map(|it| &it.spec);
         let uses_fuse = specs.any(|it| capabilities(it.options()).uses_fuse(&it.faults()));
-        [
-            table.into(),
-            Block::Note(text_if(uses_fuse, FUSE_LATENCY_NOTE)),
-        ]
+        blocks.push(Block::Note(text_if(uses_fuse, FUSE_LATENCY_NOTE)));
+        blocks
     }
 }
 

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use plimsoll_checkers::{Conclusion, Coverage, Validity};
+use plimsoll_checkers::{Conclusion, Coverage, Latency, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::numbers::{count, duration_ms, sum_measured};
 use plimsoll_report::text::{join, text_if};
@@ -33,6 +33,8 @@ pub struct Cell {
     /// Runs that have no verdict because the harness failed.
     pub failed_runs: usize,
     pub runs_with_loss: usize,
+    /// The denominator of `lost` or `missing`: the records of the runs that measured loss.
+    pub checked: u64,
     pub unverified: Option<u64>,
     pub lost_share: Option<Interval>,
     pub mean_downtime_ms: Option<Interval>,
@@ -40,6 +42,9 @@ pub struct Cell {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<Metric>,
     pub run_dirs: Vec<String>,
+    /// The latency of each run that measured it.
+    #[serde(skip)]
+    pub latencies: Vec<Latency>,
 }
 
 /// The cells of a comparison.
@@ -75,6 +80,7 @@ impl Cell {
         let downtimes = runs
             .iter()
             .filter_map(|it| Some((it.totals.unavailable_ms?, 1)));
+        let latencies = runs.iter().map(|it| it.totals.latency_ms);
         let errors = records
             .iter()
             .filter(|it| matches!(it.outcome, Outcome::Error(_)));
@@ -87,12 +93,14 @@ impl Cell {
             unknown_reason: runs.iter().find_map(|it| it.reason.clone()),
             failed_runs: errors.count(),
             runs_with_loss: losses.iter().filter(|(lost, _)| *lost > 0).count(),
+            checked: sum_measured(losses.iter().map(|(_, all)| Some(*all))).unwrap_or(0),
             unverified: sum_measured(runs.iter().map(|it| it.totals.unverified)),
             lost_share: ratio(&losses, 1.0),
             mean_downtime_ms: ratio(&Vec::from_iter(downtimes), f64::INFINITY),
             situations: runs.iter().flat_map(|it| it.situations.clone()).collect(),
             metrics: mean_metrics(&runs),
             run_dirs: records.iter().filter_map(|it| it.run_dir.clone()).collect(),
+            latencies: latencies.filter(|it| it.p50.is_some()).collect(),
         }
     }
 
@@ -106,15 +114,15 @@ impl Cell {
     }
 }
 
-/// Formats the loss and the write downtime, as in "481 lost, 12.0 s down".
+/// Formats the loss and the write downtime, as in "481 of 2,310 lost, 12.0 s down".
 impl fmt::Display for Cell {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let summary = &self.summary;
         let loss = match (summary.missing, summary.lost) {
             _ if !self.applies() => "not applicable".to_owned(),
             _ if summary.trials == 0 => "no verdict".to_owned(),
-            (Some(missing), _) => count(missing) + " missing",
-            (_, Some(lost)) => count(lost) + " lost",
+            (Some(missing), _) => format!("{} of {} missing", count(missing), count(self.checked)),
+            (_, Some(lost)) => format!("{} of {} lost", count(lost), count(self.checked)),
             _ => "loss not measured".to_owned(),
         };
         let downtime = match summary.producer_downtime_ms {

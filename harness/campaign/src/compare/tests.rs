@@ -50,7 +50,14 @@ fn record(trial: Trial, outcome: Outcome) -> RunRecord {
 
 /// Returns the exit code and the Markdown report of a comparison with these outcomes.
 fn compare(line: &str, outcome: impl Fn(&Trial) -> Outcome) -> (Exit, String) {
-    let (manifest, comparison) = (manifest(line), comparison(line));
+    compare_manifest(manifest(line), outcome)
+}
+
+fn compare_manifest(
+    manifest: CompareManifest,
+    outcome: impl Fn(&Trial) -> Outcome,
+) -> (Exit, String) {
+    let comparison = Comparison::new(&manifest).unwrap();
     let ended = |trial: Trial| record(trial.clone(), outcome(&trial));
     let records = Vec::from_iter(plan(&comparison).missing(&[]).into_iter().map(ended));
     let result = ComparisonResult::new(&comparison, &manifest, &records, Vec::new(), false);
@@ -151,12 +158,12 @@ fn a_cell_marks_what_is_not_a_plain_measurement() {
     let unread = run(|it| (it.valid, it.totals.lost_acked) = (Validity::Unknown, None));
     let violation = run(|it| (it.valid, it.totals.lost_acked) = (Validity::Invalid, Some(7)));
     for (outcome, text) in [
-        (run(|_| {}), "0 lost, 9.0 s down"),
+        (run(|_| {}), "0 of 100 lost, 9.0 s down"),
         (unread, "loss not measured, 9.0 s down, inconclusive"),
-        (violation, "7 lost, 9.0 s down, VIOLATION"),
+        (violation, "7 of 100 lost, 9.0 s down, VIOLATION"),
         (
             run(|it| it.writes_stalled_ms = Some(1)),
-            "0 lost, down until healed",
+            "0 of 100 lost, down until healed",
         ),
         (Outcome::Error(String::new()), "no verdict, inconclusive"),
         (Outcome::NotApplicable(String::new()), "not applicable"),
@@ -174,6 +181,43 @@ fn a_cell_marks_what_is_not_a_plain_measurement() {
             Cell::new("", None, &[&record(trial, outcome)]).to_string(),
             text
         );
+    }
+}
+
+#[test]
+fn the_headline_names_the_system_and_a_loss_has_its_denominator() {
+    let (_, text) = compare("retries=0 retries=1", |trial| {
+        run(|it| {
+            it.system = "Apache Kafka 4.4.0".to_owned();
+            it.totals.lost_acked = Some(7 * trial.configuration as u64);
+        })
+    });
+    for expected in [
+        "survived the 2 incidents tested (Apache Kafka 4.4.0).",
+        "retries=1 lost 14 of 200 acknowledged records in all 2 incidents",
+    ] {
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+fn latency_differs_only_beyond_the_noise() {
+    let report = |runs| {
+        let mut manifest = manifest("retries=0 retries=1 retries=2 seed=1");
+        manifest.runs = Some(runs);
+        let (_, text) = compare_manifest(manifest, |trial| {
+            let ms = [20.0, 23.0, 80.0][trial.configuration] + trial.seed as f64;
+            run(|it| it.totals.latency_ms.p50 = Some(ms))
+        });
+        text
+    };
+    let (single, repeated) = (report(1), report(3));
+    assert!(
+        !single.contains("81 ms") && single.contains("--runs 3"),
+        "{single}"
+    );
+    for (range, rows) in [("21 ms to 26 ms", 2), ("81 ms to 83 ms", 1)] {
+        assert_eq!(repeated.matches(range).count(), rows, "{repeated}");
     }
 }
 
