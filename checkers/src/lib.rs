@@ -64,7 +64,7 @@ pub use fault_description::{DataLoss, FaultDescription, FaultEffect};
 pub use finding::Finding;
 pub use measures::{
     Availability, Downtime, FaultWindowMeasures, Lag, Latency, LocationAvailability, LostRecord,
-    Measures, RemovedRecords, realtime_lag, stalled_ns,
+    Measures, RemovedRecords, realtime_lag,
 };
 pub use models::Anomaly;
 pub use rulings::EvaluatedFinding;

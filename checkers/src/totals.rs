@@ -36,7 +36,7 @@ pub struct Totals {
     /// Milliseconds in which writes were attempted and none succeeded: on the worst partition of a log, or on
     /// a key-value store as a whole. `None` with acks=0.
     pub unavailable_ms: Option<u64>,
-    /// The same for reads. For a consumer group, the time without a commit on the worst partition.
+    /// The same for reads. For a consumer group, the time in which input waited for a commit.
     pub reads_unavailable_ms: Option<u64>,
     /// Latency of acknowledged writes.
     #[serde(default)]
@@ -53,7 +53,8 @@ impl Totals {
         let awaited_acks =
             measures.attempted > 0 && measures.unacknowledged == 0 && !measures.is_from_proxy;
         let has_reads = measures.reads > 0 && !measures.is_from_proxy;
-        let read_outage_ms = measures.unavailable.reads.worst_ms;
+        let (writes, reads) = (&measures.unavailable.writes, &measures.unavailable.reads);
+        let has_polls = !reads.by_partition.is_empty() && !measures.is_from_proxy;
         Self {
             attempted: Some(measures.attempted),
             acked: Some(measures.acked),
@@ -70,8 +71,8 @@ impl Totals {
             stale_reads: measured(measures.stale_reads, has_reads),
             faults: Some(measures.faults),
             leader_changes: measured(measures.leader_changes, measures.leaders_observed),
-            unavailable_ms: awaited_acks.then_some(measures.unavailable_ms),
-            reads_unavailable_ms: measured(read_outage_ms, has_reads),
+            unavailable_ms: awaited_acks.then_some(writes.worst_ms),
+            reads_unavailable_ms: has_polls.then_some(reads.worst_ms),
             latency_ms: measures.latency_ms,
         }
     }

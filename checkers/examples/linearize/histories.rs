@@ -84,6 +84,7 @@ impl Events {
             kind,
             acks: Some(-1),
             barrier: value < 0,
+            any_replica: false,
             location: 0,
             producer: None,
             attempts: 1,

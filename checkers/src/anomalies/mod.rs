@@ -36,7 +36,7 @@ mod witness;
 pub(crate) use lost_write::lost_without_final_log;
 pub(crate) use realtime_order::{append_key, confirmed_offset, read_key};
 pub(crate) use sessions::pairs as session_pairs;
-pub(crate) use stale_read::count as count_stale_reads;
+pub(crate) use stale_read::positions as stale_read_positions;
 
 use crate::facts::{Facts, Partition};
 use crate::finding::FindingSink;

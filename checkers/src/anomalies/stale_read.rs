@@ -5,6 +5,8 @@
 //! response's high watermark bounds what the read could see. Final reads are excluded because they
 //! are repeated until they reach the barrier.
 
+use std::collections::BTreeSet;
+
 use super::{AnomalyCheck, Detector, witness};
 use crate::facts::records::{Event, NEVER, Send};
 use crate::facts::{Facts, Partition};
@@ -32,10 +34,12 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
     }
 }
 
-/// Returns the number of stale reads of the partition.
-pub(crate) fn count(partition: &Partition<'_>) -> u64 {
-    let mut stale = 0;
-    sweep(partition, |_, _| stale += 1);
+/// Returns the history position of the completion of each stale read of the partition.
+pub(crate) fn positions(partition: &Partition<'_>) -> BTreeSet<u32> {
+    let mut stale = BTreeSet::new();
+    sweep(partition, |_, row| {
+        stale.insert(partition.reads[row as usize].completion);
+    });
     stale
 }
 

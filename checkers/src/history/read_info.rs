@@ -28,6 +28,10 @@ pub struct ReadInfo {
     /// Whether this is part of the final read.
     #[serde(default, rename = "final")]
     pub is_final: bool,
+    /// In an invocation, whether the consumer chose a replica instead of asking the leader. Such a
+    /// read says nothing about downtime.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub any_replica: bool,
     /// Headers of the returned batches, in offset order. Those that an earlier read recorded may
     /// be left out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -45,6 +49,7 @@ impl Default for ReadInfo {
             incarnation: 0,
             leader_epoch: unknown_replica(),
             is_final: false,
+            any_replica: false,
             batches: Vec::new(),
         }
     }

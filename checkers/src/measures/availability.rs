@@ -1,20 +1,25 @@
-//! Measures write and read outages per partition, for all clients and for each client location.
+//! The downtime of a log: write and read outages per partition, for all clients and for each client
+//! location. Both checkers use this tracker, and every report shows its result.
+//!
+//! Only what an ordinary client does counts. That excludes barriers, sends with `acks=0`, final
+//! reads, and polls of a replica that the consumer chose.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::outages::{OutageTracker, Spans};
-use crate::facts::records::Event;
-use crate::facts::{Facts, Partition};
-use crate::history::{Header, Op, OpType, Outcome, Process};
+use super::locations::Locations;
+use super::outages::Spans;
+use super::topic_outages::TopicOutages;
+use crate::facts::faults::FaultWindow;
+use crate::history::Header;
 
 /// Unavailability of writes and of reads.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Availability {
     /// Time during which no send was acknowledged.
     pub writes: Downtime,
-    /// Time during which no read succeeded.
+    /// Time during which no poll of the leader was served.
     pub reads: Downtime,
     /// The same for each client location, if the header records more than one.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -38,96 +43,131 @@ pub struct Downtime {
     pub worst_ms: u64,
     /// The partition with the most downtime, if any had an outage.
     pub worst: Option<String>,
-    /// The total downtime of each partition, in milliseconds.
+    /// The total downtime of each partition that had a request, in milliseconds.
     pub by_partition: BTreeMap<String, u64>,
     /// The (start, end) of each outage, in milliseconds since the start of the run.
     pub outages_ms: BTreeMap<String, Vec<(u64, u64)>>,
 }
 
 /// Outages by partition.
-pub(crate) type ByPartition<'h> = BTreeMap<&'h str, Spans>;
+type ByPartition<'h> = BTreeMap<&'h str, Spans>;
 
-/// Outages of writes and of reads.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct ReadWriteOutages<'h> {
-    pub(crate) writes: ByPartition<'h>,
-    pub(crate) reads: ByPartition<'h>,
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    Write,
+    Read,
 }
 
-impl Availability {
-    /// Summarizes the outages of all clients and of each location.
+/// A request that counts for availability.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Request {
+    pub access: Access,
+    /// The index of the partition's key in the list that [`AvailabilityTracker::finish`] gets.
+    pub partition: u32,
+    /// The id of the client's location, or 0 if it has none.
+    pub location: u8,
+}
+
+/// Measures [`Availability`] from requests and their completions, in order of time.
+#[derive(Debug)]
+pub(crate) struct AvailabilityTracker {
+    pub locations: Locations,
+    all: ClientOutages,
+    by_location: Vec<ClientOutages>,
+}
+
+/// The outages of a group of clients.
+#[derive(Debug, Clone, Default)]
+struct ClientOutages {
+    writes: TopicOutages,
+    reads: TopicOutages,
+    /// The high watermark of each partition in the latest response.
+    watermarks: BTreeMap<u32, i64>,
+}
+
+impl ClientOutages {
+    #[inline]
+    fn of(&mut self, access: Access) -> &mut TopicOutages {
+        match access {
+            Access::Write => &mut self.writes,
+            Access::Read => &mut self.reads,
+        }
+    }
+}
+
+impl AvailabilityTracker {
+    pub(crate) fn new(header: Option<&Header>) -> Self {
+        let locations = Locations::new(header);
+        Self {
+            all: ClientOutages::default(),
+            by_location: vec![ClientOutages::default(); locations.names.len()],
+            locations,
+        }
+    }
+
+    #[inline]
+    pub(crate) fn request(&mut self, request: Request, time: u64) {
+        for clients in self.groups(request) {
+            let outages = clients.of(request.access);
+            outages.request(request.partition as usize, time);
+        }
+    }
+
+    /// Records any completion other than the response to a poll.
+    #[inline]
+    pub(crate) fn complete(&mut self, request: Request, time: u64, is_served: bool) {
+        for clients in self.groups(request) {
+            let outages = clients.of(request.access);
+            outages.complete(request.partition as usize, time, is_served);
+        }
+    }
+
+    /// Records the response to a poll, which `is_stale` if an acknowledged record is at or above its
+    /// high watermark `hw`. The consumer is not served if that watermark is also stuck.
+    #[inline]
+    pub(crate) fn complete_poll(&mut self, request: Request, time: u64, hw: i64, is_stale: bool) {
+        for clients in self.groups(request) {
+            let has_moved = clients.watermarks.insert(request.partition, hw) != Some(hw);
+            let is_served = has_moved || !is_stale;
+            (clients.reads).complete(request.partition as usize, time, is_served);
+        }
+    }
+
+    /// Returns the groups that include the client of `request`.
+    #[inline]
+    fn groups(&mut self, request: Request) -> impl Iterator<Item = &mut ClientOutages> {
+        let index = usize::from(request.location).wrapping_sub(1);
+        std::iter::once(&mut self.all).chain(self.by_location.get_mut(index))
+    }
+
+    /// Returns the availability, and the write outages of each partition.
     ///
     /// An outage for all clients counts for every location, even one that was idle at the time.
     /// Otherwise a subset of the clients could appear more available than the whole.
-    pub(crate) fn from_outages<'h>(
-        all: &ReadWriteOutages<'h>,
-        by_location: impl IntoIterator<Item = (String, ReadWriteOutages<'h>)>,
-    ) -> Self {
-        let summarize = |local: ReadWriteOutages<'h>| LocationAvailability {
-            writes: Downtime::from_outages(&union(local.writes, &all.writes)),
-            reads: (!local.reads.is_empty())
-                .then(|| Downtime::from_outages(&union(local.reads, &all.reads))),
+    pub(crate) fn finish(
+        self,
+        keys: &[impl AsRef<str>],
+        faults: &[FaultWindow],
+    ) -> (Availability, Vec<Spans>) {
+        let by_key = |outages: TopicOutages| {
+            let partitions = outages.finish(faults).into_iter();
+            ByPartition::from_iter(partitions.map(|(id, spans)| (keys[id].as_ref(), spans)))
         };
-        let locations = by_location.into_iter();
-        Self {
-            writes: Downtime::from_outages(&all.writes),
-            reads: Downtime::from_outages(&all.reads),
-            by_location: locations
-                .map(|(location, local)| (location, summarize(local)))
-                .collect(),
-        }
-    }
-}
-
-/// Groups the header's clients by location. The result is empty unless there are several locations.
-pub(crate) fn clients_by_location(header: Option<&Header>) -> BTreeMap<&str, BTreeSet<&str>> {
-    let mut by_location: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for client in header.into_iter().flat_map(|header| header.clients.keys()) {
-        if let Some(location) = header.and_then(|header| header.location_of(client)) {
-            by_location.entry(location).or_default().insert(client);
-        }
-    }
-    match by_location.len() {
-        0 | 1 => BTreeMap::new(),
-        _ => by_location,
-    }
-}
-
-/// Returns the availability, and the write outages of each partition.
-pub(super) fn measure(facts: &Facts<'_>) -> (Availability, Vec<Spans>) {
-    let all = outages_for(facts, |_| true);
-    let locations = clients_by_location(facts.history.header()).into_iter();
-    let by_location = locations.map(|(location, clients)| {
-        let local = |op: &Op| {
-            let client = op.client.as_deref();
-            client.is_some_and(|client| clients.contains(client))
+        let (writes, reads) = (by_key(self.all.writes), by_key(self.all.reads));
+        let by_location = self.by_location.into_iter().map(|local| {
+            let local_reads = Some(by_key(local.reads)).filter(|it| !it.is_empty());
+            LocationAvailability {
+                writes: Downtime::from_outages(&union(by_key(local.writes), &writes)),
+                reads: local_reads.map(|it| Downtime::from_outages(&union(it, &reads))),
+            }
+        });
+        let availability = Availability {
+            writes: Downtime::from_outages(&writes),
+            reads: Downtime::from_outages(&reads),
+            by_location: self.locations.names.into_iter().zip(by_location).collect(),
         };
-        (location.to_owned(), outages_for(facts, local))
-    });
-    let availability = Availability::from_outages(&all, by_location);
-    (availability, all.writes.into_values().collect())
-}
-
-fn outages_for<'h>(
-    facts: &Facts<'h>,
-    include: impl Fn(&Op) -> bool + Copy,
-) -> ReadWriteOutages<'h> {
-    ReadWriteOutages {
-        writes: writes(facts, include),
-        reads: reads(facts, include),
+        (availability, writes.into_values().collect())
     }
-}
-
-fn writes<'h>(facts: &Facts<'h>, include: impl Fn(&Op) -> bool + Copy) -> ByPartition<'h> {
-    let partitions = facts.partitions.iter();
-    partitions
-        .map(|partition| {
-            (
-                partition.key,
-                partition_writes(facts, partition, include).finish(&facts.windows),
-            )
-        })
-        .collect()
 }
 
 /// Returns the union of two sets of outages, per partition.
@@ -171,64 +211,6 @@ impl Downtime {
     }
 }
 
-fn partition_writes(
-    facts: &Facts<'_>,
-    partition: &Partition<'_>,
-    include: impl Fn(&Op) -> bool,
-) -> OutageTracker {
-    let mut outages = OutageTracker::default();
-    for &event in &partition.events {
-        let (Event::SendInvoked(row) | Event::SendReturned(row)) = event else {
-            continue;
-        };
-        let send = &partition.sends[row as usize];
-        if send.barrier || send.acks == Some(0) || !include(facts.op(send.invoke)) {
-            continue;
-        }
-        match (event, send.outcome) {
-            (Event::SendInvoked(_), _) => outages.request(facts.op(send.invoke).time),
-            (_, Outcome::Ok) => outages.succeed(facts.op(send.completion).time),
-            _ => outages.fail(facts.op(send.completion).time),
-        }
-    }
-    outages
-}
-
-/// Returns the read outages. A failed poll has no records, so its partitions come from the fetch
-/// metadata of its invocation or completion.
-fn reads<'h>(facts: &Facts<'h>, include: impl Fn(&Op) -> bool) -> ByPartition<'h> {
-    let mut by_key: BTreeMap<&str, OutageTracker> = BTreeMap::new();
-    let ops = facts.history.ops();
-    for (position, op) in ops.iter().enumerate() {
-        if !op.value.polls() || op.process == Process::Nemesis || !include(op) {
-            continue;
-        }
-        let partner = facts.history.partner(position).map(|other| &ops[other]);
-        let is_final = |op: &Op| op.reads.values().any(|info| info.is_final);
-        if is_final(op) || partner.is_some_and(is_final) {
-            continue;
-        }
-        let mut keys: Vec<&str> = op.reads.keys().map(String::as_str).collect();
-        if let Some(other) = partner {
-            keys.extend(other.reads.keys().map(String::as_str));
-        }
-        keys.sort_unstable();
-        keys.dedup();
-        for key in keys {
-            let outages = by_key.entry(key).or_default();
-            match op.kind {
-                OpType::Invoke => outages.request(op.time),
-                OpType::Ok => outages.succeed(op.time),
-                OpType::Fail | OpType::Info => outages.fail(op.time),
-            }
-        }
-    }
-    let by_key = by_key.into_iter();
-    by_key
-        .map(|(key, reads)| (key, reads.finish(&facts.windows)))
-        .collect()
-}
-
 fn to_ms(ns: u64) -> u64 {
     ns / 1_000_000
 }
@@ -236,25 +218,6 @@ fn to_ms(ns: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn location_without_consumers_has_no_read_measurement() {
-        let reads = ByPartition::from([("log-0", Vec::new())]);
-        let all = ReadWriteOutages {
-            reads,
-            ..ReadWriteOutages::default()
-        };
-        let sides = [
-            ("n1".to_owned(), all.clone()),
-            ("n2".to_owned(), ReadWriteOutages::default()),
-        ];
-        let sides = Availability::from_outages(&all, sides).by_location;
-        assert_eq!(
-            sides["n1"].reads.as_ref().map(|reads| reads.worst_ms),
-            Some(0)
-        );
-        assert_eq!(sides["n2"].reads, None);
-    }
 
     #[test]
     fn location_outages_include_global_outages() {

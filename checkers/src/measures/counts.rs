@@ -48,7 +48,7 @@ pub(super) fn count(facts: &Facts<'_>) -> Measures {
         }
         measures.recovered.extend(recovered(partition));
         measures.late += late(partition);
-        measures.stale_reads += anomalies::count_stale_reads(partition);
+        measures.stale_reads += anomalies::stale_read_positions(partition).len() as u64;
         measures.reads += partition.reads.iter().filter(|read| read.ok).count() as u64;
     }
     measures

@@ -2,28 +2,29 @@
 
 mod availability;
 mod counts;
-
 mod latency;
+mod locations;
 mod lost;
 mod outages;
 mod realtime_lag;
-mod stalls;
+mod requests;
+mod topic_outages;
 mod windows;
 
 use std::collections::BTreeSet;
 
 use serde::Serialize;
 
+pub(crate) use availability::{Access, AvailabilityTracker, Request};
 pub use availability::{Availability, Downtime, LocationAvailability};
-pub(crate) use availability::{ReadWriteOutages, clients_by_location};
 pub use counts::RemovedRecords;
 pub use latency::Latency;
 pub(crate) use latency::LatencyHistogram;
 pub use lost::LostRecord;
 pub(crate) use lost::list as list_lost;
-pub(crate) use outages::OutageTracker;
+pub(crate) use outages::{MIN_OUTAGE_NS, OutageTracker};
 pub use realtime_lag::{Lag, realtime_lag};
-pub use stalls::stalled_ns;
+pub(crate) use topic_outages::TopicOutages;
 pub use windows::FaultWindowMeasures;
 pub(crate) use windows::{CumulativeCount, by_window};
 
@@ -103,9 +104,6 @@ pub struct Measures {
     /// Whether a proxy recorded the sends. It records no reads, and cannot tell an outage from a pause.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_from_proxy: bool,
-    /// The total write downtime of the worst partition, in milliseconds.
-    #[serde(skip)]
-    pub unavailable_ms: u64,
     /// Write and read outages by partition.
     pub unavailable: Availability,
     /// The latency of acknowledged sends.
@@ -126,7 +124,7 @@ pub struct Measures {
 pub(crate) fn measure(facts: &Facts<'_>, timeline: &Timeline) -> Measures {
     let mut measures = counts::count(facts);
     let cluster = &facts.cluster;
-    let (availability, outages) = availability::measure(facts);
+    let (availability, outages) = requests::availability(facts);
     measures.leader_changes = cluster.leader_changes;
     measures.leaders_observed = cluster.has_leaders();
     measures.is_from_proxy = facts
@@ -145,7 +143,6 @@ pub(crate) fn measure(facts: &Facts<'_>, timeline: &Timeline) -> Measures {
     }
     measures.lost = lost::list(facts, timeline);
     measures.lost_acked = measures.lost.len() as u64;
-    measures.unavailable_ms = availability.writes.worst_ms;
     measures.unavailable = availability;
     let acks = ack_times(facts);
     measures.fault_windows = by_window(&facts.windows, &acks[..], &outages);

@@ -11,7 +11,7 @@
 use crate::facts::faults::FaultWindow;
 
 /// Shorter waits are latency, not unavailability.
-pub(super) const MIN_OUTAGE_NS: u64 = 500_000_000;
+pub(crate) const MIN_OUTAGE_NS: u64 = 500_000_000;
 
 /// Outages (from, to) in nanoseconds, in order.
 pub(crate) type Spans = Vec<(u64, u64)>;
@@ -29,7 +29,7 @@ pub(crate) struct OutageTracker {
 }
 
 impl OutageTracker {
-    /// Records a request. It may be recorded late, provided that no success happened in between.
+    /// Records a request.
     #[inline]
     pub(crate) fn request(&mut self, time: u64) {
         self.pending += 1;
@@ -51,6 +51,12 @@ impl OutageTracker {
     pub(crate) fn fail(&mut self, time: u64) {
         self.pending = self.pending.saturating_sub(1);
         self.last_failure = time;
+    }
+
+    /// Returns the time of the last completion, if it was a failure and no request is pending.
+    #[inline]
+    pub(super) fn idle_after_failure(&self) -> Option<u64> {
+        (self.pending == 0 && self.waiting_since.is_some()).then_some(self.last_failure)
     }
 
     /// Returns all outages. `faults` must be sorted by start time.

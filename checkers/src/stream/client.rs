@@ -2,6 +2,7 @@
 
 use super::floors::Floors;
 use super::order::Submission;
+use crate::measures::Request;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Activity {
@@ -26,8 +27,8 @@ pub(super) struct Client {
     pub barrier: bool,
     /// Whether the send uses `acks=0`.
     pub acks_zero: bool,
-    /// The id of the client's location.
-    pub location: u8,
+    /// The open request, if it counts for availability.
+    pub request: Option<Request>,
     /// The producer instance that received its record.
     pub producer: Option<u16>,
 }
@@ -43,7 +44,7 @@ impl Client {
         activity: Activity::Idle,
         barrier: false,
         acks_zero: false,
-        location: 0,
+        request: None,
         producer: None,
     };
 

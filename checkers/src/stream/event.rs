@@ -1,5 +1,7 @@
 //! The compact input events of the streaming checker.
 
+use crate::measures::{Access, Request};
+
 /// The type of an [`Event`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EventKind {
@@ -34,6 +36,8 @@ pub struct Event {
     pub acks: Option<i8>,
     /// Whether this is a barrier send or a final read.
     pub barrier: bool,
+    /// Whether this invokes a read of a replica that the consumer chose.
+    pub any_replica: bool,
     /// The id of the client's location, or 0 if it has none.
     pub location: u8,
     /// The producer instance that receives the record, at the start of a send.
@@ -44,6 +48,24 @@ pub struct Event {
     pub value: i64,
     /// The acknowledged offset, or -1.
     pub offset: i64,
+}
+
+impl Event {
+    /// Returns the request that this event invokes, if it counts for availability.
+    #[inline]
+    pub(super) fn request(&self) -> Option<Request> {
+        let access = match self.kind {
+            _ if self.barrier => return None,
+            EventKind::SendInvoked if self.acks != Some(0) => Access::Write,
+            EventKind::ReadInvoked if !self.any_replica => Access::Read,
+            _ => return None,
+        };
+        Some(Request {
+            access,
+            partition: self.partition,
+            location: self.location,
+        })
+    }
 }
 
 /// The metadata of a successful read.

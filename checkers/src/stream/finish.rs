@@ -2,19 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use super::availability::AvailabilityTracker;
 use super::client::Activity;
 use super::lags::MaxLag;
 use super::{LogStream, Pass, StreamResult};
 use crate::consistency::{Consistency, convergence_ms};
-use crate::facts::faults::FaultWindow;
 use crate::level::{Level, SessionGuarantee};
-use crate::measures::{Availability, CumulativeCount, Lag, Measures, ReadWriteOutages, by_window};
+use crate::measures::{CumulativeCount, Lag, Measures, by_window};
 
 impl LogStream {
     /// Ends the history and returns the result. Sends that are still open count as indeterminate.
     pub fn finish(mut self) -> StreamResult {
         self.abandon_open_sends();
+        self.availability.flush();
         self.finish_partitions();
         if self.tally.nothing_was_tested() {
             self.require_full_check("a history in which nothing was tested");
@@ -98,26 +97,12 @@ impl LogStream {
         let worst = self.lags.worst.map(|worst| lag(worst, &self.names));
         let windows = &self.cluster.faults.windows;
         let acks = self.tally.acks.clone();
-        let mut by_location = vec![ReadWriteOutages::default(); self.locations.names.len()];
-        let mut all = ReadWriteOutages::default();
         let mut recovered = BTreeSet::new();
         for (partition, key) in self.partitions.into_iter().zip(&self.names) {
             let records = partition.recovered.iter();
             recovered.extend(records.map(|&(offset, value)| (key.clone(), offset, value)));
-            add(
-                &mut all,
-                key,
-                partition.availability,
-                partition.is_used,
-                windows,
-            );
-            for (location, availability) in by_location.iter_mut().zip(partition.by_location) {
-                add(location, key, availability, partition.is_used, windows);
-            }
         }
-        let locations = self.locations.names.into_iter().zip(by_location);
-        let availability = Availability::from_outages(&all, locations);
-        let outages: Vec<_> = all.writes.into_values().collect();
+        let (availability, outages) = self.availability.tracker.finish(&self.names, windows);
         Measures {
             reordered: self.producers.are_recorded().then_some(0),
             unacked_but_present: recovered.len() as u64,
@@ -129,29 +114,11 @@ impl LogStream {
             isr_shrinks: self.cluster.tracker.cluster.isr_shrinks,
             changes_under_load: self.cluster.tracker.cluster.changes_under_load,
             settled: self.cluster.settled.map(|(_, settled)| settled),
-            unavailable_ms: availability.writes.worst_ms,
             unavailable: availability,
             fault_windows: by_window(windows, &acks, &outages),
             acks_in_fault_windows: acks.within_any(windows),
             ..self.tally.measures()
         }
-    }
-}
-
-fn add<'k>(
-    outages: &mut ReadWriteOutages<'k>,
-    key: &'k str,
-    availability: AvailabilityTracker,
-    is_used: bool,
-    faults: &[FaultWindow],
-) {
-    if is_used {
-        outages
-            .writes
-            .insert(key, availability.writes.finish(faults));
-    }
-    if let Some(reads) = availability.reads.finish(faults) {
-        outages.reads.insert(key, reads);
     }
 }
 

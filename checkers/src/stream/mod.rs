@@ -20,7 +20,6 @@ mod excerpts;
 mod finish;
 mod floors;
 mod lags;
-mod locations;
 mod offset_times;
 mod offsets;
 mod ops;
@@ -45,11 +44,11 @@ pub(crate) use excerpts::Excerpts;
 pub use reader::{StreamReader, check_lines};
 pub use result::{Accuracy, StreamResult, Suspicion};
 
+use self::availability::StreamAvailability;
 use self::client::{Activity, Client};
 use self::cluster::ClusterState;
 use self::escalation::Escalation;
 use self::lags::{LagTracker, Poll};
-use self::locations::Locations;
 use self::partition::Partition;
 use self::reads::{Read, SharedState, trim_to_fetch_offset};
 use self::survey::Survey;
@@ -59,11 +58,14 @@ use crate::causes::Timeline;
 use crate::facts::producers::ProducerInstances;
 use crate::guarantees::{Guarantees, Scope};
 use crate::history::{Header, HistoryError, Op, words};
+use crate::measures::{AvailabilityTracker, Request};
 
 /// The partition id of a read that does not specify its partition.
 const NO_PARTITION: u32 = u32::MAX;
 /// The initial limit on process numbers. The limit grows with each event.
 const INITIAL_PROCESS_LIMIT: u64 = 1 << 12;
+const MISMATCHED_READ: Escalation =
+    Escalation::Unsupported("a read whose completion does not match its invocation");
 
 /// What a pass over the history does besides checking it.
 #[derive(Default)]
@@ -82,7 +84,7 @@ pub struct LogStream {
     keys: BTreeMap<String, u32>,
     names: Vec<String>,
     partitions: Vec<Partition>,
-    locations: Locations,
+    availability: StreamAvailability,
     producers: ProducerInstances,
     clients: Vec<Client>,
     values: Values,
@@ -106,7 +108,7 @@ impl LogStream {
     /// Creates a checker. A history without a header always needs a full check.
     pub fn new(header: Option<Header>) -> Self {
         let mut stream = Self {
-            locations: Locations::new(header.as_ref()),
+            availability: StreamAvailability::new(AvailabilityTracker::new(header.as_ref())),
             producers: ProducerInstances::new(header.as_ref()),
             header,
             keys: BTreeMap::new(),
@@ -125,9 +127,6 @@ impl LogStream {
             time: 0,
             last_time: 0,
         };
-        if !stream.locations.is_within_limit() {
-            stream.require_full_check("too many client locations");
-        }
         match &stream.header {
             None => stream.require_full_check("a history without a header"),
             Some(header) if header.guarantees.linearizable_reads || header.guarantees.eventual => {
@@ -192,7 +191,7 @@ impl LogStream {
             .as_ref()
             .and_then(|header| header.topics.get(key));
         let replicas = topic.map_or(0, |topic| usize::from(topic.replication_factor));
-        let mut partition = Partition::new(self.locations.names.len());
+        let mut partition = Partition::new();
         partition.replication_factor = (replicas > 0).then_some(replicas);
         partition.cleanup = topic.and_then(|topic| topic.cleanup);
         partition.barrier = topic.and_then(|topic| topic.barrier);
@@ -205,7 +204,7 @@ impl LogStream {
     /// Returns the id of a client's location, or 0 if it has none.
     #[inline]
     fn location(&self, client: Option<&str>) -> u8 {
-        self.locations.lookup(client)
+        self.availability.tracker.locations.lookup(client)
     }
 
     /// Shows an event to the survey or the excerpts, with its response if it is a successful read.
@@ -298,7 +297,6 @@ impl LogStream {
         client.read_offset = -1;
         client.barrier = event.barrier;
         client.acks_zero = event.acks == Some(0);
-        client.location = event.location;
         client.producer = event.producer.filter(|_| !event.barrier);
         client.invoked = self.stamp;
         client.time = event.time;
@@ -308,11 +306,12 @@ impl LogStream {
             return Ok(());
         };
         client.floors = partition.floors;
-        if partition.escalated {
-            return Ok(());
+        client.request = event.request();
+        if let Some(request) = client.request {
+            self.availability
+                .request(event.process, request, event.time);
         }
-        if !sends {
-            partition.begin_read(event);
+        if partition.escalated || !sends {
             return Ok(());
         }
         if let Err(escalation) = partition.begin_send(event, &mut self.values) {
@@ -334,6 +333,10 @@ impl LogStream {
             EventKind::SendUnknown => Activity::Crashed,
             _ => Activity::Idle,
         };
+        if let Some(request) = client.request.take() {
+            let tracker = &mut self.availability.tracker;
+            tracker.complete(request, event.time, event.kind == EventKind::SendOk);
+        }
         if !event.barrier {
             match event.kind {
                 EventKind::SendOk if client.acks_zero => self.tally.unacknowledged += 1,
@@ -356,16 +359,27 @@ impl LogStream {
 
     fn fail_read(&mut self, event: &Event, index: u64) -> Result<(), String> {
         let requested = self.end_read(event)?;
-        let is_final = self.clients[event.process as usize].barrier;
-        let Some(partition) = self.partitions.get_mut(requested as usize) else {
-            return Ok(());
-        };
-        if !partition.escalated
-            && let Err(escalation) = partition.fail_read(event, requested, is_final)
+        if let Some(request) = self.take_poll(event.process, event.barrier) {
+            let tracker = self.availability.flush();
+            tracker.complete(request, event.time, false);
+        }
+        let partition = self.partitions.get(requested as usize);
+        if partition.is_some_and(|partition| !partition.escalated)
+            && ![requested, NO_PARTITION].contains(&event.partition)
         {
-            self.escalate(requested, index, escalation);
+            self.escalate(requested, index, MISMATCHED_READ);
         }
         Ok(())
+    }
+
+    /// Returns the request of a read that has ended, if it counts for availability.
+    #[inline]
+    fn take_poll(&mut self, process: u32, is_final: bool) -> Option<Request> {
+        let request = self.clients[process as usize].request.take()?;
+        if is_final && !self.availability.discard(process) {
+            self.require_full_check("a final read that overlaps a consumer read");
+        }
+        (!is_final).then_some(request)
     }
 
     /// Completes the open read of a process, and returns the partition that it requested.
@@ -396,6 +410,7 @@ impl LogStream {
             return Ok(());
         }
         let requested = self.end_read(event)?;
+        let request = self.take_poll(event.process, response.is_final);
         self.tally.reads += 1;
         let Some(partition) = self.partitions.get_mut(event.partition as usize) else {
             return Ok(());
@@ -415,9 +430,12 @@ impl LogStream {
             time: event.time,
             acked: client.floors.acked,
             key: client.floors.key,
-            location: event.location,
         };
-        let read = match requested == event.partition && client.location == event.location {
+        if let Some(request) = request {
+            let tracker = self.availability.flush();
+            tracker.complete_poll(request, event.time, response.hw, read.is_stale());
+        }
+        let read = match requested == event.partition {
             true => partition.end_read(
                 &read,
                 &mut SharedState {
@@ -426,9 +444,7 @@ impl LogStream {
                     tally: &mut self.tally,
                 },
             ),
-            false => Err(Escalation::Unsupported(
-                "a read whose completion does not match its invocation",
-            )),
+            false => Err(MISMATCHED_READ),
         };
         match read {
             Ok(position) if !response.is_final => self.lags.poll(

@@ -48,6 +48,7 @@ impl LogStream {
             },
             acks: op.acks.and_then(|acks| i8::try_from(acks).ok()),
             barrier: op.f == "barrier",
+            any_replica: false,
             location: self.location(op.client.as_deref()),
             producer: self.producers.lookup(process, op.client.as_deref()),
             attempts: op
@@ -74,6 +75,7 @@ impl LogStream {
             },
             acks: None,
             barrier: fetch.is_some_and(|(_, info)| info.is_final),
+            any_replica: fetch.is_some_and(|(_, info)| info.any_replica),
             location: self.location(op.client.as_deref()),
             producer: None,
             attempts: 1,

@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::availability::AvailabilityTracker;
 use super::client::Client;
 use super::escalation::Escalation;
 use super::event::{Event, EventKind};
@@ -40,8 +39,6 @@ pub(super) enum AckStatus {
 pub(super) struct Partition {
     /// Whether the partition raised a suspicion and is no longer checked.
     pub escalated: bool,
-    /// Whether a send to the partition was invoked or a read of it completed.
-    pub is_used: bool,
     pub replication_factor: Option<usize>,
     pub cleanup: Option<Cleanup>,
     pub floors: Floors,
@@ -61,16 +58,12 @@ pub(super) struct Partition {
     pub(super) late: BTreeSet<i64>,
     /// The offset and value of each indeterminate record that was read.
     pub(super) recovered: Vec<(i64, i64)>,
-    pub availability: AvailabilityTracker,
-    /// Availability for each client location. Empty unless there are several locations.
-    pub by_location: Vec<AvailabilityTracker>,
 }
 
 impl Partition {
-    pub(super) fn new(locations: usize) -> Self {
+    pub(super) fn new() -> Self {
         Self {
             escalated: false,
-            is_used: false,
             replication_factor: None,
             cleanup: None,
             floors: Floors::NONE,
@@ -87,8 +80,6 @@ impl Partition {
             highest_acked: -1,
             late: BTreeSet::new(),
             recovered: Vec::new(),
-            availability: AvailabilityTracker::default(),
-            by_location: vec![AvailabilityTracker::default(); locations],
         }
     }
 
@@ -98,20 +89,12 @@ impl Partition {
         self.offsets.open_from()
     }
 
-    /// Returns the availability tracker of a client location.
-    #[inline]
-    pub(super) fn at_location(&mut self, location: u8) -> Option<&mut AvailabilityTracker> {
-        self.by_location
-            .get_mut(usize::from(location).wrapping_sub(1))
-    }
-
     #[inline]
     pub(super) fn begin_send(
         &mut self,
         event: &Event,
         values: &mut Values,
     ) -> Result<(), Escalation> {
-        self.is_used = true;
         if event.barrier {
             self.barriers.insert(event.value);
             return Ok(());
@@ -122,43 +105,6 @@ impl Partition {
             ));
         }
         self.records_sent += 1;
-        if event.acks != Some(0) {
-            self.availability.writes.request(event.time);
-            if let Some(availability) = self.at_location(event.location) {
-                availability.writes.request(event.time);
-            }
-        }
-        Ok(())
-    }
-
-    #[inline]
-    pub(super) fn begin_read(&mut self, event: &Event) {
-        self.availability.reads.request(event.process, event.time);
-        if let Some(availability) = self.at_location(event.location) {
-            availability.reads.request(event.process, event.time);
-        }
-    }
-
-    /// Records a failed read of this partition, whose id is `requested`.
-    pub(super) fn fail_read(
-        &mut self,
-        event: &Event,
-        requested: u32,
-        is_final: bool,
-    ) -> Result<(), Escalation> {
-        if event.partition != requested && event.partition != super::NO_PARTITION {
-            return Err(Escalation::Unsupported(
-                "a read whose completion does not match its invocation",
-            ));
-        }
-        self.is_used |= event.partition == requested;
-        if is_final {
-            return self.exclude_read(event.process, event.location);
-        }
-        self.availability.reads.fail(event.process, event.time);
-        if let Some(availability) = self.at_location(event.location) {
-            availability.reads.fail(event.process, event.time);
-        }
         Ok(())
     }
 
@@ -182,9 +128,6 @@ impl Partition {
             return Err(Escalation::Unsupported(
                 "a send whose invocation and completion have different acks",
             ));
-        }
-        if !event.barrier && !client.acks_zero {
-            self.track_availability(event, client.location);
         }
         if client.read_offset >= 0 && event.kind == EventKind::SendOk && !client.acks_zero {
             self.order.acknowledge(client.read_offset, event.value)?;
@@ -213,16 +156,6 @@ impl Partition {
                 Ok(())
             }
         }
-    }
-
-    #[inline]
-    fn track_availability(&mut self, event: &Event, location: u8) {
-        let update = |availability: &mut AvailabilityTracker| match event.kind {
-            EventKind::SendOk => availability.writes.succeed(event.time),
-            _ => availability.writes.fail(event.time),
-        };
-        update(&mut self.availability);
-        self.at_location(location).map(update);
     }
 
     #[inline]

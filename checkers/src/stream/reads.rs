@@ -1,6 +1,5 @@
 //! Checks each read against the known state of its partition.
 
-use super::availability::OverlappingFinalRead;
 use super::client::Client;
 use super::escalation::Escalation;
 use super::event::FetchResponse;
@@ -27,7 +26,14 @@ pub(super) struct Read<'r> {
     /// The partition's floors at the invocation.
     pub acked: i64,
     pub key: i64,
-    pub location: u8,
+}
+
+impl Read<'_> {
+    /// Returns whether a record that was acknowledged earlier is not below the high watermark.
+    #[inline]
+    pub(super) fn is_stale(&self) -> bool {
+        (0..=self.acked).contains(&self.response.hw)
+    }
 }
 
 /// The state that all partitions share.
@@ -45,7 +51,6 @@ impl Partition {
         read: &Read<'_>,
         shared: &mut SharedState<'_>,
     ) -> Result<i64, Escalation> {
-        self.is_used = true;
         let response = read.response;
         let records = trim_to_fetch_offset(response, read.records);
         if response.from < 0 || records.last().is_some_and(|record| record.0 > MAX_OFFSET) {
@@ -60,7 +65,6 @@ impl Partition {
         if response.is_final {
             self.track_final_read(response, records);
         }
-        self.track_read_availability(read)?;
         let kept = self.without_missing(records, &shared.values.places)?;
         self.compare(read, kept, shared)?;
         self.check_watermark(read, records.last().map_or(-1, |record| record.0))?;
@@ -72,7 +76,7 @@ impl Partition {
             tally.consumed(response.hw, !records.is_empty());
             if response.hw >= 0 {
                 let key = 2 * response.hw.min(MAX_OFFSET);
-                tally.stale_reads += u64::from(read.acked >= response.hw);
+                tally.stale_reads += u64::from(read.is_stale());
                 tally.refuted |= read.key > key;
                 self.floors.key = self.floors.key.max(key);
             }
@@ -102,32 +106,6 @@ impl Partition {
             true => Ok(kept),
             false => Err(Escalation::Unsupported("a loss in the middle of a read")),
         }
-    }
-
-    /// Records a successful read for availability, unless it is a final read.
-    #[inline]
-    fn track_read_availability(&mut self, read: &Read<'_>) -> Result<(), Escalation> {
-        if read.response.is_final {
-            return self.exclude_read(read.process, read.location);
-        }
-        self.availability.reads.succeed(read.time);
-        if let Some(availability) = self.at_location(read.location) {
-            availability.reads.succeed(read.time);
-        }
-        Ok(())
-    }
-
-    /// Excludes a final read from the availability measurements.
-    pub(super) fn exclude_read(&mut self, process: u32, location: u8) -> Result<(), Escalation> {
-        let end = |availability: &mut super::availability::AvailabilityTracker| {
-            availability.reads.exclude(process)
-        };
-        let at_location = self.at_location(location).map_or(Ok(()), end);
-        end(&mut self.availability)
-            .and(at_location)
-            .map_err(|OverlappingFinalRead| {
-                Escalation::Unsupported("a final read that overlaps a consumer read")
-            })
     }
 
     fn check_watermark(&mut self, read: &Read<'_>, last: i64) -> Result<(), Escalation> {

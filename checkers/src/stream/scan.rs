@@ -42,6 +42,7 @@ pub(super) fn line<'l>(bytes: &'l [u8], records: &mut Vec<(i64, i64)>) -> Option
         kind: EventKind::ReadInvoked,
         acks: None,
         barrier: f == b"barrier",
+        any_replica: false,
         location: 0,
         producer: None,
         attempts: 1,
@@ -141,11 +142,10 @@ fn scan_poll<'l>(
     if scan.skip(b",\"reads\":{\"").is_some() {
         let key = scan.until_quote()?;
         scan.skip(b":")?;
-        read = Some((key, scan.response()?));
+        read = Some((key, scan.response(event)?));
         scan.skip(b"}")?;
     }
     scan.skip(b"}")?;
-    event.barrier = read.is_some_and(|(_, response)| response.is_final);
     if event.kind != EventKind::ReadOk {
         let key = read
             .map(|(key, _)| std::str::from_utf8(key))
@@ -263,7 +263,8 @@ impl<'l> Scanner<'l> {
         }
     }
 
-    fn response(&mut self) -> Option<FetchResponse> {
+    /// Consumes the fetch metadata, and stores the part that describes the request in `event`.
+    fn response(&mut self, event: &mut Event) -> Option<FetchResponse> {
         self.skip(b"{\"from\":")?;
         let from = self.signed()?;
         self.skip(b",\"hw\":")?;
@@ -281,6 +282,8 @@ impl<'l> Scanner<'l> {
             Some(()) => true,
             None => self.skip(b"false").map(|()| false)?,
         };
+        event.barrier = is_final;
+        event.any_replica = self.skip(b",\"any_replica\":true").is_some();
         if self.skip(b",\"batches\":[").is_some() {
             self.skip_batches()?;
         }

@@ -39,6 +39,7 @@ impl Feed {
             kind,
             acks: Some(-1),
             barrier,
+            any_replica: false,
             location: 0,
             producer: None,
             attempts: 1,

@@ -67,6 +67,7 @@ fn round_trip_preserves_fetch_metadata() {
             incarnation: 1,
             leader_epoch: 9,
             is_final: true,
+            any_replica: false,
             batches: Vec::new(),
         },
     );

@@ -130,7 +130,7 @@
     const max = Math.max(0, ...measured);
     const scale = measured.length ? `up to ${seconds(max)}` : "not measured";
     const note = measured.length && measured.length < soaks.length ? "; – is not measured" : "";
-    return chart(`Longest write outage (${scale}${note})`, soaks, max, ({ trend: { outage_ms_max: ms } }) => (
+    return chart(`Worst write downtime (${scale}${note})`, soaks, max, ({ trend: { outage_ms_max: ms } }) => (
       { text: seconds(ms), segments: [["outage", ms]], mark: ms === null ? "–" : "" }
     ));
   }

@@ -94,7 +94,7 @@ pub struct TrendPoint {
     pub invalid: u64,
     /// Runs that were UNKNOWN, or in which the harness failed.
     pub inconclusive: u64,
-    /// The longest write outage of any run, if one was measured.
+    /// The write downtime of the worst run, if it was measured.
     pub outage_ms_max: Option<u64>,
 }
 

@@ -131,13 +131,7 @@ pub fn finished(
         services: run.cluster.services.clone(),
         missing_features: history.observations().map(|(_, it)| it).collect(),
         situations: crate::situation::reached(history),
-        scenario: has_steps.then(|| {
-            ScenarioMeasures::new(
-                history,
-                report.verdict().totals(),
-                run.options.workload.is_log(),
-            )
-        }),
+        scenario: has_steps.then(|| ScenarioMeasures::new(history)),
     }))
 }
 

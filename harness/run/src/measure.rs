@@ -1,10 +1,8 @@
 //! The measurements of a run that depend on the steps of its scenario.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::events::{Phase, ScenarioIncomplete, StepDone, StepOutcome};
-use plimsoll_checkers::history::{History, OpType};
-use plimsoll_checkers::{Latency, Totals, quantile, stalled_ns};
+use plimsoll_checkers::{Latency, quantile};
 use plimsoll_nemesis::schedule::script::{Condition, NodeGroup};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -18,8 +16,6 @@ const LATENCY_WINDOW_NS: u64 = 3000 * MS;
 pub struct ScenarioMeasures {
     /// The latency of writes shortly before the first fault.
     pub healthy_latency_ms: Latency,
-    /// How long consumers made no progress, on the worst partition.
-    pub consumer_downtime_ms: Option<u64>,
     /// How long a step waited in vain for writes to resume during a fault.
     pub writes_stalled_ms: Option<u64>,
     /// The same for consumers.
@@ -33,13 +29,9 @@ pub struct ScenarioMeasures {
 }
 
 impl ScenarioMeasures {
-    pub(crate) fn new(history: &History, totals: &Totals, is_log: bool) -> Self {
+    pub(crate) fn new(history: &History) -> Self {
         Self {
             healthy_latency_ms: healthy_latency(history),
-            consumer_downtime_ms: match is_log {
-                true => delivery_downtime_ms(history),
-                false => totals.reads_unavailable_ms,
-            },
             writes_stalled_ms: stalled_ms(history, &Condition::Writes),
             consumers_stalled_ms: stalled_ms(history, &Condition::Consumed),
             stalled_rack: stalled_rack(history),
@@ -105,30 +97,6 @@ fn phase_ns(history: &History, phase: Phase) -> Option<u64> {
 fn incident_ms(history: &History) -> u64 {
     let span = first_fault_ns(history).zip(phase_ns(history, Phase::FinalRead));
     span.map_or(0, |(start_ns, end_ns)| end_ns.saturating_sub(start_ns) / MS)
-}
-
-/// Returns how long the consumers of a log received no new record, on the worst partition.
-///
-/// Successful fetches would not show that: they include empty ones from followers, which an
-/// ordinary consumer does not read from.
-fn delivery_downtime_ms(history: &History) -> Option<u64> {
-    let (start_ns, end_ns) = (first_fault_ns(history)?, phase_ns(history, Phase::Heal)?);
-    let mut partitions: BTreeMap<&str, (BTreeSet<i64>, Vec<u64>)> = BTreeMap::new();
-    let ops = history.ops().iter();
-    for op in ops.filter(|op| op.kind == OpType::Ok && op.time < end_ns) {
-        for (key, records) in op.value.polled().into_iter().flatten() {
-            let (seen, times_ns) = partitions.entry(key).or_default();
-            let known = seen.len();
-            seen.extend(records.iter().map(|(_, value)| value));
-            if seen.len() > known {
-                times_ns.push(op.time);
-            }
-        }
-    }
-    let stalls = partitions
-        .values()
-        .filter_map(|(_, times_ns)| stalled_ns(times_ns, start_ns, end_ns));
-    stalls.max().map(|ns| ns / MS)
 }
 
 /// Returns the latency of the writes that were acknowledged shortly before the first fault.

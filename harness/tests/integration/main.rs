@@ -24,6 +24,7 @@ mod compare;
 mod config_file;
 mod containers;
 mod doc_samples;
+mod downtime;
 mod existing;
 mod group;
 mod index;

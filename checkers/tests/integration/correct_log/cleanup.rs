@@ -164,5 +164,5 @@ fn failed_final_reads_are_not_a_read_outage() {
         .line("invoke", "poll", &json!(["poll"]), &reads)
         .line("fail", "poll", &json!(["poll"]), &json!({}))
         .finish(&[(0, &[(0, 10), (1, 11), (2, 12), (3, 13), BARRIER])]);
-    assert_eq!(verdict.measures.unavailable.reads.worst_ms, 0);
+    assert_eq!(verdict.totals.reads_unavailable_ms, None);
 }

@@ -139,6 +139,7 @@ impl MeasuredRun {
             let from = self.positions[client][partition] as i64;
             let request = ReadInfo {
                 from,
+                any_replica: from % 4 == 3,
                 ..ReadInfo::default()
             };
             let op = self.record_client(client, OpType::Invoke, "poll", Value::Poll(None));

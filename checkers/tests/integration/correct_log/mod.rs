@@ -7,6 +7,7 @@
 
 mod attribution;
 mod cleanup;
+mod downtime;
 mod library_run;
 mod measured;
 mod model;

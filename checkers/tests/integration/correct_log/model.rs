@@ -288,7 +288,7 @@ impl Model {
                 -1
             },
             is_final,
-            batches: Vec::new(),
+            ..ReadInfo::default()
         };
         let op = self.record(
             process,

@@ -162,7 +162,7 @@ fn both_checkers_report_identical_measurements() {
             measures.leader_changes,
             measures.isr_shrinks,
             measures.acks_in_fault_windows,
-            measures.unavailable_ms,
+            measures.unavailable.writes.worst_ms,
             measures.worst_realtime_lag.map_or(0, |worst| worst.lag),
         ];
         seen.iter_mut()

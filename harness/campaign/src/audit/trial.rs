@@ -131,7 +131,6 @@ impl Measurements {
         let (mut totals, mut detail) = (verdict.totals, verdict.detail.0);
         detail.malformed_count = verdict.counts.get(MALFORMED_COUNT).copied();
         if let Some(steps) = steps {
-            totals.reads_unavailable_ms = steps.consumer_downtime_ms;
             totals.latency_ms = steps.healthy_latency_ms;
         }
         // With acks=0, no acknowledged record can be lost and no send waits for a broker. Neither

@@ -102,7 +102,7 @@ pub struct Record {
     pub acked: Option<u64>,
     pub lost_acked: Option<u64>,
     pub faults: Option<u64>,
-    /// The longest write outage of any partition.
+    /// The write downtime of the worst partition, as in the verdict.
     pub writes_unavailable_ms: Option<u64>,
     #[serde(default, skip_serializing_if = "ChangedTimers::is_empty")]
     pub changed_timers: ChangedTimers,

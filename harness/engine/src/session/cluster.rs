@@ -203,6 +203,14 @@ impl Cluster {
         }
     }
 
+    /// Records that a consumer found `partition` truncated to `end_offset`. Records from there on
+    /// are new again.
+    pub fn truncated(&mut self, partition: i32, end_offset: i64) {
+        if let Some((highest, _)) = self.deliveries.get_mut(&partition) {
+            *highest = end_offset.min(*highest);
+        }
+    }
+
     /// Records that `partition` has acknowledged a write.
     pub fn acknowledged(&mut self, partition: i32, now_ns: u64) {
         self.last_ack_ns.insert(partition, now_ns);

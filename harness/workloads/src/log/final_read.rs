@@ -3,6 +3,7 @@
 
 use std::ops::ControlFlow;
 
+use plimsoll_checkers::history::ReadInfo;
 use plimsoll_engine::session::ClientId;
 
 use super::final_phases::{FinalRead, PendingOp, retry_later};
@@ -68,7 +69,12 @@ impl LogWorkload {
         };
         self.final_phases.open.insert(client, op);
         let (reader, key) = (self.final_reader(op, cx), self.key(partition));
-        cx.record(record::poll_invoke(reader, key, fetch.offset, true));
+        let request = ReadInfo {
+            from: fetch.offset,
+            is_final: true,
+            ..ReadInfo::default()
+        };
+        cx.record(record::poll_invoke(reader, key, request));
         cx.send(client, node, Request::Fetch(fetch), READ_TIMEOUT_MS);
     }
 

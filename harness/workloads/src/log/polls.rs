@@ -1,7 +1,7 @@
 //! Executes consumer polls, each with an explicit offset and replica.
 //!
-//! A consumer's position advances only past records that it read or that retention deleted. It is
-//! never reset, because that would hide data loss.
+//! A consumer's position advances only past records that it read or that retention deleted. It moves
+//! back only if the leader's log was truncated below it.
 
 use std::ops::ControlFlow;
 
@@ -35,7 +35,13 @@ impl LogWorkload {
         let actor = self.actor(worker, target.map(|(node, _)| node), cx);
         let position = self.workers[worker].positions.get(&partition);
         let (key, offset) = (self.key(partition), position.copied().unwrap_or(0));
-        cx.record(record::poll_invoke(actor, key, offset, false));
+        let any_replica = matches!(from, ReadFrom::Any(_));
+        let request = ReadInfo {
+            from: offset,
+            any_replica,
+            ..ReadInfo::default()
+        };
+        cx.record(record::poll_invoke(actor, key, request));
         let Some((node, leader_epoch)) = target else {
             let error = "no replica in the client's metadata".to_owned();
             return self.fail_poll(worker, None, error, cx);
@@ -45,7 +51,7 @@ impl LogWorkload {
             partition,
             offset,
             leader_epoch,
-            any_replica: matches!(from, ReadFrom::Any(_)),
+            any_replica,
             exact_replica: false,
             max_wait_ms: MAX_WAIT_MS,
             max_bytes: record_size
@@ -100,9 +106,10 @@ impl LogWorkload {
             Ok(fetched) => fetched,
             Err(error) => return self.fail_poll(worker, Some(op.node), error, cx),
         };
-        self.workers[worker]
-            .positions
-            .insert(fetch.partition, fetched.next_offset);
+        let positions = &mut self.workers[worker].positions;
+        if positions.insert(fetch.partition, fetched.next_offset) > Some(fetch.offset) {
+            cx.cluster.truncated(fetch.partition, fetch.offset);
+        }
         cx.cluster
             .delivered(fetch.partition, fetched.next_offset, cx.now_ns);
         let mut read = self.read_info(op.node, &fetch, &fetched, false, cx);
@@ -158,6 +165,7 @@ impl LogWorkload {
             incarnation: cx.cluster.incarnation(node),
             leader_epoch: fetch.leader_epoch,
             is_final,
+            any_replica: false,
             batches: match self.config.send.mode {
                 // One record per batch and no producer id: the headers would add nothing.
                 SendMode::Direct if !self.config.send.idempotent => Vec::new(),

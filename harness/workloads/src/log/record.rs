@@ -27,19 +27,10 @@ pub fn send(actor: Actor, kind: OpType, f: &str, record: SendMop, acks: i16) -> 
     op
 }
 
-/// Builds a poll invocation. It includes the offset because a failed poll's completion does not.
-pub fn poll_invoke(actor: Actor, key: String, from: i64, is_final: bool) -> Op {
+/// Builds a poll invocation. It includes the `request` because a failed poll's completion does not.
+pub fn poll_invoke(actor: Actor, key: String, request: ReadInfo) -> Op {
     let mut op = op(actor, OpType::Invoke, "poll", Value::Poll(None));
-    let read = ReadInfo {
-        from,
-        hw: -1,
-        log_start: -1,
-        replica: -1,
-        leader_epoch: -1,
-        is_final,
-        ..ReadInfo::default()
-    };
-    op.reads = [(key, read)].into_iter().collect();
+    op.reads = [(key, request)].into_iter().collect();
     op
 }
 

@@ -27,6 +27,8 @@ struct FakeCluster {
     settles: bool,
     /// Whether followers reject fetches.
     reads_only_leaders: bool,
+    /// The number of Produce requests after which every log loses its second half.
+    truncate_after: Option<u64>,
     sequences: Vec<(i64, i32)>,
 }
 
@@ -39,6 +41,7 @@ impl FakeCluster {
             produced: 0,
             settles: true,
             reads_only_leaders: false,
+            truncate_after: None,
             sequences: vec![],
         }
     }
@@ -70,6 +73,9 @@ impl FakeCluster {
                 producer_epoch: 0,
             },
             Request::Produce(send) => {
+                if self.truncate_after == Some(self.produced) {
+                    (self.logs.values_mut()).for_each(|log| log.truncate(log.len() / 2));
+                }
                 self.produced += 1;
                 self.sequences
                     .extend(send.sequence.map(|s| (send.value, s.sequence)));
@@ -89,6 +95,13 @@ impl FakeCluster {
             Request::Fetch(read) if read.any_replica && self.reads_only_leaders => {
                 let fetched = Fetched::default();
                 Response::Fetched { code: 6, fetched }
+            }
+            Request::Fetch(read) if read.offset > self.log_end(read.partition) => {
+                let (code, fetched) = (seek::OFFSET_OUT_OF_RANGE, Fetched::default());
+                Response::Fetched { code, fetched }
+            }
+            Request::ConsumerEnds(partitions, _) => {
+                Response::Offsets(vec![(partitions[0], self.log_end(partitions[0]))])
             }
             Request::Fetch(read) => {
                 let log = self.logs.entry(read.partition).or_default();
@@ -110,6 +123,10 @@ impl FakeCluster {
             }
             other => panic!("unexpected request: {other:?}"),
         })
+    }
+
+    fn log_end(&self, partition: i32) -> i64 {
+        i64::try_from(self.logs.get(&partition).map_or(0, Vec::len)).expect("small")
     }
 
     fn report(&self, node: NodeIndex) -> NodeReport {
@@ -322,6 +339,23 @@ fn healthy_run_records_a_valid_history_and_final_read() {
         .count();
     assert_eq!(barriers, 2);
     History::new(None, ops).expect("the journal validates");
+}
+
+#[test]
+fn consumers_resume_after_a_truncation_and_the_loss_is_still_found() {
+    let mut fake = FakeCluster {
+        truncate_after: Some(400),
+        ..FakeCluster::healthy()
+    };
+    let history = History::new(None, run(config(0, false), &mut fake)).unwrap();
+    let findings = plimsoll_checkers::check_full(&history);
+    for poll in history.operations().filter(|it| !it.is_ok()) {
+        assert!(poll.invocation.reads.values().all(|it| it.any_replica));
+    }
+    assert_eq!(findings.measures.unavailable.reads.worst_ms, 0);
+    assert!((200..=201).contains(&findings.measures.lost_acked));
+    let has = |name| findings.findings.iter().any(|it| it.anomaly == name);
+    assert!(has("lost-write") && has("vanished-read"));
 }
 
 fn not_created(code: i16) -> Reply {

@@ -176,7 +176,7 @@ fn cells(ledger: &Ledger) -> Vec<Block> {
         "harness failures",
         "acked",
         "loss rate",
-        "longest write outage",
+        "worst write downtime",
     ];
     let mut table = Table::new(&header).align_right(1..);
     let cells = ledger.cells.iter();
