@@ -34,7 +34,7 @@ pub use effective::{Effective, random_seed};
 pub use existing::{GUARD_COMMAND, WATCH_OPTIONS, guard_heals, heal};
 pub use info::{ClusterInfo, INSTANCE_LOG_DIR};
 pub use missing_features::MissingFeatureFiles;
-pub use proxy::{HostPorts, HostProxy, Proxy};
+pub use proxy::{HostPorts, HostProxy, PortMirrors, Proxy};
 pub use select::{capabilities, open, resolve};
 pub use simulator::{Observer, Simulator};
 pub use system::ResolvedSystem;

@@ -116,7 +116,7 @@ fn steps_act_on_the_users_topics_and_a_bad_one_ends_nothing() {
     }
     up.ok(r#"{"inject":"kill","target":"leader","partition":"a-1"}"#);
     up.ok(r#"{"wait":"leader-changes","partition":"a-1"}"#);
-    eventually("a refused connection", || !up.is_listening());
+    assert!(!up.is_listening());
     assert_ne!(up.ok(r#"{"topic":"a"}"#)["partitions"][1]["leader"], leader);
     assert_eq!(
         up.ok(r#"{"reset":true,"delete-topics":true}"#)["verdict"],

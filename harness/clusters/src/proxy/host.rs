@@ -20,6 +20,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::sync::oneshot;
 
 use super::nemesis::RequestNemesis;
+use super::port::PortMirrors;
 use super::recorder::Recorder;
 use super::rewrite::Endpoints;
 use super::rules::{Route, Rules};
@@ -91,6 +92,8 @@ pub struct HostProxy {
     pub addresses: BTreeMap<i32, SocketAddr>,
     /// The clients' writes in order. They wait here between two runs.
     pub traffic: Arc<tokio::sync::Mutex<UnboundedReceiver<Traffic>>>,
+    /// The ports, which follow those of the brokers.
+    pub ports: PortMirrors,
     rules: Rules,
     _thread: oneshot::Sender<()>,
 }
@@ -120,6 +123,7 @@ impl HostProxy {
         let endpoints = Endpoints::recorded(addresses.clone()).advertised_as(layout, port);
         let (sender, traffic) = unbounded_channel();
         let (rules, recorder) = (Rules::default(), Recorder::new(sender));
+        let mut mirrors = PortMirrors::default();
         for (node, listener) in brokers {
             let tap = Tap {
                 rules: rules.clone(),
@@ -131,8 +135,9 @@ impl HostProxy {
             };
             let (broker, endpoints) = (node.socket(port), endpoints.clone());
             let serve = move |it| serve(it, broker, endpoints.clone(), tap.clone());
+            let mirror = port::mirror(listener, broker, mirrors.add(), serve);
             runtime.spawn(async move {
-                if let Err(error) = port::mirror(listener, broker, serve).await {
+                if let Err(error) = mirror.await {
                     say!("plimsoll: clients can no longer reach the broker at {broker}: {error}");
                 }
             });
@@ -140,6 +145,7 @@ impl HostProxy {
         Ok(Self {
             addresses,
             traffic: Arc::new(traffic.into()),
+            ports: mirrors,
             rules,
             _thread: spawn(runtime)?,
         })

@@ -32,6 +32,7 @@ use tokio::sync::oneshot;
 
 pub use self::host::{HostPorts, HostProxy};
 use self::nemesis::RequestNemesis;
+pub use self::port::PortMirrors;
 use self::rewrite::Endpoints;
 use self::rules::{Route, Rules};
 use self::tap::Tap;

@@ -11,6 +11,8 @@ use std::time::Duration;
 use nix::sys::socket::{Backlog, Shutdown, listen, shutdown};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpSocket;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::oneshot;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::socket::connect;
@@ -28,38 +30,79 @@ pub fn bind() -> io::Result<TcpListener> {
     TcpListener::bind(reservation.local_addr()?)
 }
 
+/// A request for a new probe of the broker. It is dropped once the port reflects the result.
+type Refresh = oneshot::Sender<()>;
+
+/// Controls the ports of a proxy.
+#[derive(Clone, Default)]
+pub struct PortMirrors(Vec<UnboundedSender<Refresh>>);
+
+impl PortMirrors {
+    /// Waits until the port of every broker that has already died refuses connections.
+    pub async fn refresh(&self) {
+        for port in &self.0 {
+            let (refresh, done) = oneshot::channel();
+            // Both calls fail when the request is dropped, which is the response.
+            let _ = port.send(refresh);
+            let _ = done.await;
+        }
+    }
+
+    /// Adds a port, and returns the argument of its [`mirror`].
+    pub(super) fn add(&mut self) -> UnboundedReceiver<Refresh> {
+        let (sender, requests) = unbounded_channel();
+        self.0.push(sender);
+        requests
+    }
+}
+
 /// Runs `serve` on `port` whenever `broker` is up, and refuses connections in between.
 pub async fn mirror<F: Future<Output = ()>>(
     port: TcpListener,
     broker: SocketAddr,
+    mut requests: UnboundedReceiver<Refresh>,
     serve: impl Fn(tokio::net::TcpListener) -> F,
 ) -> io::Result<()> {
     port.set_nonblocking(true)?;
     loop {
         // Tokio would take the socket for closed forever, so it gets a copy that it drops first.
-        tokio::select! {
+        let refresh = tokio::select! {
             () = serve(port.try_clone()?.try_into()?) => return Ok(()),
-            () = until_down(broker) => {}
-        }
+            refresh = until_down(broker, &mut requests) => refresh,
+        };
         shutdown(port.as_raw_fd(), Shutdown::Read)?;
+        drop(refresh);
         while connect(broker, PROBE_TIMEOUT).await.is_err() {
+            drop(requests.try_recv());
             sleep(PROBE_INTERVAL).await;
         }
         listen(&port, Backlog::MAXCONN)?;
     }
 }
 
-/// Holds an idle connection to `broker`, which its death closes, until a new one is refused.
-async fn until_down(broker: SocketAddr) {
+/// Holds an idle connection to `broker`, which its death closes, until a new one is refused. Returns the
+/// request for that last probe, if there was one.
+async fn until_down(
+    broker: SocketAddr,
+    requests: &mut UnboundedReceiver<Refresh>,
+) -> Option<Refresh> {
     let mut probes = interval(PROBE_INTERVAL);
     probes.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut refresh = None;
     loop {
         probes.tick().await;
-        match connect(broker, PROBE_TIMEOUT).await.map_err(|it| it.kind()) {
-            Ok(mut idle) => _ = timeout(PROBE_TIMEOUT, idle.read_u8()).await,
-            // The address of a killed container is gone.
-            Err(ErrorKind::ConnectionRefused | ErrorKind::HostUnreachable) => return,
-            Err(_) => {}
+        let probe = connect(broker, PROBE_TIMEOUT).await.map_err(|it| it.kind());
+        // The address of a killed container is gone.
+        if let Err(ErrorKind::ConnectionRefused | ErrorKind::HostUnreachable) = probe {
+            return refresh;
         }
+        drop(refresh);
+        refresh = match probe {
+            Ok(mut idle) => tokio::select! {
+                _ = timeout(PROBE_TIMEOUT, idle.read_u8()) => None,
+                Some(request) = requests.recv() => Some(request),
+            },
+            Err(_) => requests.try_recv().ok(),
+        };
     }
 }

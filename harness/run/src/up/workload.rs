@@ -7,7 +7,7 @@ use anyhow::{Context, ensure};
 use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_checkers::history::{Header, Observation, OpType, Outcome};
 use plimsoll_checkers::{Checker, LogChecker};
-use plimsoll_clusters::{BoundWorkload, Effective, MissingFeatureFiles};
+use plimsoll_clusters::{BoundWorkload, Effective, MissingFeatureFiles, PortMirrors};
 use plimsoll_engine::session::{Cluster, Phase};
 use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
 use plimsoll_nemesis::faults::FaultKind;
@@ -32,6 +32,7 @@ struct Server {
     console: Rc<Console>,
     client: KafkaClient,
     traffic: Arc<Mutex<UnboundedReceiver<Traffic>>>,
+    ports: PortMirrors,
     /// The first line of the output.
     greeting: Value,
     topic_defaults: NewTopic,
@@ -52,6 +53,7 @@ pub fn bind(run: Run<'_>, console: Rc<Console>) -> anyhow::Result<BoundWorkload>
         console,
         client: cluster.kafka_client(&run.options.topic),
         traffic: Arc::clone(&proxy.traffic),
+        ports: proxy.ports.clone(),
         greeting: json!({
             "bootstrap_servers": Vec::from_iter(proxy.addresses.values().map(ToString::to_string)).join(","),
             "brokers": Vec::from_iter(settings.brokers().map(|it| &it.name)),
@@ -250,7 +252,13 @@ impl Server {
             let view = topics.observe(|it| Some(it.view())).await;
             protocol::check_targets(&step.action, &view.unwrap_or_default())?;
         }
-        topics.tasks.step(step).await.map(protocol::step_response)
+        let stops_node =
+            matches!(&step.action, Action::Inject { fault, .. } if fault.kind().stops_node());
+        let outcome = topics.tasks.step(step).await;
+        if stops_node {
+            self.ports.refresh().await;
+        }
+        outcome.map(protocol::step_response)
     }
 
     fn admit(&self, action: &Action, enabled: &[FaultKind]) -> Result<(), String> {
