@@ -75,13 +75,12 @@ const SUPPORTED: &[(Api, RangeInclusive<i16>)] = &[
 ///
 /// A client never sends a request that is not advertised, so the broker could not report that it
 /// was needed. APIs for which clients have a fallback, such as DescribeCluster, must not be here.
-const ADVERTISED_ONLY: [ApiKey; 16] = [
+const ADVERTISED_ONLY: [ApiKey; 15] = [
     ApiKey::DescribeAcls,
     ApiKey::CreateAcls,
     ApiKey::DeleteAcls,
     ApiKey::AlterReplicaLogDirs,
     ApiKey::AlterPartitionReassignments,
-    ApiKey::ListPartitionReassignments,
     ApiKey::OffsetDelete,
     ApiKey::DescribeClientQuotas,
     ApiKey::AlterClientQuotas,

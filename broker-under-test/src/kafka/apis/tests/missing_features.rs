@@ -61,6 +61,22 @@ fn apis_and_versions_count_unless_they_are_negotiated_or_optional() {
 }
 
 #[test]
+fn apis_that_clients_can_do_without_are_not_advertised() {
+    let is_advertised = |key: ApiKey| Api::advertised().any(|(it, _, _)| it == key as i16);
+    assert!(is_advertised(ApiKey::OffsetDelete));
+    for key in [
+        ApiKey::ConsumerGroupDescribe,
+        ApiKey::DescribeCluster,
+        ApiKey::DescribeTopicPartitions,
+        ApiKey::GetTelemetrySubscriptions,
+        // `kafka-topics.sh --describe` uses it if it can.
+        ApiKey::ListPartitionReassignments,
+    ] {
+        assert!(!is_advertised(key), "{key:?}");
+    }
+}
+
+#[test]
 fn a_topic_setting_counts_unless_it_is_supported_or_simply_invalid() {
     for (name, value, expected) in [
         ("flush.ms", "1", "TopicSetting flush.ms"),
