@@ -48,7 +48,7 @@ fn runs_without_a_final_read_are_not_summarized_as_lossless() {
             let lost = summary.get("lost").or(summary.get("lost_acked"));
             assert!(lost.unwrap().is_null(), "{summary:#}");
         }
-        assert_eq!(compared["headline"], "The comparison is inconclusive.");
+        assert!(text(&compared["headline"]).starts_with("The comparison is inconclusive ("));
         assert!(text(&soaked["headline"]).starts_with("Inconclusive"));
     }
 }
