@@ -48,13 +48,10 @@ fn merge_reports_missing_and_mismatched_shards() {
     let dir = tempfile::tempdir().unwrap();
     let line = format!("{SEARCH} --runs 3");
     run_shards(dir.path(), &line, &[1, 3], 3);
-    let incomplete = plimsoll(dir.path(), "merge shard-1 shard-3");
+    let incomplete = plimsoll(dir.path(), "merge shard-1 shard-3 --format json");
     assert_exit_code(&incomplete, 2);
-    assert!(
-        stderr(&incomplete).contains("Shard 2/3 is missing"),
-        "{}",
-        stderr(&incomplete)
-    );
+    let headline = stdout_json(&incomplete)["headline"].to_string();
+    assert!(headline.contains("Shard 2/3 is missing"), "{headline}");
     let other = line.replace("--seed 7", "--seed 8");
     run_shards(dir.path(), &other, &[2], 3);
     let mismatched = plimsoll(dir.path(), "merge shard-1 shard-2 shard-3");

@@ -4,17 +4,20 @@
 //! turn does not prevent a pass. One that had its turn needs a conclusive run.
 
 use plimsoll_checkers::{Conclusion, Coverage, Gap, Validity};
+use plimsoll_clusters::capabilities;
 use plimsoll_engine::exit::Exit;
+use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_report::numbers::{count, counted};
-use plimsoll_report::text::{text_if, truncate};
+use plimsoll_report::text::{join, text_if, truncate};
 
-use super::generate::theme_refusal;
 use super::ledger::{Ledger, Outcomes};
-use super::manifest::SoakManifest;
+use super::manifest::{SoakManifest, Source};
 
 /// Fewer inconclusive runs than this can be chance, even in a short soak.
 const INCONCLUSIVE_RUNS_MIN: u64 = 3;
 const REASON_CHARS_MAX: usize = 200;
+/// The faults that every theme draws on. They can happen to any system.
+const BASIC_FAULTS: [FaultKind; 3] = [FaultKind::Kill, FaultKind::Pause, FaultKind::Partition];
 
 /// When a soak is evaluated. One that is killed leaves a summary that says `Running`.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -36,7 +39,8 @@ pub fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Concl
     let gaps = untested_cells(ledger)
         .into_iter()
         .chain(mostly_inconclusive(total))
-        .chain(refused_themes(ledger, manifest))
+        .chain(refused_themes(ledger))
+        .chain(refused_fault(ledger, manifest))
         .chain(shards.chain(unfinished).map(Gap::from));
     let runs = (total.conclusive() > 0).then_some(Coverage::Exercised);
     Conclusion::new(total.invalid > 0, gaps.map(Coverage::Untested).chain(runs))
@@ -82,17 +86,33 @@ fn mostly_inconclusive(total: Outcomes) -> Option<Gap> {
     })
 }
 
-/// Returns a gap for the themes whose faults turned out to be impossible to inject.
-fn refused_themes(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
-    let has_run = |theme: &&String| ledger.cells.iter().any(|it| it.name == **theme);
-    let pending = manifest.themes.iter().filter(|it| !has_run(it));
-    let refused = pending.filter_map(|it| Some((&**it, theme_refusal(it, &ledger.experience)?)));
+/// Returns a gap for the themes of which the system has refused every scenario.
+fn refused_themes(ledger: &Ledger) -> Option<Gap> {
+    let has_run = |theme: &str| ledger.cells.iter().any(|it| it.name == theme);
+    let refused = ledger.refusals.iter().filter(|(it, _)| !has_run(it));
     let (names, reasons): (Vec<_>, Vec<_>) = refused.unzip();
-    let (reason, names) = (reasons.first()?, names.join(", "));
+    let (reason, names) = (reasons.first()?, join(names, ", "));
     Some(Gap::new(
         format!("these themes could not run: {names} ({reason})"),
-        "Remove the cause, or choose the faults with --faults",
+        "Remove the cause, or narrow the soak with --workload or --faults",
     ))
+}
+
+/// Returns a gap if generated scenarios have to do without a basic fault.
+fn refused_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
+    if manifest.source != Source::Generated {
+        return None;
+    }
+    let cluster = capabilities(&manifest.options.options());
+    BASIC_FAULTS.into_iter().find_map(|kind| {
+        let mut observed = ledger.experience.refusals();
+        let observed = observed.find(|(need, _)| *need == kind.name());
+        let reason = cluster.refusal(kind).or(observed.map(|(_, it)| it))?;
+        Some(Gap::new(
+            format!("no {} fault could be injected ({reason})", kind.name()),
+            "Remove the cause, or choose the faults with --faults",
+        ))
+    })
 }
 
 #[cfg(test)]
@@ -159,17 +179,36 @@ mod tests {
 
     #[test]
     fn a_refused_theme_prevents_a_pass_but_one_that_never_had_its_turn_does_not() {
-        let (mut ledger, mut manifest) = (ledger(&[Valid]), manifest());
-        manifest.themes = vec!["power".to_owned()];
-        let reason = |ledger: &Ledger| conclude(ledger, &manifest, Phase::Finished).reason();
+        let mut ledger = ledger(&[Valid]);
+        let reason = |ledger: &Ledger| conclude(ledger, &manifest(), Phase::Finished).reason();
         assert_eq!(reason(&ledger), None);
         ledger.add(&Record {
             status: Refused,
             finding: "no data directory".to_owned(),
-            needs: vec!["power".to_owned()],
             ..passed(1, "power")
         });
         let gap = reason(&ledger).expect("a gap");
         assert!(gap.contains("power (no data directory)"), "{gap}");
+    }
+
+    #[test]
+    fn generated_scenarios_do_not_pass_without_a_basic_fault() {
+        let (mut ledger, mut manifest) = (ledger(&[Valid]), manifest());
+        manifest.source = Source::Generated;
+        let reason = |ledger: &Ledger, manifest: &SoakManifest| {
+            conclude(ledger, manifest, Phase::Finished).reason()
+        };
+        assert_eq!(reason(&ledger, &manifest), None);
+        manifest.options = "isolation=none".parse().expect("valid");
+        let gap = reason(&ledger, &manifest).expect("a gap");
+        assert!(gap.starts_with("no partition fault"), "{gap}");
+        ledger.add(&Record {
+            status: Refused,
+            finding: "tmpfs".to_owned(),
+            needs: vec!["kill".to_owned()],
+            ..passed(1, "a")
+        });
+        let gap = reason(&ledger, &manifest).expect("a gap");
+        assert!(gap.starts_with("no kill fault could be injected (tmpfs)"));
     }
 }

@@ -190,6 +190,8 @@ pub struct Ledger {
     pub experience: Experience,
     /// The generated scenarios that the system could not run.
     pub refused: u64,
+    /// The reason for the last of them in each theme.
+    pub refusals: BTreeMap<String, String>,
     /// The time spent on shrinking and repeating findings.
     pub triage_ms: u64,
     /// The time inside scenarios, and the whole time of the runs that measured it.
@@ -233,6 +235,8 @@ impl Ledger {
         self.experience.learn(record);
         if record.status == RunStatus::Refused {
             self.refused += 1;
+            self.refusals
+                .insert(record.cell.clone(), record.finding.clone());
             self.taken_runs.remove(&record.run);
             return;
         }

@@ -28,7 +28,6 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use self::episode::Builder;
 pub use self::experience::{CORPUS_FILE, Experience, StoredCorpus};
 use self::subject::Subject;
-pub use self::theme::theme_refusal;
 use self::theme::{Candidate, Theme};
 use super::plan::{Episode, Plan};
 use crate::shard::Shard;

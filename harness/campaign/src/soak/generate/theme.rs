@@ -405,24 +405,15 @@ pub struct Candidate {
 impl Candidate {
     /// Returns whether the system has refused something that every run of the theme needs.
     pub fn is_refused(&self, experience: &Experience) -> bool {
-        theme_refusal(self.theme.name, experience).is_some()
+        let kinds = (self.theme.own_kinds)();
+        // An operation stands for all of them, and a system refuses them one by one.
+        let is_refused = |it: &FaultKind| !it.is_operation() && experience.is_refused(it.name());
+        !kinds.is_empty() && kinds.iter().all(is_refused)
             || self
                 .base
                 .iter()
                 .any(|it| experience.is_refused(&it.to_string()))
     }
-}
-
-/// Returns the system's last error if it has refused every kind of fault that only this theme has.
-pub fn theme_refusal<'e>(name: &str, experience: &'e Experience) -> Option<&'e str> {
-    let theme = THEMES.iter().find(|it| it.name == name)?;
-    let mut error = None;
-    for kind in (theme.own_kinds)() {
-        // An operation stands for all of them, and a system refuses them one by one.
-        let is_kind = |(need, _): &(&str, &str)| *need == kind.name() && !kind.is_operation();
-        error = Some(experience.refusals().find(is_kind)?.1);
-    }
-    error
 }
 
 /// Returns whether some theme can have `setting`.
