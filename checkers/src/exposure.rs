@@ -1,14 +1,15 @@
 //! Counts the Produce requests of the user's own clients that met each fault.
 //!
 //! A network fault threatens only the records that are written while it lasts. Without such a
-//! write, the absence of loss says nothing about the clients.
+//! write, the absence of loss says nothing about the clients. A fault on a leader threatens only the
+//! records that are sent to that leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::coverage::Gap;
 use crate::facts::faults::FaultWindow;
 use crate::history::History;
-use crate::history::events::ProduceSent;
+use crate::history::events::{NodePoll, ProduceSent, topic_of};
 
 const REMEDY: &str = "Send records while the fault lasts. A client on an asyncio event loop cannot \
                       send during a blocking call, so await the methods of kafka.aio there";
@@ -20,6 +21,10 @@ pub struct Exposure {
     pub window: FaultWindow,
     /// The number of requests for each combination of topics.
     requests: BTreeMap<BTreeSet<String>, u64>,
+    /// The clients' topics of which a target led a partition when the fault began.
+    led: BTreeSet<String>,
+    /// The topics of the requests that were sent to a target.
+    sent_to_target: BTreeSet<String>,
 }
 
 impl Exposure {
@@ -27,12 +32,17 @@ impl Exposure {
     pub fn measure(history: &History) -> Vec<Self> {
         let windows = FaultWindow::from_ops(history.ops().iter()).into_iter();
         let mut faults = Vec::from_iter(windows.map(|window| Self {
+            led: led_topics(history, &window),
             window,
             requests: BTreeMap::new(),
+            sent_to_target: BTreeSet::new(),
         }));
         for (op, request) in history.observations::<ProduceSent>() {
             for fault in faults.iter_mut().filter(|it| it.window.contains(op.time)) {
                 *fault.requests.entry(request.topics.clone()).or_default() += 1;
+                if fault.window.has_target(&request.node) {
+                    fault.sent_to_target.extend(request.topics.clone());
+                }
             }
         }
         faults
@@ -56,22 +66,62 @@ impl Exposure {
             .iter()
             .filter(|it| it.window.description.affects_links())
             .partition(|it| it.window.injection.lasts_ms.is_none());
-        let is_unmet = |fault: &&Self| fault.requests(is_checked) == 0;
-        let mut unmet = Vec::from_iter(held.into_iter().filter(is_unmet));
-        if timed.iter().all(is_unmet) {
-            unmet.extend(timed.first());
+        let gap = |fault: &&Self| fault.gap(is_checked);
+        let mut gaps = Vec::from_iter(held.iter().filter_map(gap));
+        if timed.iter().all(|it| gap(it).is_some()) {
+            gaps.extend(timed.first().and_then(gap));
         }
-        unmet.into_iter().map(Self::gap).collect()
+        gaps
     }
 
-    fn gap(&self) -> Gap {
-        let (fault, targets) = (&self.window.description.label, &self.window.targets);
-        let missing = format!(
-            "no client sent a record during the {fault} of {}, so that fault tested nothing",
-            targets.join(", ")
+    fn gap(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<Gap> {
+        let (fault, targets) = (
+            &self.window.description.label,
+            self.window.targets.join(", "),
         );
-        Gap::new(missing, REMEDY)
+        if self.requests(is_checked) == 0 {
+            let missing = format!(
+                "no client sent a record during the {fault} of {targets}, so that fault tested nothing"
+            );
+            return Some(Gap::new(missing, REMEDY));
+        }
+        if self.sent_to_target.iter().any(|it| is_checked(it)) {
+            return None;
+        }
+        let topic = self.led.iter().find(|it| is_checked(it))?;
+        Some(Gap::new(
+            format!(
+                "during the {fault} of {targets}, clients sent records only to other brokers, so that fault tested nothing"
+            ),
+            format!("Before the failover, write to a partition of {topic} that the target leads"),
+        ))
     }
+}
+
+/// Returns the topics with records of which a target of `window` led a partition at its start.
+fn led_topics(history: &History, window: &FaultWindow) -> BTreeSet<String> {
+    let mut claims = BTreeMap::new();
+    let polls = history.observations::<NodePoll>();
+    for (_, poll) in polls.take_while(|(op, _)| op.time <= window.from_ns) {
+        for replica in poll
+            .partitions
+            .iter()
+            .filter(|_| window.has_target(&poll.node))
+        {
+            claims.insert(
+                (poll.node.clone(), replica.key.clone()),
+                replica.is_leader(),
+            );
+        }
+    }
+    claims.retain(|_, is_leader| *is_leader);
+    let sends = history.ops().iter().flat_map(|op| op.value.sends());
+    let written = BTreeSet::from_iter(sends.map(|it| topic_of(&it.key)));
+    let topics = claims.keys().map(|(_, key)| topic_of(key));
+    topics
+        .filter(|it| written.contains(it))
+        .map(str::to_owned)
+        .collect()
 }
 
 #[cfg(test)]

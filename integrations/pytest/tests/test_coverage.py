@@ -62,6 +62,16 @@ def test_a_blocked_event_loop_does_not_pass_in_silence(kafka):
     assert kafka.reports[0].timeline[0].endswith("Produce requests: 0")
 
 
+def test_a_write_to_another_broker_does_not_test_an_isolated_leader(kafka):
+    kafka.create_topic("orders", partitions=2)
+    service = new_producer(kafka, acks=1)
+    with kafka.isolate(kafka.leader("orders", 0)):
+        service.produce("orders", b"tea", partition=1)
+        service.flush(30)
+    with pytest.warns(match="orders-0"), pytest.raises(PlimsollError, match=r"other\s+brokers"):
+        kafka.assert_no_loss()
+
+
 async def place_orders(kafka, producer):
     leader = await kafka.aio.leader("orders", 0)
     await producer.send_and_wait("orders", b"tea")

@@ -155,6 +155,9 @@ pub struct HarnessFailed {
 /// Some records could not be checked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Unchecked {
+    /// Their partition, unless they may be in any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
     /// The explanation.
     pub reason: String,
 }

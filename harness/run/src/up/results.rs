@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::bail;
-use plimsoll_checkers::history::events::ProduceSent;
+use plimsoll_checkers::history::events::{ProduceSent, Unchecked, topic_of};
 use plimsoll_checkers::history::{History, HistoryError, Observation, Op};
 use plimsoll_checkers::{
     AnyVerdict, Checker, Conclusion, Exposure, Gap, LogChecker, LostRecord, Permission, Validity,
@@ -26,9 +26,9 @@ impl Scope {
         self.0.is_empty() || self.0.contains(topic)
     }
 
-    /// A `key` that names no partition concerns every topic.
+    /// An empty `key` concerns every topic.
     fn has_partition(&self, key: &str) -> bool {
-        topic_of(key).is_none_or(|topic| self.has_topic(topic))
+        key.is_empty() || self.has_topic(topic_of(key))
     }
 
     /// Returns `history` without the clients' operations on other topics.
@@ -38,16 +38,14 @@ impl Scope {
             None => {
                 let sent = op.value.sends().iter().map(|it| &it.key);
                 let mut keys = sent.chain(op.reads.iter().map(|(key, _)| key));
+                let unchecked = Unchecked::from_op(op).and_then(|it| it.key);
                 keys.all(|key| self.has_partition(key))
+                    && unchecked.is_none_or(|key| self.has_partition(&key))
             }
         };
         let ops = history.ops().iter().filter(is_kept).cloned().collect();
         History::new(history.header().cloned(), ops)
     }
-}
-
-fn topic_of(key: &str) -> Option<&str> {
-    Some(key.rsplit_once('-')?.0)
 }
 
 /// What one run found that a later run cannot find again.
@@ -172,7 +170,7 @@ impl Results {
 fn unwritten_topics(history: &History, scope: &Scope) -> Vec<Gap> {
     let sends = || history.ops().iter().flat_map(|op| op.value.sends());
     let names = scope.0.iter();
-    let unwritten = names.filter(|name| sends().all(|it| topic_of(&it.key) != Some(name.as_str())));
+    let unwritten = names.filter(|name| sends().all(|it| topic_of(&it.key) != name.as_str()));
     let gap = |name| {
         Gap::new(
             format!("the topic {name} has no record to check"),

@@ -43,7 +43,7 @@ pub async fn final_read(
     let (tasks, mut settings) = (&topics.tasks, BTreeMap::new());
     let give_up = |reason: &str| {
         let reason = reason.to_owned();
-        tasks.record(Unchecked { reason }.to_op());
+        tasks.record(Unchecked { key: None, reason }.to_op());
     };
     let settled = move |cluster: &mut Cluster| {
         let unsettled = cluster
@@ -91,10 +91,15 @@ pub async fn final_read(
         }
         match read {
             Ok(topic) => _ = settings.insert(name, topic),
-            Err(error) => give_up(&format!("{name} could not be read: {error}")),
+            Err(error) => tasks.record(unchecked(&name, &format!("could not be read: {error}"))),
         }
     }
     settings
+}
+
+fn unchecked(key: &str, problem: &str) -> Op {
+    let (key, reason) = (Some(key.to_owned()), format!("{key} {problem}"));
+    Unchecked { key, reason }.to_op()
 }
 
 async fn read_partition(
@@ -157,7 +162,13 @@ async fn read_partition(
     };
     if !logs.are_complete() {
         let written = ledger.written(partition, &logs.replicas);
-        topics.tasks.record(logs.removed(name, &written).to_op());
+        let removed = logs.removed(name, &written);
+        let mut unplaced = written.iter().filter(|it| it.offset.is_none());
+        if unplaced.any(|it| removed.deleted.contains(&it.number)) {
+            let problem = "lacks records that were sent with acks=0, which may have been deleted or lost. Use a topic that has all its records";
+            topics.tasks.record(unchecked(&removed.key, problem));
+        }
+        topics.tasks.record(removed.to_op());
     }
     Ok(TopicSettings {
         replicas: logs.replicas.len(),

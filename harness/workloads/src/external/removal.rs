@@ -48,6 +48,13 @@ impl FinalLogs<'_> {
             let occupant = occupants.entry(offset).or_insert(Some(record));
             *occupant = occupant.filter(|it| *it == record);
         }
+        let mut last_sent = HashMap::new();
+        for it in written {
+            let last = last_sent.entry(it.fingerprint.key).or_insert(it.number);
+            *last = it.number.max(*last);
+        }
+        let kept = written.iter().filter(|it| it.offset >= Some(self.start));
+        let first_kept = kept.map(|it| it.number).min();
         let mut removed = RecordsRemoved {
             key,
             ..RecordsRemoved::default()
@@ -56,9 +63,17 @@ impl FinalLogs<'_> {
             if it.offset.is_some_and(|at| occupants[&at].is_none()) {
                 continue;
             }
-            let is_obsolete = it.fingerprint.needs_no_successor
-                || newest.get(&it.fingerprint.key).copied() > it.offset;
-            if it.offset.unwrap_or(0) < self.start {
+            let key = it.fingerprint.key;
+            // Without an offset, only the order of the sends can place a record.
+            let (is_deleted, has_successor) = match it.offset {
+                Some(at) => (at < self.start, newest[&key] > at),
+                None => (
+                    self.start > 0 && first_kept.is_none_or(|first| it.number < first),
+                    last_sent[&key] > it.number,
+                ),
+            };
+            let is_obsolete = has_successor || it.fingerprint.needs_no_successor;
+            if is_deleted {
                 removed.deleted.insert(it.number);
             } else if self.is_compacted && is_obsolete && it.offset.is_none_or(|at| self.skips(at))
             {
@@ -88,11 +103,12 @@ mod tests {
         }
     }
 
-    /// Returns the numbers of the deleted and the compacted records, which count from 0.
+    /// Returns the numbers of the deleted and the compacted records, which count from 0. An offset
+    /// of -1 is unknown.
     fn removed(logs: &FinalLogs<'_>, acknowledged: &[(i64, Fingerprint)]) -> [Vec<i64>; 2] {
         let written = acknowledged.iter().zip(0..).map(|(it, number)| Written {
             number,
-            offset: Some(it.0),
+            offset: Some(it.0).filter(|at| *at >= 0),
             fingerprint: it.1,
         });
         let removed = logs.removed(String::new(), &Vec::from_iter(written));
@@ -134,6 +150,16 @@ mod tests {
     fn records_below_the_log_start_were_deleted() {
         let all = [(0, record(1, 1)), (1, record(1, 2)), (2, record(1, 3))];
         assert_eq!(removed(&logs(1, false, &all[2..]), &all), [vec![0], vec![]]);
+    }
+
+    #[test]
+    fn a_record_without_an_offset_was_removed_only_if_the_order_of_the_sends_allows_it() {
+        let all = [(-1, record(1, 1)), (2, record(1, 2)), (-1, record(1, 3))];
+        assert_eq!(removed(&logs(0, true, &all[1..2]), &all), [vec![], vec![0]]);
+        assert_eq!(
+            removed(&logs(2, false, &all[1..2]), &all),
+            [vec![0], vec![]]
+        );
     }
 
     #[test]
