@@ -54,14 +54,20 @@ impl Timeline {
 
     /// Explains the loss of a record of the partition `key`.
     pub(crate) fn explain(&self, settings: &Settings, key: &str, trace: &Trace) -> Cause {
-        if let Some(deletion) = self.topics.deletion_after(key, trace.sent_ns) {
+        let deletion = self.topics.deletion_after(key, trace.sent_ns);
+        if let Some(deletion) = deletion.filter(|it| !it.is_requested) {
             return self.explain_in_deleted_topic(settings, key, trace, deletion);
         }
         let search = self.search(key, trace);
-        match trace.fate {
+        let cause = match trace.fate {
             Fate::Deleted(log_start) if !search.is_truncated() => self.deletion(key, log_start),
             Fate::TopicGone(_) => search.explain_vanished(settings),
             _ => search.explain_by_protocol(settings),
+        };
+        match deletion {
+            // Just after a client's deletion, a broker may still have appended to the old topic.
+            Some(deletion) if cause.kind == CauseKind::Unknown => deleted_topic(key, deletion),
+            _ => cause,
         }
     }
 
@@ -89,13 +95,13 @@ impl Timeline {
         }
         let (from_ns, seen_ns) = (deletion.from_ns, deletion.seen_ns);
         let mut earlier = self.faults.during(0, seen_ns);
-        let may_be_forgotten = self.faults.around(from_ns, seen_ns).next().is_some()
+        let was_in_fault = self.faults.around(from_ns, seen_ns).next().is_some();
+        let may_be_forgotten = was_in_fault && !self.is_from_proxy
             || earlier.any(|it| it.description.can_destroy_data());
-        if may_be_forgotten && !self.is_shared && !deletion.is_requested {
+        if may_be_forgotten && !self.is_shared {
             return search.explain_vanished(settings);
         }
-        let evidence = describe_deletion(topic_of(key), deletion);
-        CauseKind::TopicDeleted.because(Permission::Undecided, evidence)
+        deleted_topic(key, deletion)
     }
 
     /// Returns the best explanation for any record that was lost in an interval, in any partition.
@@ -189,16 +195,18 @@ impl Timeline {
     }
 }
 
+fn deleted_topic(key: &str, deletion: &Deletion) -> Cause {
+    let evidence = describe_deletion(topic_of(key), deletion);
+    CauseKind::TopicDeleted.because(Permission::Undecided, evidence)
+}
+
 fn describe_deletion(topic: &str, deletion: &Deletion) -> String {
     if deletion.is_requested {
         let time = seconds(deletion.from_ns);
         return format!("A client was deleting the topic {topic} at {time}.");
     }
     let recreated = deletion.recreated_ns.map_or(String::new(), |time_ns| {
-        format!(
-            ", and created again with another id by {}",
-            seconds(time_ns)
-        )
+        format!(", and created again by {}", seconds(time_ns))
     });
     format!(
         "The topic {topic} was deleted by {}{recreated}. Another client sent DeleteTopics, or the controllers lost their metadata.",

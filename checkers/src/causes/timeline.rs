@@ -8,7 +8,9 @@ use super::faults::Faults;
 use super::restarts::Restarts;
 use crate::facts::faults::FaultWindow;
 use crate::facts::topics::Topics;
-use crate::history::events::{NodePoll, NodeStart, ReplicaPoll, TopicChange, topic_of};
+use crate::history::events::{
+    LogEnd, NodePoll, NodeStart, ReplicaPoll, TopicChange, Unchecked, topic_of,
+};
 use crate::history::{History, Observation, Op};
 
 /// The longest that a poll can take, including the timeouts of the requests before it.
@@ -25,6 +27,8 @@ pub(crate) struct Timeline {
     names: BTreeMap<i64, String>,
     /// Whether others can also use and administer the cluster.
     pub(super) is_shared: bool,
+    /// Whether the clients are the user's own, which may delete topics.
+    pub(super) is_from_proxy: bool,
     /// How much longer than other metadata a reported ISR can be out of date.
     pub(super) isr_lag_ns: u64,
 }
@@ -112,6 +116,7 @@ impl Timeline {
     pub(crate) fn finish(mut self, history: &History) -> Self {
         self.faults = Faults::new(FaultWindow::from_ops(history.ops().iter()));
         self.is_shared = (history.header()).is_some_and(|it| it.external.is_some());
+        self.is_from_proxy = (history.ops().iter()).any(|op| LogEnd::is(op) || Unchecked::is(op));
         let lag_ms = history.header().and_then(|it| it.isr_report_lag_ms);
         self.isr_lag_ns = lag_ms.unwrap_or(0).saturating_mul(1_000_000);
         for partition in self.partitions.values_mut() {

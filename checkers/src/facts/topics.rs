@@ -14,6 +14,9 @@ use crate::history::{Cleanup, Observation, Op};
 /// Kafka's metadata can differ from the state of its replicas for about this long.
 pub(crate) const METADATA_LAG_NS: u64 = 500_000_000;
 
+/// How long after a client's deletion a broker is assumed to be able to report the old topic.
+const PROPAGATION_NS: u64 = 3_000_000_000;
+
 /// What happened under each topic name.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Topics(BTreeMap<String, Topic>);
@@ -24,8 +27,6 @@ struct Topic {
     deletions: Vec<Deletion>,
     /// The last state that had an id.
     identified: TopicState,
-    /// Whether a client asked for a deletion that the monitor has yet to see.
-    is_being_deleted: bool,
 }
 
 /// The longest time for which one configuration can have been in force.
@@ -50,6 +51,13 @@ pub(crate) struct Deletion {
     pub is_requested: bool,
     /// When another topic was first seen to have its name.
     pub recreated_ns: Option<u64>,
+}
+
+impl Deletion {
+    /// Returns whether only the monitor saw it, and no topic has had the name since.
+    fn is_open(&self) -> bool {
+        !self.is_requested && self.recreated_ns.is_none()
+    }
 }
 
 impl Topics {
@@ -124,7 +132,8 @@ impl Topics {
 
 impl Topic {
     fn request(&mut self, op: &Op) {
-        self.is_being_deleted = true;
+        // The monitor can see a deletion before its client does.
+        self.deletions.pop_if(|it| it.is_open());
         self.deletions.push(Deletion {
             from_ns: op.time,
             seen_ns: op.time.saturating_add(METADATA_LAG_NS),
@@ -138,7 +147,10 @@ impl Topic {
     fn apply(&mut self, change: &TopicChange, op: &Op) -> bool {
         let age_ns = change.within_ms.saturating_mul(1_000_000);
         let from_ns = (op.time.saturating_sub(age_ns)).saturating_sub(METADATA_LAG_NS);
-        if change.ends_topic() && !std::mem::take(&mut self.is_being_deleted) {
+        let is_known = (self.deletions.last()).is_some_and(|it| {
+            it.is_requested && from_ns.saturating_sub(it.seen_ns) <= PROPAGATION_NS
+        });
+        if change.ends_topic() && !is_known {
             self.deletions.push(Deletion {
                 from_ns,
                 seen_ns: op.time,
@@ -150,15 +162,16 @@ impl Topic {
         let Some(state) = &change.after else {
             return false;
         };
+        let has_returned = change.before.is_none() && !self.periods.is_empty();
+        let is_successor =
+            self.identified.is_other_than(state) || has_returned && state.id.is_none();
         self.configure(&state.config, from_ns, op.time);
-        let is_successor = self.identified.is_other_than(state);
         if state.id.is_some() {
             self.identified = state.clone();
         }
-        let is_open = |it: &&mut Deletion| !it.is_requested && it.recreated_ns.is_none();
-        match self.deletions.last_mut().filter(is_open) {
+        match self.deletions.last_mut().filter(|it| it.is_open()) {
             Some(deletion) if is_successor => deletion.recreated_ns = Some(op.time),
-            // The brokers that responded had not loaded their metadata.
+            // It has the same id, so the brokers that responded had not loaded their metadata.
             Some(_) => _ = self.deletions.pop(),
             None => {}
         }

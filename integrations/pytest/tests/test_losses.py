@@ -113,6 +113,15 @@ def test_a_deleted_topic_is_not_a_loss(kafka):
     assert kafka.assert_no_loss().acknowledged == 2
 
 
+def test_a_deletion_that_fails_changes_nothing(kafka):
+    admin = AdminClient({"bootstrap.servers": kafka.bootstrap_servers})
+    with pytest.raises(KafkaException):
+        admin.delete_topics(["orders"])["orders"].result()
+    kafka.create_topic("orders")
+    Writer(kafka).write([1])
+    assert "deleted" not in kafka.assert_no_loss().summary
+
+
 @pytest.mark.kafka(system="builtin", bug="ack-all-on-local-append")
 def test_a_broker_that_loses_acks_all_is_invalid_beside_a_weaker_producer(kafka):
     kafka.create_topic("orders")

@@ -60,7 +60,7 @@ pub struct SettingChange {
     pub to: String,
 }
 
-/// A client has asked the cluster to delete a topic. The records that were sent to it earlier are not
+/// A client's request to delete a topic has succeeded. The records that were sent to it earlier are not
 /// checked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TopicDeleted {

@@ -106,7 +106,7 @@ fn the_records_of_a_recreated_topic_were_deleted_with_it() {
     let verdict = run().watched().assert(2, Unknown, TopicDeleted);
     let reason = verdict.reason.as_ref().unwrap();
     assert!(
-        reason.contains("log was deleted by 20.0 s, and created again with another id by 22.0 s"),
+        reason.contains("log was deleted by 20.0 s, and created again by 22.0 s"),
         "{reason}"
     );
     run().assert(2, Unknown, TopicDeleted);
@@ -139,6 +139,28 @@ fn a_topic_that_returns_with_its_id_was_not_deleted() {
         .watched()
         .topic(&[(1, id("a")), (12, Value::Null), (14, id("a"))])
         .leads(15, 2, 1, &[2, 3])
+        .assert(2, Invalid, LeaderChange);
+}
+
+#[test]
+fn without_ids_a_topic_that_returns_is_a_new_one() {
+    Run::new(json!({}), ALL)
+        .watched()
+        .topic(&[(1, json!({})), (12, Value::Null), (14, json!({}))])
+        .leads(15, 2, 0, ALL)
+        .assert(2, Unknown, TopicDeleted);
+}
+
+#[test]
+fn a_loss_just_after_a_clients_deletion_is_undecided_only_without_another_cause() {
+    let run = || {
+        Run::new(json!({}), ALL)
+            .nemesis(20, "topic-deleted", json!({"topic": "log"}))
+            .send(20, "send", -1, (0, 2), 1)
+    };
+    run().assert(1, Unknown, TopicDeleted);
+    run()
+        .leads(30, 2, 1, &[2, 3])
         .assert(2, Invalid, LeaderChange);
 }
 

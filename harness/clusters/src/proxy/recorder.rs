@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use kafka_protocol::messages::{ApiKey, DeleteTopicsRequest, ProduceRequest, ProduceResponse};
+use kafka_protocol::messages::{ApiKey, DeleteTopicsResponse, ProduceRequest, ProduceResponse};
 use plimsoll_spec::options::config_names::UNCLEAN_ELECTIONS;
 use plimsoll_workloads::external::{Batch, Partition, Traffic};
 use tokio::sync::mpsc::UnboundedSender;
@@ -17,6 +17,12 @@ use super::request::Request;
 pub struct Recorder {
     traffic: UnboundedSender<Traffic>,
     next_id: Arc<AtomicU64>,
+}
+
+/// A request whose response matters.
+pub enum OpenRequest {
+    Produce(OpenProduce),
+    DeleteTopics(Recorder),
 }
 
 /// A recorded request. Dropping it reports its results, of which there are none without a response.
@@ -35,20 +41,17 @@ impl Recorder {
     }
 
     /// Reports a request to `broker` that writes or deletes. Returns it if its response matters.
-    pub fn record(&self, broker: &str, request: &Request, frame: &Bytes) -> Option<OpenProduce> {
+    pub fn record(&self, broker: &str, request: &Request, frame: &Bytes) -> Option<OpenRequest> {
         match request.api()? {
             ApiKey::Produce => match request.body(frame).and_then(batches) {
-                Some((acks, batches)) => return self.produce(broker, acks, batches),
+                Some((acks, batches)) => {
+                    return self
+                        .produce(broker, acks, batches)
+                        .map(OpenRequest::Produce);
+                }
                 None => self.report(Traffic::Undecodable),
             },
-            ApiKey::DeleteTopics => {
-                let body: DeleteTopicsRequest = request.body(frame)?;
-                // Only the monitor sees the deletion of a topic that is named by its id.
-                let names = body.topics.into_iter().filter_map(|it| it.name);
-                for name in names.chain(body.topic_names) {
-                    self.report(Traffic::Deletion(name.to_string()));
-                }
-            }
+            ApiKey::DeleteTopics => return Some(OpenRequest::DeleteTopics(self.clone())),
             ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs
                 if String::from_utf8_lossy(frame).contains(UNCLEAN_ELECTIONS) =>
             {
@@ -75,6 +78,18 @@ impl Recorder {
         (acks != 0).then_some(open)
     }
 
+    /// Reports the deletions that succeeded. Only the monitor can tell what became of the others.
+    fn report_deletions(&self, request: &Request, response: &Bytes) {
+        let report = |response: &mut DeleteTopicsResponse| {
+            let deleted = response.responses.iter().filter(|it| it.error_code == 0);
+            for name in deleted.filter_map(|it| it.name.as_ref()) {
+                self.report(Traffic::Deletion(name.to_string()));
+            }
+            false
+        };
+        edit(response, request.version, report);
+    }
+
     fn report(&self, traffic: Traffic) {
         // The receiver is gone only while the cluster stops.
         let _ = self.traffic.send(traffic);
@@ -94,9 +109,18 @@ fn batches(request: ProduceRequest) -> Option<(i16, Vec<Batch>)> {
     Some((request.acks, batches))
 }
 
-impl OpenProduce {
+impl OpenRequest {
     /// Reports `response`. Call it before the client can see it, and ask for a check.
-    pub fn complete(mut self, request: &Request, response: &Bytes) {
+    pub fn complete(self, request: &Request, response: &Bytes) {
+        match self {
+            Self::Produce(produce) => produce.complete(request, response),
+            Self::DeleteTopics(recorder) => recorder.report_deletions(request, response),
+        }
+    }
+}
+
+impl OpenProduce {
+    fn complete(mut self, request: &Request, response: &Bytes) {
         edit(
             response,
             request.version,

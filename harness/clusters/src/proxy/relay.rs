@@ -10,7 +10,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 use super::frame::{FrameReader, write_frame};
-use super::recorder::OpenProduce;
+use super::recorder::OpenRequest;
 use super::request::Request;
 use super::rewrite::Endpoints;
 use super::tap::{Interruption, Tap};
@@ -59,7 +59,7 @@ struct Pending {
     request: Request,
     /// The response, if a fault has rejected the request.
     rejection: Option<Bytes>,
-    recorded: Option<OpenProduce>,
+    recorded: Option<OpenRequest>,
 }
 
 impl Connection<'_> {

@@ -72,8 +72,13 @@ impl TopicTracker {
         let has_changed = previous.is_some_and(|it| it.topics.get(name) != state);
         let mut current = self.views.values().filter(|it| it.responds);
         match state {
-            // A broker that has just started may not know the topic yet.
-            None => current.all(|it| !it.topics.contains_key(name)),
+            // A broker that has just started may not know the topic yet. Only an id would show later
+            // that it had not been deleted.
+            None => {
+                let has_id = recorded.is_some_and(|it| it.id.is_some());
+                let has_dropped_it = has_changed && previous.is_some_and(|it| it.responds);
+                (has_id || has_dropped_it) && current.all(|it| !it.topics.contains_key(name))
+            }
             Some(_) => {
                 has_changed
                     || recorded.is_none()
@@ -104,7 +109,7 @@ mod tests {
         let changes = polls.iter().zip(0..).flat_map(|((node, poll), now_ns)| {
             let report = poll.map(|(id, partitions)| {
                 let state = TopicState {
-                    id: Some(id.to_owned()),
+                    id: (!id.is_empty()).then(|| id.to_owned()),
                     partitions,
                     ..TopicState::default()
                 };
@@ -112,7 +117,8 @@ mod tests {
             });
             tracker.observe(*node, report, now_ns)
         });
-        let describe = |state: TopicState| format!("{}{}", state.id.unwrap(), state.partitions);
+        let describe =
+            |state: TopicState| format!("{}{}", state.id.unwrap_or_default(), state.partitions);
         Vec::from_iter(changes.map(|it| it.after.map_or("gone".to_owned(), describe)))
     }
 
@@ -135,6 +141,14 @@ mod tests {
         let (old, new) = (Some(("a", 1)), Some(("a", 2)));
         let polls = [(1, old), (1, None), (0, new), (0, None), (1, old)];
         assert_eq!(recorded(&polls), ["a1", "a2", "a1"]);
+    }
+
+    #[test]
+    fn a_topic_without_an_id_is_gone_only_if_a_running_broker_drops_it() {
+        let (present, absent) = (Some(("", 1)), Some(("", 0)));
+        assert_eq!(recorded(&[(0, present), (0, absent)]), ["1", "gone"]);
+        let restart = [(0, present), (0, None), (0, absent), (0, absent)];
+        assert_eq!(recorded(&restart), ["1"]);
     }
 
     #[test]

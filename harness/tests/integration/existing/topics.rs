@@ -59,6 +59,8 @@ fn wipes_the_only_replica(kafka: &Kafka) {
     for step in ["stop 2", "wipe 2", "up 2"] {
         kafka.control(step);
     }
+    // Kafka does not always elect a replica that has returned with another directory id.
+    kafka.control(&format!("admin elect-unclean {}", topic(&run)));
     finish(run, 2, &["disk-loss"]);
 }
 

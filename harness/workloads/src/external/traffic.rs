@@ -50,7 +50,7 @@ pub enum Traffic {
     Undecodable,
     /// A client has asked to change `unclean.leader.election.enable`.
     ElectionSwitch,
-    /// A client has asked to delete the topic with this name.
+    /// The cluster has confirmed to a client that it deleted the topic with this name.
     Deletion(String),
 }
 
