@@ -74,6 +74,19 @@ impl Exposure {
         gaps
     }
 
+    /// Returns the gaps of a whole run, in which every topic is checked.
+    pub fn gaps_of_run(history: &History) -> Vec<Gap> {
+        let gaps = Self::gaps(&Self::measure(history), &|_| true);
+        // Older histories have the records, but not the requests that carried them.
+        let is_unmeasured = history.observations::<ProduceSent>().next().is_none()
+            && history.ops().iter().any(|op| !op.value.sends().is_empty());
+        if is_unmeasured && !gaps.is_empty() {
+            let missing = "the history does not record which requests met its network faults";
+            return vec![Gap::new(missing, "Run the test again")];
+        }
+        gaps
+    }
+
     fn gap(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<Gap> {
         let (fault, targets) = (
             &self.window.description.label,
@@ -149,10 +162,26 @@ mod tests {
             ops.extend(topics.iter().map(|it| request(it)));
             ops.extend([fault(name, "healed", id, lasts_ms), request("a")]);
         }
+        Exposure::measure(&history(ops))
+    }
+
+    fn history(mut ops: Vec<Op>) -> History {
         for (op, index) in ops.iter_mut().zip(0..) {
             (op.index, op.time) = (index, index);
         }
-        Exposure::measure(&History::new(None, ops).unwrap())
+        History::new(None, ops).unwrap()
+    }
+
+    #[test]
+    fn a_history_without_requests_does_not_claim_that_none_was_sent() {
+        let send = |kind| {
+            let op = json!({ "index": 0, "time": 0, "process": 0, "type": kind, "f": "send", "value": [["send", "a-0", 1]] });
+            serde_json::from_str::<Op>(&op.to_string()).unwrap()
+        };
+        let [start, end] = ["installed", "healed"].map(|it| fault("partition", it, 1, None));
+        let ops = vec![start, send("invoke"), send("info"), end];
+        let gaps = Exposure::gaps_of_run(&history(ops));
+        assert!(gaps[0].missing.contains("does not record"), "{gaps:?}");
     }
 
     #[test]
