@@ -77,12 +77,16 @@ impl OtherTopics {
 fn gap(reason: UncheckedReason, topics: &NameList) -> Gap {
     let (reason, remedy) = match reason {
         UncheckedReason::NoLeader => (
-            "a partition had no leader",
+            "a partition had no leader at the end",
             "Watch until every partition has one",
         ),
         UncheckedReason::NoOffsets => (
-            "a leader did not report its offsets",
+            "a leader did not report its offsets at the end",
             "Watch until the brokers have recovered",
+        ),
+        UncheckedReason::NoBaseline => (
+            "a partition was offline at the start",
+            "Start the watch while every partition has a leader",
         ),
         UncheckedReason::NoEpochs => (
             "the brokers report no leader epochs",
@@ -90,7 +94,7 @@ fn gap(reason: UncheckedReason, topics: &NameList) -> Gap {
         ),
     };
     let topics = name_some(topics);
-    let missing = format!("could not check {topics} at the end, because {reason}");
+    let missing = format!("could not check {topics}, because {reason}");
     Gap::new(missing, remedy)
 }
 

@@ -10,28 +10,38 @@ use crate::causes::Permission;
 use crate::history::events::ShortLog;
 
 pub(super) fn assess(key: &str, log: &ShortLog) -> Option<Assessment> {
-    let (end, committed) = (log.epoch_end, log.earlier.high_watermark);
-    if end >= committed {
+    if !log.earlier.is_missing_from(log.last_epoch, log.epoch_end) {
         return None;
+    }
+    let (component, explanation) = cause(log);
+    Some(Assessment {
+        anomaly: LOG_TRUNCATION,
+        offset: Some(
+            log.epoch_end
+                .min(log.earlier.high_watermark.saturating_sub(1)),
+        ),
+        clause: format!("{key} was found truncated {}", extent(log)),
+        explanation,
+        permission: Permission::Forbidden,
+        component,
+    })
+}
+
+fn extent(log: &ShortLog) -> String {
+    let (end, committed) = (log.epoch_end, log.earlier.high_watermark);
+    let last = committed.saturating_sub(1);
+    if end >= committed {
+        return format!(
+            "to an older leader epoch: an unknown number of committed offsets up to {last} are lost"
+        );
     }
     let first = end.max(log.earlier.log_start.unwrap_or(end));
     let loss = match committed.saturating_sub(first) {
         ..=0 => "its records had already expired, but its offsets are used again".to_owned(),
         1 => format!("the committed offset {first} is lost"),
-        count => format!(
-            "{count} committed offsets are lost ({first} to {})",
-            committed - 1
-        ),
+        count => format!("{count} committed offsets are lost ({first} to {last})"),
     };
-    let (component, explanation) = cause(log);
-    Some(Assessment {
-        anomaly: LOG_TRUNCATION,
-        offset: Some(end),
-        clause: format!("{key} was found truncated from {committed} to {end}: {loss}"),
-        explanation,
-        permission: Permission::Forbidden,
-        component,
-    })
+    format!("from {committed} to {end}: {loss}")
 }
 
 /// A leader lacks committed records only if it never had them, its disk lost them, or it followed

@@ -49,7 +49,8 @@ pub enum PartitionChange {
     },
 }
 
-/// A leader's response to OffsetForLeaderEpoch that is below an earlier high watermark (KIP-320).
+/// A leader's response to OffsetForLeaderEpoch that contradicts earlier offsets (KIP-320). If
+/// there is no leader, it is the log end offset of the only replica.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShortLog {
     /// The earlier offsets.
@@ -58,6 +59,8 @@ pub struct ShortLog {
     pub leader: i32,
     /// The offset at which the earlier epoch ends in that broker's log (exclusive).
     pub epoch_end: i64,
+    /// The last epoch in that log that is not after the earlier one.
+    pub last_epoch: i32,
     /// The last observed state of each epoch, from the earlier one to that of the response. Epochs
     /// between two polls are missing.
     pub epochs: Vec<Leadership>,
@@ -72,6 +75,17 @@ pub struct Watermark {
     pub log_start: Option<i64>,
     /// The high watermark (exclusive).
     pub high_watermark: i64,
+    /// The last committed record has this epoch or a later one. `None` until a record is committed
+    /// between two polls.
+    pub record_epoch: Option<i32>,
+}
+
+impl Watermark {
+    /// Returns whether a log lacks committed offsets, given its response about this epoch. A former
+    /// leader can have a log that is long enough, but has other records of an older epoch.
+    pub fn is_missing_from(&self, last_epoch: i32, epoch_end: i64) -> bool {
+        epoch_end < self.high_watermark || self.record_epoch > Some(last_epoch)
+    }
 }
 
 /// A limit of the offsets that a group can resume from.
@@ -133,7 +147,7 @@ pub struct TopicsFollowed {
     pub elections: u64,
     /// The number of those whose winner was last seen outside the ISR, but may have joined it since.
     pub unconfirmed_elections: u64,
-    /// The topics with a partition whose log could not be checked at the end.
+    /// The topics with a partition whose log could not be checked.
     pub unchecked: BTreeMap<UncheckedReason, NameList>,
     /// The topics that the client may not describe, or `None` if it cannot find out about them.
     pub hidden: Option<NameList>,
@@ -155,6 +169,8 @@ pub enum UncheckedReason {
     NoOffsets,
     /// The brokers do not report leader epochs.
     NoEpochs,
+    /// It could not be read at the start, and has had an election since.
+    NoBaseline,
 }
 
 /// The first of a number of names.

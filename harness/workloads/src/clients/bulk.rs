@@ -22,6 +22,8 @@ pub enum BulkRequest {
     HighWatermarks(ByPartition<i32>),
     /// Fetches log start offsets from the leader of the given epochs.
     LogStarts(ByPartition<i32>),
+    /// Fetches log end offsets in the given epochs from a replica, which need not be the leader.
+    LogEnds(ByPartition<i32>),
     /// Fetches the end offsets of leader epochs (KIP-320).
     EpochEnds(ByPartition<EpochQuery>),
     /// Fetches all committed offsets of these groups (KIP-709).
@@ -39,6 +41,8 @@ pub enum BulkRequest {
 pub enum BulkResponse {
     /// Offsets in the log.
     Offsets(ByPartition<i64>),
+    /// The last epoch in the log that is not after the requested one, and its end offset.
+    EpochEnds(ByPartition<(i32, i64)>),
     /// Committed offsets by group id, with -1 for no commit.
     Commits(BTreeMap<String, ByPartition<i64>>),
     /// The leader epoch and the ids of the eligible leader replicas.

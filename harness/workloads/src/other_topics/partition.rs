@@ -16,6 +16,10 @@ pub(super) struct Partition {
     last_leader: Option<i32>,
     /// The highest committed offset that is known to be in the log.
     pub watermark: Option<Watermark>,
+    /// The epoch in which a high watermark was last read.
+    read_epoch: Option<i32>,
+    /// The epoch at the start of the watch, if no offsets of that epoch have been read.
+    unread_epoch: Option<i32>,
     groups: BTreeMap<String, Progress>,
     /// Whether the final check of the log is outstanding.
     pub is_due: bool,
@@ -91,15 +95,19 @@ impl Partition {
     /// Adds the offsets that `leader` has reported, and returns what they contradict.
     pub fn read(&mut self, leader: i32, reading: &Reading) -> Vec<PartitionChange> {
         let mut changes = Vec::new();
-        let Some(committed) = self.verify(leader, reading, &mut changes) else {
+        let Some(mut watermark) = self.verify(leader, reading, &mut changes) else {
             return changes;
         };
         let epoch = reading.target.epoch;
-        let watermark = Watermark {
-            epoch,
-            log_start: reading.log_start,
-            high_watermark: committed.max(reading.high_watermark.unwrap_or(0)),
-        };
+        if let Some(offset) = reading.high_watermark {
+            // The first high watermark of an epoch is at least its start, so a rise is its own records.
+            let before = self.read_epoch.replace(epoch);
+            if offset > watermark.high_watermark && before == Some(epoch) {
+                watermark.record_epoch = Some(epoch);
+            }
+            watermark.high_watermark = watermark.high_watermark.max(offset);
+        }
+        (watermark.epoch, watermark.log_start) = (epoch, reading.log_start);
         self.watermark = Some(watermark);
         self.epochs.retain(|known, _| *known >= epoch);
         // A deposed leader keeps serving its old offsets.
@@ -112,35 +120,56 @@ impl Partition {
         changes
     }
 
-    /// Returns the offset up to which the leader's log is known to be committed, or `None` if the
-    /// reading cannot be compared with the earlier ones.
+    /// Returns the earlier offsets that the leader still has, or `None` if the reading cannot be
+    /// compared with them.
     fn verify(
         &mut self,
         leader: i32,
         reading: &Reading,
         changes: &mut Vec<PartitionChange>,
-    ) -> Option<i64> {
+    ) -> Option<Watermark> {
+        let epoch = reading.target.epoch;
         let Some(earlier) = self.watermark else {
-            return reading.high_watermark;
+            let high_watermark = reading.high_watermark?;
+            self.unread_epoch.take_if(|unread| *unread == epoch);
+            return Some(Watermark {
+                epoch,
+                log_start: None,
+                high_watermark,
+                record_epoch: None,
+            });
         };
-        let (epoch, committed) = (reading.target.epoch, earlier.high_watermark);
-        if epoch == earlier.epoch && reading.high_watermark >= Some(committed) {
-            return Some(committed);
+        if epoch == earlier.epoch && reading.high_watermark >= Some(earlier.high_watermark) {
+            return Some(earlier);
         }
         let (_, asked_epoch) = reading.target.earlier?;
-        let epoch_end = reading.epoch_end.filter(|_| asked_epoch == earlier.epoch)?;
-        if epoch_end < committed {
+        let (last_epoch, epoch_end) = reading.epoch_end.filter(|_| asked_epoch == earlier.epoch)?;
+        let mut kept = earlier;
+        if earlier.is_missing_from(last_epoch, epoch_end) {
             let mut epochs = Vec::from_iter(self.epochs.values().cloned());
             epochs.retain(|it| (earlier.epoch..=epoch).contains(&it.epoch));
             changes.push(PartitionChange::ShortLog(ShortLog {
                 earlier,
                 leader,
                 epoch_end,
+                last_epoch,
                 epochs,
             }));
             changes.extend(self.truncate_commits(epoch_end));
+            kept.high_watermark = epoch_end.min(earlier.high_watermark);
+            kept.record_epoch = None;
         }
-        Some(epoch_end.min(committed))
+        if epoch > earlier.epoch && reading.high_watermark > Some(epoch_end) {
+            kept.record_epoch = Some(earlier.epoch + 1);
+        }
+        Some(kept)
+    }
+
+    /// Notes that the first offsets should have been read by now.
+    pub fn end_baseline(&mut self) {
+        if self.watermark.is_none() {
+            self.unread_epoch = self.newest().map(|it| it.epoch);
+        }
     }
 
     fn truncate_commits(&mut self, end: i64) -> Vec<PartitionChange> {
@@ -172,9 +201,12 @@ impl Partition {
         groups.filter_map(|(group, progress)| progress.is_stale?.then_some(group))
     }
 
-    /// Says why the final check of the log is outstanding, if it is.
+    /// Says why the log has not been checked, if it has not.
     pub fn unchecked_reason(&self) -> Option<UncheckedReason> {
-        let state = self.newest().filter(|_| self.is_due)?;
+        if !self.is_due {
+            return self.unread_epoch.map(|_| UncheckedReason::NoBaseline);
+        }
+        let state = self.newest()?;
         Some(match state.leader {
             _ if state.epoch < 0 => UncheckedReason::NoEpochs,
             None => UncheckedReason::NoLeader,

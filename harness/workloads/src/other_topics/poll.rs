@@ -31,12 +31,14 @@ pub(crate) struct Plan {
     pub lists_stored_topics: bool,
     /// The partitions that the broker led in its last response.
     pub led: ByPartition<Target>,
+    /// The partitions that had no leader, and of which it has the only replica.
+    pub offline: ByPartition<Target>,
 }
 
 /// A partition to read.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Target {
-    /// The epoch in which the broker leads it.
+    /// The leader epoch in the broker's last response.
     pub epoch: i32,
     /// The last known high watermark and its epoch.
     pub earlier: Option<(i64, i32)>,
@@ -48,8 +50,9 @@ pub(crate) struct Reading {
     pub target: Target,
     pub log_start: Option<i64>,
     pub high_watermark: Option<i64>,
-    /// The end of the target's earlier epoch. It is read only if the high watermark proves nothing.
-    pub epoch_end: Option<i64>,
+    /// The last epoch up to the target's earlier one, and its end offset. It is read only if the high
+    /// watermark proves nothing.
+    pub epoch_end: Option<(i32, i64)>,
 }
 
 /// The responses of one broker in one round.
@@ -72,6 +75,9 @@ pub(crate) async fn poll(broker: &mut impl Broker, plan: &Plan) -> Option<Poll> 
         readings: read_partitions(broker, &plan.led).await.ok()?,
         ..Poll::default()
     };
+    for (topic, readings) in read_offline(broker, &plan.offline).await.ok()? {
+        poll.readings.entry(topic).or_default().extend(readings);
+    }
     if plan.lists_stored_topics
         && let Ok(Some(BulkResponse::StoredTopics(names))) =
             bulk(broker, BulkRequest::StoredTopics).await
@@ -107,16 +113,41 @@ async fn read_partitions(
         (current > earlier || current == earlier && !has_kept_up)
             .then_some(EpochQuery { current, earlier })
     });
-    let ends = match queries.is_empty() {
-        true => ByPartition::new(),
-        false => offsets(broker, BulkRequest::EpochEnds(queries)).await?,
-    };
+    let mut ends = ByPartition::new();
+    if !queries.is_empty()
+        && let Some(BulkResponse::EpochEnds(found)) =
+            bulk(broker, BulkRequest::EpochEnds(queries)).await?
+    {
+        ends = found;
+    }
     Ok(select(led, |topic, index, target| {
         Some(Reading {
             target: *target,
             log_start: get(&starts, topic, index),
             high_watermark: get(&watermarks, topic, index),
-            epoch_end: get(&ends, topic, index),
+            epoch_end: ends.get(topic).and_then(|it| it.get(&index)).copied(),
+        })
+    }))
+}
+
+/// Finds the only replicas that have returned with a shorter log. Kafka may not elect one whose
+/// directory id has changed (KIP-858), so there is no leader to ask.
+async fn read_offline(
+    broker: &mut impl Broker,
+    offline: &ByPartition<Target>,
+) -> Result<ByPartition<Reading>, Unreachable> {
+    if offline.is_empty() {
+        return Ok(ByPartition::new());
+    }
+    let epochs = select(offline, |_, _, target| Some(target.epoch));
+    let ends = offsets(broker, BulkRequest::LogEnds(epochs)).await?;
+    Ok(select(offline, |topic, index, target| {
+        let ((watermark, epoch), end) = target.earlier.zip(get(&ends, topic, index))?;
+        (end < watermark && epoch <= target.epoch).then_some(Reading {
+            target: *target,
+            log_start: None,
+            high_watermark: None,
+            epoch_end: Some((epoch, end)),
         })
     }))
 }

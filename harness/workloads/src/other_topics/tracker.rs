@@ -26,8 +26,8 @@ struct Topic {
 #[derive(Debug, Default)]
 struct View {
     ids: BTreeMap<String, Option<String>>,
-    /// The epochs of the partitions that the broker leads.
-    led: ByPartition<i32>,
+    /// The epoch of each partition that the broker leads or alone stores, and whether it leads it.
+    owned: ByPartition<(i32, bool)>,
 }
 
 impl View {
@@ -62,19 +62,19 @@ impl Tracker {
 
     /// Returns what to ask the broker with this id in the next round.
     pub fn plan(&self, broker: i32) -> Plan {
-        let targets = |view: &View| {
-            select(&view.led, |name, index, epoch| {
+        let targets = |as_leader: bool| {
+            let view = self.views.get(&broker)?;
+            Some(select(&view.owned, |name, index, &(epoch, leads)| {
                 let partition = self.topics.get(&view.key(name)?)?.partitions.get(&index)?;
-                Some(Target {
-                    epoch: *epoch,
-                    earlier: partition.watermark.map(|it| (it.high_watermark, it.epoch)),
-                })
-            })
+                let earlier = partition.watermark.map(|it| (it.high_watermark, it.epoch));
+                (leads == as_leader).then_some(Target { epoch, earlier })
+            }))
         };
         Plan {
             round: self.rounds,
             lists_stored_topics: self.is_ending,
-            led: self.views.get(&broker).map(targets).unwrap_or_default(),
+            led: targets(true).unwrap_or_default(),
+            offline: targets(false).unwrap_or_default(),
         }
     }
 
@@ -109,7 +109,7 @@ impl Tracker {
             let key = (name.clone(), poll.metadata.topic_ids.get(name).cloned());
             let topic = self.topics.entry(key.clone()).or_default();
             topic.dropped_by.remove(&broker);
-            let mut led = BTreeMap::new();
+            let mut owned = BTreeMap::new();
             for metadata in partitions {
                 let index = metadata.partition;
                 let elr = poll.elr.get(name).and_then(|elrs| elrs.get(&index));
@@ -117,11 +117,12 @@ impl Tracker {
                 let change = partition.observe(broker, leadership(metadata, elr));
                 let events = change.map(|change| event(self.now_ns, &key, index, change));
                 self.events.extend(events);
-                if metadata.leader == broker && metadata.leader_epoch >= 0 {
-                    led.insert(index, metadata.leader_epoch);
+                let leads = metadata.leader == broker;
+                if (leads || metadata.replicas == [broker]) && metadata.leader_epoch >= 0 {
+                    owned.insert(index, (metadata.leader_epoch, leads));
                 }
             }
-            view.led.insert(key.0.clone(), led);
+            view.owned.insert(key.0.clone(), owned);
             view.ids.insert(key.0, key.1);
         }
         let earlier = self.views.remove(&broker).unwrap_or_default();
@@ -183,11 +184,13 @@ impl Tracker {
             let key = view
                 .key(name)
                 .filter(|_| view.key(name) == earlier.key(name));
-            let Some((key, led)) = key.zip(view.led.get(name)) else {
+            let Some((key, owned)) = key.zip(view.owned.get(name)) else {
                 continue;
             };
             for (index, reading) in readings {
-                if led.get(index) == Some(&reading.target.epoch)
+                if owned
+                    .get(index)
+                    .is_some_and(|(epoch, _)| *epoch == reading.target.epoch)
                     && let Some(partition) = partition_mut(&mut self.topics, &key, *index)
                 {
                     let changes = partition.read(broker, reading).into_iter();
@@ -198,17 +201,25 @@ impl Tracker {
         }
     }
 
+    /// Notes that the first offsets of every known partition should have been read by now.
+    pub fn end_baseline(&mut self) {
+        self.partitions_mut().for_each(Partition::end_baseline);
+    }
+
+    fn partitions_mut(&mut self) -> impl Iterator<Item = &mut Partition> {
+        let topics = self.topics.values_mut();
+        topics.flat_map(|topic| topic.partitions.values_mut())
+    }
+
     /// Requires one more check of every known partition.
     pub fn begin_final_check(&mut self) {
         self.is_ending = true;
-        for topic in self.topics.values_mut() {
-            for partition in topic.partitions.values_mut() {
-                partition.is_due = true;
-            }
+        for partition in self.partitions_mut() {
+            partition.is_due = true;
         }
     }
 
-    /// Returns whether no final check is outstanding.
+    /// Returns whether every partition has been checked.
     pub fn is_checked(&self) -> bool {
         self.followed().unchecked.is_empty()
     }

@@ -40,20 +40,21 @@ pub(super) fn summary(verdict: &Verdict) -> String {
     let hidden = followed.hidden.clone().unwrap_or_default();
     let hidden = listed("Not checked, for lack of the Describe ACL", &hidden);
     let deleted = listed("Deleted during the watch", &followed.deleted);
-    join([result, hidden, deleted], " ")
+    let groups = match followed.groups {
+        Some(_) => listed("Groups that could not be read", &followed.unread_groups),
+        None => "No broker listed its groups, so none was checked.".to_owned(),
+    };
+    join([result, hidden, groups, deleted], " ")
 }
 
 pub(super) fn section(verdict: &Verdict) -> Section {
     let Some(followed) = &verdict.other_topics else {
         return Section::default();
     };
-    let no_groups = "No broker listed its groups.";
     let maybe_hidden = "Topics that the client may not describe are invisible. Grant Describe on the cluster to have them named.";
     let notes = [
         elections(followed),
         text_if(followed.hidden.is_none(), maybe_hidden),
-        text_if(followed.groups.is_none(), no_groups),
-        listed("Groups that could not be read", &followed.unread_groups),
         listed(
             "Groups whose offsets were already outside the log",
             &followed.stale_groups,

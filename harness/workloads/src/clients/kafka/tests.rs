@@ -624,6 +624,7 @@ fn an_epoch_end_is_omitted_after_an_error_or_if_it_is_undefined() {
     let ends = [(0, 5, 0), (1, -1, 0), (2, 9, 74)].map(|(index, end, code)| {
         EpochEndOffset::default()
             .with_partition(index)
+            .with_leader_epoch(3)
             .with_end_offset(end)
             .with_error_code(code)
     });
@@ -632,7 +633,7 @@ fn an_epoch_end_is_omitted_after_an_error_or_if_it_is_undefined() {
         .with_partitions(ends.to_vec());
     let message = OffsetForLeaderEpochResponse::default().with_topics(vec![topic]);
     let request = Request::Bulk(BulkRequest::EpochEnds(Default::default()));
-    let expected = BulkResponse::Offsets([("a".to_owned(), [(0, 5)].into())].into());
+    let expected = BulkResponse::EpochEnds([("a".to_owned(), [(0, (3, 5))].into())].into());
     in_every_version(&request, &message, |_, response| {
         assert_eq!(response, Response::Bulk(expected.clone()))
     });

@@ -28,8 +28,8 @@ pub struct Log {
     pub end: i64,
     /// A high watermark that is reported instead of `end`, or -1 for `OFFSET_NOT_AVAILABLE`.
     pub lagging_watermark: Option<i64>,
-    /// The start offset of each epoch but the first.
-    epoch_starts: BTreeMap<i32, i64>,
+    /// The start offset of each epoch.
+    pub epoch_starts: BTreeMap<i32, i64>,
 }
 
 impl Log {
@@ -43,6 +43,7 @@ impl Log {
         Self {
             metadata,
             end,
+            epoch_starts: [(0, 0)].into(),
             ..Self::default()
         }
     }
@@ -60,9 +61,11 @@ impl Log {
         self.epoch_starts.insert(self.metadata.leader_epoch, end);
     }
 
-    fn epoch_end(&self, epoch: i32) -> i64 {
+    fn epoch_end(&self, epoch: i32) -> (i32, i64) {
+        let last = self.epoch_starts.range(..=epoch).next_back();
         let next = self.epoch_starts.range(epoch + 1..).next();
-        next.map_or(self.end, |(_, start)| self.start.max(*start))
+        let end = next.map_or(self.end, |(_, start)| self.start.max(*start));
+        (last.map_or(epoch, |(epoch, _)| *epoch), end)
     }
 }
 
@@ -126,9 +129,15 @@ impl Cluster {
             BulkRequest::HighWatermarks(epochs) => select(epochs, |topic, index, epoch| {
                 led(topic, index, *epoch).map(|log| log.lagging_watermark.unwrap_or(log.end))
             }),
-            BulkRequest::EpochEnds(queries) => select(queries, |topic, index, query| {
-                Some(led(topic, index, query.current)?.epoch_end(query.earlier))
+            BulkRequest::LogEnds(epochs) => select(epochs, |topic, index, epoch| {
+                let log = self.logs.get(topic)?.get(&index)?;
+                (log.metadata.leader_epoch == *epoch).then_some(log.end)
             }),
+            BulkRequest::EpochEnds(queries) => {
+                return BulkResponse::EpochEnds(select(queries, |topic, index, query| {
+                    Some(led(topic, index, query.current)?.epoch_end(query.earlier))
+                }));
+            }
             BulkRequest::Commits(groups) => return commits(groups),
             BulkRequest::GroupCommits(group) => return commits(std::slice::from_ref(group)),
             BulkRequest::EligibleLeaders(_) => {
@@ -189,6 +198,7 @@ impl Watch {
             now_ns: 0,
         };
         watch.rounds(2);
+        watch.tracker.end_baseline();
         watch
     }
 

@@ -60,6 +60,14 @@ fn the_wipe_of_the_only_replica_is_reported_with_its_cause_and_its_groups() {
 }
 
 #[test]
+fn a_wipe_is_reported_although_the_only_replica_is_not_elected_again() {
+    let mut watch = Watch::start(orders(&[1]));
+    watch.step(|log| log.elect(-1, &[]));
+    watch.step(|log| log.end = 0);
+    assert_truncated(watch, "n1, the only replica, returned with an empty log");
+}
+
+#[test]
 fn a_truncation_is_found_although_the_log_grew_past_it_between_two_polls() {
     let mut watch = Watch::start(orders(&[1]));
     watch.cluster.commit("billing", 900);
@@ -82,6 +90,53 @@ fn a_truncation_is_found_while_the_high_watermark_is_unavailable() {
     });
     let verdict = assert_truncated(watch, "n2 was last seen outside the ISR");
     assert_eq!(verdict.violations, ["log-truncation"]);
+}
+
+#[test]
+fn a_former_leader_with_a_longer_log_of_other_records_has_truncated_it() {
+    // The records of n2 are committed either before or after its first poll.
+    for first_end in [300, 320] {
+        let mut watch = Watch::start(orders(&[1, 2]));
+        watch.step(|log| {
+            log.elect(2, &[2]);
+            log.end = first_end;
+        });
+        watch.step(|log| log.end = 320);
+        watch.step(|log| {
+            log.epoch_starts.remove(&1);
+            log.elect_with_log_end(1, &[1], 340);
+        });
+        assert_truncated(watch, "committed offsets up to 319 are lost");
+    }
+}
+
+#[test]
+fn an_epoch_without_records_may_be_missing_from_the_next_log() {
+    let mut watch = Watch::start(orders(&[1, 2]));
+    watch.step(|log| {
+        log.end = 320;
+        log.elect(2, &[1, 2]);
+        log.lagging_watermark = Some(-1);
+    });
+    watch.step(|log| log.lagging_watermark = None);
+    watch.step(|log| log.elect(1, &[1, 2]));
+    assert_no_alarm(watch);
+}
+
+#[test]
+fn a_partition_without_first_offsets_prevents_a_pass_only_after_an_election() {
+    let mut cluster = orders(&[1]);
+    cluster.orders().lagging_watermark = Some(-1);
+    let mut watch = Watch::start(cluster);
+    watch.step(|log| log.lagging_watermark = None);
+    assert_no_alarm(watch);
+
+    let mut cluster = orders(&[1]);
+    cluster.orders().elect(-1, &[]);
+    let mut watch = Watch::start(cluster);
+    watch.step(|log| log.elect_with_log_end(1, &[1], 0));
+    let reason = watch.verdict().reason.unwrap();
+    assert!(reason.contains("offline at the start"), "{reason}");
 }
 
 #[test]

@@ -55,6 +55,7 @@ impl TopicMonitor {
         // The first round only finds the leaders.
         monitor.round(Instant::now());
         monitor.round(Instant::now());
+        monitor.tracker.end_baseline();
         Ok(monitor)
     }
 

@@ -8,11 +8,14 @@ use super::{
     offset_for_leader_epoch,
 };
 use crate::clients::bulk::{BulkRequest, BulkResponse};
+use crate::clients::kafka::DEBUGGING_REPLICA_ID;
 use crate::clients::kafka::reader::{Malformed, Reader};
 
 pub fn api(request: &BulkRequest) -> Api {
     match request {
-        BulkRequest::HighWatermarks(_) | BulkRequest::LogStarts(_) => Api::ListOffsets,
+        BulkRequest::HighWatermarks(_) | BulkRequest::LogStarts(_) | BulkRequest::LogEnds(_) => {
+            Api::ListOffsets
+        }
         BulkRequest::EpochEnds(_) => Api::OffsetForLeaderEpoch,
         BulkRequest::Commits(_) => Api::BatchedOffsetFetch,
         BulkRequest::GroupCommits(_) => Api::OffsetFetch,
@@ -29,6 +32,9 @@ pub fn encode(request: &BulkRequest, out: &mut BytesMut, version: i16) -> anyhow
         BulkRequest::LogStarts(epochs) => {
             list_offsets::fenced_request(epochs, list_offsets::EARLIEST).encode(out, version)
         }
+        BulkRequest::LogEnds(epochs) => list_offsets::fenced_request(epochs, list_offsets::LATEST)
+            .with_replica_id(DEBUGGING_REPLICA_ID.into())
+            .encode(out, version),
         BulkRequest::EpochEnds(queries) => {
             offset_for_leader_epoch::request(queries).encode(out, version)
         }
@@ -51,11 +57,11 @@ pub fn decode(
     version: i16,
 ) -> Result<BulkResponse, Malformed> {
     Ok(match request {
-        BulkRequest::HighWatermarks(_) | BulkRequest::LogStarts(_) => {
+        BulkRequest::HighWatermarks(_) | BulkRequest::LogStarts(_) | BulkRequest::LogEnds(_) => {
             BulkResponse::Offsets(list_offsets::by_partition(reader, version)?)
         }
         BulkRequest::EpochEnds(_) => {
-            BulkResponse::Offsets(offset_for_leader_epoch::response(reader)?)
+            BulkResponse::EpochEnds(offset_for_leader_epoch::response(reader)?)
         }
         BulkRequest::Commits(_) => BulkResponse::Commits(offset_fetch::batched_response(reader)?),
         BulkRequest::GroupCommits(group) => {

@@ -31,16 +31,16 @@ pub fn request(queries: &ByPartition<EpochQuery>) -> OffsetForLeaderEpochRequest
 }
 
 /// Omits the partitions that returned an error, or whose log does not know the epoch.
-pub fn response(reader: &mut Reader<'_>) -> Result<ByPartition<i64>, Malformed> {
+pub fn response(reader: &mut Reader<'_>) -> Result<ByPartition<(i32, i64)>, Malformed> {
     let _throttle_ms = reader.i32()?;
     let mut topics = ByPartition::new();
     for _ in 0..reader.count(6)? {
         let (topic, mut ends) = (reader.string()?, BTreeMap::new());
         for _ in 0..reader.count(18)? {
             let (code, partition) = (reader.i16()?, reader.i32()?);
-            let (_epoch, end) = (reader.i32()?, reader.i64()?);
+            let (epoch, end) = (reader.i32()?, reader.i64()?);
             if code == 0 && end >= 0 {
-                ends.insert(partition, end);
+                ends.insert(partition, (epoch, end));
             }
         }
         super::add_topic(&mut topics, topic, ends);
