@@ -595,7 +595,7 @@ impl Bug {
                 search_options: Some(
                     "--replication-factor 2 --min-insync 1 --acks 1 --unclean-elections --faults power,partition --set fault-plane=controller --fault-interval 1",
                 ),
-                seed: 109,
+                seed: 481,
                 test_options: None,
                 undetected_reason: None,
             },
