@@ -131,7 +131,7 @@ mod tests {
         let node_versions = node_versions(&[
             (ApiKey::Produce, 0, 3),
             (ApiKey::Fetch, 4, 17),
-            (ApiKey::Metadata, 9, 12),
+            (ApiKey::Metadata, 11, 12),
         ]);
         assert_eq!(node_versions.version(Api::Produce), Some(3));
         assert_eq!(
