@@ -31,6 +31,12 @@ impl Cluster {
         !self.leaders.is_empty()
     }
 
+    /// Returns whether a node other than `node` was observed as leader in `epoch`.
+    pub(crate) fn is_follower(&self, key: &str, epoch: i64, node: i64) -> bool {
+        let leader = self.leaders.get(&(key.to_owned(), epoch));
+        leader.is_some_and(|leader| *leader != node)
+    }
+
     /// Returns whether `node` was observed as leader in `epoch`, or the partition was never
     /// observed.
     pub(crate) fn may_lead(&self, key: &str, epoch: i64, node: i64) -> bool {

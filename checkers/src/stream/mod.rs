@@ -423,6 +423,7 @@ impl LogStream {
         let read = Read {
             process: event.process,
             partition: event.partition,
+            name: &self.names[event.partition as usize],
             response,
             records,
             invoked: client.invoked,
@@ -442,6 +443,7 @@ impl LogStream {
                     clients: &mut self.clients,
                     values: &mut self.values,
                     tally: &mut self.tally,
+                    cluster: &self.cluster.tracker.cluster,
                 },
             ),
             false => Err(MISMATCHED_READ),

@@ -11,12 +11,15 @@ use super::survey::Places;
 use super::tally::Tally;
 use super::values::{SendState, Values};
 use super::watermarks::{Contradiction, WatermarkSample};
+use crate::facts::cluster::Cluster;
 
 /// A successful read.
 #[derive(Clone, Copy)]
 pub(super) struct Read<'r> {
     pub process: u32,
     pub partition: u32,
+    /// The partition's key.
+    pub name: &'r str,
     pub response: &'r FetchResponse,
     pub records: &'r [(i64, i64)],
     /// The stream's event counts at the invocation and the completion.
@@ -41,6 +44,7 @@ pub(super) struct SharedState<'s> {
     pub clients: &'s mut [Client],
     pub values: &'s mut Values,
     pub tally: &'s mut Tally,
+    pub cluster: &'s Cluster,
 }
 
 impl Partition {
@@ -67,7 +71,8 @@ impl Partition {
         }
         let kept = self.without_missing(records, &shared.values.places)?;
         self.compare(read, kept, shared)?;
-        self.check_watermark(read, records.last().map_or(-1, |record| record.0))?;
+        let last_returned = records.last().map_or(-1, |record| record.0);
+        self.check_watermark(read, last_returned, shared.cluster)?;
         let last = kept.last().map_or(-1, |record| record.0);
         self.floors.reached = self.floors.reached.max(last);
         self.floors.key = self.floors.key.max(2 * (last + 1));
@@ -108,7 +113,12 @@ impl Partition {
         }
     }
 
-    fn check_watermark(&mut self, read: &Read<'_>, last: i64) -> Result<(), Escalation> {
+    fn check_watermark(
+        &mut self,
+        read: &Read<'_>,
+        last: i64,
+        cluster: &Cluster,
+    ) -> Result<(), Escalation> {
         let response = read.response;
         let contradiction = self.watermarks.check(WatermarkSample {
             replica: response.replica,
@@ -119,7 +129,9 @@ impl Partition {
             invoked: read.invoked,
             completed: read.completed,
         });
-        match contradiction {
+        // As in the full checker, a follower's high watermark may fall when it truncates its log.
+        let (epoch, replica) = (response.leader_epoch.into(), response.replica.into());
+        match contradiction.filter(|_| !cluster.is_follower(read.name, epoch, replica)) {
             None => Ok(()),
             Some(Contradiction::HwRegression(_)) => {
                 Err(Escalation::Anomaly("hw-regression", response.hw, 0))
