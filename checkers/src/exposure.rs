@@ -142,7 +142,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::history::{Observation, Op, OpType, Process, Value};
+    use crate::history::{Observation, Op, OpType, Process, SendMop, Value};
 
     fn fault(name: &str, phase: &str, id: u64, lasts_ms: Option<u64>) -> Op {
         let value = json!({ "id": id, "phase": phase, "targets": ["n1"], "lasts_ms": lasts_ms, "applied_late": 0 });
@@ -174,12 +174,15 @@ mod tests {
 
     #[test]
     fn a_history_without_requests_does_not_claim_that_none_was_sent() {
-        let send = |kind| {
-            let op = json!({ "index": 0, "time": 0, "process": 0, "type": kind, "f": "send", "value": [["send", "a-0", 1]] });
-            serde_json::from_str::<Op>(&op.to_string()).unwrap()
+        let record = SendMop {
+            key: "a-0".to_owned(),
+            offset: None,
+            value: 1,
         };
+        let value = Value::Send(vec![record]);
+        let send = |kind| Op::new(Process::Client(0), kind, "send", value.clone());
         let [start, end] = ["installed", "healed"].map(|it| fault("partition", it, 1, None));
-        let ops = vec![start, send("invoke"), send("info"), end];
+        let ops = vec![start, send(OpType::Invoke), send(OpType::Info), end];
         let gaps = Exposure::gaps_of_run(&history(ops));
         assert!(gaps[0].missing.contains("does not record"), "{gaps:?}");
     }

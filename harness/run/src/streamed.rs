@@ -94,7 +94,7 @@ mod tests {
                 "lost-write",
             ),
             (
-                "seed=2 scenario=isr-shrink-kill-leader acks=1 unclean-elections",
+                "seed=1 scenario=isr-shrink-kill-leader acks=1 unclean-elections",
                 Validity::Valid,
                 "vanished-read",
             ),
