@@ -294,8 +294,22 @@ impl Search<'_> {
         };
         if origins.iter().any(has_crossed) {
             origins.retain(has_crossed);
+        } else {
+            origins.retain(|it| !self.is_after_restart(&self.terms[*it]));
         }
         origins
+    }
+
+    /// Returns whether the leader of `term` stopped between the send and its first report. It may
+    /// then have appended the record in an earlier term, which ended before any poll.
+    fn is_after_restart(&self, term: &Term) -> bool {
+        let (Some(leader), Some(first)) = (term.leader, term.samples.first()) else {
+            return false;
+        };
+        let (name, sent_ns) = (self.timeline.name(leader), self.trace.sent_ns);
+        let mut faults = self.timeline.faults.during(sent_ns, first.time_ns);
+        faults
+            .any(|it| it.from_ns >= sent_ns && it.description.stops_node() && it.has_target(&name))
     }
 
     fn window(&self, origin: usize) -> Window {

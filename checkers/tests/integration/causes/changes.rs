@@ -237,3 +237,19 @@ fn a_skipped_epoch_is_undecided_only_if_its_leader_could_have_lost_records() {
         .assert(2, Unknown, CauseKind::Unknown);
     run(json!({})).assert(2, Invalid, LeaderChange);
 }
+
+#[test]
+fn a_leader_that_acknowledged_and_crashed_between_two_polls_is_undecided() {
+    let run = || {
+        let mut run = Run::new(json!({"acks": 1}), ALL);
+        // The monitor last saw n2 lead, and sees n1 only after its acknowledgment at 10 s.
+        run.ops.remove(0);
+        run.leads(1, 2, 0, ALL).leads(13, 1, 3, &[1])
+    };
+    run()
+        .fault(10, "power", &["n1"])
+        .assert(1, Unknown, CauseKind::Unknown);
+    run()
+        .fault(10, "power", &["n3"])
+        .assert(1, Invalid, CauseKind::Unknown);
+}
