@@ -64,11 +64,12 @@ impl Election<'_> {
                 self.has_no_intact_candidate(damage, eligible),
             ));
         }
-        if let Some(log) = self.shortened_log().filter(|_| self.timeline.is_shared) {
+        if self.timeline.is_shared
+            && let Some(outage) = self.outage_with_data_loss(eligible)
+        {
             // A broker that discards records when it starts would look the same.
             let evidence = format!(
-                "{} It then led the partition. Its disk was replaced or lost data; the ISR had been {}.",
-                log.describe(),
+                "{outage} It then led the partition. Its disk was replaced or lost data; the ISR had been {}.",
                 self.names(eligible)
             );
             return Some(CauseKind::DiskLoss.because(Permission::Undecided, evidence));
@@ -104,6 +105,21 @@ impl Election<'_> {
                 before.epoch + 1
             );
             CauseKind::Unknown.because(Permission::Undecided, evidence)
+        })
+    }
+
+    /// Returns a sentence about an outage in which the new leader can have lost its copy.
+    fn outage_with_data_loss(&self, eligible: &Isr) -> Option<String> {
+        if let Some(log) = self.shortened_log() {
+            return Some(log.describe());
+        }
+        // An emptied log can outgrow its last polled end before the next poll. The only ISR member
+        // has nobody to recover from, so its outage is enough.
+        let name = self.timeline.name(self.leader);
+        let span_ns = self.sent_ns..=self.term.seen_ns;
+        let down = seconds(self.timeline.restarts.outage_in(&name, span_ns)?);
+        (eligible.members == [self.leader]).then(|| {
+            format!("{name} stopped responding at {down}, and returned without the records.")
         })
     }
 

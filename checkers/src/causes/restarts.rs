@@ -3,6 +3,7 @@
 //! In a cluster that others administer, this is the only sign that a disk was replaced.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use crate::history::events::NodePoll;
 use crate::statistics::seconds;
@@ -10,8 +11,8 @@ use crate::statistics::seconds;
 /// The outages of the nodes, and the ends of their logs.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Restarts {
-    /// When each node last stopped responding.
-    down_ns: BTreeMap<String, u64>,
+    /// The times at which each node stopped responding.
+    down_ns: BTreeMap<String, Vec<u64>>,
     /// The last log end offset and its time, by node and partition.
     ends: BTreeMap<(String, String), (i64, u64)>,
     pub shortened: Vec<ShortenedLog>,
@@ -29,9 +30,16 @@ pub(super) struct ShortenedLog {
 }
 
 impl Restarts {
+    /// Returns the last time in `span_ns` at which `node` stopped responding.
+    pub fn outage_in(&self, node: &str, span_ns: RangeInclusive<u64>) -> Option<u64> {
+        let mut times = self.down_ns.get(node)?.iter().copied();
+        times.rfind(|time_ns| span_ns.contains(time_ns))
+    }
+
     pub fn observe(&mut self, poll: &NodePoll, time_ns: u64) {
         if poll.up == Some(false) {
-            self.down_ns.insert(poll.node.clone(), time_ns);
+            let times = self.down_ns.entry(poll.node.clone()).or_default();
+            times.push(time_ns);
         }
         for replica in &poll.partitions {
             let Some(end_after) = replica.log_end else {
@@ -39,7 +47,7 @@ impl Restarts {
             };
             let id = (poll.node.clone(), replica.key.clone());
             if let Some((end_before, before_ns)) = self.ends.insert(id, (end_after, time_ns))
-                && let Some(&down_ns) = self.down_ns.get(&poll.node)
+                && let Some(&down_ns) = self.down_ns.get(&poll.node).and_then(|it| it.last())
                 && before_ns <= down_ns
                 && end_after < end_before
             {

@@ -253,3 +253,16 @@ fn a_leader_that_acknowledged_and_crashed_between_two_polls_is_undecided() {
         .fault(10, "power", &["n3"])
         .assert(1, Invalid, CauseKind::Unknown);
 }
+
+#[test]
+fn a_wiped_log_that_outgrew_its_last_polled_end_is_a_disk_loss_only_for_the_last_replica() {
+    let run = |isr: &[u8]| {
+        let regrown = json!({"leader_epoch": 1, "leo": 1, "isr": isr});
+        Run::new(json!({}), isr)
+            .watched()
+            .stops_responding(20, "n1")
+            .observe(30, 1, regrown)
+    };
+    run(&[1]).assert(1, Unknown, DiskLoss);
+    run(ALL).assert(1, Invalid, CauseKind::Unknown);
+}
