@@ -24,6 +24,7 @@ mod checker;
 mod choice;
 mod consistency;
 mod coverage;
+mod evaluated_finding;
 mod exercised;
 mod exposure;
 mod facts;
@@ -58,6 +59,7 @@ pub use checker::{
 };
 pub use consistency::Consistency;
 pub use coverage::{Conclusion, Coverage, Gap};
+pub use evaluated_finding::EvaluatedFinding;
 pub use exposure::Exposure;
 pub use facts::faults::{FAULT_MARGIN_NS, FaultWindow};
 pub use fault_description::{DataLoss, FaultDescription, FaultEffect};
@@ -67,7 +69,6 @@ pub use measures::{
     Measures, RemovedRecords, realtime_lag,
 };
 pub use models::Anomaly;
-pub use rulings::EvaluatedFinding;
 pub use statistics::{quantile, with_separators};
 pub use stored::{Stored, StoredFinding, StoredVerdict};
 pub use totals::Totals;

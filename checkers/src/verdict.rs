@@ -11,12 +11,13 @@ use crate::causes::Permission;
 use crate::check_result::Findings;
 use crate::consistency::Consistency;
 use crate::coverage::Conclusion;
+use crate::evaluated_finding::EvaluatedFinding;
 use crate::finding::LISTED_IN_JSON;
 use crate::guarantees::Guarantees;
 use crate::history::events::TopicsFollowed;
 use crate::measures::Measures;
 use crate::other_topics;
-use crate::rulings::{EvaluatedFinding, Rulings};
+use crate::rulings::Rulings;
 use crate::totals::Totals;
 use crate::validity::Validity;
 

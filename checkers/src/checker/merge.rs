@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use crate::evaluated_finding::EvaluatedFinding;
 use crate::finding::Finding;
 use crate::guarantees::Scope;
 use crate::models::Anomaly;
-use crate::rulings::EvaluatedFinding;
 use crate::validity::Validity;
 use crate::verdict::{AnomalySummary, Detail, Verdict, is_violation};
 

@@ -9,6 +9,7 @@ mod truncation;
 use crate::attribution::Component;
 use crate::causes::{Permission, Ruling, and_list};
 use crate::coverage::Gap;
+use crate::evaluated_finding::EvaluatedFinding;
 use crate::finding::Finding;
 use crate::guarantees::Scope;
 use crate::history::History;
@@ -16,7 +17,6 @@ use crate::history::events::{
     Leadership, LogBound, NameList, PartitionChange, PartitionEvent, TopicsFollowed,
     UncheckedReason,
 };
-use crate::rulings::EvaluatedFinding;
 use crate::statistics::seconds;
 
 /// The anomaly of a log that no longer reaches an earlier high watermark.

@@ -19,11 +19,11 @@ use super::{
 use crate::attribution::Attribution;
 use crate::causes::{Cause, Permission, Ruling};
 use crate::coverage::Conclusion;
+use crate::evaluated_finding::EvaluatedFinding;
 use crate::finding::Finding;
 use crate::guarantees::Store;
 use crate::guarantees::{GuaranteedLevel, StoreGuarantees};
 use crate::models::{Level, Model};
-use crate::rulings::EvaluatedFinding;
 use crate::run_status::{UNRELIABLE_RUN, harness_failure, stopped};
 use crate::verdict::{Detail, Verdict, undecided_reason};
 

@@ -18,6 +18,7 @@ use super::kafka_monitor::BrokerMonitor;
 use super::known_nodes::KnownNodes;
 use super::producers::{LibraryPlan, Producers};
 use super::remote::RemoteCluster;
+use super::topic_state_monitor::TopicStateMonitor;
 use crate::clients::{Request, Response};
 
 /// The shortest timeout of a request to an existing cluster, which may be far away.
@@ -195,4 +196,19 @@ impl Transport for LogTransport {
     fn stop(self: Box<Self>) -> LocalFuture<'static, ()> {
         Box::pin(self.producers.stop())
     }
+}
+
+/// Extends the monitor of the `replicas` to the topic of `client`, or to all topics.
+pub fn with_topic_state_monitor(
+    replicas: Monitor,
+    client: KafkaClient,
+    has_all_topics: bool,
+) -> Monitor {
+    Box::new(move |messages| {
+        for node in 0..client.nodes.iter().filter(|it| it.is_broker).count() {
+            let monitor = TopicStateMonitor::new(Arc::clone(&client.shared), node, has_all_topics);
+            tokio::spawn(monitor.watch(messages.clone()));
+        }
+        replicas(messages);
+    })
 }

@@ -27,7 +27,7 @@ pub use connection::{Connection, ConnectionContext};
 pub use election::ElectionNemesis;
 pub use endpoint::Bootstrap;
 pub use error::TransportError;
-pub use kafka_client::{KafkaClient, LogTransport, kafka_monitor};
+pub use kafka_client::{KafkaClient, LogTransport, kafka_monitor, with_topic_state_monitor};
 pub use key_value_client::KeyValueClient;
 pub use known_nodes::KnownNodes;
 
@@ -37,5 +37,4 @@ pub use registers::RegisterConnection;
 pub use remote::{RemoteCluster, RunningTopicMonitor, TopicMonitor, broker_name};
 pub use security::{AclResource, Security};
 pub use stream::Io;
-pub use topic_state_monitor::with_topic_state_monitor;
 pub use version_fallback::VersionFallback;

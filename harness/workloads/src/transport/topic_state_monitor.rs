@@ -8,12 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use plimsoll_checkers::history::events::{TopicConfig, TopicState};
-use plimsoll_engine::runner::real::{Message, Messages, Monitor};
+use plimsoll_engine::runner::real::{Message, Messages};
 use plimsoll_engine::session::{Event, NodeIndex, TopicReport};
 
 use super::connection::{Connection, ConnectionContext, REMOTE_TIMEOUT};
 use super::error::TransportError;
-use super::kafka_client::KafkaClient;
 use super::kafka_monitor::MONITOR_CLIENT;
 use crate::clients::{Request, Response};
 
@@ -21,21 +20,6 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// An existing cluster has other users.
 const REMOTE_INTERVAL: Duration = Duration::from_secs(1);
 const UNKNOWN_TOPIC: i16 = 3;
-
-/// Extends the monitor of the `replicas` to the topic of `client`, or to all topics.
-pub fn with_topic_state_monitor(
-    replicas: Monitor,
-    client: KafkaClient,
-    has_all_topics: bool,
-) -> Monitor {
-    Box::new(move |messages| {
-        for node in 0..client.nodes.iter().filter(|it| it.is_broker).count() {
-            let monitor = TopicStateMonitor::new(Arc::clone(&client.shared), node, has_all_topics);
-            tokio::spawn(monitor.watch(messages.clone()));
-        }
-        replicas(messages);
-    })
-}
 
 /// The monitor of one broker's view.
 pub(super) struct TopicStateMonitor {
