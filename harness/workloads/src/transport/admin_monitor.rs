@@ -36,7 +36,7 @@ async fn watch(node: NodeIndex, addr: SocketAddr, messages: &Messages) -> Result
             interval = POLL_EVERY;
         }
         let event = Event::Node { node, report };
-        if messages.send(Message::Event(event)).is_err() {
+        if messages.send(Message::Poll(event, Instant::now())).is_err() {
             return Ok(());
         }
         tokio::time::sleep(interval).await;

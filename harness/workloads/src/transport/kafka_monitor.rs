@@ -92,7 +92,11 @@ impl BrokerMonitor {
             let report = self.poll().await;
             let node = self.node;
             let event = Event::Node { node, report };
-            if self.messages.send(Message::Event(event)).is_err() {
+            if self
+                .messages
+                .send(Message::Poll(event, Instant::now()))
+                .is_err()
+            {
                 return;
             }
             tokio::time::sleep(self.pace.interval).await;

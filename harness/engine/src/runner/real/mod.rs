@@ -191,7 +191,9 @@ impl Runner {
                 }
                 _ = receiver.recv_many(&mut batch, BATCH) => {
                     for message in batch.drain(..) {
-                        if let Message::Event(Event::Node { node, report: Some(_) }) = &message {
+                        if let Message::Event(event) | Message::Poll(event, _) = &message
+                            && let Event::Node { node, report: Some(_) } = event
+                        {
                             nodes.responded(*node);
                         }
                         self.handle(message);
@@ -205,6 +207,16 @@ impl Runner {
         match message {
             Message::Event(event) if self.end.is_none() => self.step(event),
             Message::Event(_) => {}
+            Message::Poll(mut event, sent) => {
+                if let Event::Node {
+                    report: Some(report),
+                    ..
+                } = &mut event
+                {
+                    report.took_ms += took_ms(sent);
+                }
+                self.handle(Message::Event(event));
+            }
             Message::Failed(reason) => self.fail(reason),
         }
     }

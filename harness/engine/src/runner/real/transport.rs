@@ -12,6 +12,9 @@ use crate::session::{ClientId, Event, NodeIndex, Payload};
 pub enum Message {
     /// An event for the session.
     Event(Event),
+    /// An [`Event::Node`], and when it was sent. Its wait in the queue counts as part of the poll,
+    /// or the state would seem newer than it is.
+    Poll(Event, Instant),
     /// A harness failure, which ends the run.
     Failed(String),
 }
