@@ -36,7 +36,7 @@ pub fn blocks(key_column: &str, cells: &[&Cell]) -> Vec<Block> {
     vec![table.into(), Block::Note(note.to_owned())]
 }
 
-/// Replaces each range with the union of the ranges that cannot be told from it.
+/// Merges latency ranges that differ only by noise, and returns the merged range of each input.
 fn merge_within_noise(ranges: &[Option<Range>]) -> Vec<Option<Range>> {
     let mut sorted = Vec::from_iter(ranges.iter().flatten().copied());
     sorted.sort_by(|a, b| a[0].total_cmp(&b[0]));
