@@ -7,7 +7,7 @@ use std::fmt;
 
 use crate::validity::Validity;
 
-/// Whether one part of a result was tested.
+/// Whether one part of a result was tested. What the user left out is not a part.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Coverage {
     /// It was tested, whatever the test found.
@@ -16,8 +16,6 @@ pub enum Coverage {
     Untested(Gap),
     /// It cannot happen to the subject, as a rack outage cannot without racks.
     NotApplicable,
-    /// The user left it out.
-    Skipped,
 }
 
 /// What a result lacks to be a pass. It is displayed as `missing. remedy`, without a final period.
@@ -76,7 +74,7 @@ impl Conclusion {
             match part {
                 Coverage::Exercised => is_exercised = true,
                 Coverage::Untested(gap) => gaps.push(gap),
-                Coverage::NotApplicable | Coverage::Skipped => {}
+                Coverage::NotApplicable => {}
             }
         }
         if !is_exercised && gaps.is_empty() {
@@ -107,7 +105,7 @@ impl Conclusion {
 
 #[cfg(test)]
 mod tests {
-    use super::Coverage::{Exercised, NotApplicable, Skipped, Untested};
+    use super::Coverage::{Exercised, NotApplicable, Untested};
     use super::*;
 
     fn untested() -> Coverage {
@@ -115,8 +113,8 @@ mod tests {
     }
 
     #[test]
-    fn parts_that_do_not_apply_or_were_skipped_allow_a_pass() {
-        let conclusion = Conclusion::new(false, [NotApplicable, Exercised, Skipped]);
+    fn parts_that_do_not_apply_allow_a_pass() {
+        let conclusion = Conclusion::new(false, [NotApplicable, Exercised]);
         assert_eq!(conclusion.valid, Validity::Valid);
         assert_eq!(conclusion.reason(), None);
     }
@@ -131,7 +129,7 @@ mod tests {
 
     #[test]
     fn a_result_that_exercised_nothing_is_unknown() {
-        for parts in [vec![], vec![NotApplicable, Skipped]] {
+        for parts in [vec![], vec![NotApplicable]] {
             let reason = Conclusion::new(false, parts).reason();
             assert_eq!(reason.as_deref(), Some("nothing was tested"));
         }

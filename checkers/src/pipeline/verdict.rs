@@ -1,9 +1,9 @@
 //! Collects the findings and measurements of a pipeline workload.
 
 use super::facts::BrokerLoss;
+use crate::coverage::Conclusion;
 use crate::models::{Anomaly, Metric, Model, ModelVerdict, Unit};
 use crate::totals::Totals;
-use crate::validity::Validity;
 use crate::verdict::AnomalySummary;
 
 /// The maximum number of listed violations, and of listed permitted findings, per anomaly.
@@ -112,12 +112,12 @@ impl VerdictBuilder {
         // Reports quote the first finding, and a loss by the broker can cause all the others.
         let order = |it: &Anomaly| (it.is_permitted(), it.kind != super::input::LOST, it.time_ns);
         verdict.anomalies.sort_by_key(order);
-        if !verdict.violations.is_empty() {
-            verdict.valid = Validity::Invalid;
-            verdict.notes.extend(self.unknown_reasons);
-        } else if !self.unknown_reasons.is_empty() {
-            verdict.mark_unknown(self.unknown_reasons.join("; "));
+        let has_violation = !verdict.violations.is_empty();
+        if has_violation {
+            verdict.notes.extend(self.unknown_reasons.iter().cloned());
         }
+        let conclusion = Conclusion::of_run(has_violation, self.unknown_reasons);
+        (verdict.valid, verdict.reason) = (conclusion.valid, conclusion.reason());
         verdict
     }
 
@@ -140,6 +140,7 @@ impl VerdictBuilder {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::validity::Validity;
 
     #[test]
     fn only_an_unproven_permission_leaves_the_verdict_unknown() {

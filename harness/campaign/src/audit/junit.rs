@@ -52,9 +52,7 @@ fn case(manifest: &AuditManifest, incident: &IncidentResult) -> TestCase {
             TestResult::Skipped(format!("fails as in the baseline: {explanation}"))
         }
         Coverage::Untested(gap) => TestResult::Error(format!("not tested: {gap}")),
-        Coverage::NotApplicable | Coverage::Skipped => {
-            TestResult::Skipped(format!("does not apply: {explanation}"))
-        }
+        Coverage::NotApplicable => TestResult::Skipped(format!("does not apply: {explanation}")),
     };
     let evidence = summary
         .evidence
