@@ -269,7 +269,7 @@ impl Thresholds {
         let totals = &run.totals;
         let reason = if run.valid == Validity::Unknown {
             run.reason.as_deref().unwrap_or("the verdict is unknown")
-        } else if totals.faults.unwrap_or(0) == 0 && !run.detail.has_malformed_input() {
+        } else if totals.faults.unwrap_or(0) == 0 && run.detail.malformed_count.is_none() {
             "no fault was injected"
         } else if self.max_downtime_ms.is_some() && totals.unavailable_ms.is_none() {
             "--max-downtime is set, but producer downtime was not measured"

@@ -95,17 +95,8 @@ pub struct WorkloadFigures {
     pub missing_unacknowledged: Option<u64>,
     #[serde(default)]
     pub metrics: Vec<Metric>,
-    /// The number of unreadable inputs that were sent. An older log has only their metric.
+    /// The number of unreadable inputs that were sent.
     pub malformed_count: Option<u64>,
-}
-
-impl WorkloadFigures {
-    /// Returns whether an unreadable input took the place of a fault.
-    pub fn has_malformed_input(&self) -> bool {
-        // Frozen: this is what older logs contain, whatever the label is today.
-        const OLD_LABEL: &str = "malformed inputs";
-        self.malformed_count.is_some() || self.metrics.iter().any(|it| it.label == OLD_LABEL)
-    }
 }
 
 /// A measurement of the `app`, `group` and `txn` workloads, such as consumer lag.

@@ -107,7 +107,11 @@ mod tests {
         let out = tempfile::tempdir()?;
         let plan = r#"{"plimsoll": "0.1.0", "started_utc": "2026-01-01T00:00:00Z", "runs": 4,
             "shard": "1/2", "finished": false, "options": ["acks=1", "acks=all", "scenario=a b"]}"#;
-        fs::write(out.path().join("plan.json"), plan)?;
+        let version = Header::new(Default::default()).version;
+        fs::write(
+            out.path().join("plan.json"),
+            plan.replace("0.1.0", &version),
+        )?;
         let dir = CompareDir::resume(out.path(), |_| {})?;
         assert_eq!(
             dir.manifest.replay_command(),

@@ -77,6 +77,7 @@ impl<M: Resumable> CampaignDir<M> {
             .filter(|_| path.components().as_path().is_symlink());
         let path = target.as_deref().unwrap_or(path);
         let mut manifest = M::read(path)?;
+        manifest.header_mut().check_version(path)?;
         for (name, value) in manifest.identity() {
             secret::refuse_hidden(&format!("--resume: the stored {name}"), &value)
                 .map_err(UsageError)?;
@@ -212,6 +213,7 @@ fn read_complete_lines(path: &Path) -> anyhow::Result<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::super::manifest::{Header, Identity};
+    use super::super::shards::Shards;
     use super::*;
     use crate::shard::Shard;
 
@@ -254,6 +256,21 @@ mod tests {
         dir.append(&[None])?;
         assert_eq!(dir.records()?, [Some("a".to_owned()), None]);
         assert!(!Header::read(out.path())?.finished);
+        Ok(())
+    }
+
+    #[test]
+    fn the_results_of_another_version_are_neither_resumed_nor_merged() -> anyhow::Result<()> {
+        let out = tempfile::tempdir()?;
+        let merge = || Shards::<Header>::load(&[out.path().to_owned()]).map(drop);
+        let mut header = Header::new(Shard::WHOLE);
+        header.write(out.path())?;
+        merge().and(resume(out.path()))?;
+        header.version = env!("CARGO_PKG_VERSION").to_owned();
+        header.write(out.path())?;
+        for result in [merge(), resume(out.path()).map(drop)] {
+            assert!(result.is_err_and(|error| error.is::<UsageError>()));
+        }
         Ok(())
     }
 

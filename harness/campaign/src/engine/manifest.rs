@@ -4,8 +4,10 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use plimsoll_engine::run_dir::replace;
+use plimsoll_engine::usage::UsageError;
+use plimsoll_spec::scenario::INCIDENTS;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +16,7 @@ use crate::shard::Shard;
 /// The fields that every manifest has.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Header {
-    /// The version of plimsoll that started the campaign.
+    /// The version of plimsoll that started the campaign, and a checksum of its incidents.
     #[serde(rename = "plimsoll")]
     pub version: String,
     /// The start time in RFC 3339 format.
@@ -35,13 +37,28 @@ impl Header {
     /// Returns the header of a campaign that starts now.
     pub fn new(shard: Shard) -> Self {
         Self {
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: version(INCIDENTS),
             started_utc: humantime::format_rfc3339_seconds(SystemTime::now()).to_string(),
             shard,
             finished: false,
             merged: false,
             incomplete_shards: Vec::new(),
         }
+    }
+
+    /// Refuses to build on the campaign at `path` if another version started it. Its runs may have
+    /// passed tests that were weaker than those of the same name are now.
+    pub fn check_version(&self, path: &Path) -> anyhow::Result<()> {
+        let current = version(INCIDENTS);
+        ensure!(
+            self.version == current,
+            UsageError(format!(
+                "{} was started by plimsoll {}, and this is {current}; use that version, or start again",
+                path.display(),
+                self.version
+            ))
+        );
+        Ok(())
     }
 
     /// Claims an unused directory in `parent`, named after the start time and `command`. Creating it
@@ -57,6 +74,16 @@ impl Header {
         }
         path
     }
+}
+
+/// Returns a version such as `0.1.0+1a2b3c4d`. The checksum tells apart the builds between two
+/// releases whose incidents differ.
+fn version(incidents: &[(&str, &str)]) -> String {
+    let bytes = incidents.iter().flat_map(|(_, text)| text.bytes());
+    let checksum = bytes.fold(0_u32, |sum, byte| {
+        sum.wrapping_mul(31).wrapping_add(byte.into())
+    });
+    format!("{}+{checksum:08x}", env!("CARGO_PKG_VERSION"))
 }
 
 /// The names and values of the parameters on which all shards of a campaign must agree.
@@ -128,5 +155,11 @@ mod tests {
         let (parent, header) = (tempfile::tempdir().unwrap(), Header::new(Shard::default()));
         let claim = || header.unused_dir(&parent.path().join("results"), "audit");
         assert_ne!(claim(), claim());
+    }
+
+    #[test]
+    fn the_version_changes_with_the_steps_of_an_incident() {
+        let of = |steps| version(&[("rack-outage", steps)]);
+        assert_ne!(of("one rack"), of("each rack"));
     }
 }

@@ -36,10 +36,8 @@ impl<M: Manifest> StoredShard<M> {
     fn new(path: &Path, mut manifest: M) -> anyhow::Result<Self> {
         let mut header = manifest.header_mut().clone();
         header.finished &= !M::is_running(path);
-        let mut identity = vec![
-            ("number of shards", header.shard.count.to_string()),
-            ("version of plimsoll", header.version.clone()),
-        ];
+        header.check_version(path)?;
+        let mut identity = vec![("number of shards", header.shard.count.to_string())];
         identity.extend(manifest.identity());
         Ok(Self {
             path: path.to_owned(),
