@@ -4,14 +4,16 @@
 //! turn does not prevent a pass. One that had its turn needs a conclusive run.
 
 use plimsoll_checkers::{Conclusion, Coverage, Gap, Validity};
-use plimsoll_clusters::capabilities;
+use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::exit::Exit;
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_report::numbers::{count, counted};
 use plimsoll_report::text::{join, text_if, truncate};
 
+use super::generate::theme_refusal;
 use super::ledger::{Ledger, Outcomes};
 use super::manifest::{SoakManifest, Source};
+use super::suite::Cell;
 
 /// Fewer inconclusive runs than this can be chance, even in a short soak.
 const INCONCLUSIVE_RUNS_MIN: u64 = 3;
@@ -39,8 +41,9 @@ pub fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Concl
     let gaps = untested_cells(ledger)
         .into_iter()
         .chain(mostly_inconclusive(total))
-        .chain(refused_themes(ledger))
+        .chain(refused_themes(ledger, manifest))
         .chain(refused_fault(ledger, manifest))
+        .chain(no_fault(ledger, manifest))
         .chain(shards.chain(unfinished).map(Gap::from));
     let runs = (total.conclusive() > 0).then_some(Coverage::Exercised);
     Conclusion::new(total.invalid > 0, gaps.map(Coverage::Untested).chain(runs))
@@ -86,11 +89,21 @@ fn mostly_inconclusive(total: Outcomes) -> Option<Gap> {
     })
 }
 
-/// Returns a gap for the themes of which the system has refused every scenario.
-fn refused_themes(ledger: &Ledger) -> Option<Gap> {
-    let has_run = |theme: &str| ledger.cells.iter().any(|it| it.name == theme);
-    let refused = ledger.refusals.iter().filter(|(it, _)| !has_run(it));
-    let (names, reasons): (Vec<_>, Vec<_>) = refused.unzip();
+/// Returns a gap for the themes without a run that the system has refused: either their own scenarios,
+/// or something that they need and another theme tried first.
+fn refused_themes(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
+    let refusal = |theme| {
+        let own = ledger.refusals.get(theme).map(String::as_str);
+        Some((
+            theme,
+            own.or_else(|| theme_refusal(theme, &ledger.experience))?,
+        ))
+    };
+    let refused = ledger
+        .without_runs(&manifest.themes)
+        .into_iter()
+        .filter_map(refusal);
+    let (names, reasons): (Vec<&str>, Vec<&str>) = refused.unzip();
     let (reason, names) = (reasons.first()?, join(names, ", "));
     Some(Gap::new(
         format!("these themes could not run: {names} ({reason})"),
@@ -112,6 +125,26 @@ fn refused_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
             format!("no {} fault could be injected ({reason})", kind.name()),
             "Remove the cause, or choose the faults with --faults",
         ))
+    })
+}
+
+/// Returns a gap if the runs recorded no fault, unless the user asked for none.
+fn no_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
+    let is_baseline = |cell: &Cell| {
+        let spec = resolve(&cell.overrides);
+        spec.is_ok_and(|it| !it.faults().any(|_| true))
+    };
+    let are_baselines = || {
+        manifest
+            .to_suite()
+            .is_ok_and(|it| it.cells.iter().all(is_baseline))
+    };
+    let total = &ledger.total;
+    (total.outcomes.conclusive() > 0 && total.faults == Some(0) && !are_baselines()).then(|| {
+        Gap::new(
+            "no fault was recorded, so fault tolerance was not tested",
+            "Resume the soak with more runs",
+        )
     })
 }
 
@@ -179,16 +212,47 @@ mod tests {
 
     #[test]
     fn a_refused_theme_prevents_a_pass_but_one_that_never_had_its_turn_does_not() {
-        let mut ledger = ledger(&[Valid]);
-        let reason = |ledger: &Ledger| conclude(ledger, &manifest(), Phase::Finished).reason();
-        assert_eq!(reason(&ledger), None);
-        ledger.add(&Record {
-            status: Refused,
-            finding: "no data directory".to_owned(),
-            ..passed(1, "power")
-        });
-        let gap = reason(&ledger).expect("a gap");
-        assert!(gap.contains("power (no data directory)"), "{gap}");
+        let mut manifest = manifest();
+        manifest.themes = ["power", "fsync", "producer", "group"]
+            .map(String::from)
+            .into();
+        let reason = |ledger: &Ledger| conclude(ledger, &manifest, Phase::Finished).reason();
+        assert_eq!(reason(&ledger(&[Valid])), None);
+        for (cell, need, themes) in [
+            ("power", "rate=100", "power"),
+            ("a", "power", "power, fsync"),
+            ("a", "flush=batch", "fsync"),
+            ("a", "drop-response", "producer"),
+            ("a", "client=java", "group"),
+        ] {
+            let mut ledger = ledger(&[Valid]);
+            ledger.add(&Record {
+                status: Refused,
+                finding: "why".to_owned(),
+                needs: vec![need.to_owned()],
+                ..passed(1, cell)
+            });
+            let gap = reason(&ledger).expect(need);
+            assert!(gap.contains(&format!("run: {themes} (why)")), "{gap}");
+        }
+    }
+
+    #[test]
+    fn a_soak_without_a_fault_passes_only_if_the_user_asked_for_none() {
+        for (options, faults, expected) in [
+            ("faults=kill", 0, Validity::Unknown),
+            ("faults=kill", 1, Validity::Valid),
+            ("faults=none", 0, Validity::Valid),
+        ] {
+            let (mut ledger, mut manifest) = (ledger(&[]), manifest());
+            (manifest.source, manifest.options) = (Source::Test, options.parse().expect(options));
+            ledger.add(&Record {
+                faults: Some(faults),
+                ..passed(0, "a")
+            });
+            let valid = conclude(&ledger, &manifest, Phase::Finished).valid;
+            assert_eq!(valid, expected, "{options}");
+        }
     }
 
     #[test]

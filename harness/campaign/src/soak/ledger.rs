@@ -330,6 +330,16 @@ impl Ledger {
         self.runs.first_free(&self.taken_runs)
     }
 
+    /// Returns those of `themes` that have had no run.
+    pub fn without_runs<'t>(&self, themes: &'t [String]) -> Vec<&'t str> {
+        let has_no_run = |theme: &&str| self.cells.iter().all(|it| it.name != *theme);
+        themes
+            .iter()
+            .map(String::as_str)
+            .filter(has_no_run)
+            .collect()
+    }
+
     /// Returns whether any canary round ended without detecting its bug.
     pub fn missed_canary(&self) -> bool {
         self.canaries.iter().any(|canary| canary.missed > 0)

@@ -86,10 +86,14 @@ impl Experience {
         }
     }
 
+    /// Returns the error that `need` caused, if it is no longer tried.
+    pub fn refusal(&self, need: &str) -> Option<&str> {
+        let (blame, error) = self.suspects.get(need)?;
+        (*blame >= BLAME_MAX).then_some(error.as_str())
+    }
+
     pub fn is_refused(&self, need: &str) -> bool {
-        self.suspects
-            .get(need)
-            .is_some_and(|(blame, _)| *blame >= BLAME_MAX)
+        self.refusal(need).is_some()
     }
 
     /// Iterates over the features that are no longer tried, and the errors that they caused.

@@ -28,7 +28,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use self::episode::Builder;
 pub use self::experience::{CORPUS_FILE, Experience, StoredCorpus};
 use self::subject::Subject;
-use self::theme::{Candidate, Theme};
+use self::theme::{Candidate, THEMES, Theme};
 use super::plan::{Episode, Plan};
 use crate::shard::Shard;
 
@@ -43,6 +43,14 @@ const FRESH_RUNS: u64 = 3;
 pub fn theme_names(given: &Overrides) -> anyhow::Result<Vec<String>> {
     let themes = Subject::new(given)?.candidates();
     Ok(themes.iter().map(|it| it.theme.name.to_owned()).collect())
+}
+
+/// Returns the error because of which the theme with this name is no longer tried, if it is not.
+pub fn theme_refusal<'e>(name: &str, experience: &'e Experience) -> Option<&'e str> {
+    THEMES
+        .iter()
+        .find(|it| it.name == name)?
+        .refusal(experience)
 }
 
 /// Generates scenarios for one system.
@@ -70,7 +78,8 @@ impl Generator {
     /// Returns the theme that is furthest behind its share of the runs, so that each comes once before any
     /// comes twice.
     fn theme(&self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<&'static Theme> {
-        let mut themes = Vec::from_iter(self.themes.iter().filter(|it| !it.is_refused(experience)));
+        let mut themes = Vec::from_iter(&self.themes);
+        themes.retain(|it| it.theme.refusal(experience).is_none());
         // Until an unknown system has run the plainest theme, a failure says nothing about the others.
         if !self.subject.is_bundled() && !experience.has_verdict() {
             themes.truncate(1);
@@ -90,8 +99,8 @@ impl Generator {
 
     /// Returns whether every theme that the system accepts has had a run.
     pub fn has_tried_all(&self, experience: &Experience) -> bool {
-        let mut themes = self.themes.iter();
-        themes.all(|it| experience.runs(it.theme.name) > 0 || it.is_refused(experience))
+        let mut themes = self.themes.iter().map(|it| it.theme);
+        themes.all(|it| experience.runs(it.name) > 0 || it.refusal(experience).is_some())
     }
 
     /// Returns the next scenario, unless the system has refused every theme.

@@ -164,11 +164,7 @@ impl Subject {
             self.options.workload.properties().has_user_clients || self.names_client();
         let candidate = |theme: &'static Theme| {
             let weight = Some(theme.weights[usize::from(is_about_client)]).filter(|it| *it > 0)?;
-            Some(Candidate {
-                theme,
-                weight,
-                base: self.base(theme)?,
-            })
+            self.base(theme).map(|_| Candidate { theme, weight })
         };
         THEMES.iter().filter_map(candidate).collect()
     }

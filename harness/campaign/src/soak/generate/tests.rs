@@ -177,7 +177,12 @@ fn a_refused_operation_does_not_end_the_others() {
             .iter()
             .any(|kind| kind.is_operation())
     });
-    assert!(!themes.is_empty() && themes.iter().all(|it| !it.is_refused(&experience)));
+    assert!(
+        !themes.is_empty()
+            && themes
+                .iter()
+                .all(|it| it.theme.refusal(&experience).is_none())
+    );
 }
 
 #[test]

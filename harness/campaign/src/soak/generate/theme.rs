@@ -391,6 +391,23 @@ impl Theme {
             true => later,
         }
     }
+
+    /// Returns the error with which the system has refused something that every run of the theme needs.
+    pub fn refusal<'e>(&self, experience: &'e Experience) -> Option<&'e str> {
+        let workload = match self.workload {
+            "" | "log" => String::new(),
+            name => format!("workload={name} {DEFAULT_CLIENT}"),
+        };
+        let base = format!("{workload} {}", self.requires);
+        let base: Overrides = base.parse().unwrap_or_default();
+        let of_setting = base
+            .iter()
+            .find_map(|it| experience.refusal(&it.to_string()));
+        // An operation stands for all of them, and a system refuses them one by one.
+        let of_kind = |it: FaultKind| experience.refusal(it.name()).filter(|_| !it.is_operation());
+        let of_kinds: Option<Vec<_>> = (self.own_kinds)().into_iter().map(of_kind).collect();
+        of_setting.or(of_kinds.and_then(|errors| errors.first().copied()))
+    }
 }
 
 /// A theme that the options allow.
@@ -398,22 +415,6 @@ pub struct Candidate {
     pub theme: &'static Theme,
     /// Its relative frequency.
     pub weight: u32,
-    /// The settings of all its runs.
-    pub base: Overrides,
-}
-
-impl Candidate {
-    /// Returns whether the system has refused something that every run of the theme needs.
-    pub fn is_refused(&self, experience: &Experience) -> bool {
-        let kinds = (self.theme.own_kinds)();
-        // An operation stands for all of them, and a system refuses them one by one.
-        let is_refused = |it: &FaultKind| !it.is_operation() && experience.is_refused(it.name());
-        !kinds.is_empty() && kinds.iter().all(is_refused)
-            || self
-                .base
-                .iter()
-                .any(|it| experience.is_refused(&it.to_string()))
-    }
 }
 
 /// Returns whether some theme can have `setting`.

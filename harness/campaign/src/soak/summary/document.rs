@@ -12,7 +12,7 @@ use plimsoll_spec::Invocation;
 use plimsoll_spec::options::shell_quote;
 
 use super::format::{bytes, excerpt, kib_as_mib, seconds};
-use super::{Phase, Summary, pending_themes, search};
+use super::{Phase, Summary, search};
 use crate::soak::ledger::{CanaryTally, Ledger};
 use crate::soak::manifest::Source;
 use crate::soak::record::Record;
@@ -66,7 +66,7 @@ impl Summary<'_> {
     }
 
     fn pending_themes(&self) -> Block {
-        let pending = pending_themes(self.ledger, self.manifest);
+        let pending = self.ledger.without_runs(&self.manifest.themes);
         let note = format!("Themes that did not run: {}.", pending.join(", "));
         Block::Note(text_if(!pending.is_empty(), note))
     }

@@ -75,7 +75,13 @@ pub fn headline(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Strin
     let label = text_if(conclusion.valid == Validity::Unknown, "Inconclusive: ");
     let gaps = conclusion.gaps.iter().map(|it| capitalize(&it.to_string()));
     let opening = [label + &result(ledger), sample_size(ledger, manifest)];
-    join(opening.into_iter().chain(gaps).chain(caveats(ledger)), ". ") + "."
+    join(
+        opening
+            .into_iter()
+            .chain(gaps)
+            .chain(caveats(ledger, conclusion.valid)),
+        ". ",
+    ) + "."
 }
 
 /// Says how many themes ran. For a suite, it says how many configurations did, unless all did.
@@ -90,13 +96,6 @@ fn sample_size(ledger: &Ledger, manifest: &SoakManifest) -> String {
         (0, cells) => text_if((1..cells).contains(&started), of(cells, "configuration")),
         (themes, _) => of(themes, "theme"),
     }
-}
-
-/// Returns the themes that have had no run.
-fn pending_themes<'m>(ledger: &Ledger, manifest: &'m SoakManifest) -> Vec<&'m str> {
-    let themes = manifest.themes.iter().map(String::as_str);
-    let is_pending = |theme: &&str| ledger.cells.iter().all(|it| it.name != *theme);
-    themes.filter(is_pending).collect()
 }
 
 fn result(ledger: &Ledger) -> String {
@@ -128,7 +127,7 @@ fn result(ledger: &Ledger) -> String {
 }
 
 /// Returns the reasons to distrust a lack of violations. Those that do not apply are empty.
-fn caveats(ledger: &Ledger) -> [String; 2] {
+fn caveats(ledger: &Ledger, valid: Validity) -> [String; 2] {
     let has_result = ledger.total.outcomes.conclusive() > 0;
     let is_pending = ledger
         .canaries
@@ -140,8 +139,8 @@ fn caveats(ledger: &Ledger) -> [String; 2] {
         false => text_if(has_result && is_pending, "A canary has not been caught yet"),
     };
     let no_faults = text_if(
-        has_result && ledger.total.faults == Some(0),
-        "No fault was recorded, so fault tolerance was not tested",
+        valid == Validity::Valid && ledger.total.faults == Some(0),
+        "No fault was requested, so fault tolerance was not tested",
     );
     [canary, no_faults]
 }
@@ -234,7 +233,10 @@ mod tests {
             headline(&ledger, &manifest, Phase::Finished),
             "No violation in 1 run. 1 of 3 themes ran."
         );
-        assert_eq!(pending_themes(&ledger, &manifest), ["replication", "disk"]);
+        assert_eq!(
+            ledger.without_runs(&manifest.themes),
+            ["replication", "disk"]
+        );
     }
 
     #[test]
