@@ -6,11 +6,15 @@ use plimsoll_engine::session::key;
 use plimsoll_engine::system::Layout;
 use plimsoll_engine::usage::{not_applicable, unsupported};
 use plimsoll_nemesis::faults::{FaultKind, Need, OperationKind, Plane, TargetRole, instance_name};
+use plimsoll_nemesis::schedule::script::flatten;
 
 use crate::options::{Key, Options};
 use crate::planned_faults::PlannedFaults;
 use crate::run_spec::RunSpec;
-use crate::scenario::{RunBounds, Scenario};
+use crate::scenario::{INCIDENTS, RunBounds, Scenario, selectors};
+
+/// The smallest controller quorum that survives the loss of a voter.
+const TOLERANT_QUORUM: usize = 3;
 
 /// Returns a message if a fault does not fit the workload, or an option has no fault to apply to.
 pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
@@ -94,9 +98,33 @@ pub fn check_nodes(
     };
     if let Some(layout) = layout {
         check_racks(options, scenario, layout)?;
+        scenario.map_or(Ok(()), |it| check_voting_leader(options, it, layout))?;
     }
     let problem = scenario.and_then(|it| it.on_topic(&options.topic).bounds_error(&bounds));
     problem.map(unsupported).map_or(Ok(()), Err)
+}
+
+/// An incident picks a leader that is also a voter, because its failure can stop the quorum. If the
+/// other brokers can lead every partition, the placement of the replicas would decide the result.
+fn check_voting_leader(
+    options: &Options,
+    scenario: &Scenario,
+    layout: &Layout,
+) -> anyhow::Result<()> {
+    let is_incident = INCIDENTS.iter().any(|(name, _)| *name == scenario.name);
+    let mut targets = flatten(&scenario.steps)
+        .into_iter()
+        .flat_map(|it| selectors(&it.action));
+    let hits_leader = targets.any(|it| it.role == TargetRole::Leader);
+    let (voters, others): (Vec<_>, Vec<_>) = layout.nodes.iter().partition(|it| it.is_controller);
+    let is_fragile = voters.len() < TOLERANT_QUORUM && voters.iter().any(|it| it.is_broker);
+    if is_incident && hits_leader && is_fragile && usize::from(options.partitions) <= others.len() {
+        return Err(unsupported(format!(
+            "the result depends on whether the leader is also a controller; add --partitions {} so that every broker leads one",
+            layout.nodes.iter().filter(|it| it.is_broker).count()
+        )));
+    }
+    Ok(())
 }
 
 fn check_racks(
@@ -133,4 +161,30 @@ fn check_racks(
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::options::Overrides;
+
+    #[test]
+    fn an_incident_is_not_tested_if_the_only_voter_may_lead_no_partition() {
+        for (name, voters, partitions, is_tested) in [
+            ("audit-broker-crash", 1, 4, false),
+            ("audit-broker-crash", 1, 5, true),
+            ("audit-broker-crash", 3, 1, true),
+            ("audit-controller-loss", 1, 4, true),
+            ("two-quick-failovers", 1, 4, true),
+        ] {
+            let mut layout = Layout::new(5, 0);
+            for (index, node) in layout.nodes.iter_mut().enumerate() {
+                node.is_controller = index < voters;
+            }
+            let given: Overrides = format!("partitions={partitions}").parse().unwrap();
+            let scenario = crate::scenario::find(name.as_ref()).unwrap();
+            let result = check_nodes(&given.options(), Some(&scenario), Some(&layout));
+            assert_eq!(result.is_ok(), is_tested, "{name}: {result:?}");
+        }
+    }
 }
