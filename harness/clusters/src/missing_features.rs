@@ -42,3 +42,39 @@ impl MissingFeatureFiles {
         Ok(features)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_broker::kafka::{FeatureKind as Written, MissingFeature as WrittenFeature};
+    use plimsoll_checkers::history::events::FeatureKind;
+
+    use super::*;
+
+    #[test]
+    fn reads_every_kind_of_feature_that_the_broker_writes() -> anyhow::Result<()> {
+        use Written::{Api, Capability, RemovedVersion, TopicSetting, Version};
+
+        let dir = tempfile::tempdir()?;
+        let path = dir.path().join(FILE);
+        let files = MissingFeatureFiles(vec![path.clone()]);
+        assert!(files.read()?.is_empty());
+        for kind in [Capability, Api, Version, RemovedVersion, TopicSetting] {
+            let name = "name".to_owned();
+            let written = WrittenFeature {
+                kind,
+                name: name.clone(),
+            };
+            std::fs::write(&path, serde_json::to_string(&written)? + "\n")?;
+            // A kind that is added to the broker does not compile until it is listed here.
+            let kind = match kind {
+                Capability => FeatureKind::Capability,
+                Api => FeatureKind::Api,
+                Version => FeatureKind::Version,
+                RemovedVersion => FeatureKind::RemovedVersion,
+                TopicSetting => FeatureKind::TopicSetting,
+            };
+            assert_eq!(files.read()?, [MissingFeature { kind, name }].into());
+        }
+        Ok(())
+    }
+}
