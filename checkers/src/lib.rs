@@ -69,6 +69,7 @@ pub use measures::{
     Measures, RemovedRecords, realtime_lag,
 };
 pub use models::Anomaly;
+pub use run_status::missing_features;
 pub use statistics::{quantile, with_separators};
 pub use stored::{Stored, StoredFinding, StoredVerdict};
 pub use totals::Totals;

@@ -1,8 +1,11 @@
 //! Detects runs that did not go as planned: harness failures, failed restarts, unfinished scenarios,
-//! early stops and missing features.
+//! faults that could not be injected, early stops and missing features.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::events::{
-    AfterExit, HarnessFailed, MissingFeature, NodeExit, ScenarioIncomplete, Stopped,
+    AfterExit, FaultEvent, FaultPhase, HarnessFailed, MissingFeature, NodeExit, ScenarioIncomplete,
+    Stopped,
 };
 use crate::history::{History, Observation, Op};
 
@@ -30,12 +33,38 @@ pub(crate) fn faults_incomplete(history: &History) -> Option<String> {
     if let Some(exit) = history.ops().iter().find_map(failed_restart) {
         return Some(describe_failed_restart(&exit));
     }
-    let reason = recorded_reason(history, |it: ScenarioIncomplete| it.reason)?;
-    Some(format!("the scenario did not finish: {reason}"))
+    match recorded_reason(history, |it: ScenarioIncomplete| it.reason) {
+        Some(reason) => Some(format!("the scenario did not finish: {reason}")),
+        None => failed_fault_kinds(history),
+    }
+}
+
+/// Names the required kinds of fault of which every attempt failed, if there are any.
+///
+/// Random faults are a sample, so a kind whose turn never came is not one of them.
+pub(crate) fn failed_fault_kinds(history: &History) -> Option<String> {
+    let header = history.header()?;
+    header.fault_goal.filter(|goal| goal.needs_each_kind)?;
+    let (mut skipped, mut installed) = (BTreeMap::new(), BTreeSet::new());
+    for op in history.ops() {
+        match FaultEvent::from_op(op).map(|event| event.phase) {
+            Some(FaultPhase::Skipped { reason }) => _ = skipped.entry(&op.f).or_insert(reason),
+            Some(FaultPhase::Installed { .. }) => _ = installed.insert(&op.f),
+            _ => {}
+        }
+    }
+    skipped.retain(|kind, _| header.fault_kinds.contains(kind) && !installed.contains(kind));
+    let failed = skipped.iter().map(|(kind, why)| format!("{kind} ({why})"));
+    (!skipped.is_empty()).then(|| {
+        format!(
+            "these faults could not be injected: {}. Remove the cause, raise --time-limit, or remove them from --faults",
+            Vec::from_iter(failed).join(", ")
+        )
+    })
 }
 
 /// Explains what clients asked the built-in broker for in vain, if they did.
-pub(crate) fn missing_features(history: &History) -> Option<String> {
+pub fn missing_features(history: &History) -> Option<String> {
     let features = history.observations::<MissingFeature>();
     MissingFeature::explain(&features.map(|(_, it)| it).collect())
 }

@@ -23,7 +23,7 @@ impl LogStream {
         }
         StreamResult {
             torn_line: None,
-            nemesis_ops: Vec::from_iter(self.stop.take()),
+            nemesis_ops: std::mem::take(&mut self.status_ops),
             has_observations: false,
             consistency: self.consistency(),
             suspicions: std::mem::take(&mut self.suspicions),

@@ -93,8 +93,9 @@ pub struct LogStream {
     cluster: ClusterState,
     suspicions: Vec<Suspicion>,
     pass: Pass,
-    /// The operation that records an early stop.
-    stop: Option<Op>,
+    /// The operations that say how the run went: an early stop, and for each kind of fault the first
+    /// that was injected and the first that was skipped.
+    status_ops: Vec<Op>,
     /// The number of events so far, which serves as a logical clock.
     stamp: u64,
     index: Option<u64>,
@@ -121,7 +122,7 @@ impl LogStream {
             cluster: ClusterState::default(),
             suspicions: Vec::new(),
             pass: Pass::Plain,
-            stop: None,
+            status_ops: Vec::new(),
             stamp: 0,
             index: None,
             time: 0,

@@ -3,7 +3,8 @@
 use super::event::{Event, EventKind, FetchResponse};
 use super::{LogStream, NO_PARTITION, Pass, client_number};
 use crate::history::events::{
-    HarnessFailed, MissingFeature, ScenarioIncomplete, Settled, Stopped, TopicChange, TopicDeleted,
+    FaultEvent, FaultPhase, HarnessFailed, MissingFeature, ScenarioIncomplete, Settled, Stopped,
+    TopicChange, TopicDeleted,
 };
 use crate::history::{Observation, Op, OpType, Process};
 use crate::run_status::failed_restart;
@@ -111,10 +112,21 @@ impl LogStream {
         self.step_read(&event, op.index, &response, records)
     }
 
-    fn nemesis(&mut self, op: &Op) {
-        if Stopped::is(op) {
-            self.stop.get_or_insert_with(|| op.clone());
+    fn keep_status(&mut self, op: &Op) {
+        let was_injected = |op: &Op| match FaultEvent::from_op(op)?.phase {
+            FaultPhase::Installed { .. } => Some(true),
+            FaultPhase::Skipped { .. } => Some(false),
+            FaultPhase::Started | FaultPhase::Healed { .. } => None,
+        };
+        let outcome = was_injected(op);
+        let is_alike = |kept: &Op| kept.f == op.f && was_injected(kept) == outcome;
+        if (Stopped::is(op) || outcome.is_some()) && !self.status_ops.iter().any(is_alike) {
+            self.status_ops.push(op.clone());
         }
+    }
+
+    fn nemesis(&mut self, op: &Op) {
+        self.keep_status(op);
         if ScenarioIncomplete::is(op) {
             self.require_full_check("a scenario that did not finish");
         }

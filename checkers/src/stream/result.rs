@@ -11,7 +11,7 @@ use crate::history::{Header, History, Op};
 use crate::level::Level;
 use crate::measures::Measures;
 use crate::other_topics::OtherTopics;
-use crate::run_status::stopped;
+use crate::run_status::{failed_fault_kinds, stopped};
 
 /// A possible anomaly, or another reason that the history needs a full check.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -49,7 +49,7 @@ pub struct StreamResult {
     pub header: Option<Header>,
     /// The number of the last line if it was incomplete and dropped.
     pub torn_line: Option<u64>,
-    /// The nemesis operations. Only a [`StreamReader`](super::StreamReader) keeps more than a stop.
+    /// The nemesis operations. Only a [`StreamReader`](super::StreamReader) keeps all of them.
     pub(super) nemesis_ops: Vec<Op>,
     /// Whether they include the monitor's observations, which are dropped if they are too large.
     pub has_observations: bool,
@@ -84,7 +84,7 @@ impl StreamResult {
             loss_evidence,
             consistency: self.consistency,
             measures: self.measures,
-            unknown_reasons: missed_goal.into_iter().collect(),
+            unknown_reasons: Vec::from_iter(failed_fault_kinds(&history).or(missed_goal)),
             harness_failure: None,
             stopped: stopped(&history),
             seed: self.header.map(|header| header.seed),

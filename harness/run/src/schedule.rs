@@ -92,6 +92,7 @@ pub fn fault_goal(run: Run<'_>) -> Option<FaultGoal> {
             requires: Requirement::Change,
             detection_ms: 0,
             suggested_time_limit_ms: 0,
+            needs_each_kind: false,
         });
     }
     if run.spec.scenario().is_some()
@@ -131,6 +132,8 @@ pub fn fault_goal(run: Run<'_>) -> Option<FaultGoal> {
         requires,
         detection_ms,
         suggested_time_limit_ms: (TIME_LIMIT_FACTOR * detection_ms).max(2 * limit_ms),
+        // Triggered faults overlap, so one often finds its target down, or its trigger never fires.
+        needs_each_kind: run.spec.is_set(Key::Faults) && !options.triggered_faults,
     })
 }
 

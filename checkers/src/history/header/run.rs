@@ -49,6 +49,9 @@ pub struct FaultGoal {
     pub detection_ms: u64,
     /// The time limit to suggest if the goal was missed, in milliseconds.
     pub suggested_time_limit_ms: u64,
+    /// Whether each kind of fault whose turn came must have been injected at least once.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_each_kind: bool,
 }
 
 /// Whether a scenario should lose acknowledged records or, with acks=0, any records.

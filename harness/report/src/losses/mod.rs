@@ -29,7 +29,7 @@ pub(crate) use ranges::{LostRange, fault_labels};
 pub(crate) use recovery::{DurationSummary, Recovery};
 pub use sequence::event_sequence;
 
-pub(crate) use uninjected::uninjected_faults;
+pub(crate) use uninjected::{UninjectedFault, uninjected_faults};
 
 /// The entry in a verdict's `unmeasured` list if the times of acknowledgments were not kept.
 pub const TO_FIRST_ACK: &str = "to_first_ack_ms";
@@ -63,7 +63,7 @@ pub(crate) struct LossReport {
     pub smallest_isr: Option<usize>,
     pub recoveries: Vec<Recovery>,
     pub by_kind: Vec<recovery::FaultKindSummary>,
-    pub uninjected: Vec<uninjected::UninjectedFault>,
+    pub uninjected: Vec<UninjectedFault>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub disks: Option<DiskAnalysis>,
     /// What changed in the cluster. `None` unless the harness did not start it.

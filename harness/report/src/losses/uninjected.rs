@@ -8,9 +8,9 @@ use serde::Serialize;
 use crate::events::RunEvents;
 use crate::text::join;
 
-#[derive(Serialize)]
+#[derive(Clone, Serialize)]
 pub(crate) struct UninjectedFault {
-    fault: String,
+    pub fault: String,
     was_scheduled: bool,
     /// The reason that the first scheduled fault was skipped.
     #[serde(skip_serializing_if = "String::is_empty")]

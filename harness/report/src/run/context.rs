@@ -8,7 +8,7 @@ use plimsoll_checkers::{AnomalySummary, AnyVerdict, EvaluatedFinding};
 
 use crate::document::{Block, Cell, Section};
 use crate::events::RunEvents;
-use crate::losses::{LossReport, uninjected_faults};
+use crate::losses::{LossReport, UninjectedFault, uninjected_faults};
 use crate::meta::RunMeta;
 use crate::numbers::{counted, seconds};
 use crate::text::text_if;
@@ -76,13 +76,18 @@ impl Context<'_> {
         Section::new("Timeline", blocks)
     }
 
-    /// Lists the kinds of fault that were requested but never injected.
-    pub fn uninjected_faults(&self) -> Block {
-        let faults = match self.verdict {
+    /// Returns the kinds of fault that were requested but never injected.
+    pub fn uninjected(&self) -> Vec<UninjectedFault> {
+        match self.verdict {
             // The loss report knows whether a streaming check discarded the nemesis operations.
-            AnyVerdict::Log(_) => &self.losses.uninjected,
-            _ => &uninjected_faults(self.history, self.events),
-        };
+            AnyVerdict::Log(_) => self.losses.uninjected.clone(),
+            _ => uninjected_faults(self.history, self.events),
+        }
+    }
+
+    /// Lists them with their reasons.
+    pub fn uninjected_faults(&self) -> Block {
+        let faults = self.uninjected();
         Block::List(faults.iter().map(|fault| fault.describe().into()).collect())
     }
 }

@@ -1,7 +1,7 @@
 //! The parts of the headline and summary that all workloads share.
 
 use maud::html;
-use plimsoll_checkers::{AnomalySummary, AnyVerdict, Component};
+use plimsoll_checkers::{AnomalySummary, AnyVerdict, Component, Validity, missing_features};
 
 use super::context::{Context, Medium};
 use super::environment::facts;
@@ -77,7 +77,29 @@ pub(super) fn responsible_component(context: &Context<'_>) -> Option<Component> 
     (first != Component::Unknown && components.all(|other| other == first)).then_some(first)
 }
 
-/// Adds an early stop, an enabled bug, the scenario, the settings and the replay command.
+/// Returns a sentence that limits what the verdict shows, or an empty one.
+fn caveat(context: &Context<'_>) -> String {
+    let has_random_faults = context
+        .history
+        .header()
+        .is_some_and(|it| it.fault_goal.is_some());
+    match (context.verdict.valid(), context.verdict) {
+        (Validity::Valid, _) if has_random_faults => {
+            let kinds = join(context.uninjected().iter().map(|it| &it.fault), ", ");
+            text_if(
+                !kinds.is_empty(),
+                format!("These faults did not run: {kinds}."),
+            )
+        }
+        // An unknown verdict has this among its reasons, and a pipeline's among its notes.
+        (Validity::Invalid, AnyVerdict::Log(_)) => {
+            sentence(&missing_features(context.history).unwrap_or_default())
+        }
+        _ => String::new(),
+    }
+}
+
+/// Adds an early stop, a caveat, an enabled bug, the scenario, the settings and the replay command.
 pub(super) fn add_run_details(document: &mut Document, context: &Context<'_>) {
     let Context { verdict, meta, .. } = context;
     let headline = &mut document.headline;
@@ -89,6 +111,7 @@ pub(super) fn add_run_details(document: &mut Document, context: &Context<'_>) {
             headline.explanation = join([&sentence(stopped), &headline.explanation], " ");
         }
     }
+    headline.explanation = join([&headline.explanation, &caveat(context)], " ");
     let workload = match verdict {
         AnyVerdict::Log(_) => "workload log".to_owned(),
         AnyVerdict::KeyValue(store) => format!("workload {}", store.model.name()),

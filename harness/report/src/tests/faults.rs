@@ -1,5 +1,7 @@
 //! Tests the extraction and labeling of faults.
 
+use plimsoll_checkers::history::{Op, OpType, Process};
+use plimsoll_checkers::{check, check_full};
 use serde_json::json;
 
 use super::script::Script;
@@ -73,4 +75,40 @@ fn requested_faults_that_were_never_injected_are_listed() {
         }
     }
     assert_contains(&formats(Script::two_acks())[0], &["kill: never scheduled"]);
+}
+
+#[test]
+fn a_requested_fault_that_always_failed_prevents_a_pass_and_one_without_a_turn_is_named() {
+    let report = |needs_each_kind: bool, later_kind: &str| {
+        let skipped = json!({"id": 90, "phase": "skipped", "reason": "no leader"});
+        let installed = json!({"id": 91, "phase": "installed", "targets": ["n1"]});
+        let golden = golden("lost-write-valid");
+        let mut header = golden.header().unwrap().clone();
+        header.fault_kinds = ["kill", "pause", "delay"].map(String::from).into();
+        let goal = json!({"requires": "fault", "detection_ms": 1, "suggested_time_limit_ms": 1,
+            "needs_each_kind": needs_each_kind});
+        header.fault_goal = serde_json::from_value(goal).unwrap();
+        let mut ops = golden.ops().to_vec();
+        for (kind, value) in [("pause", skipped), (later_kind, installed)] {
+            let (index, time) = ops.last().map(|it| (it.index + 1, it.time)).unwrap();
+            let op = Op::new(Process::Nemesis, OpType::Info, kind, value.into());
+            ops.push(Op { index, time, ..op });
+        }
+        let history = History::new(Some(header), ops).unwrap();
+        assert_eq!(
+            check(&history).unknown_reasons,
+            check_full(&history).unknown_reasons
+        );
+        unwrapped(&log_report(&history))
+    };
+    let gap = "could not be injected: pause (no leader).";
+    assert_contains(&report(true, "kill"), &["UNKNOWN", gap]);
+    assert_contains(
+        &report(true, "pause"),
+        &["VALID", "did not run: kill, delay."],
+    );
+    assert_contains(
+        &report(false, "kill"),
+        &["VALID", "did not run: pause, delay."],
+    );
 }

@@ -1,7 +1,8 @@
 //! Tests the reports of log runs.
 
 use plimsoll_checkers::guarantees::Guarantees;
-use plimsoll_checkers::history::{ExpectedLoss, Header, ScenarioSummary, Setup};
+use plimsoll_checkers::history::events::{FeatureKind, MissingFeature};
+use plimsoll_checkers::history::{ExpectedLoss, Header, Observation, Op, ScenarioSummary, Setup};
 use plimsoll_checkers::{LostRecord, check, evaluate};
 use serde_json::json;
 
@@ -50,6 +51,26 @@ fn headlines() {
         text.lines().next().unwrap().to_owned()
     });
     insta::assert_snapshot!(lines.join("\n"));
+}
+
+#[test]
+fn a_violation_mentions_a_feature_that_the_broker_lacked() {
+    let plain = golden(INVALID);
+    let feature = MissingFeature {
+        kind: FeatureKind::Api,
+        name: "CreatePartitions".to_owned(),
+    };
+    let mut ops = plain.ops().to_vec();
+    let (index, time) = ops.last().map(|it| (it.index + 1, it.time)).unwrap();
+    ops.push(Op {
+        index,
+        time,
+        ..feature.to_op()
+    });
+    let lacking = History::new(plain.header().cloned(), ops).unwrap();
+    let advice = "(the CreatePartitions API); use --system kafka.";
+    assert_contains(&unwrapped(&log_report(&lacking)), &["INVALID", advice]);
+    assert!(!unwrapped(&log_report(&plain)).contains("broker lacks"));
 }
 
 #[test]
