@@ -60,7 +60,7 @@ pub struct NodeReport {
     /// The log directories that the node reports as failed.
     #[serde(default)]
     pub failed_dirs: Vec<String>,
-    /// The poll's duration in milliseconds, which bounds the age of the report.
+    /// The poll's duration in milliseconds, which bounds the age of the report. The runner sets it.
     #[serde(skip)]
     pub took_ms: u64,
 }

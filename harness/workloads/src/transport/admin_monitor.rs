@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use plimsoll_engine::runner::real::{Message, Messages, Monitor, took_ms};
-use plimsoll_engine::session::{Event, NodeIndex, NodeReport};
+use plimsoll_engine::runner::real::{Message, Messages, Monitor, Poll};
+use plimsoll_engine::session::{NodeIndex, NodeReport};
 
 use super::error::local_cause;
 
@@ -25,6 +25,7 @@ async fn watch(node: NodeIndex, addr: SocketAddr, messages: &Messages) -> Result
     let url = format!("http://{addr}/replicas");
     let mut interval = FIRST_POLL_EVERY;
     loop {
+        let started = Instant::now();
         let report = match poll(&client, &url).await {
             Ok(report) => report,
             Err(error) => match local_cause(&error) {
@@ -35,8 +36,12 @@ async fn watch(node: NodeIndex, addr: SocketAddr, messages: &Messages) -> Result
         if report.is_some() {
             interval = POLL_EVERY;
         }
-        let event = Event::Node { node, report };
-        if messages.send(Message::Poll(event, Instant::now())).is_err() {
+        let poll = Poll {
+            node,
+            started,
+            report,
+        };
+        if messages.send(Message::Poll(poll)).is_err() {
             return Ok(());
         }
         tokio::time::sleep(interval).await;
@@ -59,7 +64,6 @@ pub fn admin_monitor(addrs: Vec<SocketAddr>) -> Monitor {
 
 /// Returns `None` if the node's response is malformed or too large.
 async fn poll(client: &reqwest::Client, url: &str) -> reqwest::Result<Option<NodeReport>> {
-    let started = Instant::now();
     let mut response = client.get(url).send().await?.error_for_status()?;
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await? {
@@ -68,7 +72,5 @@ async fn poll(client: &reqwest::Client, url: &str) -> reqwest::Result<Option<Nod
             return Ok(None);
         }
     }
-    let report = serde_json::from_slice::<NodeReport>(&body).ok();
-    let took_ms = took_ms(started);
-    Ok(report.map(|report| NodeReport { took_ms, ..report }))
+    Ok(serde_json::from_slice(&body).ok())
 }

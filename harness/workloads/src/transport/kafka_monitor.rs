@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use plimsoll_engine::runner::real::{Message, Messages, took_ms};
-use plimsoll_engine::session::{Event, NodeIndex, NodeReport, ReplicaReport};
+use plimsoll_engine::runner::real::{Message, Messages, Poll};
+use plimsoll_engine::session::{NodeIndex, NodeReport, ReplicaReport};
 
 use super::ConnectionContext;
 use super::connection::{Connection, REMOTE_TIMEOUT};
@@ -89,22 +89,21 @@ impl BrokerMonitor {
     /// Polls until the receiver of the messages is dropped.
     pub async fn watch(mut self) {
         loop {
-            let report = self.poll().await;
-            let node = self.node;
-            let event = Event::Node { node, report };
-            if self
-                .messages
-                .send(Message::Poll(event, Instant::now()))
-                .is_err()
-            {
+            self.poll_slow_state().await;
+            let poll = Poll {
+                node: self.node,
+                started: Instant::now(),
+                report: self.poll().await,
+            };
+            if self.messages.send(Message::Poll(poll)).is_err() {
                 return;
             }
             tokio::time::sleep(self.pace.interval).await;
         }
     }
 
-    /// Returns the broker's state, or `None` if its Metadata request fails.
-    async fn poll(&mut self) -> Option<NodeReport> {
+    /// Reads the controller and the log directories, if that is due.
+    async fn poll_slow_state(&mut self) {
         if self
             .last_slow_poll
             .is_none_or(|at| at.elapsed() >= self.pace.slow_interval)
@@ -113,7 +112,10 @@ impl BrokerMonitor {
             self.poll_controller().await;
             self.poll_log_dirs().await;
         }
-        let started = Instant::now();
+    }
+
+    /// Returns the broker's state, or `None` if its Metadata request fails.
+    async fn poll(&mut self) -> Option<NodeReport> {
         let hosted = self.hosted_partitions().await?;
         let (leo, hw) = self.offsets(&hosted).await.unwrap_or_default();
         let bytes: BTreeMap<i32, i64> = self.dirs.bytes.iter().copied().collect();
@@ -133,7 +135,7 @@ impl BrokerMonitor {
             controller_leader: self.controller,
             partitions,
             failed_dirs: self.dirs.failed.clone(),
-            took_ms: took_ms(started),
+            ..NodeReport::default()
         })
     }
 

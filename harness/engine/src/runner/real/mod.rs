@@ -24,7 +24,7 @@ pub use self::roles::role_monitor;
 use self::stop::{Stop, StopSignals};
 pub(crate) use self::transport::spawn_supervised;
 pub use self::transport::{
-    ClientNetwork, LocalFuture, Message, Messages, Monitor, Transport, took_ms,
+    ClientNetwork, LocalFuture, Message, Messages, Monitor, Poll, Transport,
 };
 use super::{HarnessError, LiveChecker, RunOutcome};
 use crate::journal::Recorder;
@@ -191,9 +191,7 @@ impl Runner {
                 }
                 _ = receiver.recv_many(&mut batch, BATCH) => {
                     for message in batch.drain(..) {
-                        if let Message::Event(event) | Message::Poll(event, _) = &message
-                            && let Event::Node { node, report: Some(_) } = event
-                        {
+                        if let Message::Poll(Poll { node, report: Some(_), .. }) = &message {
                             nodes.responded(*node);
                         }
                         self.handle(message);
@@ -205,19 +203,13 @@ impl Runner {
 
     fn handle(&mut self, message: Message) {
         match message {
-            Message::Event(event) if self.end.is_none() => self.step(event),
-            Message::Event(_) => {}
-            Message::Poll(mut event, sent) => {
-                if let Event::Node {
-                    report: Some(report),
-                    ..
-                } = &mut event
-                {
-                    report.took_ms += took_ms(sent);
-                }
-                self.handle(Message::Event(event));
-            }
             Message::Failed(reason) => self.fail(reason),
+            _ if self.end.is_some() => {}
+            Message::Event(event) => self.step(event),
+            Message::Poll(poll) => {
+                let now = Instant::now();
+                self.step_at(now, poll.into_event(now));
+            }
         }
     }
 
@@ -246,27 +238,35 @@ impl Runner {
         watcher.watch(self.session.as_ref(), self.start.elapsed());
     }
 
-    fn now_ns(&self) -> u64 {
-        u64::try_from(self.start.elapsed().as_nanos()).unwrap_or(u64::MAX)
+    fn time_ns(&self, instant: Instant) -> u64 {
+        let elapsed = instant.saturating_duration_since(self.start);
+        u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX)
     }
 
     fn abandon(&mut self, reason: &str) {
+        let now_ns = self.time_ns(Instant::now());
         let mut commands = Vec::new();
-        self.session.abandon(self.now_ns(), reason, &mut commands);
+        self.session.abandon(now_ns, reason, &mut commands);
         for command in commands {
             if let Command::Record(op) = command {
-                self.record(*op);
+                self.record(*op, now_ns);
             }
         }
     }
 
     fn step(&mut self, event: Event) {
-        let now_ns = self.now_ns();
+        self.step_at(Instant::now(), event);
+    }
+
+    /// All that a step records has the time `now`. If the clock were read again, a pause of this
+    /// thread would make a poll seem to have begun after an acknowledgment that it preceded.
+    fn step_at(&mut self, now: Instant, event: Event) {
+        let now_ns = self.time_ns(now);
         let mut commands = Vec::new();
         self.session.step(now_ns, event, &mut commands);
         let had_violation = self.violation.is_some();
         for command in commands {
-            self.execute(command);
+            self.execute(command, now_ns);
         }
         self.injector.flush();
         if self.violation.is_some() && !had_violation && self.end.is_none() {
@@ -274,8 +274,7 @@ impl Runner {
         }
     }
 
-    fn record(&mut self, mut op: Op) {
-        let now_ns = self.now_ns();
+    fn record(&mut self, mut op: Op, now_ns: u64) {
         self.recorder.record(&mut op, now_ns);
         trace(&op);
         if let Some(live) = &mut self.live {
@@ -283,7 +282,7 @@ impl Runner {
         }
     }
 
-    fn execute(&mut self, command: Command) {
+    fn execute(&mut self, command: Command, now_ns: u64) {
         match command {
             Command::Send {
                 client,
@@ -296,7 +295,7 @@ impl Runner {
             }
             Command::Inject { planned, view } => self.injector.inject(planned, *view),
             Command::Heal { id } => self.injector.heal(id),
-            Command::Record(op) => self.record(*op),
+            Command::Record(op) => self.record(*op, now_ns),
             Command::WakeAt(at) => self.wake_ns = Some(at),
             Command::Fail { reason, node } => {
                 self.fail(reason);

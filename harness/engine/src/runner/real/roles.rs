@@ -8,7 +8,7 @@ use tokio::net::TcpStream;
 
 use super::client_thread;
 use super::connection::LazyConnection;
-use super::transport::{Message, Messages, Monitor, spawn_supervised, took_ms};
+use super::transport::{Message, Messages, Monitor, Poll, spawn_supervised};
 use crate::client::{Client, ClientError, NodeRole};
 use crate::session::{Event, NodeIndex, NodeReport, ReplicaReport};
 use crate::system::NodeSpec;
@@ -76,12 +76,17 @@ impl<C: Client> RoleMonitor<C> {
         let mut connection = LazyConnection::new(Arc::clone(&self.client), spec.clone());
         let mut was_leader = false;
         while !messages.is_closed() {
-            let start = Instant::now();
+            let started = Instant::now();
+            let send = |report| {
+                messages.send(Message::Poll(Poll {
+                    node,
+                    started,
+                    report,
+                }))
+            };
             let result = match self.poll(spec, &mut connection).await {
-                Ok(NodeStatus::Replicas(mut report)) => {
-                    report.took_ms = took_ms(start);
-                    let report = Some(report);
-                    let _ = messages.send(Message::Event(Event::Node { node, report }));
+                Ok(NodeStatus::Replicas(report)) => {
+                    let _ = send(Some(report));
                     tokio::time::sleep(REPLICA_POLL_INTERVAL).await;
                     continue;
                 }
@@ -97,7 +102,7 @@ impl<C: Client> RoleMonitor<C> {
                     };
                     let leader = apply_claim(&self.leader, spec.id, (was_leader, is_leader), epoch);
                     was_leader = is_leader;
-                    Some(self.report(spec.id, is_leader, leader, start))
+                    Some(self.report(spec.id, is_leader, leader))
                 }
                 Err(ClientError::Harness(reason)) => {
                     return drop(messages.send(Message::Failed(reason.clone())));
@@ -107,7 +112,7 @@ impl<C: Client> RoleMonitor<C> {
                     None
                 }
             };
-            let _ = messages.send(Message::Event(Event::Node { node, report }));
+            let _ = send(report);
             let _ = messages.send(Message::Event(Event::Role { node, result }));
             tokio::time::sleep(POLL_INTERVAL).await;
         }
@@ -133,7 +138,7 @@ impl<C: Client> RoleMonitor<C> {
     }
 
     /// Builds a report that models the system as one partition replicated on every node.
-    fn report(&self, id: i32, is_leader: bool, claim: (u64, i32), start: Instant) -> NodeReport {
+    fn report(&self, id: i32, is_leader: bool, claim: (u64, i32)) -> NodeReport {
         let (epoch, leader) = claim;
         let all: Vec<i32> = self.nodes.iter().map(|node| node.id).collect();
         let role = if is_leader { "leader" } else { "follower" };
@@ -151,7 +156,6 @@ impl<C: Client> RoleMonitor<C> {
         NodeReport {
             node_id: id,
             partitions: vec![replica],
-            took_ms: took_ms(start),
             ..NodeReport::default()
         }
     }

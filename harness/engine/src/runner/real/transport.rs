@@ -6,23 +6,45 @@ use std::time::{Duration, Instant};
 use plimsoll_nemesis::lab::Netns;
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::session::{ClientId, Event, NodeIndex, Payload};
+use crate::session::{ClientId, Event, NodeIndex, NodeReport, Payload};
 
 /// An input of the runner's event loop.
 pub enum Message {
     /// An event for the session.
     Event(Event),
-    /// An [`Event::Node`], and when it was sent. Its wait in the queue counts as part of the poll,
-    /// or the state would seem newer than it is.
-    Poll(Event, Instant),
+    /// The result of polling a node, which becomes an [`Event::Node`].
+    Poll(Poll),
     /// A harness failure, which ends the run.
     Failed(String),
+}
+
+/// A finished poll of one node.
+pub struct Poll {
+    /// The polled node.
+    pub node: NodeIndex,
+    /// When the first request was about to be sent. The report is not older than this.
+    pub started: Instant,
+    /// `None` if the node did not respond.
+    pub report: Option<NodeReport>,
+}
+
+impl Poll {
+    /// Returns the event that is recorded at `now`. The poll lasts until then, including its wait
+    /// in the queue, because the checkers take its start to be that long before its record.
+    pub(super) fn into_event(self, now: Instant) -> Event {
+        let nanos = now.saturating_duration_since(self.started).as_nanos();
+        let took_ms = u64::try_from(nanos.div_ceil(1_000_000)).unwrap_or(u64::MAX);
+        Event::Node {
+            node: self.node,
+            report: self.report.map(|report| NodeReport { took_ms, ..report }),
+        }
+    }
 }
 
 /// The sender of the runner's inputs. Sending fails only after the run has ended.
 pub type Messages = UnboundedSender<Message>;
 
-/// Spawns the tasks that poll the nodes and send [`Event::Node`].
+/// Spawns the tasks that poll the nodes and send [`Message::Poll`].
 pub type Monitor = Box<dyn FnOnce(&Messages)>;
 
 /// A future that stays on the runner's thread.
@@ -60,11 +82,6 @@ impl ClientNetwork {
     }
 }
 
-/// Returns the milliseconds since `start`, rounded up.
-pub fn took_ms(start: Instant) -> u64 {
-    u64::try_from(start.elapsed().as_millis()).map_or(u64::MAX, |ms| ms + 1)
-}
-
 /// Spawns `task` on this thread and reports a panic as a harness failure.
 pub(crate) fn spawn_supervised(messages: Messages, task: impl Future<Output = ()> + 'static) {
     let task = tokio::task::spawn_local(task);
@@ -73,4 +90,21 @@ pub(crate) fn spawn_supervised(messages: Messages, task: impl Future<Output = ()
             let _ = messages.send(Message::Failed(format!("the client's {error}")));
         }
     });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_poll_lasts_until_it_is_recorded() {
+        let started = Instant::now();
+        let poll = Poll {
+            node: 0,
+            started,
+            report: Some(NodeReport::default()),
+        };
+        let event = poll.into_event(started + Duration::from_micros(20_001));
+        assert!(matches!(event, Event::Node { report: Some(it), .. } if it.took_ms == 21));
+    }
 }
