@@ -22,39 +22,37 @@ pub fn blocks(key_column: &str, cells: &[&Cell]) -> Vec<Block> {
             "Write latency is not compared. It takes --runs {TRIALS_MIN} to tell a difference from noise."
         ))];
     }
-    let column = |get: fn(&Latency) -> Option<f64>| {
-        let ranges = cells.iter().map(|it| range(it.latencies.iter().map(get)));
-        merge_within_noise(&Vec::from_iter(ranges))
-    };
-    let (p50, p99) = (column(|it| it.p50), column(|it| it.p99));
+    let (p50, p99) = (column(cells, |it| it.p50), column(cells, |it| it.p99));
     let mut table = Table::new(&[key_column, "median write latency", "p99"]).align_right(1..);
     for ((cell, p50), p99) in cells.iter().zip(p50).zip(p99) {
-        table.push(row![&cell.label, describe(p50), describe(p99)]);
+        table.push(row![&cell.label, p50, p99]);
     }
-    let note =
-        "Latency is a range over runs. Configurations that differ only by noise share one range.";
+    let note = "Latency is a range over runs.";
     vec![table.into(), Block::Note(note.to_owned())]
 }
 
-/// Merges latency ranges that differ only by noise, and returns the merged range of each input.
-fn merge_within_noise(ranges: &[Option<Range>]) -> Vec<Option<Range>> {
-    let mut sorted = Vec::from_iter(ranges.iter().flatten().copied());
-    sorted.sort_by(|a, b| a[0].total_cmp(&b[0]));
-    let mut groups: Vec<Range> = Vec::new();
-    for next in sorted {
-        match groups.last_mut() {
-            Some(group) if !exceeds_noise(*group, next) => group[1] = group[1].max(next[1]),
-            _ => groups.push(next),
+/// Returns for each cell its range, or a faster configuration from which it differs only by noise.
+fn column(cells: &[&Cell], get: fn(&Latency) -> Option<f64>) -> Vec<String> {
+    let range_of = |cell: &Cell| range(cell.latencies.iter().map(get));
+    let rows = cells.iter().enumerate();
+    let mut rows = Vec::from_iter(rows.filter_map(|(row, cell)| Some((row, range_of(cell)?))));
+    rows.sort_by(|(_, [_, a]), (_, [_, b])| a.total_cmp(b));
+    let mut texts = vec![NOT_MEASURED.to_owned(); cells.len()];
+    let mut shown: Vec<(&str, Range)> = Vec::new();
+    for (row, own) in rows {
+        if let Some((label, _)) = shown.iter().find(|(_, it)| !exceeds_noise(*it, own)) {
+            texts[row] = format!("within noise of {label}");
+        } else {
+            texts[row] = describe(own);
+            shown.push((&cells[row].label, own));
         }
     }
-    let group_of = |[low, _]: Range| groups.iter().rfind(|group| group[0] <= low).copied();
-    ranges.iter().map(|it| it.and_then(group_of)).collect()
+    texts
 }
 
-fn describe(range: Option<Range>) -> String {
-    match range.map(|it| it.map(duration_ms)) {
-        None => NOT_MEASURED.to_owned(),
-        Some([low, high]) if low == high => low,
-        Some([low, high]) => format!("{low} to {high}"),
+fn describe(range: Range) -> String {
+    match range.map(duration_ms) {
+        [low, high] if low == high => low,
+        [low, high] => format!("{low} to {high}"),
     }
 }

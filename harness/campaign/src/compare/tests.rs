@@ -216,8 +216,22 @@ fn latency_differs_only_beyond_the_noise() {
         !single.contains("81 ms") && single.contains("--runs 3"),
         "{single}"
     );
-    for (range, rows) in [("21 ms to 26 ms", 2), ("81 ms to 83 ms", 1)] {
-        assert_eq!(repeated.matches(range).count(), rows, "{repeated}");
+    for part in ["21 ms to 23 ms", "noise of retries=0", "81 ms to 83 ms"] {
+        assert_eq!(repeated.matches(part).count(), 1, "{repeated}");
+    }
+}
+
+#[test]
+fn a_noisy_configuration_does_not_hide_the_difference_between_two_others() {
+    let mut manifest = manifest("retries=0 retries=1 retries=2 seed=1");
+    manifest.runs = Some(3);
+    let (_, text) = compare_manifest(manifest, |trial| {
+        let seed = trial.seed as f64;
+        let ms = [20.0 + seed, 100.0 * seed - 90.0, 80.0 + seed][trial.configuration];
+        run(|it| it.totals.latency_ms.p50 = Some(ms))
+    });
+    for part in ["21 ms to 23 ms", "noise of retries=0", "81 ms to 83 ms"] {
+        assert_eq!(text.matches(part).count(), 1, "{text}");
     }
 }
 
