@@ -54,6 +54,7 @@ impl BenchSession<'_> {
             network: ClientNetwork::default(),
             recorder: Recorder::create(journal, &Header::custom("benchmark", SEED))?,
             live: None,
+            observations: None,
             start: Instant::now(),
             watcher: &mut NoProgress,
         })?;

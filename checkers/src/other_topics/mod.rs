@@ -63,14 +63,23 @@ impl OtherTopics {
 
     /// Returns what the watch should have checked, and could not.
     pub(crate) fn gaps(&self) -> Vec<Gap> {
-        if self.followed.topics.is_none() {
+        let followed = &self.followed;
+        if followed.is_initial {
             return vec![Gap::new(
-                "no broker listed the other topics in time",
-                "Watch from a machine that is closer to the cluster",
+                "the watch ended before its final check of the other topics",
+                "End it with one Ctrl-C, and wait for the report",
             )];
         }
-        let unchecked = self.followed.unchecked.iter();
-        unchecked.map(|(why, topics)| gap(*why, topics)).collect()
+        let unlisted = match (followed.topics, followed.groups) {
+            (None, _) => Some("no broker listed the other topics in time"),
+            (_, None) => Some("no broker listed its groups in time"),
+            _ => None,
+        };
+        let remedy = "Watch from a machine that is closer to the cluster";
+        let unlisted = unlisted.map(|missing| Gap::new(missing, remedy));
+        let unchecked = followed.unchecked.iter();
+        let unchecked = unchecked.map(|(why, topics)| gap(*why, topics));
+        unlisted.into_iter().chain(unchecked).collect()
     }
 }
 
@@ -90,16 +99,16 @@ fn gap(reason: UncheckedReason, topics: &NameList) -> Gap {
         ),
         UncheckedReason::NoEpochs => (
             "the brokers report no leader epochs",
-            "They require Kafka 2.1",
+            "Upgrade them to Kafka 2.1 or later",
         ),
     };
-    let topics = name_some(topics);
+    let topics = first_names(topics);
     let missing = format!("could not check {topics}, because {reason}");
     Gap::new(missing, remedy)
 }
 
 /// Formats the first names, as in "a, b, c, d, e and 7 more".
-pub fn name_some(list: &NameList) -> String {
+pub fn first_names(list: &NameList) -> String {
     let mut shown = Vec::from_iter(list.names.iter().take(NAMES_SHOWN).cloned());
     let omitted = list.count.saturating_sub(shown.len() as u64);
     if omitted > 0 {

@@ -1,6 +1,9 @@
 //! Runs sessions on real nodes. Every cluster except the simulator uses it.
 
+use std::sync::mpsc::Receiver;
+
 use anyhow::Context;
+use plimsoll_checkers::history::Op;
 use plimsoll_engine::exit::{StartFailure, error_chain};
 use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::runner::real::{self, ClientNetwork};
@@ -23,6 +26,8 @@ use crate::proxy::{HostProxy, Proxy};
 pub(crate) struct LiveNodes {
     running: Option<RunningNodes>,
     pub nemeses: Vec<Box<dyn Nemesis>>,
+    /// The observations of a monitor that belongs to the cluster.
+    pub observations: Option<Receiver<Op>>,
 }
 
 impl LiveNodes {
@@ -105,6 +110,7 @@ impl LiveNodes {
             nemesis: Box::new(CompositeNemesis::new(nemeses)),
             transport: workload.transport,
             monitor: workload.monitor,
+            observations: self.observations.as_ref(),
             network: network.transpose()?.unwrap_or_default(),
             recorder: execution.recorder,
             live: execution.live,

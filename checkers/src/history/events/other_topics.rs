@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The most names that a [`NameList`] keeps.
 const NAMES_MAX: usize = 1000;
 
-/// A poll of one partition that needs an explanation. It is recorded at the end of the run.
+/// A poll of one partition that needs an explanation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartitionEvent {
     /// The time of the poll, in nanoseconds since the start of the run.
@@ -133,10 +133,13 @@ impl Leadership {
     }
 }
 
-/// What a watch followed, and what it could not see. It is recorded once, at the end of the run.
+/// What a watch followed, and what it could not see. It is recorded at the start and the end of the run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct TopicsFollowed {
+    /// Whether this is the summary at the start, which is the only one if the watch was killed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_initial: bool,
     /// The number of topics, or `None` if no broker listed them.
     pub topics: Option<u64>,
     /// The number of their partitions.
@@ -169,7 +172,7 @@ pub enum UncheckedReason {
     NoOffsets,
     /// The brokers do not report leader epochs.
     NoEpochs,
-    /// It could not be read at the start, and has had an election since.
+    /// It could not be read in the leader epoch that it had at the start.
     NoBaseline,
 }
 

@@ -4,6 +4,9 @@
 mod commands;
 mod faults;
 
+use std::cmp::Reverse;
+use std::sync::mpsc::{Receiver, channel};
+
 use anyhow::{Context, bail};
 use plimsoll_checkers::history::events::PartitionEvent;
 use plimsoll_checkers::other_topics::evaluate_event;
@@ -44,6 +47,9 @@ pub const WATCH_OPTIONS: &[Key] = &[
     Key::FaultInterval, Key::FaultTarget, Key::TimeLimit, Key::SettleLimit, Key::Seed, Key::Strict,
     Key::StopOnViolation, Key::Out, Key::Format, Key::DefaultTimers,
 ];
+
+/// The most findings of one poll that are printed. A lost disk can have thousands of partitions.
+const WARNINGS_MAX: usize = 5;
 
 struct Existing {
     live: LiveNodes,
@@ -211,13 +217,16 @@ impl Cluster for Existing {
     ) -> anyhow::Result<RunOutcome> {
         let (start, monitor) = (execution.start, self.other_topics.take());
         let monitor = monitor.context("the cluster has not been started")?;
-        let monitor = monitor.spawn(start, warn)?;
+        let (sender, observations) = channel();
+        self.live.observations = Some(observations);
+        let monitor = monitor.spawn(start, sender, warn)?;
         let mut outcome = self.live.execute(&self.info.layout, None, execution)?;
         if outcome.is_complete() {
-            for mut op in monitor.finish()? {
-                let now_ns = u64::try_from(start.elapsed().as_nanos())?;
-                outcome.recorder.record(&mut op, now_ns);
-            }
+            monitor.finish()?;
+        }
+        for mut op in self.live.observations.iter().flat_map(Receiver::try_iter) {
+            let now_ns = u64::try_from(start.elapsed().as_nanos())?;
+            outcome.recorder.record(&mut op, now_ns);
         }
         Ok(outcome)
     }
@@ -270,12 +279,16 @@ fn announce(effective: &Effective<'_>) {
     }
 }
 
-/// Prints the worst finding of a poll at once, so that the operator can stop the maintenance.
+/// Prints the findings of a poll at once, worst first, so that the operator can stop the maintenance.
 fn warn(events: &[PartitionEvent]) {
-    let findings = events.iter().filter_map(evaluate_event);
-    let worst = findings.min_by_key(|found| std::cmp::Reverse(found.permission()));
-    if let Some(found) = worst.filter(|found| !found.permitted) {
+    let mut findings = Vec::from_iter(events.iter().filter_map(evaluate_event));
+    findings.sort_by_key(|found| Reverse(found.permission()));
+    for found in findings.iter().take(WARNINGS_MAX) {
         say!("plimsoll: {} {}", found.message, found.attribution.evidence);
+    }
+    if let omitted @ 1.. = findings.len().saturating_sub(WARNINGS_MAX) {
+        let omitted = counted(omitted as u64, "more finding");
+        say!("plimsoll: the same poll had {omitted}.");
     }
 }
 

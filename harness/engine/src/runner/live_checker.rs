@@ -1,7 +1,10 @@
 //! Checks a history as it is recorded, so that a run can stop at its first violation.
 
+use plimsoll_checkers::Permission;
 use plimsoll_checkers::guarantees::Guarantees;
-use plimsoll_checkers::history::{Header, Op};
+use plimsoll_checkers::history::events::PartitionEvent;
+use plimsoll_checkers::history::{Header, Observation, Op};
+use plimsoll_checkers::other_topics::evaluate_event;
 use plimsoll_checkers::stream::LogStream;
 
 /// A streaming log checker that decides when to stop. The verdict still comes from checking the
@@ -29,12 +32,50 @@ impl LiveChecker {
             self.stream = None;
             return None;
         }
-        if stream.suspicions().len() == known {
-            return None;
-        }
-        let violation = stream.violation(&self.guarantees)?;
-        let sentence = format!("{} (op {})", violation.sentence, violation.op);
+        let sentence = match stream.suspicions().len() == known {
+            true => violation_in_other_topic(op)?,
+            false => {
+                let violation = stream.violation(&self.guarantees)?;
+                format!("{} (op {})", violation.sentence, violation.op)
+            }
+        };
         self.stream = None;
         Some(sentence)
+    }
+}
+
+/// Such an event is its own proof, so the streaming checker raises no suspicion for it.
+fn violation_in_other_topic(op: &Op) -> Option<String> {
+    let found = evaluate_event(&PartitionEvent::from_op(op)?)?;
+    (found.permission() == Permission::Forbidden)
+        .then(|| format!("{} in {} (op {})", found.kind, found.finding.key, op.index))
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_checkers::history::events::{LogBound, PartitionChange};
+
+    use super::*;
+
+    #[test]
+    fn only_a_violation_in_another_topic_stops_the_run() {
+        let stop_at = |bound| {
+            let event = PartitionEvent {
+                seen_ns: 0,
+                topic: "orders".to_owned(),
+                topic_id: Some("id".to_owned()),
+                partition: 0,
+                change: PartitionChange::Commit {
+                    group: "billing".to_owned(),
+                    offset: 200,
+                    bound,
+                },
+            };
+            LiveChecker::new(&Header::custom("watch", 1)).observe(&event.to_op())
+        };
+        let violation = stop_at(LogBound::Truncation(100));
+        assert_eq!(violation.unwrap(), "offset-out-of-log in orders-0 (op 0)");
+        assert_eq!(stop_at(LogBound::Start(300)), None, "it is permitted");
+        assert_eq!(stop_at(LogBound::End(100)), None, "it is undecided");
     }
 }

@@ -77,6 +77,37 @@ fn an_uneventful_watch_is_inconclusive_and_no_other_topic_is_touched() {
 }
 
 #[test]
+fn a_truncation_of_another_topic_is_recorded_at_once_and_can_stop_the_watch() {
+    let cluster = Cluster::start();
+    // The built-in controller elects a wiped replica only uncleanly.
+    let orders =
+        "--set topic=orders --keep-topic --replication-factor 1 --min-insync 1 --unclean-elections";
+    let mut writer = cluster.spawn("orders", orders);
+    writer.wait_for_acks(20);
+    writer.signal(Signal::SIGINT);
+    writer.finish(2);
+    let options = "--rate 10 --time-limit 30s --stop-on-violation";
+    let mut stopping = cluster.spawn("stopping", options);
+    let killed = cluster.spawn("killed", "--rate 10");
+    stopping.wait_for_acks(1);
+    killed.wait_for_acks(1);
+
+    cluster.node(42, "TERM");
+    std::fs::remove_dir_all(cluster.path().join("42.data")).unwrap();
+    cluster.node(42, "start");
+    let verdict = stopping.finish(1);
+    let stopped = verdict["stopped"].to_string();
+    assert!(stopped.contains("violation: log-truncation"), "{stopped}");
+
+    killed.wait_for_lines(1, &["short-log"]);
+    killed.wait_for("the warning", || killed.stderr().contains("truncated"));
+    let check = format!("check {}", killed.dir().display());
+    drop(killed);
+    let output = cluster.command(&check).output().unwrap();
+    assert_exit_code(&output, 1);
+}
+
+#[test]
 #[ignore = "requires Java and Maven"]
 fn nightly_the_java_client_survives_a_restart_and_retention_is_not_loss() {
     require_java();

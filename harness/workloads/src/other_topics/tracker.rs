@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers::history::events::{
     Leadership, PartitionChange, PartitionEvent, TopicsFollowed,
 };
-use plimsoll_checkers::history::{Observation, Op};
 
 use super::partition::{Commit, Partition};
 use super::poll::{Plan, Poll, Target, select};
@@ -49,6 +48,7 @@ pub(crate) struct Tracker {
     /// Whether the offsets of each group have been read.
     groups: Option<BTreeMap<String, bool>>,
     stored_topics: Option<BTreeSet<String>>,
+    /// The events that have not been taken yet.
     events: Vec<PartitionEvent>,
 }
 
@@ -78,9 +78,8 @@ impl Tracker {
         }
     }
 
-    /// Adds the polls of one round, by broker id. Returns the new events.
-    pub fn add_round(&mut self, now_ns: u64, polls: &BTreeMap<i32, Poll>) -> &[PartitionEvent] {
-        let known = self.events.len();
+    /// Adds the polls of one round, by broker id.
+    pub fn add_round(&mut self, now_ns: u64, polls: &BTreeMap<i32, Poll>) {
         (self.rounds, self.now_ns) = (self.rounds + 1, now_ns);
         // All metadata comes first, so that a deposed leader is known as such.
         let mut earlier_views = Vec::new();
@@ -98,7 +97,6 @@ impl Tracker {
                 partition.add_commit(group, commit);
             }
         }
-        &self.events[known..]
     }
 
     /// Replaces the view of `broker`, and returns the previous one.
@@ -219,18 +217,13 @@ impl Tracker {
         }
     }
 
-    /// Returns whether every partition has been checked.
-    pub fn is_checked(&self) -> bool {
-        self.followed().unchecked.is_empty()
+    /// Returns the events since the last call.
+    pub fn take_events(&mut self) -> Vec<PartitionEvent> {
+        std::mem::take(&mut self.events)
     }
 
-    /// Returns all events and the summary.
-    pub fn to_ops(&self) -> Vec<Op> {
-        let events = self.events.iter().map(Observation::to_op);
-        events.chain([self.followed().to_op()]).collect()
-    }
-
-    fn followed(&self) -> TopicsFollowed {
+    /// Summarizes all rounds so far.
+    pub fn followed(&self) -> TopicsFollowed {
         let mut followed = TopicsFollowed::default();
         let mut stale_groups = BTreeSet::new();
         for ((name, _), topic) in &self.topics {
@@ -255,6 +248,7 @@ impl Tracker {
         let read_groups = groups().filter(|(_, was_read)| **was_read).count() as u64;
         let unread_groups = groups().filter(|(_, was_read)| !**was_read);
         TopicsFollowed {
+            is_initial: !self.is_ending,
             topics: (!self.views.is_empty()).then_some(self.topics.len() as u64),
             groups: self.groups.is_some().then_some(read_groups),
             hidden: (self.stored_topics.as_ref()).map(|it| it.iter().filter(is_hidden).collect()),

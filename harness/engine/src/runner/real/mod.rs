@@ -11,6 +11,7 @@ mod roles;
 pub mod stop;
 mod transport;
 
+use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
 use plimsoll_checkers::history::events::{Disagreement, NodePoll, ReplicaValues};
@@ -53,6 +54,8 @@ pub struct Run<'a> {
     pub transport: Box<dyn Transport>,
     /// Polls the nodes.
     pub monitor: Monitor,
+    /// Observations that the session has no use for. They are recorded as they arrive.
+    pub observations: Option<&'a Receiver<Op>>,
     /// The namespaces of the clients.
     pub network: ClientNetwork,
     /// Writes the history.
@@ -106,7 +109,7 @@ async fn run_async(mut run: Run<'_>) -> Result<RunOutcome, HarnessError> {
         suspect_node: None,
     };
     runner
-        .run_loop(receiver, stop, run.nodes, run.watcher)
+        .run_loop(receiver, stop, run.nodes, run.observations, run.watcher)
         .await;
     let aborted = matches!(runner.end, Some(Termination::Aborted));
     // After an abort, do not wait for fault verification on nodes that are about to be killed.
@@ -169,6 +172,7 @@ impl Runner {
         mut receiver: UnboundedReceiver<Message>,
         mut stop: StopSignals,
         nodes: &NodeSet,
+        observations: Option<&Receiver<Op>>,
         watcher: &mut dyn Watcher,
     ) {
         let mut batch = Vec::with_capacity(BATCH);
@@ -184,7 +188,13 @@ impl Runner {
                     }
                     Stop::Abort => self.end = Some(Termination::Aborted),
                 },
-                _ = watch.tick() => self.watch(nodes, watcher),
+                _ = watch.tick() => {
+                    for op in observations.into_iter().flat_map(Receiver::try_iter) {
+                        self.record(op);
+                    }
+                    self.stop_at_violation();
+                    self.watch(nodes, watcher);
+                }
                 () = tokio::time::sleep_until(wake.into()), if self.wake_ns.is_some() => {
                     self.wake_ns = None;
                     self.step(Event::Timer);
@@ -222,6 +232,12 @@ impl Runner {
     fn stop(&mut self) {
         self.stopped = true;
         self.step(Event::Stop);
+    }
+
+    fn stop_at_violation(&mut self) {
+        if self.violation.is_some() && !self.stopped && self.end.is_none() {
+            self.stop();
+        }
     }
 
     fn watch(&mut self, nodes: &NodeSet, watcher: &mut dyn Watcher) {
@@ -264,14 +280,11 @@ impl Runner {
         let now_ns = self.time_ns(now);
         let mut commands = Vec::new();
         self.session.step(now_ns, event, &mut commands);
-        let had_violation = self.violation.is_some();
         for command in commands {
             self.execute(command, now_ns);
         }
         self.injector.flush();
-        if self.violation.is_some() && !had_violation && self.end.is_none() {
-            self.stop();
-        }
+        self.stop_at_violation();
     }
 
     fn record(&mut self, mut op: Op, now_ns: u64) {

@@ -1,7 +1,7 @@
 //! What a watch found in the topics that it does not write to, and which of them it could not see.
 
 use plimsoll_checkers::history::events::{NameList, TopicsFollowed, topic_of};
-use plimsoll_checkers::other_topics::{LOG_TRUNCATION, name_some};
+use plimsoll_checkers::other_topics::{LOG_TRUNCATION, first_names};
 use plimsoll_checkers::{EvaluatedFinding, Permission, Verdict};
 
 use crate::document::{Block, Headline, Section, Status};
@@ -18,7 +18,10 @@ pub(super) fn headline(verdict: &Verdict) -> Option<Headline> {
     let topics = truncations(verdict).map(|found| topic_of(&found.finding.key));
     let topics = NameList::from_iter(std::collections::BTreeSet::from_iter(topics));
     let noun = if topics.count == 1 { "topic" } else { "topics" };
-    let text = format!("The {noun} {} lost committed offsets.", name_some(&topics));
+    let text = format!(
+        "The {noun} {} lost committed offsets.",
+        first_names(&topics)
+    );
     (topics.count > 0).then(|| Headline::new(Status::Invalid, text))
 }
 
@@ -40,10 +43,7 @@ pub(super) fn summary(verdict: &Verdict) -> String {
     let hidden = followed.hidden.clone().unwrap_or_default();
     let hidden = listed("Not checked, for lack of the Describe ACL", &hidden);
     let deleted = listed("Deleted during the watch", &followed.deleted);
-    let groups = match followed.groups {
-        Some(_) => listed("Groups that could not be read", &followed.unread_groups),
-        None => "No broker listed its groups, so none was checked.".to_owned(),
-    };
+    let groups = listed("Groups that could not be read", &followed.unread_groups);
     join([result, hidden, groups, deleted], " ")
 }
 
@@ -83,5 +83,5 @@ fn elections(followed: &TopicsFollowed) -> String {
 }
 
 fn listed(label: &str, names: &NameList) -> String {
-    text_if(names.count > 0, format!("{label}: {}.", name_some(names)))
+    text_if(names.count > 0, format!("{label}: {}.", first_names(names)))
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::task::{Context, Poll, Waker};
 
-use plimsoll_checkers::history::History;
+use plimsoll_checkers::history::{History, Observation, Op};
 use plimsoll_checkers::{Verdict, check, evaluate, formats};
 
 use crate::clients::bulk::{BulkRequest, BulkResponse, ByPartition};
@@ -184,7 +184,9 @@ pub struct Watch {
     pub stale: BTreeMap<i32, Cluster>,
     /// The most requests that one broker has received in one round.
     pub requests_max: usize,
-    pub tracker: Tracker,
+    /// The observations that have been recorded.
+    pub ops: Vec<Op>,
+    tracker: Tracker,
     now_ns: u64,
 }
 
@@ -194,11 +196,13 @@ impl Watch {
             cluster,
             stale: BTreeMap::new(),
             requests_max: 0,
+            ops: Vec::new(),
             tracker: Tracker::new("own"),
             now_ns: 0,
         };
         watch.rounds(2);
         watch.tracker.end_baseline();
+        watch.ops.push(watch.tracker.followed().to_op());
         watch
     }
 
@@ -216,6 +220,8 @@ impl Watch {
             }));
             self.now_ns += 1_000_000_000;
             self.tracker.add_round(self.now_ns, &polls);
+            let events = self.tracker.take_events();
+            self.ops.extend(events.iter().map(Observation::to_op));
         }
     }
 
@@ -229,9 +235,15 @@ impl Watch {
     pub fn verdict(&mut self) -> Verdict {
         self.tracker.begin_final_check();
         self.rounds(2);
+        self.ops.push(self.tracker.followed().to_op());
+        self.verdict_so_far()
+    }
+
+    /// Checks the history that the watch leaves if it is killed now.
+    pub fn verdict_so_far(&self) -> Verdict {
         let run = formats::read(&std::fs::read(VALID_RUN).unwrap()[..]).unwrap();
         let (header, mut ops) = (run.header().unwrap(), run.ops().to_vec());
-        for mut op in self.tracker.to_ops() {
+        for mut op in self.ops.clone() {
             let last = ops.last().unwrap();
             (op.index, op.time) = (last.index + 1, last.time);
             ops.push(op);

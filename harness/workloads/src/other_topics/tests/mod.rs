@@ -68,6 +68,17 @@ fn a_wipe_is_reported_although_the_only_replica_is_not_elected_again() {
 }
 
 #[test]
+fn a_killed_watch_keeps_its_findings_and_never_passes() {
+    let mut watch = Watch::start(orders(&[1]));
+    watch.step(|log| log.elect(1, &[1]));
+    let verdict = watch.verdict_so_far();
+    assert_eq!(verdict.valid, Validity::Unknown);
+    assert!(verdict.reason.unwrap().contains("before its final check"));
+    watch.step(|log| log.elect_with_log_end(1, &[1], 0));
+    assert_eq!(watch.verdict_so_far().valid, Validity::Invalid);
+}
+
+#[test]
 fn a_truncation_is_found_although_the_log_grew_past_it_between_two_polls() {
     let mut watch = Watch::start(orders(&[1]));
     watch.cluster.commit("billing", 900);
@@ -327,6 +338,14 @@ fn a_new_leader_that_cannot_be_asked_for_the_epoch_end_prevents_a_pass() {
 }
 
 #[test]
+fn groups_that_no_broker_lists_prevent_a_pass() {
+    let mut cluster = orders(&[1]);
+    cluster.unsupported.push(Api::ListGroups);
+    let reason = Watch::start(cluster).verdict().reason.unwrap();
+    assert!(reason.contains("no broker listed its groups"), "{reason}");
+}
+
+#[test]
 fn hidden_topics_are_named_and_the_own_topic_is_left_out() {
     let mut cluster = orders(&[1]);
     cluster.create("own", "own", [Log::new(&[1], 5)]);
@@ -347,7 +366,7 @@ fn an_older_broker_is_asked_about_a_few_groups_in_each_round() {
 }
 
 #[test]
-fn ten_thousand_partitions_cost_six_requests_per_round_and_one_line_of_history() {
+fn ten_thousand_partitions_cost_six_requests_per_round_and_add_nothing_to_the_history() {
     let mut cluster = orders(&[1, 2, 3]);
     for topic in (0..100).map(|it| it.to_string()) {
         let logs = (0..100).map(|index| Log::new(&[index % 3 + 1, (index + 1) % 3 + 1], 10));
@@ -368,7 +387,7 @@ fn ten_thousand_partitions_cost_six_requests_per_round_and_one_line_of_history()
     }
     watch.rounds(2);
     assert_eq!(watch.requests_max, 6);
-    assert_eq!(watch.tracker.to_ops().len(), 1);
+    assert_eq!(watch.ops.len(), 1);
     let followed = assert_no_alarm(watch);
     assert_eq!((followed.partitions, followed.elections), (10_001, 10_001));
 }

@@ -7,8 +7,8 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use plimsoll_checkers::history::Op;
 use plimsoll_checkers::history::events::PartitionEvent;
+use plimsoll_checkers::history::{Observation, Op};
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
 
@@ -20,9 +20,8 @@ use crate::transport::{Connection, TransportError};
 
 /// The pause between two rounds.
 const INTERVAL: Duration = Duration::from_secs(3);
-/// A new leader is found in one round and read in the next. The third round is a retry.
-const FINAL_ROUNDS_MAX: usize = 3;
-const FINAL_INTERVAL: Duration = Duration::from_millis(500);
+/// The pause before the final check is retried.
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Follows every topic that the client may describe, apart from the run's own.
 pub struct TopicMonitor {
@@ -36,7 +35,7 @@ pub struct TopicMonitor {
 /// A [`TopicMonitor`] that is polling. Dropping it ends the thread after its current round.
 pub struct RunningTopicMonitor {
     finish: Sender<()>,
-    thread: JoinHandle<Vec<Op>>,
+    thread: JoinHandle<()>,
 }
 
 impl TopicMonitor {
@@ -59,47 +58,59 @@ impl TopicMonitor {
         Ok(monitor)
     }
 
-    /// Starts to poll. Times count from `start`, and `notify` receives the events of each round.
+    /// Starts to poll. Times count from `start`. Each observation is sent to `history` at once, and
+    /// `notify` receives the events of each round.
     ///
     /// # Errors
     /// If the thread cannot be started.
     pub fn spawn(
         self,
         start: Instant,
+        history: Sender<Op>,
         notify: fn(&[PartitionEvent]),
     ) -> io::Result<RunningTopicMonitor> {
         let (finish, finished) = channel();
         let builder = std::thread::Builder::new().name("topics".to_owned());
-        let thread = builder.spawn(move || self.run(start, notify, &finished))?;
+        let thread = builder.spawn(move || self.run(start, &history, notify, &finished))?;
         Ok(RunningTopicMonitor { finish, thread })
     }
 
     fn run(
         mut self,
         start: Instant,
+        history: &Sender<Op>,
         notify: fn(&[PartitionEvent]),
         finished: &Receiver<()>,
-    ) -> Vec<Op> {
+    ) {
+        // The receiver is gone only after the run has ended.
+        let record = |op: Op| drop(history.send(op));
+        let round = |monitor: &mut Self| {
+            monitor.round(start);
+            let events = monitor.tracker.take_events();
+            events.iter().map(Observation::to_op).for_each(record);
+            notify(&events);
+        };
+        record(self.tracker.followed().to_op());
         loop {
             match finished.recv_timeout(INTERVAL) {
                 Ok(()) => break,
-                Err(RecvTimeoutError::Timeout) => notify(self.round(start)),
-                Err(RecvTimeoutError::Disconnected) => return Vec::new(),
+                Err(RecvTimeoutError::Timeout) => round(&mut self),
+                Err(RecvTimeoutError::Disconnected) => return,
             }
         }
         self.tracker.begin_final_check();
-        self.round(start);
-        for _ in 1..FINAL_ROUNDS_MAX {
-            if !self.tracker.is_checked() {
-                std::thread::sleep(FINAL_INTERVAL);
-                self.round(start);
-            }
+        // A new leader or commit is found in one round, and compared with the log in the next.
+        round(&mut self);
+        round(&mut self);
+        if !self.tracker.followed().unchecked.is_empty() {
+            std::thread::sleep(RETRY_INTERVAL);
+            round(&mut self);
         }
-        self.tracker.to_ops()
+        record(self.tracker.followed().to_op());
     }
 
-    /// Polls all brokers at the same time, and returns the new events.
-    fn round(&mut self, start: Instant) -> &[PartitionEvent] {
+    /// Polls all brokers at the same time.
+    fn round(&mut self, start: Instant) {
         let mut tasks = JoinSet::new();
         for (node, broker) in self.cluster.directory.brokers().into_iter().enumerate() {
             let known = self.connections.remove(&broker.id);
@@ -117,20 +128,20 @@ impl TopicMonitor {
             polls.extend(poll.map(|poll| (id, poll)));
         }
         let now_ns = u64::try_from(start.elapsed().as_nanos()).unwrap_or(u64::MAX);
-        self.tracker.add_round(now_ns, &polls)
+        self.tracker.add_round(now_ns, &polls);
     }
 }
 
 impl RunningTopicMonitor {
-    /// Checks every partition once more, and returns the observations for the history.
+    /// Checks every partition once more, and waits until the last observation has been sent.
     ///
     /// # Errors
     /// If the thread has panicked.
-    pub fn finish(self) -> io::Result<Vec<Op>> {
+    pub fn finish(self) -> io::Result<()> {
         // Sending fails only after a panic, which the join reports.
         let _ = self.finish.send(());
-        let ops = self.thread.join();
-        ops.map_err(|_| io::Error::other("the monitor of the other topics panicked"))
+        let joined = self.thread.join();
+        joined.map_err(|_| io::Error::other("the monitor of the other topics panicked"))
     }
 }
 
