@@ -17,7 +17,7 @@ const FEATURES_MAX: usize = 64;
 /// The features that this process has reported.
 #[derive(Debug, Default)]
 pub struct FeatureLog {
-    /// Gets one line of JSON per feature. The first one creates it.
+    /// Gets one line of JSON per feature. The first one creates it, and removing it starts the log over.
     file: Option<PathBuf>,
     reported: Mutex<BTreeSet<MissingFeature>>,
 }
@@ -32,6 +32,9 @@ impl FeatureLog {
     /// Reports that `client` asked for `feature`, unless that feature was reported before.
     pub fn report(&self, feature: &MissingFeature, client: SocketAddr) {
         let mut reported = self.reported.lock().unwrap_or_else(PoisonError::into_inner);
+        if self.file.as_ref().is_some_and(|it| !it.exists()) {
+            reported.clear();
+        }
         if reported.len() == FEATURES_MAX || !reported.insert(feature.clone()) {
             return;
         }

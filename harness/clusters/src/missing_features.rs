@@ -21,8 +21,18 @@ impl MissingFeatureFiles {
         Self(layout.nodes.iter().map(|it| it.dir.join(FILE)).collect())
     }
 
-    /// Returns the features that were asked for since the cluster started. Earlier tests count,
-    /// because a client or a topic that did not get what it asked for can outlive its test.
+    /// Forgets the features. The nodes then report each of them again when a client asks for it.
+    ///
+    /// # Errors
+    /// If a file cannot be removed.
+    pub fn clear(&self) -> anyhow::Result<()> {
+        for path in self.0.iter().filter(|it| it.exists()) {
+            std::fs::remove_file(path).with_context(|| format!("removing {}", path.display()))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the features that were asked for since the cluster started, or the last [`Self::clear`].
     ///
     /// # Errors
     /// If a file cannot be read or is malformed.
