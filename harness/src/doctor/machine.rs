@@ -12,7 +12,9 @@ use plimsoll_nemesis::faults::{FaultGroup, FaultKind, Need};
 use plimsoll_nemesis::inject::usable_fabric;
 use plimsoll_nemesis::lab::{self, Fabric, Lab, LabPlan, Stage, Step};
 
-/// Prints the status of each prerequisite. Returns [`Exit::HarnessFailure`] if no lab can be built.
+/// Prints the status of each prerequisite. Returns [`Exit::HarnessFailure`] if no test can run.
+///
+/// A test can run where namespaces are denied. A fault that needs them is an error of its own there.
 pub fn check() -> anyhow::Result<Exit> {
     if lab::stage() == Stage::Launcher {
         for (program, flag, feature, package) in OPTIONAL_PROGRAMS {
@@ -22,19 +24,18 @@ pub fn check() -> anyhow::Result<Exit> {
             );
         }
     }
-    match in_lab(check_network) {
-        Ok(exit) => Ok(exit),
-        Err(error) => {
-            if let Some(step) = error
-                .downcast_ref::<lab::LabError>()
-                .and_then(lab::LabError::failed_step)
-            {
-                print_steps_through(step);
-            }
-            outln!("\n{error:#}");
-            Ok(Exit::HarnessFailure)
-        }
-    }
+    let error = match in_lab(check_network) {
+        Ok(exit) => return Ok(exit),
+        Err(error) => error,
+    };
+    let Some(step) = error.downcast_ref().and_then(lab::LabError::failed_step) else {
+        outln!("\n{error:#}");
+        return Ok(Exit::HarnessFailure);
+    };
+    print_steps_through(step);
+    outln!("\n{error:#}");
+    outln!("\nThis machine can run tests, but none with network faults.");
+    Ok(Exit::Valid)
 }
 
 /// Optional programs: name, version arguments, the feature that needs it, and its Debian package.

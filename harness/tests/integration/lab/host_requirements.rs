@@ -79,7 +79,8 @@ fn forbidden_namespaces_error_names_the_step_and_the_remedy() {
     ] {
         let output = run_without_namespaces(&sandbox, line);
         let text = combined_output(&output);
-        assert_eq!(output.status.code(), Some(3), "{line}: {text}");
+        let code = if line == "doctor" { 0 } else { 3 };
+        assert_eq!(output.status.code(), Some(code), "{line}: {text}");
         for hint in [
             "fork into new user",
             "No space left",
