@@ -1,30 +1,37 @@
-//! Counts the Produce requests of the user's own clients that met each fault.
+//! Counts the requests of the user's own clients that met each fault.
 //!
 //! A network fault threatens only the records that are written while it lasts. Without such a
-//! write, the absence of loss says nothing about the clients. A fault on a leader threatens only the
+//! write, the absence of loss says nothing about a producer. A fault on a leader threatens only the
 //! records that are sent to that leader.
+//!
+//! Fetch requests count instead if the test only consumes. They cannot count beside a producer, because
+//! a consumer in the background would hide that its records were sent too late.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::coverage::Gap;
 use crate::facts::faults::FaultWindow;
-use crate::history::History;
-use crate::history::events::{NodePoll, ProduceSent, topic_of};
+use crate::history::events::{FetchSent, NodePoll, ProduceSent, topic_of};
+use crate::history::{History, Op, OpType};
 
 const REMEDY: &str = "Send records while the fault lasts. A client on an asyncio event loop cannot \
                       send during a blocking call, so await the methods of kafka.aio there";
 
-/// A fault, and the Produce requests that were sent while it was in effect.
+/// A fault, and the requests that were sent while it was in effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Exposure {
     /// The fault.
     pub window: FaultWindow,
-    /// The number of requests for each combination of topics.
+    /// The number of Fetch requests to each broker.
+    pub fetches: BTreeMap<String, u64>,
+    /// The number of Produce requests for each combination of topics.
     requests: BTreeMap<BTreeSet<String>, u64>,
     /// The clients' topics of which a target led a partition when the fault began.
     led: BTreeSet<String>,
-    /// The topics of the requests that were sent to a target.
+    /// The topics of the Produce requests that were sent to a target.
     sent_to_target: BTreeSet<String>,
+    /// The topics of the Produce requests from the start of the fault to the end of the history.
+    sent_since_start: BTreeSet<String>,
 }
 
 impl Exposure {
@@ -34,21 +41,38 @@ impl Exposure {
         let mut faults = Vec::from_iter(windows.map(|window| Self {
             led: led_topics(history, &window),
             window,
+            fetches: BTreeMap::new(),
             requests: BTreeMap::new(),
             sent_to_target: BTreeSet::new(),
+            sent_since_start: BTreeSet::new(),
         }));
-        for (op, request) in history.observations::<ProduceSent>() {
+        for (time_ns, request) in produce_requests(history) {
+            for fault in faults.iter_mut().filter(|it| it.window.from_ns <= time_ns) {
+                fault.count(time_ns, &request);
+            }
+        }
+        for (op, request) in history.observations::<FetchSent>() {
             for fault in faults.iter_mut().filter(|it| it.window.contains(op.time)) {
-                *fault.requests.entry(request.topics.clone()).or_default() += 1;
-                if fault.window.has_target(&request.node) {
-                    fault.sent_to_target.extend(request.topics.clone());
-                }
+                *fault.fetches.entry(request.node.clone()).or_default() += 1;
             }
         }
         faults
     }
 
-    /// Returns the number of requests that had records for a topic that `is_checked`.
+    /// Counts a request that was sent during the fault or after it.
+    fn count(&mut self, time_ns: u64, request: &ProduceSent) {
+        if !self.sent_since_start.is_superset(&request.topics) {
+            self.sent_since_start.extend(request.topics.clone());
+        }
+        if self.window.contains(time_ns) {
+            *self.requests.entry(request.topics.clone()).or_default() += 1;
+            if self.window.has_target(&request.node) {
+                self.sent_to_target.extend(request.topics.clone());
+            }
+        }
+    }
+
+    /// Returns the number of Produce requests that had records for a topic that `is_checked`.
     pub fn requests(&self, is_checked: &dyn Fn(&str) -> bool) -> u64 {
         let requests = self.requests.iter();
         requests
@@ -74,41 +98,55 @@ impl Exposure {
         gaps
     }
 
-    /// Returns the gaps of a whole run, in which every topic is checked.
-    pub fn gaps_of_run(history: &History) -> Vec<Gap> {
-        let gaps = Self::gaps(&Self::measure(history), &|_| true);
-        // Older histories have the records, but not the requests that carried them.
-        let is_unmeasured = history.observations::<ProduceSent>().next().is_none()
-            && history.ops().iter().any(|op| !op.value.sends().is_empty());
-        if is_unmeasured && !gaps.is_empty() {
-            let missing = "the history does not record which requests met its network faults";
-            return vec![Gap::new(missing, "Run the test again")];
-        }
-        gaps
-    }
-
     fn gap(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<Gap> {
         let (fault, targets) = (
             &self.window.description.label,
             self.window.targets.join(", "),
         );
-        if self.requests(is_checked) == 0 {
+        let has_checked = |topics: &BTreeSet<String>| topics.iter().any(|it| is_checked(it));
+        let only_consumes = !self.fetches.is_empty() && !has_checked(&self.sent_since_start);
+        if !only_consumes && self.requests(is_checked) == 0 {
             let missing = format!(
-                "no client sent a record during the {fault} of {targets}, so that fault tested nothing"
+                "no client sent a record during the {fault} of {targets}, so that fault tested no write"
             );
             return Some(Gap::new(missing, REMEDY));
         }
-        if self.sent_to_target.iter().any(|it| is_checked(it)) {
+        let (has_met_target, requests, action) = if only_consumes {
+            let has_met_target = self.fetches.keys().any(|it| self.window.has_target(it));
+            (has_met_target, "Fetch requests", "read from")
+        } else {
+            (has_checked(&self.sent_to_target), "records", "write to")
+        };
+        if has_met_target {
             return None;
         }
         let topic = self.led.iter().find(|it| is_checked(it))?;
         Some(Gap::new(
             format!(
-                "during the {fault} of {targets}, clients sent records only to other brokers, so that fault tested nothing"
+                "during the {fault} of {targets}, clients sent {requests} only to other brokers"
             ),
-            format!("Before the failover, write to a partition of {topic} that the target leads"),
+            format!("Before the failover, {action} a partition of {topic} that the target leads"),
         ))
     }
+}
+
+/// Returns the Produce requests with their times.
+///
+/// Older histories have only the records, so the first attempt of each stands in for a request. In a
+/// newer one without requests, all records are from earlier runs, and precede every fault.
+fn produce_requests(history: &History) -> Vec<(u64, ProduceSent)> {
+    let recorded = history.observations::<ProduceSent>();
+    let requests = Vec::from_iter(recorded.map(|(op, it)| (op.time, it)));
+    if !requests.is_empty() {
+        return requests;
+    }
+    let first_attempt = |op: &Op| {
+        let topics = [topic_of(&op.value.sends().first()?.key).to_owned()].into();
+        let node = op.node.clone()?;
+        Some((op.time, ProduceSent { node, topics }))
+    };
+    let invoked = history.ops().iter().filter(|op| op.kind == OpType::Invoke);
+    invoked.filter_map(first_attempt).collect()
 }
 
 /// Returns the topics with records of which a target of `window` led a partition at its start.
@@ -142,7 +180,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::history::{Observation, Op, OpType, Process, SendMop, Value};
+    use crate::history::{Observation, Process, SendMop, Value};
 
     fn fault(name: &str, phase: &str, id: u64, lasts_ms: Option<u64>) -> Op {
         let value = json!({ "id": id, "phase": phase, "targets": ["n1"], "lasts_ms": lasts_ms, "applied_late": 0 });
@@ -172,19 +210,52 @@ mod tests {
         History::new(None, ops).unwrap()
     }
 
+    fn fetch(node: &str) -> Op {
+        let node = node.to_owned();
+        FetchSent { node }.to_op()
+    }
+
+    /// Returns the gaps of one partition of n1, which leads a partition of the topic `a`.
+    fn gaps_around(before: &[Op], during: &[Op], after: &[Op]) -> Vec<Gap> {
+        let [start, end] = ["installed", "healed"].map(|it| [fault("partition", it, 1, None)]);
+        let ops = [before, &start[..], during, &end[..], after].concat();
+        let mut faults = Exposure::measure(&history(ops));
+        faults[0].led.insert("a".to_owned());
+        Exposure::gaps(&faults, &|_| true)
+    }
+
     #[test]
-    fn a_history_without_requests_does_not_claim_that_none_was_sent() {
+    fn a_history_without_requests_is_judged_by_its_records() {
         let record = SendMop {
             key: "a-0".to_owned(),
             offset: None,
             value: 1,
         };
-        let value = Value::Send(vec![record]);
-        let send = |kind| Op::new(Process::Client(0), kind, "send", value.clone());
-        let [start, end] = ["installed", "healed"].map(|it| fault("partition", it, 1, None));
-        let ops = vec![start, send(OpType::Invoke), send(OpType::Info), end];
-        let gaps = Exposure::gaps_of_run(&history(ops));
-        assert!(gaps[0].missing.contains("does not record"), "{gaps:?}");
+        let send = [OpType::Invoke, OpType::Info].map(|kind| Op {
+            node: Some("n1".to_owned()),
+            ..Op::new(
+                Process::Client(0),
+                kind,
+                "send",
+                Value::Send(vec![record.clone()]),
+            )
+        });
+        assert_eq!(gaps_around(&[], &send, &[]), []);
+        let gaps = gaps_around(&send, &[], &[]);
+        assert!(gaps[0].missing.contains("no client sent"), "{gaps:?}");
+    }
+
+    #[test]
+    fn a_test_that_only_consumes_must_fetch_from_the_target() {
+        assert_eq!(gaps_around(&[request("a")], &[fetch("n1")], &[]), []);
+        let gaps = gaps_around(&[request("a")], &[fetch("n2")], &[fetch("n1")]);
+        assert!(gaps[0].missing.contains("Fetch requests only"), "{gaps:?}");
+    }
+
+    #[test]
+    fn a_consumer_does_not_hide_that_a_record_was_sent_too_late() {
+        let gaps = gaps_around(&[], &[fetch("n1")], &[request("a")]);
+        assert!(gaps[0].missing.contains("no client sent"), "{gaps:?}");
     }
 
     #[test]

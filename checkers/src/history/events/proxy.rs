@@ -1,4 +1,4 @@
-//! What the harness saw of the writes of the user's own clients.
+//! What the harness saw of the requests of the user's own clients.
 
 use std::collections::BTreeSet;
 
@@ -11,6 +11,14 @@ pub struct ProduceSent {
     pub node: String,
     /// The topics that it has records for.
     pub topics: BTreeSet<String>,
+}
+
+/// A client has sent a Fetch request through the proxy. Its topics are unknown, because an incremental
+/// fetch omits them (KIP-227).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FetchSent {
+    /// The broker that it was sent to.
+    pub node: String,
 }
 
 /// The values of the records that a replica may lack by design. A history has no record keys, so the

@@ -90,7 +90,7 @@ impl HostPorts {
 pub struct HostProxy {
     /// The address of each broker, by node id.
     pub addresses: BTreeMap<i32, SocketAddr>,
-    /// The clients' writes in order. They wait here between two runs.
+    /// The clients' requests in order. They wait here between two runs.
     pub traffic: Arc<tokio::sync::Mutex<UnboundedReceiver<Traffic>>>,
     /// The ports, which follow those of the brokers.
     pub ports: PortMirrors,

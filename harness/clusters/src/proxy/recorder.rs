@@ -1,17 +1,23 @@
-//! Reports the clients' Produce requests, and the responses that reach them.
+//! Reports the clients' requests that a check depends on, and the responses that reach them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use kafka_protocol::messages::{ApiKey, DeleteTopicsResponse, ProduceRequest, ProduceResponse};
+use kafka_protocol::messages::{
+    AlterConfigsRequest, ApiKey, DeleteTopicsResponse, IncrementalAlterConfigsRequest,
+    ProduceRequest, ProduceResponse,
+};
 use plimsoll_spec::options::config_names::UNCLEAN_ELECTIONS;
 use plimsoll_workloads::external::{Batch, Partition, Traffic};
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::frame::edit;
 use super::request::Request;
+
+/// The `resource_type` of a topic in a request that alters configurations.
+const TOPIC_RESOURCE: i8 = 2;
 
 #[derive(Clone)]
 pub struct Recorder {
@@ -40,7 +46,7 @@ impl Recorder {
         }
     }
 
-    /// Reports a request to `broker` that writes or deletes. Returns it if its response matters.
+    /// Reports a request to `broker`. Returns it if its response matters.
     pub fn record(&self, broker: &str, request: &Request, frame: &Bytes) -> Option<OpenRequest> {
         match request.api()? {
             ApiKey::Produce => match request.body(frame).and_then(batches) {
@@ -52,10 +58,31 @@ impl Recorder {
                 None => self.report(Traffic::Undecodable),
             },
             ApiKey::DeleteTopics => return Some(OpenRequest::DeleteTopics(self.clone())),
-            ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs
-                if String::from_utf8_lossy(frame).contains(UNCLEAN_ELECTIONS) =>
-            {
-                self.report(Traffic::ElectionSwitch)
+            ApiKey::Fetch => self.report(Traffic::Fetch(broker.to_owned())),
+            ApiKey::AlterConfigs => {
+                for it in request.body::<AlterConfigsRequest>(frame)?.resources {
+                    if it
+                        .configs
+                        .iter()
+                        .any(|it| it.name.as_str() == UNCLEAN_ELECTIONS)
+                    {
+                        self.report_election_switch(it.resource_type, &it.resource_name);
+                    }
+                }
+            }
+            ApiKey::IncrementalAlterConfigs => {
+                for it in request
+                    .body::<IncrementalAlterConfigsRequest>(frame)?
+                    .resources
+                {
+                    if it
+                        .configs
+                        .iter()
+                        .any(|it| it.name.as_str() == UNCLEAN_ELECTIONS)
+                    {
+                        self.report_election_switch(it.resource_type, &it.resource_name);
+                    }
+                }
             }
             _ => {}
         }
@@ -76,6 +103,11 @@ impl Recorder {
             results: BTreeMap::new(),
         };
         (acks != 0).then_some(open)
+    }
+
+    fn report_election_switch(&self, resource_type: i8, name: &str) {
+        let topic = (resource_type == TOPIC_RESOURCE).then(|| name.to_owned());
+        self.report(Traffic::ElectionSwitch(topic));
     }
 
     /// Reports the deletions that succeeded. Only the monitor can tell what became of the others.

@@ -4,7 +4,6 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, Write};
 use std::os::unix::process::parent_id;
-use std::path::Path;
 use std::thread::{Builder, sleep};
 use std::time::Duration;
 
@@ -23,6 +22,7 @@ use tokio::sync::{Mutex, mpsc, watch};
 
 use super::protocol::Ending;
 use super::results::{Results, Scope, log_verdict};
+use crate::context::Run;
 
 const PARENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The waits after the signal that stops an orphan's run, and after the one that aborts it.
@@ -36,8 +36,9 @@ pub struct RunLog {
     pub scope: Scope,
     /// The verdict of that check.
     pub verdict: Option<Validity>,
+    /// Whether a client has done more than consume.
     pub has_traffic: bool,
-    /// Whether it has ended without a record, a check or a step that injects a fault.
+    /// Whether it has ended without a record, a check, a missing feature or a step that injects a fault.
     pub is_idle: bool,
     pub faults: Vec<FaultKind>,
     /// By partition name.
@@ -114,22 +115,25 @@ impl Console {
         }
     }
 
-    /// Responds with the report in `dir`.
+    /// Responds to a check. `run` has the settings of the topics that it covers.
     pub fn deliver(
         &self,
         history: &History,
         report: &RunReport<'_>,
-        dir: &Path,
+        run: Run<'_>,
     ) -> anyhow::Result<()> {
         for record in &log_verdict(report)?.measures.lost {
             // A later history would lack the cause of this loss.
             self.ledger.borrow_mut().forget(record.value);
         }
         let scope = self.run.borrow().scope.clone();
-        let (verdict, mut response) = self.results.borrow_mut().add(history, report, &scope)?;
+        let (verdict, mut response) = self
+            .results
+            .borrow_mut()
+            .add(history, report, &scope, run)?;
         self.run.borrow_mut().verdict = Some(verdict);
         response["partitions"] = json!(Vec::from_iter(self.run.borrow().topics.keys()));
-        response["report"] = json!(std::path::absolute(dir.join("report.html"))?);
+        response["report"] = json!(std::path::absolute(run.record.dir.path())?.join("report.html"));
         self.answer_ending(response);
         Ok(())
     }

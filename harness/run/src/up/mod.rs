@@ -11,7 +11,6 @@ mod workload;
 use std::path::PathBuf;
 use std::rc::Rc;
 
-use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::point_latest;
 use plimsoll_engine::runner::RunOutcome;
@@ -21,6 +20,7 @@ use serde_json::json;
 use self::console::Console;
 pub(crate) use self::console::exit_with_parent;
 use self::protocol::Ending;
+use self::results::Scope;
 use crate::conclude::conclude;
 use crate::context::Run;
 use crate::executor::Executor;
@@ -55,14 +55,6 @@ pub(crate) fn serve(executor: &mut Executor<'_>, spec: &RunSpec) -> anyhow::Resu
                 worst = Exit::Unknown;
             }
         }
-        // A run without records has no report to say this.
-        let features = executor.cluster.info().missing_features.read()?;
-        if let Some(reason) = MissingFeature::explain(&features) {
-            say!("plimsoll: {reason}");
-            if worst == Exit::Valid {
-                worst = Exit::Unknown;
-            }
-        }
         return Ok(worst);
     }
 }
@@ -86,6 +78,10 @@ fn run(
     if outcome.as_ref().is_ok_and(|it| it.stopped) {
         console.close();
     }
+    // The history has them now, and the next test begins as soon as this one gets its response.
+    if matches!(console.run.borrow().ending, Ending::Reset { .. }) {
+        executor.cluster.info().missing_features.clear()?;
+    }
     let is_quiet = |it: &RunOutcome| it.is_complete() && it.session.stats().faults == 0;
     if console.run.borrow().is_idle && outcome.as_ref().is_ok_and(is_quiet) {
         outcome?.recorder.close()?;
@@ -94,14 +90,16 @@ fn run(
         return Ok(None);
     }
     let saved = executor.cluster.save_evidence(&effective, &record.dir);
-    workload::adopt_observed(&mut effective, console);
-    let run = Run::new(&effective, executor.cluster.info(), &record);
+    let of_all = workload::observed(&effective, console, &Scope::default());
+    let of_scope = workload::observed(&effective, console, &console.run.borrow().scope);
+    let [run, scoped] =
+        [&of_all, &of_scope].map(|it| Run::new(it, executor.cluster.info(), &record));
     let concluded = write_test_files(run).and(outcome).and_then(|outcome| {
         if outcome.is_complete() {
             saved?;
         }
         conclude(run, outcome, Vec::new(), &|history, report| {
-            console.deliver(history, report, record.dir.path())
+            console.deliver(history, report, scoped)
         })
     });
     let exit = concluded.map_err(|error| report_failure(run, error))?;

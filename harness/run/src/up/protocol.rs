@@ -7,7 +7,7 @@ use plimsoll_checkers::LostRecord;
 use plimsoll_checkers::history::events::StepOutcome;
 use plimsoll_checkers::{Exposure, FaultEffect, Validity};
 use plimsoll_engine::session::PartitionState;
-use plimsoll_nemesis::faults::{ClusterView, FaultKind, TargetRole};
+use plimsoll_nemesis::faults::{ClusterView, TargetRole};
 use plimsoll_nemesis::schedule::script::{Action, Step};
 use plimsoll_spec::scenario::StepParser;
 use plimsoll_workloads::clients::NewTopic;
@@ -20,13 +20,11 @@ const STEPS: [&str; 7] = ["inject", "heal", "wait", "sleep", "assign", "for-each
 pub enum Request {
     Step(Box<Step>),
     Topic(TopicRequest),
-    /// Fails if a client has asked the built-in broker for something that it lacks.
+    /// Fails if, since the last reset, a client has asked the built-in broker for something that it lacks.
     Supported,
     /// A check of only these topics.
     CheckOf(BTreeSet<String>),
     End(Ending),
-    /// Asks whether the cluster can inject this fault on this machine.
-    Available(FaultKind),
 }
 
 /// Why a run ends.
@@ -85,16 +83,12 @@ impl Request {
                 None => {}
             }
         }
-        if let Some(name) = fields.get("available").filter(|_| fields.len() == 1) {
-            let kind = FaultKind::deserialize(name).map_err(|it| it.to_string())?;
-            return Ok(Self::Available(kind));
-        }
         match fields.contains_key("topic") {
             true => TopicRequest::deserialize(fields)
                 .map(Self::Topic)
                 .map_err(|it| it.to_string()),
             false if !STEPS.iter().any(|it| fields.contains_key(*it)) => Err(format!(
-                "expected one of topic, check, reset, supported, available, {}",
+                "expected one of topic, check, reset, supported, {}",
                 STEPS.join(", ")
             )),
             false => steps.step(fields, number).map(|it| Self::Step(it.into())),
@@ -191,7 +185,7 @@ pub fn lost_record(record: &LostRecord) -> Option<Value> {
     )
 }
 
-/// Returns one line per fault, with the number of requests for the topics that are checked.
+/// Returns one line per fault, with the requests that met it. Produce requests count only for checked topics.
 pub fn timeline(faults: &[Exposure], is_checked: &dyn Fn(&str) -> bool) -> Vec<String> {
     let seconds = |ns| {
         format!(
@@ -210,10 +204,12 @@ pub fn timeline(faults: &[Exposure], is_checked: &dyn Fn(&str) -> bool) -> Vec<S
             ("", scope) => format!(" ({scope})"),
             (strength, scope) => format!(" ({strength}, {scope})"),
         };
+        let produced = fault.requests(is_checked);
         // A request fault begins only after it has hit its first request.
-        let requests = match it.description.effect {
-            FaultEffect::Other => String::new(),
-            _ => format!("; Produce requests: {}", fault.requests(is_checked)),
+        let requests = match (it.description.effect, fault.fetches.values().sum::<u64>()) {
+            (FaultEffect::Other, _) => String::new(),
+            (_, 0) => format!("; Produce requests: {produced}"),
+            (_, fetched) => format!("; Produce requests: {produced}, Fetch requests: {fetched}"),
         };
         format!(
             "{from} to {to}  {} {}{detail}{requests}",

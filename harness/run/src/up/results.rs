@@ -1,13 +1,13 @@
 //! Answers a check, which covers all runs since the last reset, and all topics or some.
 //!
 //! The report of a run always covers every topic, because only that run has the cause of a loss. A check
-//! of some topics applies the same checker to their part of the history.
+//! of some topics applies the same checker to their part of the history, with their own guarantees.
 
 use std::collections::BTreeSet;
 
 use anyhow::bail;
 use plimsoll_checkers::history::events::{ProduceSent, Unchecked, topic_of};
-use plimsoll_checkers::history::{History, HistoryError, Observation, Op};
+use plimsoll_checkers::history::{Header, History, HistoryError, Observation, Op};
 use plimsoll_checkers::{
     AnyVerdict, Checker, Conclusion, Exposure, Gap, LogChecker, LostRecord, Permission, Validity,
     Verdict,
@@ -16,23 +16,26 @@ use plimsoll_report::{RunMeta, RunReport, Screen};
 use serde_json::{Value, json};
 
 use super::protocol;
+use crate::context::Run;
+use crate::guarantees::guarantees;
+use crate::report_settings::{settings, settings_changed};
 
 /// The topics of a check. It covers all of them if it names none.
 #[derive(Clone, Default)]
 pub struct Scope(pub BTreeSet<String>);
 
 impl Scope {
-    fn has_topic(&self, topic: &str) -> bool {
+    pub fn has_topic(&self, topic: &str) -> bool {
         self.0.is_empty() || self.0.contains(topic)
     }
 
     /// An empty `key` concerns every topic.
-    fn has_partition(&self, key: &str) -> bool {
+    pub fn has_partition(&self, key: &str) -> bool {
         key.is_empty() || self.has_topic(topic_of(key))
     }
 
-    /// Returns `history` without the clients' operations on other topics.
-    fn limit(&self, history: &History) -> Result<History, HistoryError> {
+    /// Returns `history` without the clients' operations on other topics, and with the settings of `run`.
+    fn limit(&self, history: &History, run: Run<'_>) -> Result<History, HistoryError> {
         let is_kept = |op: &&Op| match ProduceSent::from_op(op) {
             Some(request) => request.topics.iter().any(|it| self.has_topic(it)),
             None => {
@@ -44,7 +47,13 @@ impl Scope {
             }
         };
         let ops = history.ops().iter().filter(is_kept).cloned().collect();
-        History::new(history.header().cloned(), ops)
+        let header = history.header().cloned().map(|header| Header {
+            guarantees: guarantees(run),
+            settings: settings(run),
+            settings_changed: settings_changed(run),
+            ..header
+        });
+        History::new(header, ops)
     }
 }
 
@@ -77,6 +86,14 @@ impl RunFindings {
         })
     }
 
+    /// Adds the violations that only the stronger guarantees of some topics reveal.
+    fn add_violations(&mut self, of_scope: Self) {
+        if !of_scope.violated.is_subset(&self.violated) {
+            self.violated.extend(of_scope.violated);
+            self.summary = of_scope.summary;
+        }
+    }
+
     fn lost_in<'a>(&'a self, scope: &'a Scope) -> impl Iterator<Item = &'a LostRecord> {
         self.lost.iter().filter(|it| scope.has_partition(&it.key))
     }
@@ -101,26 +118,31 @@ pub struct Results {
 }
 
 impl Results {
-    /// Adds the run of `report`, and returns the verdict and the response for `scope`.
+    /// Adds the run of `report`, and returns the verdict and the response for `scope`, whose
+    /// settings are those of `run`.
     pub fn add(
         &mut self,
         history: &History,
         report: &RunReport<'_>,
         scope: &Scope,
+        run: Run<'_>,
     ) -> anyhow::Result<(Validity, Value)> {
+        let mut findings = RunFindings::new(report)?;
         let faults = Exposure::measure(history);
         let timeline = protocol::timeline(&faults, &|it| scope.has_topic(it));
         self.faults.extend(faults);
         let (valid, mut response) = if scope.0.is_empty() {
             self.answer(history, report, scope)?
         } else {
-            let history = scope.limit(history)?;
+            let history = scope.limit(history, run)?;
             let verdict = LogChecker::default().check(&history)?;
             let meta = RunMeta::from_history(&history, "");
-            self.answer(&history, &RunReport::new(&history, verdict, meta), scope)?
+            let report = RunReport::new(&history, verdict, meta);
+            findings.add_violations(RunFindings::new(&report)?);
+            self.answer(&history, &report, scope)?
         };
         response["timeline"] = timeline.into();
-        self.earlier.push(RunFindings::new(report)?);
+        self.earlier.push(findings);
         Ok((valid, response))
     }
 

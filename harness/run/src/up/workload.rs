@@ -71,13 +71,15 @@ pub fn bind(run: Run<'_>, console: Rc<Console>) -> anyhow::Result<BoundWorkload>
     Ok(bind_async(run, Rc::new(server), settings))
 }
 
-/// Replaces the settings that the guarantees follow from with the weakest that the run observed.
-pub fn adopt_observed(effective: &mut Effective<'_>, console: &Console) {
-    let (options, run) = (&mut effective.options, console.run.borrow());
+/// Returns `planned` with the weakest settings that the run observed for the topics of `scope`.
+pub fn observed<'a>(planned: &Effective<'a>, console: &Console, scope: &Scope) -> Effective<'a> {
+    let mut effective = planned.clone();
+    let (run, ledger) = (console.run.borrow(), console.ledger.borrow());
+    let (options, is_checked) = (&mut effective.options, |it: &str| scope.has_topic(it));
     if effective.spec.takes_steps() {
         options.faults.kinds.retain(|it| run.faults.contains(it));
     }
-    if let Some(producer) = console.ledger.borrow().producer_settings() {
+    if let Some(producer) = ledger.producer_settings(&is_checked) {
         options.acks = match producer.acks {
             0 => Acks::None,
             1 => Acks::Leader,
@@ -86,14 +88,18 @@ pub fn adopt_observed(effective: &mut Effective<'_>, console: &Console) {
         options.idempotent = producer.is_idempotent;
         options.retries = producer.retries.try_into().ok();
     }
+    let checked = run
+        .topics
+        .iter()
+        .filter(|(key, _)| scope.has_partition(key));
+    let topics = Vec::from_iter(checked.map(|(_, settings)| settings));
     let values = |name| {
-        run.topics
-            .values()
+        topics
+            .iter()
             .filter_map(move |it| it.configs.get::<str>(name))
     };
-    let replicas = run
-        .topics
-        .values()
+    let replicas = topics
+        .iter()
         .filter_map(|it| it.replicas.try_into().ok())
         .min();
     options.replication_factor = replicas.unwrap_or(options.replication_factor);
@@ -103,11 +109,12 @@ pub fn adopt_observed(effective: &mut Effective<'_>, console: &Console) {
         .or(options.min_insync);
     let is_unclean = values(UNCLEAN_ELECTIONS).map(|it| it == "true").max();
     options.unclean_elections = is_unclean.unwrap_or(options.unclean_elections)
-        || console.ledger.borrow().has_switched_elections;
+        || ledger.has_switched_elections(&is_checked);
     let flush = values(TOPIC_FLUSH).map(|it| Flush::from_interval(it));
     options.flush = flush
         .max_by_key(|it| *it == Flush::Never)
         .unwrap_or(options.flush);
+    effective
 }
 
 impl Server {
@@ -133,8 +140,11 @@ impl Server {
             self.record(event, cx);
         }
         let mut run = console.run.take();
-        run.is_idle =
-            is_healthy && run.ending != Ending::Check && !run.has_traffic && run.faults.is_empty();
+        run.is_idle = is_healthy
+            && run.ending != Ending::Check
+            && !run.has_traffic
+            && run.faults.is_empty()
+            && self.supported().is_ok();
         // Only the session knows whether it injected a random fault.
         if !run.is_idle || self.enabled.is_none() {
             let ledger = console.ledger.take();
@@ -159,7 +169,7 @@ impl Server {
     }
 
     fn record(&self, event: Traffic, cx: &TaskContext) {
-        self.console.run.borrow_mut().has_traffic = true;
+        self.console.run.borrow_mut().has_traffic |= !matches!(event, Traffic::Fetch(_));
         if let Some(request) = event.produce_sent() {
             cx.record(request.to_op());
         }
@@ -211,10 +221,6 @@ impl Server {
                 Ok(Request::Step(step)) => self.step(*step, topics).await,
                 Ok(Request::Topic(request)) => self.topic(&request, topics).await,
                 Ok(Request::Supported) => self.supported(),
-                Ok(Request::Available(kind)) => {
-                    let reason = self.capabilities.refusal(kind);
-                    Ok(json!({ "available": reason.is_none(), "reason": reason }))
-                }
                 Err(reason) => Err(reason),
             });
         }

@@ -16,8 +16,8 @@ use super::{Ledger, Topics};
 use crate::clients::{ConfigResource, Fetch, Request, Response, outcome};
 
 const RECORDS_PER_POLL: usize = 1000;
-/// The time that a broker gets to append a record with `acks=0`, because no response shows that it has.
-const APPEND_GRACE: Duration = Duration::from_secs(1);
+/// The longest wait for a record with `acks=0`. No response tells a late record from a lost one.
+const APPEND_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The settings of a partition's topic.
 pub struct TopicSettings {
@@ -55,9 +55,6 @@ pub async fn final_read(
         }
     };
     tasks.record(tasks.with_cluster(settled).await.to_op());
-    if ledger.has_records_without_acks() {
-        sleep(APPEND_GRACE).await;
-    }
     tasks.begin_final_read();
     let partitions = ledger.partitions();
     if ledger.has_undecodable {
@@ -78,16 +75,17 @@ pub async fn final_read(
     } else {
         Instant::now()
     };
+    let append_deadline = deadline.min(Instant::now() + APPEND_TIMEOUT);
     for partition in partitions {
         let name = key(&partition.0, partition.1);
-        let mut read = read_partition(topics, ledger, &partition).await;
+        let mut read = read_partition(topics, ledger, &partition, append_deadline).await;
         // A client with old metadata can try a partition that does not exist.
         if read.is_err() && !ledger.expects_records(&partition) {
             continue;
         }
         while read.is_err() && Instant::now() < deadline {
             sleep(2 * POLL_INTERVAL).await;
-            read = read_partition(topics, ledger, &partition).await;
+            read = read_partition(topics, ledger, &partition, append_deadline).await;
         }
         match read {
             Ok(topic) => _ = settings.insert(name, topic),
@@ -102,11 +100,14 @@ fn unchecked(key: &str, problem: &str) -> Op {
     Unchecked { key, reason }.to_op()
 }
 
+/// Records the logs of a partition. Until `append_deadline`, it fails if they lack a record with `acks=0`.
 async fn read_partition(
     topics: &Topics,
     ledger: &Ledger,
     partition: &Partition,
+    append_deadline: Instant,
 ) -> Result<TopicSettings> {
+    let can_wait = Instant::now() < append_deadline;
     let (topic, index) = partition.clone();
     let locate = move |cluster: &mut Cluster| {
         let agreed = cluster.agreed(cluster.number(&topic, index)?)?;
@@ -145,6 +146,11 @@ async fn read_partition(
             records,
         });
     }
+    let replicas = Vec::from_iter(logs.iter().map(|it| it.records.as_slice()));
+    ensure!(
+        !can_wait || ledger.has_arrived(partition, &replicas),
+        "a record with acks=0 has not arrived"
+    );
     let name = key(&partition.0, index);
     let key = name.clone();
     topics.tasks.record(LogEnd { key, end }.to_op());
@@ -158,7 +164,7 @@ async fn read_partition(
         start,
         end,
         is_compacted: policy.is_some_and(|it| it.contains("compact")),
-        replicas: logs.iter().map(|it| it.records.as_slice()).collect(),
+        replicas,
     };
     if !logs.are_complete() {
         let written = ledger.written(partition, &logs.replicas);

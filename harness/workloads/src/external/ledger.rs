@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
-use plimsoll_checkers::history::events::TopicDeleted;
+use plimsoll_checkers::history::events::{FetchSent, TopicDeleted};
 use plimsoll_checkers::history::{
     Attempt, Observation, Op, OpType, Outcome, Process, SendMop, Value,
 };
@@ -98,8 +98,8 @@ pub struct Ledger {
     /// The last topic that a client deleted after writing to it.
     pub(super) deleted: Option<String>,
     pub(super) has_undecodable: bool,
-    /// Whether a client switched unclean elections, so that the final setting was not always in force.
-    pub has_switched_elections: bool,
+    /// The topics whose unclean elections a client has switched. `None` stands for all of them.
+    election_switches: BTreeSet<Option<String>>,
 }
 
 impl Ledger {
@@ -130,7 +130,8 @@ impl Ledger {
                 ops.extend(sent.iter().filter_map(|it| self.complete(it, &results)));
             }
             Traffic::Undecodable => self.has_undecodable = true,
-            Traffic::ElectionSwitch => self.has_switched_elections = true,
+            Traffic::Fetch(node) => ops.push(FetchSent { node }.to_op()),
+            Traffic::ElectionSwitch(topic) => _ = self.election_switches.insert(topic),
             Traffic::Deletion(topic) => {
                 self.forget_topic(&topic);
                 ops.push(TopicDeleted { topic }.to_op());
@@ -261,9 +262,20 @@ impl Ledger {
         self.records.remove(&number);
     }
 
-    /// Returns the settings that the guarantees follow from, unless nothing was sent.
-    pub fn producer_settings(&self) -> Option<ProducerSettings> {
-        let records = || self.records.values();
+    /// Returns whether a client switched unclean elections for a topic that `is_checked`, so that the
+    /// final setting was not always in force.
+    pub fn has_switched_elections(&self, is_checked: &dyn Fn(&str) -> bool) -> bool {
+        let mut topics = self.election_switches.iter();
+        topics.any(|it| it.as_deref().is_none_or(is_checked))
+    }
+
+    /// Returns the weakest settings of the sends to a topic that `is_checked`, unless there were none.
+    pub fn producer_settings(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<ProducerSettings> {
+        let records = || {
+            self.records
+                .values()
+                .filter(|it| is_checked(&it.partition.0))
+        };
         Some(ProducerSettings {
             acks: records()
                 .map(|it| it.acks)
@@ -275,8 +287,14 @@ impl Ledger {
         })
     }
 
-    pub(super) fn has_records_without_acks(&self) -> bool {
-        self.records.values().any(|it| it.acks == 0)
+    /// Returns whether each record that was sent to `partition` with `acks=0` is in one of the `logs`.
+    pub(super) fn has_arrived(
+        &self,
+        partition: &Partition,
+        logs: &[&[(i64, Fingerprint)]],
+    ) -> bool {
+        self.records.values().all(|it| it.acks != 0)
+            || (self.written(partition, logs).iter()).all(|it| it.offset.is_some())
     }
 
     /// Returns whether a client takes any record of `partition` for written.

@@ -143,3 +143,40 @@ fn a_retry_after_the_deletion_of_its_topic_is_a_new_record() {
     produce(&mut ledger, true, &[70], Some((0, 0)));
     assert_eq!(identify(&ledger, &[(0, 70)]), [(0, 2)]);
 }
+
+#[test]
+fn the_settings_of_a_topic_ignore_those_of_the_others() {
+    let mut ledger = Ledger::default();
+    produce(&mut ledger, false, &[70], Some((0, 0)));
+    ledger.observe(Traffic::ElectionSwitch(Some(partition().0)), 0);
+    for (topic, is_affected) in [("orders", true), ("payments", false)] {
+        let is_checked = |it: &str| it == topic;
+        assert_eq!(ledger.producer_settings(&is_checked).is_some(), is_affected);
+        assert_eq!(ledger.has_switched_elections(&is_checked), is_affected);
+    }
+    ledger.observe(Traffic::ElectionSwitch(None), 0);
+    assert!(ledger.has_switched_elections(&|it| it == "payments"));
+}
+
+#[test]
+fn a_record_without_acks_has_arrived_once_a_log_has_it() {
+    let mut ledger = Ledger::default();
+    let batches = vec![Batch {
+        partition: partition(),
+        is_idempotent: false,
+        records: vec![fingerprint(70)],
+    }];
+    let (id, node, results) = (1, "n1".into(), Default::default());
+    ledger.observe(
+        Traffic::Request {
+            id,
+            node,
+            acks: 0,
+            batches,
+        },
+        0,
+    );
+    ledger.observe(Traffic::Response { id, results }, 0);
+    assert!(!ledger.has_arrived(&partition(), &[&[(0, fingerprint(80))]]));
+    assert!(ledger.has_arrived(&partition(), &[&[(0, fingerprint(70))]]));
+}

@@ -1,4 +1,4 @@
-//! What a proxy sees of the clients' writes.
+//! What a proxy sees of the clients' requests.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -48,8 +48,10 @@ pub enum Traffic {
     },
     /// A Produce request could not be decoded.
     Undecodable,
-    /// A client has asked to change `unclean.leader.election.enable`.
-    ElectionSwitch,
+    /// A client has sent a Fetch request to the broker with this name.
+    Fetch(String),
+    /// A client has asked to change `unclean.leader.election.enable` of this topic, or else of brokers.
+    ElectionSwitch(Option<String>),
     /// The cluster has confirmed to a client that it deleted the topic with this name.
     Deletion(String),
 }
