@@ -31,6 +31,6 @@ class OrderService:
 
         self._producer.produce("orders", order, on_delivery=confirm)
 
-    def flush(self) -> None:
-        """Waits until every order is confirmed or has failed."""
-        self._producer.flush(60)
+    def flush(self, timeout: float = 60) -> None:
+        """Waits until every order is confirmed or has failed, for at most ``timeout`` seconds."""
+        self._producer.flush(timeout)

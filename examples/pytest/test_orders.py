@@ -1,18 +1,21 @@
 from orders import OrderService
 
 
-def test_orders_survive_an_isolated_leader(kafka):
-    kafka.skip_unless_available("partition")  # Most containers forbid it.
+def test_orders_survive_a_leader_crash(kafka):
     service = OrderService(kafka.bootstrap_servers)
     leader = kafka.leader("orders", 0)
     service.place("tea")
     service.flush()
-    with kafka.isolate(leader):
-        service.place("milk")
+    stall = kafka.pause("followers")
+    for order in ["milk", "sugar"]:  # A pending fetch can still replicate the first.
+        service.place(order)
+        service.flush(timeout=1)
+    with kafka.kill(leader):
+        stall.heal()
         kafka.wait_for_failover(leader)
     service.flush()
     kafka.assert_no_loss()
-    assert service.confirmed == ["tea", "milk"]
+    assert service.confirmed == ["tea", "milk", "sugar"]
 
 
 def test_orders_are_accepted_while_a_broker_is_down(kafka):

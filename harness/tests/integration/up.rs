@@ -149,7 +149,34 @@ fn a_request_for_a_missing_feature_prevents_a_pass_and_negotiation_does_not() {
     assert_eq!(report["verdict"], "unknown");
     let summary = report["summary"].to_string();
     assert!(summary.contains("delete.retention.ms"), "{summary}");
+
+    up.ok(r#"{"reset":true}"#);
+    up.ok(r#"{"supported":true}"#);
+    assert!(up.connect().send("a", &["x".to_owned()]));
+    assert_eq!(up.ok(r#"{"reset":true}"#)["verdict"], "valid");
+    for _ in 0..2 {
+        assert!(!up.connect().create("b", 1, &[("delete.retention.ms", "1")]));
+        assert_eq!(up.request(r#"{"supported":true}"#)["ok"], false);
+        assert_eq!(up.ok(r#"{"reset":true}"#)["verdict"], "unknown");
+    }
     assert_eq!(up.child.wait().unwrap().code(), Some(2));
+}
+
+#[test]
+fn a_restarted_broker_outlives_a_check_without_namespaces() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut up = Up::start(deny_namespaces(&mut plimsoll_command(
+        dir.path(),
+        "up --nodes 1",
+    )));
+    up.ok(r#"{"topic":"a"}"#);
+    up.ok(r#"{"inject":"kill","target":"n1"}"#);
+    up.ok(r#"{"heal":"all"}"#);
+    for _ in 0..2 {
+        assert!(up.connect().send("a", &["x".to_owned()]));
+        assert_eq!(up.ok(r#"{"check":true}"#)["verdict"], "valid");
+    }
+    assert_eq!(up.child.wait().unwrap().code(), Some(0));
 }
 
 /// Checks whether asking for a topic's metadata creates it, with the partitions of `--partitions`.
@@ -279,16 +306,16 @@ fn the_pytest_plugin_passes_its_tests() {
 #[test]
 #[ignore = "requires pytest and confluent-kafka"]
 fn each_test_of_the_pytest_example_fails_for_its_bug() {
-    let mut example = pytest("-n2 -rs examples/pytest");
-    let outcome = ["2 passed, 1 skipped", "To permit them"];
-    expect(deny_namespaces(&mut example), 0, &outcome);
+    let mut example = pytest("-n2 examples/pytest");
+    expect(deny_namespaces(&mut example), 0, &["3 passed"]);
     for (bug, test, evidence) in [
-        ("acks-1", "isolated_leader", "use acks=all"),
+        ("acks-1", "leader_crash", "use acks=all"),
         ("short-timeout", "broker_is_down", "assert [] == ['tea']"),
         ("no-idempotence", "lost_response", "assert 1 == 0"),
     ] {
         let mut example = pytest(&format!("-k {test} examples/pytest"));
-        expect(example.env("ORDERS_BUG", bug), 1, &["1 failed", evidence]);
+        example.env("ORDERS_BUG", bug);
+        expect(deny_namespaces(&mut example), 1, &["1 failed", evidence]);
     }
 }
 
@@ -358,28 +385,30 @@ fn maven(project: &str, goal: &str) -> Command {
     command
 }
 
-#[test]
-#[ignore = "requires Java and Maven"]
-fn the_spring_example_fails_only_for_the_buggy_service() {
+/// Runs the Spring example with the correct service and the buggy one, after `restrict`.
+fn assert_spring_example_finds_the_bug(restrict: fn(&mut Command) -> &mut Command) {
     require_java();
     expect(&mut maven("integrations/junit", "install"), 0, &[]);
-    let example = || maven("examples/spring-boot", "test");
-    let outcome = ["Tests run: 2, Failures: 0, Errors: 0, Skipped: 1"];
-    expect(deny_namespaces(&mut example()), 0, &outcome);
+    let mut example = maven("examples/spring-boot", "test");
+    let outcome = ["Tests run: 2, Failures: 0, Errors: 0, Skipped: 0"];
+    expect(restrict(&mut example), 0, &outcome);
     let failure = [
         "Failures: 2, Errors: 0",
         "lost",
         "Faults during",
         "report.html",
     ];
-    expect(example().arg("-Dspring.profiles.active=buggy"), 1, &failure);
+    expect(example.arg("-Dspring.profiles.active=buggy"), 1, &failure);
 }
 
 #[test]
 #[ignore = "requires Java and Maven"]
-fn nightly_the_spring_example_passes_with_namespaces() {
-    require_java();
-    expect(&mut maven("integrations/junit", "install"), 0, &[]);
-    let outcome = ["Tests run: 2, Failures: 0, Errors: 0, Skipped: 0"];
-    expect(&mut maven("examples/spring-boot", "test"), 0, &outcome);
+fn the_spring_example_fails_only_for_the_buggy_service() {
+    assert_spring_example_finds_the_bug(deny_namespaces);
+}
+
+#[test]
+#[ignore = "requires Java and Maven"]
+fn nightly_the_spring_example_also_works_with_namespaces() {
+    assert_spring_example_finds_the_bug(|it| it);
 }

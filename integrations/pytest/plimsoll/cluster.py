@@ -4,40 +4,12 @@ from __future__ import annotations
 
 import itertools
 import warnings
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
-from pathlib import Path
-from typing import Any, Literal, NamedTuple
+from asyncio import to_thread
+from collections.abc import Callable, Generator, Iterable, Mapping
+from typing import Any, Literal
 
-from .aio import AsyncCluster
 from .process import PlimsollError, Process, to_text
-
-
-class LostRecord(NamedTuple):
-    """The position at which a broker acknowledged a record that no replica has."""
-
-    topic: str
-    partition: int
-    offset: int
-
-
-@dataclass(frozen=True)
-class Report:
-    """What became of the records that clients have sent during the test."""
-
-    verdict: Literal["valid", "invalid", "unknown"]
-    """A loss that the settings permit, as with ``acks=1``, is ``valid``."""
-    acknowledged: int
-    duplicated: int | None
-    """The number of records that were written more than once, or ``None`` if the logs could not be read."""
-    lost: list[LostRecord]
-    missing: int
-    """The number of records that were sent with ``acks=0``, and that no replica has."""
-    summary: str = field(repr=False)
-    timeline: list[str] = field(repr=False)
-    """One line for each fault since the previous check, with the number of Produce requests that met it."""
-    path: Path
-    """The HTML report."""
+from .report import Report, parse_report
 
 
 class Fault:
@@ -125,7 +97,7 @@ class Cluster:
         return self.inject("pause", target=broker)
 
     def isolate(self, broker: str) -> Fault:
-        """Partitions a broker from the other nodes. Clients still reach it."""
+        """Partitions a broker from the other nodes. Clients still reach it. Needs Linux namespaces."""
         return self.inject("partition", target=broker, shape="isolate-each")
 
     def drop_response(self, api: str, count: int | Literal["all"] = 1) -> Fault:
@@ -140,15 +112,6 @@ class Cluster:
         name = f"{kind}-{next(self._numbers)}"
         self.step(inject=kind, name=name, **fields)
         return Fault(self, name)
-
-    def skip_unless_available(self, fault: str) -> None:
-        """Skips the running pytest test if a fault cannot be injected here, as ``"partition"`` in most containers."""
-        __tracebackhide__ = True
-        import pytest  # The rest of this class works without it.
-
-        response = self.step(available=fault)
-        if not response["available"]:
-            pytest.skip(f"cannot inject {fault}: {response['reason']}")
 
     def wait_for_failover(self, broker: str) -> None:
         """Waits until a broker leads no partition."""
@@ -171,7 +134,7 @@ class Cluster:
         """Heals all faults, and compares what was acknowledged with every replica. Flush the producers first.
 
         It covers all topics unless it gets some. Raises ``PlimsollError`` if the check is inconclusive, as it is
-        if no record was sent during a network fault.
+        if a network fault met no request.
         """
         __tracebackhide__ = True
         return _conclusive(self._check(topics))
@@ -185,7 +148,7 @@ class Cluster:
         if response["partitions"] and self._looked_up and self._looked_up.isdisjoint(response["partitions"]):
             names = ", ".join(sorted(self._looked_up))
             warnings.warn(f"the test looked up the leader of {names}, but no client wrote there", stacklevel=3)
-        self.reports.append(_parse_report(response))
+        self.reports.append(parse_report(response))
         return self.reports[-1]
 
     def assert_no_loss(self, topics: Iterable[str] | None = None) -> Report:
@@ -206,7 +169,7 @@ class Cluster:
         response = self.step(reset=True, delete_topics=delete_topics)
         self._looked_up.clear()
         reports, self.reports, self._may_have_faults = self.reports, [], False
-        return [*reports, _parse_report(response)] if response else reports
+        return [*reports, parse_report(response)] if response else reports
 
     def is_running(self) -> bool:
         """Returns whether the cluster still takes requests."""
@@ -226,16 +189,82 @@ class Cluster:
         return f"<{self.system} at {self.bootstrap_servers}>"
 
 
+class AsyncFault:
+    """A fault that is injected by ``async with``, which also heals it, or by ``await``."""
+
+    _fault: Fault
+
+    def __init__(self, inject: Callable[[], Fault]) -> None:
+        self._inject = inject
+
+    async def heal(self) -> None:
+        await to_thread(self._fault.heal)
+
+    def __await__(self) -> Generator[Any, None, AsyncFault]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> AsyncFault:
+        self._fault = await to_thread(self._inject)
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        await to_thread(self._fault.__exit__, *error)
+
+
+class AsyncCluster:
+    """The methods of ``Cluster`` as coroutines. Each waits on another thread, so the event loop keeps running."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+
+    async def create_topic(
+        self,
+        name: str,
+        partitions: int | None = None,
+        replication_factor: int | None = None,
+        config: Mapping[str, object] | None = None,
+    ) -> None:
+        await to_thread(self._cluster.create_topic, name, partitions, replication_factor, config)
+
+    async def leader(self, topic: str, partition: int = 0) -> str:
+        return await to_thread(self._cluster.leader, topic, partition)
+
+    async def isr(self, topic: str, partition: int = 0) -> list[str]:
+        return await to_thread(self._cluster.isr, topic, partition)
+
+    def kill(self, broker: str) -> AsyncFault:
+        return AsyncFault(lambda: self._cluster.kill(broker))
+
+    def pause(self, broker: str) -> AsyncFault:
+        return AsyncFault(lambda: self._cluster.pause(broker))
+
+    def isolate(self, broker: str) -> AsyncFault:
+        return AsyncFault(lambda: self._cluster.isolate(broker))
+
+    def drop_response(self, api: str, count: int | Literal["all"] = 1) -> AsyncFault:
+        return AsyncFault(lambda: self._cluster.drop_response(api, count))
+
+    def inject(self, kind: str, **fields: object) -> AsyncFault:
+        return AsyncFault(lambda: self._cluster.inject(kind, **fields))
+
+    async def wait_for_failover(self, broker: str) -> None:
+        await to_thread(self._cluster.wait_for_failover, broker)
+
+    async def step(self, **fields: object) -> dict[str, Any]:
+        return await to_thread(self._cluster.step, **fields)
+
+    async def heal(self) -> None:
+        await to_thread(self._cluster.heal)
+
+    async def check(self, topics: Iterable[str] | None = None) -> Report:
+        return await to_thread(self._cluster.check, topics)
+
+    async def assert_no_loss(self, topics: Iterable[str] | None = None) -> Report:
+        return await to_thread(self._cluster.assert_no_loss, topics)
+
+
 def _conclusive(report: Report) -> Report:
     __tracebackhide__ = True
     if report.verdict == "unknown" or report.duplicated is None:
         raise PlimsollError(report.summary)
     return report
-
-
-def _parse_report(response: Mapping[str, Any]) -> Report:
-    return Report(
-        lost=[LostRecord(**record) for record in response["lost"]],
-        path=Path(response["report"]),
-        **{name: response[name] for name in ("verdict", "acknowledged", "duplicated", "missing", "summary", "timeline")},
-    )

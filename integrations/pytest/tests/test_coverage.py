@@ -43,6 +43,12 @@ def test_missing_acks0_records_fail_even_if_another_record_was_acknowledged(kafk
         kafka.assert_no_loss()
 
 
+def test_acks0_records_that_arrive_are_not_missing(kafka):
+    send(kafka, "orders", [b"seed"])
+    send(kafka, "orders", [b"%d" % i for i in range(50)], acks=0)
+    assert kafka.assert_no_loss().missing == 0
+
+
 def test_a_blocked_event_loop_does_not_pass_in_silence(kafka):
     """The producer has acks=1, but cannot send while wait_for_failover blocks its loop."""
 
@@ -70,6 +76,13 @@ def test_a_write_to_another_broker_does_not_test_an_isolated_leader(kafka):
         service.flush(30)
     with pytest.warns(match="orders-0"), pytest.raises(PlimsollError, match=r"other\s+brokers"):
         kafka.assert_no_loss()
+
+
+def test_a_consumer_meets_a_fault_by_fetching(kafka):
+    send(kafka, "orders", [b"tea"])
+    with kafka.inject("delay", target=kafka.leader("orders"), strength="10ms"):
+        assert first_offset(kafka, "orders") == 0
+    assert "Produce requests: 0, Fetch requests: " in kafka.assert_no_loss().timeline[0]
 
 
 async def place_orders(kafka, producer):
@@ -106,7 +119,7 @@ def test_a_check_of_some_topics_ignores_the_others_and_hides_nothing_from_the_ne
     assert kafka.assert_no_loss(["orders"]).acknowledged == 1
     with pytest.raises(AssertionError, match="acks=1 permits this"):
         kafka.assert_no_loss()
-    with pytest.raises(PlimsollError, match="tested nothing"):
+    with pytest.raises(PlimsollError, match=r"tested\s+no\s+write"):
         kafka.check("quiet")
     with pytest.raises(PlimsollError, match="topic order has no record"):
         kafka.check(["orders", "order"])

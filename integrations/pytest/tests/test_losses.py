@@ -142,6 +142,16 @@ def test_a_power_loss_after_a_check_is_found_by_the_next(kafka):
     assert (report.verdict, len(report.lost)) == ("valid", 10), report.summary
 
 
+@pytest.mark.kafka(system="builtin", enable_faults="power", bug="ack-before-fsync")
+def test_a_weak_topic_does_not_excuse_a_loss_in_the_checked_one(kafka):
+    kafka.create_topic("orders", config={"flush.messages": 1})
+    kafka.create_topic("scratch")
+    for topic in ["orders", "scratch"]:
+        Writer(kafka).write(range(10), topic=topic)
+    kafka.inject("power", target="all")
+    assert [kafka.check(it).verdict for it in ["orders", "scratch", "orders"]] == ["invalid", "valid", "invalid"]
+
+
 def test_a_mistaken_target_does_not_go_unnoticed(kafka):
     with pytest.raises(PlimsollError, match="n1"):
         kafka.kill(None)

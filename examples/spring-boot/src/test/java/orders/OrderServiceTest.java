@@ -1,8 +1,9 @@
 package orders;
 
+import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import java.util.concurrent.CompletableFuture;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
@@ -22,16 +23,19 @@ class OrderServiceTest {
     }
 
     @Test
-    void ordersSurviveAnIsolatedLeader(KafkaCluster kafka) {
-        kafka.skipUnlessAvailable("partition"); // Most containers forbid it.
+    void ordersSurviveALeaderCrash(KafkaCluster kafka) {
         service.place("tea").join();
         String leader = kafka.leader("orders", 0);
-        CompletableFuture<?> confirmation;
-        try (var fault = kafka.isolate(leader)) {
-            confirmation = service.place("milk");
+        var stall = kafka.pause("followers");
+        // A pending fetch can still replicate the first order.
+        for (String order : List.of("milk", "sugar")) {
+            service.place(order).completeOnTimeout(null, 1, SECONDS).join();
+        }
+        try (var crash = kafka.kill(leader)) {
+            stall.close();
             kafka.waitForFailover(leader);
         }
-        confirmation.join();
+        service.place("lemon").join(); // It is confirmed after the earlier orders.
         kafka.assertNoLoss();
     }
 

@@ -7,7 +7,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Assumptions;
 
 /**
  * A running cluster that a test can break.
@@ -43,14 +42,6 @@ public final class KafkaCluster {
     /** Returns the names of the brokers. */
     public List<String> brokers() {
         return List.of(GSON.fromJson(process.greeting.get("brokers"), String[].class));
-    }
-
-    /** Skips the running test if a fault cannot be injected here, as {@code "partition"} in most containers. */
-    public void skipUnlessAvailable(String fault) {
-        var response = process.request(Map.of("available", fault));
-        Assumptions.assumeTrue(
-                response.get("available").getAsBoolean(),
-                () -> "cannot inject " + fault + ": " + response.get("reason").getAsString());
     }
 
     /** Creates a topic unless it exists. */
@@ -95,7 +86,7 @@ public final class KafkaCluster {
         return inject("pause", Map.of("target", broker));
     }
 
-    /** Partitions a broker from the other nodes. Clients still reach it. */
+    /** Partitions a broker from the other nodes. Clients still reach it. Needs Linux namespaces. */
     public Fault isolate(String broker) {
         return inject("partition", Map.of("target", broker, "shape", "isolate-each"));
     }
@@ -137,7 +128,7 @@ public final class KafkaCluster {
      * Heals all faults, and compares what was acknowledged with every replica. Flush the producers first.
      *
      * @param topics the topics to check, or none for all
-     * @throws PlimsollException if the check is inconclusive, as it is if no record was sent during a network fault
+     * @throws PlimsollException if the check is inconclusive, as it is if a network fault met no request
      */
     public synchronized Report check(String... topics) {
         return conclusive(requestCheck(topics));

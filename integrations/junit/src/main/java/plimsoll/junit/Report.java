@@ -12,7 +12,7 @@ import java.util.List;
  * @param lost the acknowledged records that no replica has
  * @param missing the number of records that were sent with {@code acks=0}, and that no replica has
  * @param summary the verdict and its evidence as text
- * @param timeline one line for each fault since the previous check, with the number of Produce requests that met it
+ * @param timeline one line for each fault since the previous check, with the numbers of requests that met it
  * @param path the HTML report
  */
 public record Report(
