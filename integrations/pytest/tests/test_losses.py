@@ -149,7 +149,11 @@ def test_a_weak_topic_does_not_excuse_a_loss_in_the_checked_one(kafka):
     for topic in ["orders", "scratch"]:
         Writer(kafka).write(range(10), topic=topic)
     kafka.inject("power", target="all")
-    assert [kafka.check(it).verdict for it in ["orders", "scratch", "orders"]] == ["invalid", "valid", "invalid"]
+    assert kafka.check("orders").verdict == "invalid"
+    with pytest.raises(PlimsollError, match=r"^(?!.*Check its name)"):
+        kafka.check("scratch")
+    Writer(kafka).write([10], topic="scratch")
+    assert [kafka.check(it).verdict for it in ["scratch", "orders"]] == ["valid", "invalid"]
 
 
 def test_a_mistaken_target_does_not_go_unnoticed(kafka):

@@ -159,7 +159,8 @@ impl Results {
         );
         let has_violation = verdict.valid == Validity::Invalid
             || earlier.iter().any(|it| it.has_violation_in(scope));
-        let mut gaps = unwritten_topics(history, scope);
+        let mut lost = Vec::from_iter(earlier.iter().flat_map(|it| it.lost_in(scope)));
+        let mut gaps = unwritten_topics(history, scope, &lost);
         match &verdict.reason {
             Some(reason) if gaps.is_empty() => gaps.push(reason.clone().into()),
             Some(_) => {}
@@ -173,7 +174,6 @@ impl Results {
         if reason != verdict.reason || !earlier.is_empty() {
             summary.splice(..0, reason.map(|it| format!("UNKNOWN: {it}.")));
         }
-        let mut lost = Vec::from_iter(earlier.iter().flat_map(|it| it.lost_in(scope)));
         let acknowledged = verdict.measures.acked + lost.len() as u64;
         lost.extend(&current.lost);
         let response = json!({
@@ -188,11 +188,13 @@ impl Results {
     }
 }
 
-/// Returns a gap for each topic that a check names, and for which `history` has no record.
-fn unwritten_topics(history: &History, scope: &Scope) -> Vec<Gap> {
-    let sends = || history.ops().iter().flat_map(|op| op.value.sends());
-    let names = scope.0.iter();
-    let unwritten = names.filter(|name| sends().all(|it| topic_of(&it.key) != name.as_str()));
+/// Returns a gap for each topic that a check names, and that has no record in `history` or among those
+/// that were `lost` in earlier runs.
+fn unwritten_topics(history: &History, scope: &Scope, lost: &[&LostRecord]) -> Vec<Gap> {
+    let sends = history.ops().iter().flat_map(|op| op.value.sends());
+    let keys = sends.map(|it| &it.key).chain(lost.iter().map(|it| &it.key));
+    let written = BTreeSet::from_iter(keys.map(|it| topic_of(it)));
+    let unwritten = scope.0.iter().filter(|it| !written.contains(it.as_str()));
     let gap = |name| {
         Gap::new(
             format!("the topic {name} has no record to check"),
