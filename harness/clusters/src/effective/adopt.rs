@@ -70,8 +70,10 @@ impl Effective<'_> {
             self.controller_failover_ms = timeouts.max().unwrap_or(0);
         }
         let options = &self.options;
-        // Without replicas nothing fails over, so there is no timer to outlast.
-        let keeps_options = configured_by_us || options.replication_factor == 1;
+        // Without replicas nothing fails over. But where brokers have sessions, a crashed one can
+        // return only after its session has expired.
+        let has_no_timer = options.replication_factor == 1 && session_ms.is_none();
+        let keeps_options = configured_by_us || has_no_timer;
         let mut resolve = |option: Key,
                            name,
                            requested: Duration,

@@ -69,6 +69,14 @@ fn the_session_timeout_comes_from_the_nodes_that_enforce_it() {
 }
 
 #[test]
+fn a_single_replica_keeps_the_short_timers_only_if_brokers_have_no_sessions() {
+    let assumed = |brokers| session_timeout("replication-factor=1", brokers, "");
+    let brokers = KRAFT_DEFAULTS.replace(",controller", "");
+    assert_eq!(assumed(&brokers), "9s (assumed)");
+    assert_ne!(assumed(""), "9s (assumed)");
+}
+
+#[test]
 fn an_unreadable_timer_is_marked_as_assumed() {
     assert_eq!(session_timeout("", "", ""), "9s (assumed)");
     assert_eq!(
