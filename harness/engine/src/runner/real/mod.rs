@@ -190,7 +190,7 @@ impl Runner {
                 },
                 _ = watch.tick() => {
                     for op in observations.into_iter().flat_map(Receiver::try_iter) {
-                        self.record(op, self.now_ns());
+                        self.record(op, self.time_ns(Instant::now()));
                     }
                     self.stop_at_violation();
                     self.watch(nodes, watcher);
