@@ -356,6 +356,16 @@ fn nightly_the_pytest_plugin_works_on_kafka_with_default_timers() {
     );
 }
 
+/// The old leader truncates its log, and no later write tells it the high watermark.
+#[test]
+#[ignore = "requires pytest, confluent-kafka, Java and Maven"]
+fn nightly_the_pytest_example_finds_acks_1_on_kafka() {
+    require_java();
+    let mut example = pytest("--kafka=system=kafka -k leader_crash examples/pytest");
+    example.env("ORDERS_BUG", "acks-1");
+    expect(&mut example, 1, &["1 failed", "use acks=all"]);
+}
+
 #[test]
 #[ignore = "requires Node.js and npm"]
 fn nightly_a_retry_of_kafkajs_is_a_duplicate() {

@@ -311,7 +311,7 @@ impl AsyncWorkload for Server {
         header.topics.clear();
         for (name, settings) in &self.console.run.borrow().topics {
             let topic = header.topics.entry(name.clone()).or_default();
-            topic.replication_factor = settings.replicas.try_into().unwrap_or(u16::MAX);
+            topic.replication_factor = settings.replicas_read.try_into().unwrap_or(u16::MAX);
         }
     }
 

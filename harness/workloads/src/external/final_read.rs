@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use plimsoll_checkers::history::events::{LogEnd, Settled, Unchecked};
+use plimsoll_checkers::history::events::{LogEnd, ReplicaUnread, Settled, Unchecked};
 use plimsoll_checkers::history::{Observation, Op, OpType, Process, ReadInfo, Value};
 use plimsoll_engine::session::{Cluster, NodeIndex, NodeInfo, key};
 use tokio::time::{Instant, sleep};
@@ -16,13 +16,15 @@ use super::{Ledger, Topics};
 use crate::clients::{ConfigResource, Fetch, Request, Response, outcome};
 
 const RECORDS_PER_POLL: usize = 1000;
-/// The longest wait for a record with `acks=0`. No response tells a late record from a lost one.
-const APPEND_TIMEOUT: Duration = Duration::from_secs(1);
+/// The longest wait for what may never come: a record with `acks=0`, or a follower's high watermark.
+const LAG_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The settings of a partition's topic.
 pub struct TopicSettings {
-    /// The number of replicas that were read.
+    /// The replication factor.
     pub replicas: usize,
+    /// The number of replicas that were read.
+    pub replicas_read: usize,
     /// The values that the leader reported, by name.
     pub configs: BTreeMap<String, String>,
 }
@@ -75,17 +77,17 @@ pub async fn final_read(
     } else {
         Instant::now()
     };
-    let append_deadline = deadline.min(Instant::now() + APPEND_TIMEOUT);
+    let lag_deadline = deadline.min(Instant::now() + LAG_TIMEOUT);
     for partition in partitions {
         let name = key(&partition.0, partition.1);
-        let mut read = read_partition(topics, ledger, &partition, append_deadline).await;
+        let mut read = read_partition(topics, ledger, &partition, lag_deadline).await;
         // A client with old metadata can try a partition that does not exist.
         if read.is_err() && !ledger.expects_records(&partition) {
             continue;
         }
         while read.is_err() && Instant::now() < deadline {
             sleep(2 * POLL_INTERVAL).await;
-            read = read_partition(topics, ledger, &partition, append_deadline).await;
+            read = read_partition(topics, ledger, &partition, lag_deadline).await;
         }
         match read {
             Ok(topic) => _ = settings.insert(name, topic),
@@ -100,14 +102,14 @@ fn unchecked(key: &str, problem: &str) -> Op {
     Unchecked { key, reason }.to_op()
 }
 
-/// Records the logs of a partition. Until `append_deadline`, it fails if they lack a record with `acks=0`.
+/// Records the logs of a partition. Until `lag_deadline`, it fails if they may still be catching up.
 async fn read_partition(
     topics: &Topics,
     ledger: &Ledger,
     partition: &Partition,
-    append_deadline: Instant,
+    lag_deadline: Instant,
 ) -> Result<TopicSettings> {
-    let can_wait = Instant::now() < append_deadline;
+    let can_wait = Instant::now() < lag_deadline;
     let (topic, index) = partition.clone();
     let locate = move |cluster: &mut Cluster| {
         let agreed = cluster.agreed(cluster.number(&topic, index)?)?;
@@ -126,7 +128,7 @@ async fn read_partition(
     // With acks=1, acknowledged records can still be above the high watermark.
     let end = offset(topics, partition, leader, Request::LogEnds(vec![index])).await?;
     let start = offset(topics, partition, leader, Request::LogStart(index)).await?;
-    let mut logs = Vec::new();
+    let (name, mut logs, mut unread) = (key(&partition.0, index), Vec::new(), Vec::new());
     for node in replicas {
         let fetch = Fetch {
             partition: index,
@@ -138,7 +140,20 @@ async fn read_partition(
             max_bytes: 1 << 20,
         };
         let records = read_replica(topics, &partition.0, node, fetch, end).await?;
+        ensure!(
+            records.is_some() || (node != leader && !can_wait),
+            "a replica has not reached offset {end}"
+        );
         let node = topics.tasks.settings().nodes[node].clone();
+        // After a truncation, a Kafka follower may learn the high watermark only from the next write.
+        let Some(records) = records else {
+            unread.push(ReplicaUnread {
+                key: name.clone(),
+                node: node.name,
+                reason: "it is in sync, but its high watermark lags".to_owned(),
+            });
+            continue;
+        };
         logs.push(ReplicaLog {
             node,
             start,
@@ -151,7 +166,7 @@ async fn read_partition(
         !can_wait || ledger.has_arrived(partition, &replicas),
         "a record with acks=0 has not arrived"
     );
-    let name = key(&partition.0, index);
+    unread.iter().for_each(|it| topics.tasks.record(it.to_op()));
     let key = name.clone();
     topics.tasks.record(LogEnd { key, end }.to_op());
     for log in &logs {
@@ -177,7 +192,8 @@ async fn read_partition(
         topics.tasks.record(removed.to_op());
     }
     Ok(TopicSettings {
-        replicas: logs.replicas.len(),
+        replicas: logs.replicas.len() + unread.len(),
+        replicas_read: logs.replicas.len(),
         configs,
     })
 }
@@ -207,13 +223,14 @@ async fn offset(
     }
 }
 
+/// Returns the records below `end`, or `None` if the replica's high watermark hides some of them.
 async fn read_replica(
     topics: &Topics,
     topic: &str,
     node: NodeIndex,
     mut fetch: Fetch,
     end: i64,
-) -> Result<Vec<(i64, Fingerprint)>> {
+) -> Result<Option<Vec<(i64, Fingerprint)>>> {
     let mut records = Vec::new();
     while fetch.offset < end {
         let Response::Log(slice) = topics
@@ -223,8 +240,11 @@ async fn read_replica(
             bail!("unexpected response type");
         };
         ensure!(slice.code == 0, outcome::name(slice.code));
+        if slice.high_watermark < end {
+            return Ok(None);
+        }
         ensure!(
-            slice.high_watermark >= end && slice.next_offset > fetch.offset,
+            slice.next_offset > fetch.offset,
             "a replica has not reached offset {end}"
         );
         let found = fingerprints(&slice.batches).context("a batch is malformed")?;
@@ -235,7 +255,7 @@ async fn read_replica(
         );
         fetch.offset = slice.next_offset;
     }
-    Ok(records)
+    Ok(Some(records))
 }
 
 impl ReplicaLog {
