@@ -17,6 +17,7 @@ use crate::run_status::{
     faults_incomplete, harness_failure, missing_features, recorded_reason, stopped,
 };
 use crate::stream::{Accuracy, Excerpts, LogStream};
+use crate::watch;
 
 /// Checks a log history for every anomaly.
 ///
@@ -37,6 +38,7 @@ fn check_streaming(history: &History) -> Option<Findings> {
     let (mut findings, _) = stream.finish().conclude(Accuracy::Exact)?;
     // A `LogStream` does not retain their observations.
     findings.other_topics = OtherTopics::check(history);
+    findings.watch_gaps = watch::gaps(history, &findings.measures);
     Some(findings)
 }
 
@@ -77,6 +79,7 @@ pub fn check_full(history: &History) -> Findings {
         findings: sink.findings,
         excerpts: Excerpts::default(),
         other_topics: OtherTopics::check(history),
+        watch_gaps: watch::gaps(history, &measures),
         unknown_reasons,
         measures,
         harness_failure: harness_failure(history),

@@ -3,6 +3,7 @@
 use crate::attribution::Provenance;
 use crate::causes::LossEvidence;
 use crate::consistency::Consistency;
+use crate::coverage::Gap;
 use crate::finding::Finding;
 use crate::measures::Measures;
 use crate::other_topics::OtherTopics;
@@ -19,7 +20,9 @@ pub struct Findings {
     pub(crate) excerpts: Excerpts,
     /// The findings in the topics that a watch only follows.
     pub(crate) other_topics: Option<OtherTopics>,
-    /// The evidence for attributing them.
+    /// What a watch could not test in its own topic.
+    pub(crate) watch_gaps: Vec<Gap>,
+    /// The evidence for attributing the findings.
     pub provenance: Provenance,
     /// The evidence for deciding whether a failure permits them.
     pub loss_evidence: LossEvidence,

@@ -55,7 +55,7 @@ impl FaultCoverage {
         let goal = header?.fault_goal?;
         if goal.requires == Requirement::Change {
             return (self.changes_under_load == 0).then(|| {
-                "no broker left and no leader or ISR changed while the clients ran, so fault tolerance was not tested. Restart or upgrade brokers while plimsoll watches, or run with --faults none for a baseline".to_owned()
+                "the probe topic lost no broker and changed no leader or ISR while the clients ran, so fault tolerance was not tested. Restart or upgrade the brokers that hold it while plimsoll watches, or run with --faults none for a baseline".to_owned()
             });
         }
         let longer = format!(

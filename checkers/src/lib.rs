@@ -48,6 +48,7 @@ pub mod stream;
 mod totals;
 mod validity;
 mod verdict;
+mod watch;
 
 pub use anomalies::anomaly_names;
 pub use attribution::{Attribution, Component, Provenance};

@@ -183,6 +183,7 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> Verdict {
     let (failed, anomaly_counts) = (findings.harness_failure.take(), rulings.by_anomaly());
     let checked_anomalies = checked_anomalies(&rulings, guarantees, &findings);
     let gaps = findings.other_topics.iter().flat_map(|it| it.gaps());
+    let gaps = findings.watch_gaps.iter().cloned().chain(gaps);
     findings
         .unknown_reasons
         .extend(gaps.map(|it| it.to_string()));

@@ -1,6 +1,6 @@
 //! Leaders and ISRs, as recorded by the monitor's `observe` operations.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::events::{
     MemberChange, Membership, NodePoll, Phase, PhaseStart, ReplicaPoll, TopicChange, topic_of,
@@ -15,7 +15,7 @@ pub(crate) struct Cluster {
     /// The number of leader changes over all partitions.
     pub leader_changes: u64,
     pub isr_shrinks: u64,
-    /// Leader changes, ISR shrinks and departures of brokers before the clients stopped.
+    /// Leader changes, ISR shrinks and departures of brokers with a replica, before the clients stopped.
     pub changes_under_load: u64,
 }
 
@@ -64,6 +64,8 @@ pub(crate) struct ClusterTracker {
     have_clients_stopped: bool,
     pub cluster: Cluster,
     newest: BTreeMap<String, PartitionState>,
+    /// The ids of the brokers that were seen to hold a replica.
+    holders: BTreeSet<i64>,
 }
 
 impl ClusterTracker {
@@ -81,14 +83,16 @@ impl ClusterTracker {
             self.observe_replica(replica);
         }
         if !self.have_clients_stopped {
-            let has_left =
-                Membership::from_op(op).is_some_and(|it| it.change == MemberChange::Left);
+            let has_left = Membership::from_op(op).is_some_and(|it| {
+                it.change == MemberChange::Left && self.holders.contains(&i64::from(it.id))
+            });
             self.cluster.changes_under_load += total(&self.cluster) - before + u64::from(has_left);
         }
     }
 
     fn observe_replica(&mut self, replica: ReplicaPoll) {
         let (epoch, leader, is_leader) = (replica.epoch, replica.leader_id, replica.is_leader());
+        self.holders.extend(replica.isr.iter().chain(&leader));
         if let Some(leader) = leader {
             self.cluster
                 .leaders
@@ -116,18 +120,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_change_before_the_clients_stop_counts_as_under_load() {
-        let left = Membership {
-            node: "n1".to_owned(),
-            id: 1,
-            change: MemberChange::Left,
-            address: None,
-        }
-        .to_op();
+    fn only_the_departure_of_a_replica_before_the_clients_stop_counts_as_under_load() {
+        let left = |id| {
+            let member = Membership {
+                node: format!("n{id}"),
+                id,
+                change: MemberChange::Left,
+                address: None,
+            };
+            member.to_op()
+        };
         let mut tracker = ClusterTracker::default();
-        for op in [&left, &PhaseStart { name: Phase::Heal }.to_op(), &left] {
-            tracker.observe(op);
+        tracker.observe_replica(ReplicaPoll {
+            isr: vec![1],
+            ..ReplicaPoll::default()
+        });
+        let heal = PhaseStart { name: Phase::Heal }.to_op();
+        for (op, expected) in [(left(2), 0), (left(1), 1), (heal, 1), (left(1), 1)] {
+            tracker.observe(&op);
+            assert_eq!(tracker.cluster.changes_under_load, expected);
         }
-        assert_eq!(tracker.cluster.changes_under_load, 1);
     }
 }

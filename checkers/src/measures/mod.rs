@@ -96,7 +96,7 @@ pub struct Measures {
     pub final_read_incomplete: bool,
     /// Observed ISR shrinks.
     pub isr_shrinks: u64,
-    /// Leader changes, ISR shrinks and departures of brokers before the clients stopped.
+    /// Leader changes, ISR shrinks and departures of brokers with a replica, before the clients stopped.
     #[serde(skip)]
     pub changes_under_load: u64,
     /// Acknowledgments that arrived while a fault was active.

@@ -32,14 +32,14 @@ fn extent(log: &ShortLog) -> String {
     let last = committed.saturating_sub(1);
     if end >= committed {
         return format!(
-            "to an older leader epoch: an unknown number of committed offsets up to {last} are lost"
+            "to an older leader epoch: an unknown number of committed records up to offset {last} are lost"
         );
     }
     let first = end.max(log.earlier.log_start.unwrap_or(end));
     let loss = match committed.saturating_sub(first) {
         ..=0 => "its records had already expired, but its offsets are used again".to_owned(),
-        1 => format!("the committed offset {first} is lost"),
-        count => format!("{count} committed offsets are lost ({first} to {last})"),
+        1 => format!("the record at offset {first} is lost"),
+        count => format!("the records at {count} offsets are lost ({first} to {last})"),
     };
     format!("from {committed} to {end}: {loss}")
 }

@@ -12,6 +12,7 @@ use crate::level::Level;
 use crate::measures::Measures;
 use crate::other_topics::OtherTopics;
 use crate::run_status::{failed_fault_kinds, stopped};
+use crate::watch;
 
 /// A possible anomaly, or another reason that the history needs a full check.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -80,6 +81,7 @@ impl StreamResult {
             findings: Vec::new(),
             excerpts,
             other_topics: OtherTopics::check(&history),
+            watch_gaps: watch::gaps(&history, &self.measures),
             provenance: Provenance::default(),
             loss_evidence,
             consistency: self.consistency,

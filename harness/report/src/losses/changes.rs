@@ -265,19 +265,44 @@ fn active_fault(events: &RunEvents<'_>, time_ns: u64) -> Option<String> {
 
 /// Summarizes a run without injected faults or losses. The counts are those of the verdict.
 pub(super) fn summary(changes: &[Change], leader_changes: u64, isr_shrinks: u64) -> String {
-    let count = |kind| changes.iter().filter(|it| it.kind == kind).count() as u64;
-    // If every broker stops, none is left to report that the others have gone.
-    let departures = match count(ChangeKind::Left) {
-        0 => count(ChangeKind::Unresponsive).saturating_sub(count(ChangeKind::Responsive)),
-        left => left,
-    };
-    match (departures, leader_changes, isr_shrinks) {
+    let outages = count_outages(changes);
+    match (outages, leader_changes, isr_shrinks) {
         (0, 0, 0) => "No fault was injected, no broker left and no leader or ISR changed, so fault tolerance was not tested.".to_owned(),
         _ => format!(
             "No fault was injected. Observed {}, {} and {}.",
-            counted(departures, "broker outage"),
+            counted(outages, "broker outage"),
             counted(leader_changes, "leader change"),
             counted(isr_shrinks, "ISR shrink")
         ),
+    }
+}
+
+/// One outage can show in both ways. A brief one ends before the broker is unlisted, and if every
+/// broker stops, none is left to report that the others have gone.
+fn count_outages(changes: &[Change]) -> u64 {
+    let mut by_node: BTreeMap<&str, (u64, u64)> = BTreeMap::new();
+    for change in changes {
+        let (left, unresponsive) = by_node.entry(&change.node).or_default();
+        *left += u64::from(change.kind == ChangeKind::Left);
+        *unresponsive += u64::from(change.kind == ChangeKind::Unresponsive);
+    }
+    by_node.into_values().map(|(a, b)| a.max(b)).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ChangeKind::{Joined, Left, Responsive, Unresponsive};
+    use super::*;
+
+    #[test]
+    fn each_outage_counts_once_whether_or_not_the_broker_was_unlisted() {
+        let of = |node: &str, kinds: &[ChangeKind]| {
+            Vec::from_iter(kinds.iter().map(|it| Change::new(0, *it, node.to_owned())))
+        };
+        let mut changes = of("n1", &[Unresponsive, Left, Joined, Responsive]);
+        changes.extend(of("n2", &[Joined]));
+        assert_eq!(count_outages(&changes), 1);
+        changes.extend(of("n3", &[Unresponsive, Responsive]));
+        assert_eq!(count_outages(&changes), 2);
     }
 }

@@ -47,8 +47,8 @@ fn a_wipe_is_reported_with_its_cause(kafka: &Kafka) {
     assert_eq!(verdict["anomaly_counts"], expected);
     let output = Vec::from_iter(run.stderr().split_whitespace()).join(" ");
     for part in [
-        "The topic orders lost committed offsets",
-        "300 committed offsets are lost (0 to 299)",
+        "The topic orders lost committed records",
+        "the records at 300 offsets are lost (0 to 299)",
         "n3, the only replica, returned with an empty log",
         "group orders had committed offset 300",
     ] {

@@ -23,7 +23,7 @@ fn follows_brokers_that_join_move_and_leave() {
     run.wait_for_acks(10);
     run.signal(Signal::SIGINT);
 
-    let verdict = run.finish(0);
+    let verdict = run.finish(2);
     let (changes, output) = (changes(&verdict), run.stderr());
     for change in [
         "n7 joined",
@@ -37,10 +37,7 @@ fn follows_brokers_that_join_move_and_leave() {
     }
     assert_eq!(verdict["stopped"], serde_json::Value::Null);
     let output = Vec::from_iter(output.split_whitespace()).join(" ");
-    assert!(
-        output.contains("No fault was injected. Observed 2 broker outages"),
-        "{output}"
-    );
+    assert!(output.contains("n0 stayed offline"), "{output}");
     assert!(
         output.contains("3 replicas on n0 (the broker is offline)"),
         "{output}"
@@ -57,7 +54,7 @@ fn an_uneventful_watch_is_inconclusive_and_no_other_topic_is_touched() {
         .unwrap();
     assert_exit_code(&output, 2);
     assert!(
-        stderr(&output).contains("no broker left"),
+        stderr(&output).contains("the probe topic lost no broker"),
         "{}",
         stderr(&output)
     );

@@ -29,7 +29,7 @@ pub(super) fn headline(context: &Context<'_>, verdict: &Verdict) -> Headline {
         Validity::Invalid => super::other_topics::headline(verdict)
             .unwrap_or_else(|| invalid(context, &violated_guarantee(context))),
         Validity::Valid if verdict.permitted.is_empty() => {
-            Headline::new(Status::Valid, no_loss(measures))
+            Headline::new(Status::Valid, no_loss(verdict))
         }
         Validity::Valid if has_loss => Headline {
             label: LOSS_PERMITTED,
@@ -107,7 +107,10 @@ fn failed_restart(context: &Context<'_>, measures: &Measures) -> Headline {
     }
 }
 
-fn no_loss(measures: &Measures) -> String {
+fn no_loss(verdict: &Verdict) -> String {
+    let measures = &verdict.measures;
+    // A watch knows the acknowledgments of no other topic.
+    let scope = text_if(verdict.other_topics.is_some(), " in the probe topic");
     let acked = count(measures.acked);
     match measures.acked {
         0 if measures.unacknowledged == 0 => "Nothing was acknowledged.".to_owned(),
@@ -119,8 +122,8 @@ fn no_loss(measures: &Measures) -> String {
             "{} sent with acks=0 went missing. None of the {acked} acknowledged was found to be lost.",
             counted(measures.missing_unacknowledged, "record")
         ),
-        _ if measures.unverified > 0 => format!("No loss was found ({acked} acknowledged)."),
-        _ => format!("No acknowledged record was lost ({acked} acknowledged)."),
+        _ if measures.unverified > 0 => format!("No loss was found{scope} ({acked} acknowledged)."),
+        _ => format!("No acknowledged record was lost{scope} ({acked} acknowledged)."),
     }
 }
 

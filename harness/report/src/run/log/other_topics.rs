@@ -19,7 +19,7 @@ pub(super) fn headline(verdict: &Verdict) -> Option<Headline> {
     let topics = NameList::from_iter(std::collections::BTreeSet::from_iter(topics));
     let noun = if topics.count == 1 { "topic" } else { "topics" };
     let text = format!(
-        "The {noun} {} lost committed offsets.",
+        "The {noun} {} lost committed records.",
         first_names(&topics)
     );
     (topics.count > 0).then(|| Headline::new(Status::Invalid, text))
@@ -36,7 +36,7 @@ pub(super) fn summary(verdict: &Verdict) -> String {
         (None, Some(0)) => "No other topic was visible.".to_owned(),
         (None, Some(_)) if verdict.anomaly_counts.contains_key(LOG_TRUNCATION) => String::new(),
         (None, Some(topics)) => format!(
-            "No truncation was seen in {}.",
+            "In {}, no log was truncated below a high watermark that was polled. A loss above it, as with acks=1, cannot be seen.",
             counted(topics, "other topic")
         ),
     };

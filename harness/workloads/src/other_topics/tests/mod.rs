@@ -48,7 +48,7 @@ fn the_wipe_of_the_only_replica_is_reported_with_its_cause_and_its_groups() {
     watch.step(|log| log.elect_with_log_end(1, &[1], 0));
     let verdict = assert_truncated(
         watch,
-        "orders-0 was found truncated from 300 to 0: 300 committed offsets are lost (0 to 299). \
+        "orders-0 was found truncated from 300 to 0: the records at 300 offsets are lost (0 to 299). \
          n1, the only replica, returned with an empty log",
     );
     assert_eq!(verdict.violations, ["log-truncation", "offset-out-of-log"]);
@@ -87,7 +87,7 @@ fn a_truncation_is_found_although_the_log_grew_past_it_between_two_polls() {
         log.elect_with_log_end(1, &[1], 150);
         log.end = 1000;
     });
-    let verdict = assert_truncated(watch, "150 committed offsets are lost (150 to 299)");
+    let verdict = assert_truncated(watch, "the records at 150 offsets are lost (150 to 299)");
     assert!(finding(&verdict, "offset-out-of-log").contains("truncated at 150"));
 }
 
@@ -117,7 +117,7 @@ fn a_former_leader_with_a_longer_log_of_other_records_has_truncated_it() {
             log.epoch_starts.remove(&1);
             log.elect_with_log_end(1, &[1], 340);
         });
-        assert_truncated(watch, "committed offsets up to 319 are lost");
+        assert_truncated(watch, "committed records up to offset 319 are lost");
     }
 }
 
