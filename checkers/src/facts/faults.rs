@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::fault_description::FaultDescription;
+use crate::fault_description::{FaultDescription, FaultEffect};
 use crate::history::Op;
 use crate::history::events::{FaultEvent, FaultPhase, Injection};
 
@@ -65,6 +65,14 @@ impl FaultWindow {
             description: description.unwrap_or_else(|| FaultDescription::from_name(&op.f)),
             injection,
         })
+    }
+
+    /// Returns whether this is a fault of the requested `kind`. The kill mode can turn a process crash
+    /// into a controlled shutdown.
+    pub fn is_of_kind(&self, kind: &str) -> bool {
+        let requested = FaultDescription::from_name(kind);
+        let allows_shutdown = requested.stops_node() && !requested.can_destroy_data();
+        self.fault == kind || (allows_shutdown && self.description.effect == FaultEffect::Shutdown)
     }
 
     /// Returns the heal time, or the maximum if the fault was never healed.

@@ -15,7 +15,7 @@ use plimsoll_report::say;
 use plimsoll_report::{RunMeta, RunReport, Screen};
 
 use crate::context::Run;
-use crate::measure::ScenarioMeasures;
+use crate::measure::{ScenarioMeasures, fault_kinds};
 use crate::report_settings::{applies, settings};
 use crate::resolved::ClusterFacts;
 use crate::result::Finished;
@@ -131,6 +131,7 @@ pub fn finished(
         services: run.cluster.services.clone(),
         missing_features: history.observations().map(|(_, it)| it).collect(),
         situations: crate::situation::reached(history),
+        fault_kinds: fault_kinds(history),
         scenario: has_steps.then(|| ScenarioMeasures::new(history)),
     }))
 }

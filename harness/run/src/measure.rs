@@ -1,8 +1,10 @@
-//! The measurements of a run that depend on the steps of its scenario.
+//! The measurements of a run that depend on its planned faults.
+
+use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::events::{Phase, ScenarioIncomplete, StepDone, StepOutcome};
-use plimsoll_checkers::{Latency, quantile};
+use plimsoll_checkers::{FaultWindow, Latency, quantile};
 use plimsoll_nemesis::schedule::script::{Condition, NodeGroup};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -41,6 +43,21 @@ impl ScenarioMeasures {
                 .any(|(_, it)| it.is_unrecovered),
         }
     }
+}
+
+/// Returns whether each `requested` kind of fault is among `faults`.
+pub(crate) fn injected_kinds(
+    requested: &[String],
+    faults: &[FaultWindow],
+) -> BTreeMap<String, bool> {
+    let entry = |kind: &String| (kind.clone(), faults.iter().any(|it| it.is_of_kind(kind)));
+    requested.iter().map(entry).collect()
+}
+
+/// Returns whether each kind of random fault in the header was injected.
+pub(crate) fn fault_kinds(history: &History) -> BTreeMap<String, bool> {
+    let requested = history.header().map_or(&[][..], |it| &it.fault_kinds);
+    injected_kinds(requested, &FaultWindow::from_ops(history.ops().iter()))
 }
 
 /// Returns the longest wait for `awaited` that timed out during a fault. A timeout before the

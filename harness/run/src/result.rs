@@ -56,6 +56,8 @@ pub struct Finished {
     pub missing_features: BTreeSet<MissingFeature>,
     /// The situations that the run reached.
     pub situations: BTreeSet<Situation>,
+    /// Whether each requested kind of random fault was injected.
+    pub fault_kinds: BTreeMap<String, bool>,
     /// Present if a scenario with steps ran.
     pub scenario: Option<ScenarioMeasures>,
 }

@@ -1,6 +1,6 @@
 //! Simulates runs in memory, for searches that would otherwise spend their time on files.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::AtomicBool;
 
@@ -20,6 +20,7 @@ use crate::context::{Run, RunRecord};
 use crate::failure::panic_message;
 use crate::guarantees::guarantees;
 use crate::header::header;
+use crate::measure::{fault_kinds, injected_kinds};
 use crate::schedule::schedule;
 use crate::situation::{Situation, Tracker, reached};
 use crate::workloads;
@@ -32,6 +33,8 @@ pub struct RunSummary {
     pub outcome: Outcome,
     /// The situations that the run reached.
     pub situations: BTreeSet<Situation>,
+    /// Whether each requested kind of random fault was injected.
+    pub fault_kinds: BTreeMap<String, bool>,
     /// The causes of the records that a log lost.
     pub causes: Vec<Cause>,
 }
@@ -136,6 +139,7 @@ impl<'a> Simulation<'a> {
             totals: Totals::default(),
             outcome: Outcome::Failed(reason),
             situations: BTreeSet::new(),
+            fault_kinds: BTreeMap::new(),
             causes: Vec::new(),
         })
     }
@@ -143,6 +147,7 @@ impl<'a> Simulation<'a> {
     /// Checks the operations as they occur.
     fn check_log(&self, observer: Observer<'_>) -> anyhow::Result<RunSummary> {
         let (canceled, (workload, header)) = (observer.canceled, self.workload()?);
+        let requested = header.fault_kinds.clone();
         let mut journal = StreamingJournal {
             stream: LogStream::new(Some(header)),
             next_index: 0,
@@ -160,7 +165,10 @@ impl<'a> Simulation<'a> {
             // The streaming checker suspects an anomaly. Repeat the run for the full checker.
             None => self.run_log(Observer::until(canceled))?.1,
         };
+        let faults = verdict.measures.fault_windows.iter();
+        let faults = Vec::from_iter(faults.map(|it| it.window.clone()));
         Ok(RunSummary {
+            fault_kinds: injected_kinds(&requested, &faults),
             causes: verdict.measures.causes.clone(),
             ..summarize_verdict(verdict, journal.tracker.reached)
         })
@@ -170,7 +178,10 @@ impl<'a> Simulation<'a> {
     fn check_key_value(&self, observer: Observer<'_>) -> anyhow::Result<RunSummary> {
         let history = self.record_history(observer)?;
         let verdict = check_store(&history, &StoreOptions::default())?;
-        Ok(summarize_verdict(verdict, reached(&history)))
+        Ok(RunSummary {
+            fault_kinds: fault_kinds(&history),
+            ..summarize_verdict(verdict, reached(&history))
+        })
     }
 
     fn workload(&self) -> anyhow::Result<(BoundWorkload, Header)> {
@@ -223,6 +234,7 @@ fn summarize_verdict<D: Detail<Name = &'static str>>(
         totals: verdict.totals,
         outcome,
         situations,
+        fault_kinds: BTreeMap::new(),
         causes: Vec::new(),
     }
 }

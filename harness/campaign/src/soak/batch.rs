@@ -25,7 +25,10 @@ impl Batches {
         for situation in &record.situations {
             *batch.situations.entry(*situation).or_default() += 1;
         }
+        let mut fault_kinds = sum.fault_kinds;
+        record.add_fault_kinds(&mut fault_kinds);
         let line = Record {
+            fault_kinds,
             attempted: sum_measured([sum.attempted, record.attempted]),
             acked: sum_measured([sum.acked, record.acked]),
             lost_acked: sum_measured([sum.lost_acked, record.lost_acked]),

@@ -11,7 +11,7 @@ use plimsoll_report::numbers::{count, counted};
 use plimsoll_report::text::{join, text_if, truncate};
 
 use super::generate::theme_refusal;
-use super::ledger::{Ledger, Outcomes};
+use super::ledger::{CellTally, Ledger, Outcomes};
 use super::manifest::{SoakManifest, Source};
 use super::suite::Cell;
 
@@ -44,6 +44,7 @@ pub fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Concl
         .chain(refused_themes(ledger, manifest))
         .chain(refused_fault(ledger, manifest))
         .chain(no_fault(ledger, manifest))
+        .chain(no_acknowledgment(ledger, manifest))
         .chain(shards.chain(unfinished).map(Gap::from));
     let runs = (total.conclusive() > 0).then_some(Coverage::Exercised);
     Conclusion::new(total.invalid > 0, gaps.map(Coverage::Untested).chain(runs))
@@ -144,6 +145,21 @@ fn no_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
         Gap::new(
             "no fault was recorded, so fault tolerance was not tested",
             "Resume the soak with more runs",
+        )
+    })
+}
+
+/// Returns a gap if runs passed without an acknowledgment. A suite may have such runs beside others.
+fn no_acknowledgment(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
+    let has_none = |cell: &CellTally| cell.outcomes.valid > 0 && cell.acked == Some(0);
+    let is_untested = match manifest.source {
+        Source::Suite => has_none(&ledger.total),
+        Source::Test | Source::Generated => ledger.cells.iter().any(has_none),
+    };
+    is_untested.then(|| {
+        Gap::new(
+            "acks=0 acknowledges nothing, so the loss of acknowledged records was not tested",
+            "Use --acks 1 or all, or measure acks=0 with `plimsoll compare`",
         )
     })
 }
@@ -274,5 +290,26 @@ mod tests {
         });
         let gap = reason(&ledger, &manifest).expect("a gap");
         assert!(gap.starts_with("no kill fault could be injected (tmpfs)"));
+    }
+
+    #[test]
+    fn a_soak_needs_acknowledgments_in_each_theme_or_somewhere_in_its_suite() {
+        for (source, acked, expected) in [
+            (Source::Suite, [0, 0], Validity::Unknown),
+            (Source::Suite, [0, 9], Validity::Valid),
+            (Source::Generated, [0, 9], Validity::Unknown),
+            (Source::Generated, [9, 9], Validity::Valid),
+        ] {
+            let (mut ledger, mut manifest) = (ledger(&[]), manifest());
+            manifest.source = source;
+            for (run, cell, acked) in [(0, "a", acked[0]), (1, "b", acked[1])] {
+                ledger.add(&Record {
+                    acked: Some(acked),
+                    ..passed(run, cell)
+                });
+            }
+            let valid = conclude(&ledger, &manifest, Phase::Finished).valid;
+            assert_eq!(valid, expected, "{acked:?}");
+        }
     }
 }

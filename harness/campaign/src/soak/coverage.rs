@@ -1,4 +1,4 @@
-//! Counts the situations that a soak's conclusive runs have reached.
+//! Counts the situations and the kinds of fault that a soak's conclusive runs have reached.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,6 +11,8 @@ pub struct Coverage {
     /// The number of runs that reached each situation.
     pub runs: BTreeMap<Situation, u64>,
     workloads: BTreeSet<String>,
+    /// Whether any run injected each requested kind of random fault.
+    fault_kinds: BTreeMap<String, bool>,
 }
 
 impl Coverage {
@@ -18,6 +20,7 @@ impl Coverage {
     pub fn add(&mut self, record: &Record) {
         if record.status.is_conclusive() {
             self.workloads.insert(record.workload.clone());
+            record.add_fault_kinds(&mut self.fault_kinds);
             for situation in record
                 .situations
                 .iter()
@@ -26,6 +29,15 @@ impl Coverage {
                 *self.runs.entry(*situation).or_default() += 1;
             }
         }
+    }
+
+    /// Returns the requested kinds of fault that no run injected.
+    pub fn missing_faults(&self) -> Vec<&str> {
+        let missing = self
+            .fault_kinds
+            .iter()
+            .filter(|(_, was_injected)| !**was_injected);
+        missing.map(|(kind, _)| kind.as_str()).collect()
     }
 
     /// Returns the situations that were never reached: those that the workloads of the runs can reach,

@@ -102,6 +102,9 @@ pub struct Record {
     pub acked: Option<u64>,
     pub lost_acked: Option<u64>,
     pub faults: Option<u64>,
+    /// Whether each requested kind of random fault was injected.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub fault_kinds: BTreeMap<String, bool>,
     /// The write downtime of the worst partition, as in the verdict.
     pub writes_unavailable_ms: Option<u64>,
     #[serde(default, skip_serializing_if = "ChangedTimers::is_empty")]
@@ -158,6 +161,7 @@ impl Record {
     pub fn from_simulation(run: RunSummary) -> Self {
         let mut record = Self {
             situations: run.situations,
+            fault_kinds: run.fault_kinds,
             ..Self::default()
         };
         record.apply_totals(run.totals);
@@ -174,6 +178,13 @@ impl Record {
             Outcome::Failed(reason) => (RunStatus::HarnessFailure, reason),
         };
         record
+    }
+
+    /// Adds the run's kinds of fault to those of other runs.
+    pub fn add_fault_kinds(&self, kinds: &mut BTreeMap<String, bool>) {
+        for (kind, was_injected) in &self.fault_kinds {
+            *kinds.entry(kind.clone()).or_default() |= was_injected;
+        }
     }
 
     fn apply_totals(&mut self, totals: Totals) {

@@ -76,6 +76,7 @@ impl<'a> Runner<'a> {
                 record.apply_verdict(&verdict);
                 record.changed_timers = ChangedTimers::union([&finished.facts.changed_timers]);
                 record.situations.clone_from(&finished.situations);
+                record.fault_kinds.clone_from(&finished.fault_kinds);
                 // Virtual time is no share of the run's real time.
                 let is_real = !plimsoll_clusters::capabilities(&limited.options()).has_virtual_time;
                 record.scenario_ms = finished

@@ -2,7 +2,6 @@
 
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::events::{FaultEvent, FaultPhase};
-use plimsoll_checkers::{FaultDescription, FaultEffect};
 use serde::Serialize;
 
 use crate::events::RunEvents;
@@ -32,14 +31,7 @@ pub(crate) fn uninjected_faults(history: &History, events: &RunEvents<'_>) -> Ve
     let mut uninjected = Vec::new();
     for kind in history.header().into_iter().flat_map(|it| &it.fault_kinds) {
         let kind = kind.as_str();
-        // The kill mode can turn a requested process crash into a controlled shutdown.
-        let description = FaultDescription::from_name(kind);
-        let allows_shutdown = description.stops_node() && !description.can_destroy_data();
-        let was_injected = events.faults.iter().any(|fault| {
-            fault.fault == kind
-                || (allows_shutdown && fault.description.effect == FaultEffect::Shutdown)
-        });
-        if !was_injected {
+        if !events.faults.iter().any(|fault| fault.is_of_kind(kind)) {
             let ops = events.ops.iter().filter(|op| op.f == kind);
             let first = ops.copied().find_map(FaultEvent::from_op);
             uninjected.push(UninjectedFault {

@@ -127,7 +127,7 @@ fn result(ledger: &Ledger) -> String {
 }
 
 /// Returns the reasons to distrust a lack of violations. Those that do not apply are empty.
-fn caveats(ledger: &Ledger, valid: Validity) -> [String; 2] {
+fn caveats(ledger: &Ledger, valid: Validity) -> [String; 3] {
     let has_result = ledger.total.outcomes.conclusive() > 0;
     let is_pending = ledger
         .canaries
@@ -142,7 +142,12 @@ fn caveats(ledger: &Ledger, valid: Validity) -> [String; 2] {
         valid == Validity::Valid && ledger.total.faults == Some(0),
         "No fault was requested, so fault tolerance was not tested",
     );
-    [canary, no_faults]
+    let kinds = ledger.coverage.missing_faults().join(", ");
+    let kinds = text_if(
+        !kinds.is_empty(),
+        format!("These faults did not run: {kinds}"),
+    );
+    [canary, no_faults, kinds]
 }
 
 /// Formats the progress line of a completed run.
@@ -214,6 +219,7 @@ pub fn progress(ledger: &Ledger, record: &Record) -> String {
 
 #[cfg(test)]
 mod tests {
+    use super::super::batch::{Batches, unbatch};
     use super::super::manifest::tests::manifest;
     use super::super::record::tests::passed;
     use super::super::suite::Suite;
@@ -318,5 +324,24 @@ mod tests {
         assert!(
             render::markdown(&summary.document()).contains("1 run retained, 0 of them trimmed")
         );
+    }
+
+    #[test]
+    fn the_headline_names_the_requested_faults_that_no_run_injected() {
+        let suite = Suite::of_one_cell("", "a", Default::default());
+        for (has_paused, ending) in [(false, " These faults did not run: pause."), (true, "")] {
+            let (mut ledger, mut batches) = (Ledger::new(&suite, Shard::WHOLE), Batches::default());
+            for (run, kill, pause) in [(0, true, false), (1, false, has_paused)] {
+                assert!(batches.add(&Record {
+                    fault_kinds: [("kill".to_owned(), kill), ("pause".to_owned(), pause)].into(),
+                    ..passed(run, "a")
+                }));
+            }
+            for record in batches.take().into_iter().flat_map(unbatch) {
+                ledger.add(&record);
+            }
+            let text = headline(&ledger, &manifest(), Phase::Finished);
+            assert_eq!(text, format!("No violation in 2 runs.{ending}"));
+        }
     }
 }
