@@ -17,8 +17,8 @@ mod txn;
 mod verdict;
 
 pub use app::{
-    BROKEN_INVARIANT, Expected, MALFORMED_COUNT, SINK, describe_reference, is_reproduced,
-    learn_reference,
+    BROKEN_INVARIANT, Expected, MALFORMED_COUNT, MISSED_CRASH_COUNT, OUTPUT_ACKS, SINK,
+    describe_reference, is_reproduced, learn_reference,
 };
 pub use end_to_end::Expectation;
 pub use facts::{BLOCKED_COUNT, Facts, FinalRead, Input, Observed, StoredRecord};

@@ -86,6 +86,9 @@ impl LiveNodes {
             let proxy = Proxy::start(&info.layout, info.client_port(), &clients)
                 .context("starting the proxy for request faults")?;
             self.nemeses.insert(0, proxy.nemesis());
+            if effective.options.workload.properties().has_user_clients {
+                self.observations = proxy.observe_weak_acks();
+            }
             info.proxy = Some(proxy);
         }
         Ok(())

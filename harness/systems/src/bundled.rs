@@ -26,6 +26,8 @@ pub struct SystemProperties {
     pub has_transactions: bool,
     /// Whether it has the consumer rebalance protocol (KIP-848), if it has a log.
     pub has_consumer_protocol: bool,
+    /// Whether it places replicas without regard to racks, unlike Kafka (KIP-36).
+    pub ignores_racks: bool,
     /// Whether the simulator can run it.
     pub can_be_simulated: bool,
     /// Whether it needs no download, and starts and fails over so quickly that a run fits many faults.
@@ -69,6 +71,7 @@ const THIRD_PARTY: SystemProperties = SystemProperties {
     has_cas: true,
     has_transactions: true,
     has_consumer_protocol: true,
+    ignores_racks: false,
     can_be_simulated: false,
     is_fast: false,
     is_light: false,
@@ -79,6 +82,7 @@ pub(crate) const BUILTIN: SystemProperties = SystemProperties {
     own_options: &["bug", "replica-lag-max-messages", "mode", "elr"],
     has_transactions: false,
     has_consumer_protocol: false,
+    ignores_racks: true,
     can_be_simulated: true,
     is_fast: true,
     is_light: true,

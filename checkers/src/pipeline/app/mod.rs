@@ -8,12 +8,14 @@ mod learn;
 mod stall;
 #[cfg(test)]
 mod tests;
+mod untested;
 
 use std::collections::BTreeSet;
 
 pub use self::contents::is_reproduced;
 pub use self::expected::Expected;
 pub use self::learn::{describe_reference, learn_reference};
+pub use self::untested::{MISSED_CRASH_COUNT, OUTPUT_ACKS};
 use super::{Expectation, Facts, Observed, Unit, VerdictBuilder, end_to_end};
 use crate::attribution::Component;
 use crate::checker::CheckError;
@@ -55,6 +57,10 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
     stall::check(facts, verdict)?;
     check_invariant(facts, verdict)?;
     facts.expected.report(facts, verdict);
+    untested::report_crashes(facts, verdict);
+    if settings.expect.permits_loss().is_none() {
+        untested::report_acks(facts, verdict);
+    }
     report_instances(facts, verdict)?;
     report_dependencies(facts, &settings.dependencies, verdict);
     Ok(())

@@ -560,3 +560,41 @@ fn repeated_exits_at_one_offset_are_a_crash_loop() {
         assert!(run.check().anomalies.iter().all(names_it));
     }
 }
+
+#[test]
+fn a_crash_misses_if_a_filter_drops_every_input_that_was_at_stake() {
+    // Only the input at offset 4 has an output.
+    let sparse = each(|id| (id == 5).then(|| id.to_string()));
+    let reference = learn(&sparse, &sparse);
+    let crash = json!({"id": 1, "phase": "installed", "targets": ["app-1"],
+        "description": {"effect": "crash"}});
+    for (kind, before, after, is_missed) in [
+        ("kill-client", 2, 4, true),
+        ("kill-client", 5, 7, true),
+        ("kill-client", 4, 5, false),
+        ("kill", 5, 5, true),
+        ("kill", 4, 4, false),
+    ] {
+        let mut run = run("at-least-once", &reference, &sparse);
+        let crash = Op::new(Process::Nemesis, OpType::Info, kind, crash.clone().into());
+        run.commit(before).push(crash).commit(after);
+        run.push(GroupState::default().to_op()).commit(10);
+        let has_count = run.check().counts.contains_key(MISSED_CRASH_COUNT);
+        assert_eq!(has_count, is_missed, "{kind} {before}");
+    }
+}
+
+#[test]
+fn weak_acks_matter_only_for_outputs_that_must_not_be_lost() {
+    let reference = learn(&copies(), &copies());
+    for (expect, topic, acks) in [
+        ("at-least-once", "output", Some(&1)),
+        ("at-least-once", "metrics", None),
+        ("at-most-once", "output", None),
+    ] {
+        let topics = [topic.to_owned()].into();
+        let mut run = run(expect, &reference, &copies());
+        run.push(crate::history::events::WeakAcks { acks: 1, topics }.to_op());
+        assert_eq!(run.check().counts.get(OUTPUT_ACKS), acks);
+    }
+}

@@ -1,12 +1,18 @@
 //! The incidents that an audit aims at an application. Each is a scenario for one class of bug.
 
+use plimsoll_checkers::Validity;
 use plimsoll_checkers::history::pipeline::{Reference, Shape};
 use plimsoll_engine::usage::not_applicable;
 use plimsoll_run::{APP_RATE_MAX, pace, read_reference};
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
+use super::trial::Measurements;
+
 /// The incident that runs only if it is named, because the right response depends on the application.
 pub const MALFORMED_INPUT: &str = "malformed-input";
+
+/// The incident that tests the settings of the application's producer.
+const FAILOVER: &str = "failover";
 
 const STUCK_ADVICE: &str = "Usually an error has ended the polling thread, or a call has no timeout; let the process exit, or resume polling.";
 const CRASH_LOOP_ADVICE: &str =
@@ -53,7 +59,7 @@ pub const CATALOG: [Incident; 15] = [
     incident("dependency-down", Needs::Dependency, "Usually an error is logged or retried a few times and then skipped; retry until it succeeds, or send the input to a dead-letter topic."),
     incident("dependency-hangs", Needs::Dependency, "Usually a timeout is swallowed, or the commit does not wait for the request; commit only after it has succeeded."),
     incident("dependency-drops", Needs::Dependency, "Usually a request that may have been applied is repeated or given up; retry it with an idempotency key."),
-    incident("failover", Needs::Nothing, "Usually the producer retries without idempotence, or not at all; set enable.idempotence=true and acks=all."),
+    incident(FAILOVER, Needs::Nothing, "Usually the producer retries without idempotence, or not at all; set enable.idempotence=true and acks=all."),
     incident("coordinator-crash", Needs::Members, "Usually a failed commit stops the consumer or skips records; catch its error, and keep polling."),
     incident(MALFORMED_INPUT, Needs::Nothing, "Usually one error handler covers a whole batch; handle each record's error separately, and send it to a dead-letter topic."),
 ];
@@ -65,6 +71,21 @@ pub fn find(name: &str) -> Option<&'static Incident> {
 /// Returns whether `options` name an application.
 pub fn is_subject(options: &Options) -> bool {
     options.app.is_some() || options.app_service.is_some()
+}
+
+/// Makes a failover inconclusive if it lost no output only because the followers happened to keep up.
+pub fn require_acks_all(incident: &str, run: &mut Measurements) {
+    let is_lucky = run.valid == Validity::Valid && run.facts.replication_factor > 1;
+    if let Some(acks) = run
+        .detail
+        .output_acks
+        .filter(|_| incident == FAILOVER && is_lucky)
+    {
+        run.valid = Validity::Unknown;
+        run.reason = Some(format!(
+            "the application produces with acks={acks}, so it loses outputs if a leader fails while its followers lag; set acks=all"
+        ));
+    }
 }
 
 impl Incident {

@@ -5,7 +5,7 @@ use std::fmt;
 
 use plimsoll_clusters::capabilities;
 use plimsoll_engine::duration::Duration;
-use plimsoll_report::text::and_list;
+use plimsoll_report::text::{and_list, text_if};
 use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::config_names::{
     BROKER_FLUSH, BROKER_SESSION, MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS, ZOOKEEPER_SESSION,
@@ -271,16 +271,34 @@ pub fn properties(changes: &[Change], setup: &Overrides) -> String {
             .broker_name()
             .filter(|_| scope == Scope::Broker)
             .unwrap_or(name);
-        *scopes.entry(scope).or_default() += &format!("{name}={value}\n");
+        let command = text_if(
+            scope == Scope::Feature,
+            "# kafka-features upgrade --feature ",
+        );
+        *scopes.entry(scope).or_default() += &format!("{command}{name}={value}\n");
     }
     let section = |(scope, lines): (Scope, String)| {
         let place = match scope {
             Scope::Producer => "Producer",
             Scope::Topic => "Topic",
             Scope::Broker => "server.properties",
-            Scope::Feature => "kafka-features upgrade --feature",
+            Scope::Feature => "Feature levels are not properties. Run:",
         };
         format!("# {place}\n{lines}")
     };
     scopes.into_iter().map(section).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_feature_level_is_not_written_as_a_property() {
+        let changes = [Change::AcksAll, Change::EligibleLeaderReplicas];
+        let text = properties(&changes, &Overrides::default());
+        let settings = Vec::from_iter(text.lines().filter(|it| !it.starts_with('#')));
+        assert_eq!(settings, ["acks=all"]);
+        assert!(text.contains("--feature eligible.leader.replicas.version=1"));
+    }
 }

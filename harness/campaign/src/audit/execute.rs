@@ -10,7 +10,7 @@ use super::change::{self, Scope};
 use super::executor::Strategy;
 use super::manifest::{AuditDir, AuditManifest};
 use super::trial::{Measurements, Outcome, Trial, TrialRecord};
-use super::{progress, result, subject};
+use super::{application, progress, result, subject};
 
 /// An audit in progress.
 pub struct AuditPlan<'a> {
@@ -31,7 +31,8 @@ impl Strategy for AuditPlan<'_> {
         first.changes == next.changes
     }
 
-    fn check(&self, trial: &Trial, run: Measurements) -> Outcome {
+    fn check(&self, trial: &Trial, mut run: Measurements) -> Outcome {
+        application::require_acks_all(&trial.incident, &mut run);
         check_changes(trial, run)
     }
 

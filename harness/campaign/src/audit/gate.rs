@@ -193,6 +193,12 @@ impl Thresholds {
             }
     }
 
+    /// Returns whether a trial showed nothing because of its timing, so that another one may.
+    pub fn has_missed(&self, record: &TrialRecord) -> bool {
+        let run = record.measurements();
+        run.is_some_and(|it| it.detail.missed_crash_count.is_some() && self.failures(it).is_empty())
+    }
+
     fn failures(&self, run: &Measurements) -> Vec<Failure> {
         let totals = &run.totals;
         let time = |ms: u64| duration_ms(ms as f64);
@@ -271,6 +277,8 @@ impl Thresholds {
             run.reason.as_deref().unwrap_or("the verdict is unknown")
         } else if totals.faults.unwrap_or(0) == 0 && run.detail.malformed_count.is_none() {
             "no fault was injected"
+        } else if run.detail.missed_crash_count.is_some() {
+            "the crash hit only inputs that the application filters out; use an --input-file in which most records have an output"
         } else if self.max_downtime_ms.is_some() && totals.unavailable_ms.is_none() {
             "--max-downtime is set, but producer downtime was not measured"
         } else if self.max_downtime_ms.is_some() && totals.reads_unavailable_ms.is_none() {

@@ -15,6 +15,9 @@ use super::remedy::{Problem, weak_settings};
 use super::trial::{Measurements, Trial, TrialRecord};
 use super::{application, baseline};
 
+/// The most trials of one incident that are repeated because their crash missed.
+const REPEATS_MAX: usize = 4;
+
 /// The contents of `audit.json`.
 #[derive(Debug, Serialize)]
 pub struct AuditResult {
@@ -208,11 +211,12 @@ struct Trials<'a> {
 }
 
 impl<'a> Trials<'a> {
-    /// Returns the trials that decide a result. Further ones only measure a cost.
+    /// Returns the trials that decide a result. Further ones of the reference only measure a cost.
     fn recorded(&self, incident: &str, changes: &[Change]) -> Vec<&'a TrialRecord> {
         let matches =
             |it: &&TrialRecord| it.trial.incident == incident && it.trial.changes == changes;
-        let is_decisive = |it: &&TrialRecord| it.trial.number < self.manifest.trials;
+        let is_decisive =
+            |it: &&TrialRecord| it.trial.number < self.manifest.trials || incident != REFERENCE;
         self.records
             .iter()
             .filter(matches)
@@ -241,11 +245,16 @@ impl<'a> Trials<'a> {
 
     /// Returns the summary so far, and whether it is final.
     fn summarize(&mut self, incident: &str, changes: &[Change]) -> (Summary, bool) {
-        let records = self.recorded(incident, changes);
+        let (mut records, mut repeats) = (self.recorded(incident, changes), 0);
+        records.retain(|it| {
+            let is_repeated = repeats < REPEATS_MAX && self.manifest.thresholds.has_missed(it);
+            repeats += usize::from(is_repeated);
+            !is_repeated
+        });
         let summary = Summary::new(&records, self.manifest.trials, &self.manifest.thresholds);
         let mut is_final = true;
         if !records.iter().any(|it| it.is_refused()) {
-            for number in 0..self.manifest.trials {
+            for number in 0..self.manifest.trials + repeats {
                 is_final &= self.require(incident, changes, number).is_some();
             }
         }

@@ -12,7 +12,7 @@ use plimsoll_spec::options::{
 };
 use plimsoll_spec::scenario;
 use plimsoll_systems::{BrokerConfig, Description, Protocol, SystemChoice};
-use plimsoll_workloads::{PipelineKind, WorkloadChoice};
+use plimsoll_workloads::{DataType, PipelineKind, WorkloadChoice};
 
 use super::application;
 use super::catalog::{
@@ -53,6 +53,10 @@ pub fn with_audit_defaults(given: &Overrides) -> anyhow::Result<Overrides> {
         .into_iter()
         .filter(|it| !given.contains(it.key()));
     unset.for_each(|it| overrides.set(it));
+    // An audit counts lost writes, and a later write to a register hides one.
+    if !given.contains(Key::Workload) && workload(given)?.data_type().is_some() {
+        overrides.set(Setting::Workload(WorkloadChoice::KeyValue(DataType::Set)));
+    }
     match resolve(&for_incident(&overrides, REFERENCE, None)?)?.options().acks {
         Acks::None => Err(usage_error(
             "an audit counts acknowledged records, and acks=0 acknowledges none; use `plimsoll test --acks 0`",
@@ -82,6 +86,20 @@ pub fn defaults(options: &Options) -> Vec<Setting> {
     defaults
 }
 
+fn protocol(options: &Options) -> Result<Protocol, UsageError> {
+    let description = Description::load(&options.system).map_err(|error| UsageError(error.0))?;
+    Ok(description.speaks)
+}
+
+/// Returns the workload that `setup` names or implies.
+pub fn workload(setup: &Overrides) -> Result<WorkloadChoice, UsageError> {
+    let options = setup.options();
+    let implied = options.implied_workload(protocol(&options)?);
+    Ok(implied
+        .filter(|_| !setup.contains(Key::Workload))
+        .unwrap_or(options.workload))
+}
+
 /// Returns the options of the test that runs `incident`. `facts` are those of an earlier trial.
 ///
 /// # Errors
@@ -93,13 +111,7 @@ pub fn for_incident(
     facts: Option<&ClusterFacts>,
 ) -> anyhow::Result<Overrides> {
     let options = setup.options();
-    let protocol = Description::load(&options.system)
-        .map_err(|error| UsageError(error.0))?
-        .speaks;
-    let workload = options
-        .implied_workload(protocol)
-        .filter(|_| !setup.contains(Key::Workload))
-        .unwrap_or(options.workload);
+    let (protocol, workload) = (protocol(&options)?, workload(setup)?);
     let has_groups = protocol == Protocol::Kafka && workload.properties().uses_topics;
     let has_isr = has_groups && options.mode.properties.has_isr;
     let has_followers = facts.map_or(options.replication_factor, |it| it.replication_factor) > 1;

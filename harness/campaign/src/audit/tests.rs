@@ -9,11 +9,13 @@ use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::{Key, Overrides};
 use plimsoll_spec::scenario::INCIDENTS;
 
+use super::application::require_acks_all;
 use super::catalog;
 use super::change::{self, Change};
 use super::gate::{Status, Thresholds};
 use super::manifest::AuditManifest;
 use super::progress;
+use super::report::headline::limits_of_pass;
 use super::result::{AuditResult, Recommendation, evaluate};
 use super::subject;
 use super::trial::{Measurements, Outcome, Trial, TrialRecord};
@@ -482,4 +484,65 @@ fn a_baseline_does_not_excuse_a_threshold_that_it_would_have_met() {
     manifest.baseline = Some(before.map(|it| (it.name, it.summary)).collect());
     manifest.thresholds.max_lost = 50;
     assert_eq!(audit(&manifest, |_| losing(74)).valid, Validity::Invalid);
+}
+
+#[test]
+fn a_crash_that_missed_is_repeated_and_never_counts_as_survived() {
+    let manifest = manifest(&["post-commit-crash"]);
+    for (misses, lost, status) in [
+        (1, 0, Status::Survived),
+        (4, 1, Status::Failed),
+        (5, 0, Status::Inconclusive),
+    ] {
+        let result = audit(&manifest, |trial| match trial.number < misses {
+            true => run(|it| it.detail.missed_crash_count = Some(1)),
+            false => losing(lost),
+        });
+        assert_eq!(result.incidents[0].summary.status, status, "{misses}");
+    }
+}
+
+#[test]
+fn a_failover_is_survived_only_with_acks_all_or_without_followers() {
+    for (acks, replicas, valid) in [
+        (Some(1), 3, Validity::Unknown),
+        (Some(1), 1, Validity::Valid),
+        (None, 3, Validity::Valid),
+    ] {
+        let result = audit(&manifest(&["failover"]), |trial| {
+            run(|it| {
+                (it.detail.output_acks, it.facts.replication_factor) = (acks, replicas);
+                require_acks_all(&trial.incident, it);
+            })
+        });
+        assert_eq!(result.valid, valid, "{acks:?} {replicas}");
+    }
+}
+
+#[test]
+fn a_pass_says_what_its_workload_or_baseline_cannot_show() {
+    for (options, lost, expected) in [
+        ("system=kafka", 0, [false, false, false]),
+        ("workload=register", 0, [true, true, false]),
+        ("workload=set", 0, [false, true, false]),
+        ("system=kafka", 9, [false, false, true]),
+    ] {
+        let mut manifest = manifest(&["long-pause"]);
+        (manifest.overrides, manifest.reruns) = (overrides(options), false);
+        let text = limits_of_pass(&manifest, &audit(&manifest, |_| losing(lost)));
+        let found = ["--workload set", "minority", "not compared"].map(|it| text.contains(it));
+        assert_eq!(found, expected, "{options}");
+    }
+}
+
+#[test]
+fn a_key_value_store_is_audited_with_a_set_unless_a_workload_is_named() {
+    for (options, expected) in [
+        ("system=redis", "set"),
+        ("system=redis workload=register", "register"),
+        ("system=kafka", "log"),
+    ] {
+        let setup = subject::with_audit_defaults(&overrides(options)).unwrap();
+        assert_eq!(subject::workload(&setup).unwrap().name(), expected);
+    }
 }

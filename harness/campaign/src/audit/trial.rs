@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::models::Unit;
-use plimsoll_checkers::pipeline::MALFORMED_COUNT;
+use plimsoll_checkers::pipeline::{MALFORMED_COUNT, MISSED_CRASH_COUNT, OUTPUT_ACKS};
 use plimsoll_checkers::{Latency, StoredVerdict, Totals, Validity};
 use plimsoll_report::ORDER_ANOMALIES;
 use plimsoll_run::{ClusterFacts, Finished, Situation};
@@ -97,6 +97,10 @@ pub struct WorkloadFigures {
     pub metrics: Vec<Metric>,
     /// The number of unreadable inputs that were sent.
     pub malformed_count: Option<u64>,
+    /// The number of crashes, if they hit only inputs that the application filters out.
+    pub missed_crash_count: Option<u64>,
+    /// The `acks` of the application's outputs, if the proxy saw another value than `all`.
+    pub output_acks: Option<u64>,
 }
 
 /// A measurement of the `app`, `group` and `txn` workloads, such as consumer lag.
@@ -121,6 +125,8 @@ impl Measurements {
             finding.map(|it| format!("{}: {}", it.kind, it.message.trim_end_matches('.')));
         let (mut totals, mut detail) = (verdict.totals, verdict.detail.0);
         detail.malformed_count = verdict.counts.get(MALFORMED_COUNT).copied();
+        detail.missed_crash_count = verdict.counts.get(MISSED_CRASH_COUNT).copied();
+        detail.output_acks = verdict.counts.get(OUTPUT_ACKS).copied();
         if let Some(steps) = steps {
             totals.latency_ms = steps.healthy_latency_ms;
         }

@@ -21,9 +21,11 @@ mod tests;
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::Arc;
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use plimsoll_checkers::history::Op;
 use plimsoll_engine::system::Layout;
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::lab::Netns;
@@ -49,6 +51,7 @@ pub struct Proxy {
     layout: Layout,
     port: u16,
     rules: Rules,
+    weak_acks: Arc<OnceLock<Sender<Op>>>,
     /// A thread ends when its sender is dropped.
     threads: Vec<oneshot::Sender<()>>,
 }
@@ -70,6 +73,7 @@ impl Proxy {
             layout,
             port: 0,
             rules: Rules::default(),
+            weak_acks: Arc::default(),
             threads: Vec::new(),
         };
         if namespaces.is_empty() {
@@ -96,6 +100,12 @@ impl Proxy {
         Box::new(RequestNemesis::new(self.rules.clone()))
     }
 
+    /// Starts to report the Produce requests without acks=all. Only the first call returns a receiver.
+    pub fn observe_weak_acks(&self) -> Option<Receiver<Op>> {
+        let (sender, observations) = channel();
+        self.weak_acks.set(sender).ok().map(|()| observations)
+    }
+
     /// Serves `client` on a new thread, which inherits the namespace of the calling thread.
     fn listen(&mut self, client: &str, brokers: &Layout, broker_port: u16) -> io::Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread()
@@ -108,6 +118,7 @@ impl Proxy {
             let tap = Tap {
                 rules: self.rules.clone(),
                 recorder: None,
+                weak_acks: Arc::clone(&self.weak_acks),
                 route: Route {
                     client: client.to_owned(),
                     broker: node.name.clone(),

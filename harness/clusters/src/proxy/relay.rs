@@ -72,6 +72,7 @@ impl Connection<'_> {
             let frame = from.read().await?;
             let mut request = Request::parse(&frame)?;
             let record = |tap: &Tap| {
+                tap.report_weak_acks(&request, &frame);
                 tap.recorder
                     .as_ref()?
                     .record(&tap.route.broker, &request, &frame)

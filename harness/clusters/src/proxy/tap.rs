@@ -1,10 +1,15 @@
 //! Applies the armed faults to the messages between one client and one broker.
 
 use std::io;
+use std::sync::mpsc::Sender;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
-use plimsoll_nemesis::faults::RequestAction;
+use kafka_protocol::messages::ProduceRequest;
+use plimsoll_checkers::history::events::WeakAcks;
+use plimsoll_checkers::history::{Observation, Op};
+use plimsoll_nemesis::faults::{Api, RequestAction};
 use plimsoll_nemesis::schedule::UNTIL_HEALED_MS;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::oneshot;
@@ -23,6 +28,8 @@ pub struct Tap {
     pub rules: Rules,
     pub route: Route,
     pub recorder: Option<Recorder>,
+    /// Receives the Produce requests without acks=all, once it is set.
+    pub weak_acks: Arc<OnceLock<Sender<Op>>>,
 }
 
 /// The reason to reset the client's side of a connection.
@@ -34,6 +41,18 @@ pub enum Interruption {
 }
 
 impl Tap {
+    pub fn report_weak_acks(&self, request: &Request, frame: &Bytes) {
+        if let Some(sender) = self.weak_acks.get().filter(|_| request.is(Api::Produce))
+            && let Some(body) = request.body::<ProduceRequest>(frame)
+            && let Ok(acks) = u16::try_from(body.acks)
+        {
+            let names = body.topic_data.iter().map(|it| it.name.as_str().to_owned());
+            let topics = names.filter(|it| !it.is_empty()).collect();
+            // An error means that the run has ended.
+            let _ = sender.send(WeakAcks { acks, topics }.to_op());
+        }
+    }
+
     /// Returns `None` if the request is to be forwarded.
     pub async fn on_request(&self, request: &mut Request, frame: &Bytes) -> Option<Interruption> {
         // The signal takes milliseconds to arrive. To the brokers, the client is already dead.

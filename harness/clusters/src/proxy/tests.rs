@@ -208,6 +208,18 @@ fn unknown_apis_and_versions_pass_unchanged_and_the_fault_is_skipped() {
 }
 
 #[test]
+fn only_a_produce_request_without_acks_all_is_reported() {
+    let fixture = Fixture::new(RequestAction::ErrorResponse, |_| {});
+    fixture.heal();
+    let observations = fixture.proxy.observe_weak_acks().unwrap();
+    let link = fixture.connect();
+    for (correlation, acks, expected) in [(1, -1, 0), (2, 1, 1)] {
+        link.assert_unaffected(&produce(correlation, acks), &produced(correlation, 0));
+        assert_eq!(observations.try_iter().count(), expected);
+    }
+}
+
+#[test]
 fn an_error_replaces_only_a_successful_response_with_acks_all() {
     let fixture = Fixture::new(RequestAction::ErrorResponse, |_| {});
     let link = fixture.connect();

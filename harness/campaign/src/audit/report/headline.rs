@@ -4,9 +4,13 @@ use plimsoll_checkers::{Coverage, Gap, Validity};
 use plimsoll_report::document::{self, Headline};
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join, text_if};
+use plimsoll_workloads::{DataType, WorkloadChoice};
 
 use super::Report;
-use crate::audit::gate::Status;
+use crate::audit::gate::{FailureKind, Status};
+use crate::audit::manifest::AuditManifest;
+use crate::audit::result::AuditResult;
+use crate::audit::subject;
 
 impl Report<'_> {
     pub(super) fn headline(&self) -> Headline {
@@ -22,7 +26,11 @@ impl Report<'_> {
         let system = result.setup.as_ref().map_or("", |it| &it.system);
         Headline {
             label,
-            explanation: text_if(result.valid == Validity::Unknown, self.gaps()),
+            explanation: match result.valid {
+                Validity::Valid => limits_of_pass(self.manifest, result),
+                Validity::Unknown => self.gaps(),
+                Validity::Invalid => String::new(),
+            },
             context: format!("Audit of {system}, {}", self.manifest.header.started_utc),
             ..Headline::new(status, self.counts())
         }
@@ -71,4 +79,23 @@ impl Report<'_> {
         let skip = text_if(can_skip && self.result.is_complete, skip);
         join(sentences.chain([skip]), " ")
     }
+}
+
+/// Says what a pass does not cover by design.
+pub(in crate::audit) fn limits_of_pass(manifest: &AuditManifest, result: &AuditResult) -> String {
+    let workload = subject::workload(&manifest.overrides).ok();
+    let overwrites = text_if(
+        workload == Some(WorkloadChoice::KeyValue(DataType::Register)),
+        "A later write to a register hides a lost one; count losses with --workload set.",
+    );
+    let minority = text_if(
+        matches!(workload, Some(WorkloadChoice::KeyValue(_))),
+        "No incident tests clients on the minority side of a partition; `plimsoll cap` does.",
+    );
+    let mut incidents = result.incidents.iter();
+    let known_loss = text_if(
+        incidents.any(|it| it.summary.has(FailureKind::Loss)),
+        "Records were lost, as in the baseline; how many is not compared.",
+    );
+    join([overwrites, minority, known_loss], " ")
 }

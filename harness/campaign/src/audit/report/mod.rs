@@ -1,6 +1,6 @@
 //! Builds an audit's report: one table of incidents, and what to do about each failure.
 
-mod headline;
+pub(super) mod headline;
 mod recipes;
 mod recommendations;
 
