@@ -147,6 +147,7 @@ fn complete(mut dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
     let records = executor::execute(&AuditPlan { dir: &dir, setup }, &dir, 1, &interrupted)?;
     let (mut result, _) = result::evaluate(&dir.manifest, &records);
     result.reference = reference.as_ref().map(describe_reference);
+    result.filtered_inputs = reference.map_or(0, |it| it.filtered.len() as u64);
     if let Some(recipe) = Recipe::of(&result, &dir.manifest.overrides)
         && let Some(script) = recipe.script().filter(|_| result.is_complete)
     {

@@ -49,6 +49,9 @@ pub struct AuditResult {
     pub changed_timers: ChangedTimers,
     /// What an application does without faults.
     pub reference: Option<String>,
+    /// The number of inputs that had no output in those runs, and so need none.
+    #[serde(skip)]
+    pub filtered_inputs: u64,
     /// The first trial that has a verdict, which describes the setup.
     #[serde(skip)]
     pub setup: Option<Measurements>,
@@ -185,6 +188,7 @@ pub fn evaluate(manifest: &AuditManifest, records: &[TrialRecord]) -> (AuditResu
         new_cluster,
         existing_cluster: None,
         reference: None,
+        filtered_inputs: 0,
         wall_ms: planned().map(|it| it.wall_ms).sum(),
         incident_ms: planned()
             .filter_map(|it| Some(it.measurements()?.incident_ms))

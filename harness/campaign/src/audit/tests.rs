@@ -546,3 +546,12 @@ fn a_key_value_store_is_audited_with_a_set_unless_a_workload_is_named() {
         assert_eq!(subject::workload(&setup).unwrap().name(), expected);
     }
 }
+
+#[test]
+fn a_pass_names_the_inputs_that_it_took_for_filtered() {
+    let manifest = manifest(&["post-commit-crash"]);
+    let mut result = audit(&manifest, |_| losing(0));
+    assert_eq!(limits_of_pass(&manifest, &result), "");
+    result.filtered_inputs = 380;
+    assert!(limits_of_pass(&manifest, &result).contains("380 inputs had no output"));
+}

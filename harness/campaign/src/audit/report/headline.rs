@@ -97,5 +97,10 @@ pub(in crate::audit) fn limits_of_pass(manifest: &AuditManifest, result: &AuditR
         incidents.any(|it| it.summary.has(FailureKind::Loss)),
         "Records were lost, as in the baseline; how many is not compared.",
     );
-    join([overwrites, minority, known_loss], " ")
+    let filtered = format!(
+        "Even without faults, {} had no output. That counts as a filter, so check that it is intended.",
+        counted(result.filtered_inputs, "input")
+    );
+    let filtered = text_if(result.filtered_inputs > 0, filtered);
+    join([overwrites, minority, known_loss, filtered], " ")
 }
