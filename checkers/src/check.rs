@@ -110,7 +110,7 @@ fn unknown_reasons(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
         ));
     }
     if measures.is_from_proxy {
-        let gaps = Exposure::gaps(&Exposure::measure(facts.history), &|_| true);
+        let gaps = Exposure::gaps_of(facts.history);
         unknown_reasons.extend(gaps.iter().map(ToString::to_string));
     }
     if facts.has_final_reads {

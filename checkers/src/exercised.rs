@@ -21,6 +21,8 @@ pub(crate) struct FaultCoverage {
     pub leader_changes: u64,
     pub isr_shrinks: u64,
     pub changes_under_load: u64,
+    /// Whether the clients are the user's own, who also decides when the run ends.
+    pub is_from_proxy: bool,
 }
 
 impl FaultCoverage {
@@ -35,6 +37,7 @@ impl FaultCoverage {
             leader_changes: measures.leader_changes,
             isr_shrinks: measures.isr_shrinks,
             changes_under_load: measures.changes_under_load,
+            is_from_proxy: measures.is_from_proxy,
         }
     }
 
@@ -57,6 +60,9 @@ impl FaultCoverage {
             return (self.changes_under_load == 0).then(|| {
                 "the probe topic lost no broker and changed no leader or ISR while the clients ran, so fault tolerance was not tested. Restart or upgrade the brokers that hold it while plimsoll watches, or run with --faults none for a baseline".to_owned()
             });
+        }
+        if self.faults == 0 && self.is_from_proxy {
+            return Some("none of the random faults was injected, so nothing was tested. Keep the clients running for longer, or lower fault-interval".to_owned());
         }
         let longer = format!(
             "--time-limit {}",

@@ -6,16 +6,22 @@
 //!
 //! Fetch requests count instead if the test only consumes. They cannot count beside a producer, because
 //! a consumer in the background would hide that its records were sent too late.
+//!
+//! Any other fault can also test earlier records, or a client that cannot connect and so sends nothing.
+//! If such faults seem to have tested nothing, that is only a doubt.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::coverage::Gap;
 use crate::facts::faults::FaultWindow;
+use crate::fault_description::FaultEffect;
 use crate::history::events::{FetchSent, NodePoll, ProduceSent, topic_of};
 use crate::history::{History, Op, OpType};
 
 const REMEDY: &str = "Send records while the fault lasts. A client on an asyncio event loop cannot \
                       send during a blocking call, so await the methods of kafka.aio there";
+/// The target of a fault that matters without a replica.
+const CONTROLLER_ROLE: &str = "controller";
 
 /// A fault, and the requests that were sent while it was in effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,6 +34,10 @@ pub struct Exposure {
     requests: BTreeMap<BTreeSet<String>, u64>,
     /// The clients' topics of which a target led a partition when the fault began.
     led: BTreeSet<String>,
+    /// The clients' topics of which a target ever had a replica.
+    hosted: BTreeSet<String>,
+    /// The topics that had a record when the fault began.
+    sent_before: BTreeSet<String>,
     /// The topics of the Produce requests that were sent to a target.
     sent_to_target: BTreeSet<String>,
     /// The topics of the Produce requests from the start of the fault to the end of the history.
@@ -40,6 +50,8 @@ impl Exposure {
         let windows = FaultWindow::from_ops(history.ops().iter()).into_iter();
         let mut faults = Vec::from_iter(windows.map(|window| Self {
             led: led_topics(history, &window),
+            hosted: hosted_topics(history, &window),
+            sent_before: written_topics(history, window.from_ns),
             window,
             fetches: BTreeMap::new(),
             requests: BTreeMap::new(),
@@ -81,7 +93,14 @@ impl Exposure {
             .sum()
     }
 
-    /// Returns a gap for each network fault that tested none of the topics that are checked.
+    /// Returns the [gaps](Self::gaps) of a history, for the topics whose records it has.
+    pub(crate) fn gaps_of(history: &History) -> Vec<Gap> {
+        let written = written_topics(history, u64::MAX);
+        Self::gaps(&Self::measure(history), &|it| written.contains(it))
+    }
+
+    /// Returns a gap for each network fault that tested none of the topics that are checked, or for a
+    /// test that only paused idle followers.
     ///
     /// A fault that the test held until it healed it must have met a request. Faults that end by
     /// themselves, such as random ones, are a sample, in which one is enough.
@@ -95,7 +114,62 @@ impl Exposure {
         if timed.iter().all(|it| gap(it).is_some()) {
             gaps.extend(timed.first().and_then(gap));
         }
+        if faults.iter().all(Self::is_idle_pause) {
+            gaps.extend(Self::doubt(faults, is_checked));
+        }
         gaps
+    }
+
+    /// Returns whether it paused only followers of a topic in use, and no client sent a request although
+    /// the leaders would have taken one.
+    fn is_idle_pause(&self) -> bool {
+        self.window.description.freezes_node()
+            && self.window.injection.lasts_ms.is_none()
+            && self.requests.is_empty()
+            && self.led.is_empty()
+            && !self.hosted.is_disjoint(&self.sent_before)
+    }
+
+    /// Explains why the first of the `faults` tested nothing that the proxy can see, if none of them did.
+    pub fn doubt(faults: &[Self], is_checked: &dyn Fn(&str) -> bool) -> Option<Gap> {
+        let misses: Option<Vec<_>> = faults.iter().map(|it| it.miss(is_checked)).collect();
+        misses?.into_iter().next()
+    }
+
+    fn miss(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<Gap> {
+        let (window, description) = (&self.window, &self.window.description);
+        // A request fault is recorded only once it has hit a request.
+        if description.effect == FaultEffect::Other {
+            return None;
+        }
+        let fault = format!("the {} of {}", description.label, window.targets.join(", "));
+        // A node that keeps its memory threatens earlier records only by a failover.
+        let threatened = match description.freezes_node() || description.affects_links() {
+            true => &self.led,
+            false => &self.hosted,
+        };
+        let mut at_risk = threatened.intersection(&self.sent_before);
+        if at_risk.any(|it| is_checked(it)) {
+            return None;
+        }
+        if self.requests(is_checked) == 0 && self.fetches.is_empty() {
+            return Some(Gap::new(
+                format!(
+                    "{fault} met no request for a checked topic, and put no earlier record at risk"
+                ),
+                "Send records before the fault and while it lasts",
+            ));
+        }
+        let mut topics = self.hosted.union(&self.sent_to_target);
+        let is_involved = topics.any(|it| is_checked(it))
+            || self.fetches.keys().any(|it| window.has_target(it))
+            || window.injection.role == CONTROLLER_ROLE;
+        (!is_involved).then(|| {
+            Gap::new(
+                format!("{fault} hit no replica of a checked topic, and no request for one"),
+                "Target the leader of a partition that the test writes to",
+            )
+        })
     }
 
     fn gap(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<Gap> {
@@ -106,10 +180,17 @@ impl Exposure {
         let has_checked = |topics: &BTreeSet<String>| topics.iter().any(|it| is_checked(it));
         let only_consumes = !self.fetches.is_empty() && !has_checked(&self.sent_since_start);
         if !only_consumes && self.requests(is_checked) == 0 {
+            let (topic, remedy) = match self.requests.is_empty() {
+                true => ("", REMEDY),
+                false => (
+                    " to a checked topic",
+                    "Write to one while the fault lasts, or also check the topics that were written",
+                ),
+            };
             let missing = format!(
-                "no client sent a record during the {fault} of {targets}, so that fault tested no write"
+                "no client sent a record{topic} during the {fault} of {targets}, so that fault tested no write"
             );
-            return Some(Gap::new(missing, REMEDY));
+            return Some(Gap::new(missing, remedy));
         }
         let (has_met_target, requests, action) = if only_consumes {
             let has_met_target = self.fetches.keys().any(|it| self.window.has_target(it));
@@ -166,13 +247,26 @@ fn led_topics(history: &History, window: &FaultWindow) -> BTreeSet<String> {
         }
     }
     claims.retain(|_, is_leader| *is_leader);
-    let sends = history.ops().iter().flat_map(|op| op.value.sends());
-    let written = BTreeSet::from_iter(sends.map(|it| topic_of(&it.key)));
-    let topics = claims.keys().map(|(_, key)| topic_of(key));
-    topics
-        .filter(|it| written.contains(it))
-        .map(str::to_owned)
-        .collect()
+    let topics = claims.keys().map(|(_, key)| topic_of(key).to_owned());
+    &BTreeSet::from_iter(topics) & &written_topics(history, u64::MAX)
+}
+
+/// Returns the topics with records of which a target of `window` ever reported a replica.
+fn hosted_topics(history: &History, window: &FaultWindow) -> BTreeSet<String> {
+    let polls = history.observations::<NodePoll>().map(|(_, poll)| poll);
+    let replicas = polls
+        .filter(|it| window.has_target(&it.node))
+        .flat_map(|it| it.partitions);
+    let topics = replicas.map(|it| topic_of(&it.key).to_owned());
+    &BTreeSet::from_iter(topics) & &written_topics(history, u64::MAX)
+}
+
+/// Returns the topics to which a record was sent before `until_ns`.
+fn written_topics(history: &History, until_ns: u64) -> BTreeSet<String> {
+    let earlier = history.ops().iter().filter(|op| op.time < until_ns);
+    let sends = earlier.flat_map(|op| op.value.sends());
+    let topics = BTreeSet::from_iter(sends.map(|it| topic_of(&it.key)));
+    topics.into_iter().map(str::to_owned).collect()
 }
 
 #[cfg(test)]
@@ -270,7 +364,8 @@ mod tests {
     #[test]
     fn a_request_for_an_unchecked_topic_does_not_count() {
         let faults = measure("delay", None, &[&["b"]]);
-        assert_eq!(Exposure::gaps(&faults, &|it| it == "a").len(), 1);
+        let gaps = Exposure::gaps(&faults, &|it| it == "a");
+        assert!(gaps[0].missing.contains("to a checked topic"), "{gaps:?}");
         assert_eq!(Exposure::gaps(&faults, &|it| it == "b"), []);
     }
 
@@ -281,9 +376,51 @@ mod tests {
         assert_eq!(Exposure::gaps(&faults[..2], &|_| true).len(), 1);
     }
 
+    /// Returns one fault on a follower of `a`, which has earlier records, with requests to the leader.
+    fn on_follower(name: &str, during: &[&str]) -> Exposure {
+        Exposure {
+            hosted: ["a".to_owned()].into(),
+            sent_before: ["a".to_owned()].into(),
+            sent_to_target: BTreeSet::new(),
+            ..measure(name, None, &[during]).remove(0)
+        }
+    }
+
+    /// Returns the number of gaps, and whether there is a doubt.
+    fn assess(faults: &[Exposure]) -> (usize, bool) {
+        let doubt = Exposure::doubt(faults, &|_| true);
+        (Exposure::gaps(faults, &|_| true).len(), doubt.is_some())
+    }
+
     #[test]
-    fn a_crash_tests_the_earlier_records() {
-        let faults = measure("kill", None, &[&[]]);
-        assert_eq!(Exposure::gaps(&faults, &|_| true), []);
+    fn a_crash_tests_the_earlier_records_if_there_are_any() {
+        let mut crash = on_follower("kill", &[]);
+        assert_eq!(assess(&[crash.clone()]), (0, false));
+        crash.sent_before.clear();
+        assert_eq!(assess(&[crash]), (0, true));
+        assert_eq!(assess(&[]), (0, false));
+    }
+
+    #[test]
+    fn a_pause_needs_a_request_a_leader_or_another_fault() {
+        let mut idle = on_follower("pause", &[]);
+        assert_eq!(assess(&[idle.clone()]), (1, true));
+        assert_eq!(assess(&[on_follower("pause", &["a"])]), (0, false));
+        assert_eq!(
+            assess(&[idle.clone(), on_follower("kill", &[])]),
+            (0, false)
+        );
+        idle.led.insert("a".to_owned());
+        assert_eq!(assess(&[idle]), (0, false));
+    }
+
+    #[test]
+    fn a_fault_on_a_node_without_a_replica_is_doubtful_unless_it_is_the_controller() {
+        let mut fault = on_follower("partition", &["a"]);
+        assert_eq!(assess(&[fault.clone()]), (0, false));
+        fault.hosted.clear();
+        assert_eq!(assess(&[fault.clone()]), (0, true));
+        fault.window.injection.role = CONTROLLER_ROLE.to_owned();
+        assert_eq!(assess(&[fault]), (0, false));
     }
 }

@@ -140,7 +140,9 @@ fn report_missing(
 /// Explains why retention and compaction cannot have removed a missing record.
 fn rule_out_cleanup(partition: &Partition<'_>, send: &Send, offset: i64) -> String {
     let log_start = partition.cleanup.log_start;
-    if partition.is_removable(offset, send.value) {
+    if partition.cleanup.overwritten.contains(&send.value) {
+        "; that offset went to another record".to_owned()
+    } else if partition.is_removable(offset, send.value) {
         "; a consumer read another record at that offset".to_owned()
     } else if offset < log_start {
         format!("; the log starts at {log_start}, but the record was within the retention limits")

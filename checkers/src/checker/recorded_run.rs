@@ -54,6 +54,7 @@ pub(super) fn apply(verdict: &mut ModelVerdict, history: &History) {
         leader_changes: cluster.leader_changes,
         isr_shrinks: cluster.isr_shrinks,
         changes_under_load: cluster.changes_under_load,
+        is_from_proxy: false,
     };
     let reason = faults_incomplete(history)
         .or_else(|| stopped(history))

@@ -38,6 +38,8 @@ pub(crate) struct CleanupBounds {
     reads_may_vanish: bool,
     /// The values that the final read itself found to be removed.
     observed: BTreeSet<i64>,
+    /// The values whose offsets the final read found to have gone to other records.
+    pub overwritten: BTreeSet<i64>,
 }
 
 impl CleanupBounds {
@@ -83,17 +85,20 @@ impl Partition<'_> {
     /// Takes over what the final read of the user's own records found to be removed.
     pub(super) fn accept_removals(&mut self, removed: RecordsRemoved) {
         for (values, absence) in [
-            (removed.deleted, Absence::Expired),
-            (removed.compacted, Absence::Compacted),
+            (&removed.overwritten, Absence::Unexplained),
+            (&removed.deleted, Absence::Expired),
+            (&removed.compacted, Absence::Compacted),
         ] {
-            for &value in &values {
+            for &value in values {
                 let send = self.send_of(value).map(|row| &mut self.sends[row]);
                 if let Some(send) = send.filter(|it| it.final_offsets.is_none()) {
                     send.absence = Some(absence);
                 }
             }
-            self.cleanup.observed.extend(values);
         }
+        self.cleanup.observed.extend(removed.deleted);
+        self.cleanup.observed.extend(removed.compacted);
+        self.cleanup.overwritten.extend(removed.overwritten);
     }
 
     /// Returns whether compaction can explain a consumer skipping this record.
@@ -183,6 +188,7 @@ impl Partition<'_> {
             reads_may_vanish: offsets_reused.is_some()
                 || header.guarantees.settings.as_ref().is_some_and(was_unclean),
             observed: BTreeSet::new(),
+            overwritten: BTreeSet::new(),
         })
     }
 

@@ -77,5 +77,6 @@ fn exercised(indexed: &HistoryIndex<'_>) -> FaultCoverage {
         leader_changes: indexed.cluster.leader_changes,
         isr_shrinks: indexed.cluster.isr_shrinks,
         changes_under_load: 0,
+        is_from_proxy: false,
     }
 }

@@ -96,8 +96,11 @@ fn steps_act_on_the_users_topics_and_a_bad_one_ends_nothing() {
         ),
         (r#"{"kill":1}"#, "topic, check"),
         (r#"{"check":true,"topics":[]}"#, "NAME"),
-        (r#"{"inject":"power"}"#, "enable-faults=power"),
-        (r#"{"heal":"nothing"}"#, "no earlier step"),
+        (
+            r#"{"inject":"power","name":"refused"}"#,
+            "enable-faults=power",
+        ),
+        (r#"{"heal":"refused"}"#, "no earlier step"),
         (
             r#"{"wait":"isr-full","partition":"b-0","timeout":"10ms"}"#,
             "b-0",
@@ -114,10 +117,11 @@ fn steps_act_on_the_users_topics_and_a_bad_one_ends_nothing() {
             "{line}: {response}"
         );
     }
-    up.ok(r#"{"inject":"kill","target":"leader","partition":"a-1"}"#);
+    up.ok(r#"{"inject":"kill","target":"leader","partition":"a-1","name":"crash"}"#);
     up.ok(r#"{"wait":"leader-changes","partition":"a-1"}"#);
     assert!(!up.is_listening());
     assert_ne!(up.ok(r#"{"topic":"a"}"#)["partitions"][1]["leader"], leader);
+    up.ok(r#"{"heal":"crash"}"#);
     assert_eq!(
         up.ok(r#"{"reset":true,"delete-topics":true}"#)["verdict"],
         "unknown"

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 import warnings
 from asyncio import to_thread
 from collections.abc import Callable, Generator, Iterable, Mapping
 from typing import Any, Literal
 
-from .process import PlimsollError, Process, to_text
+from .process import PlimsollError, PlimsollWarning, Process, to_text
 from .report import Report, parse_report
 
 
@@ -147,8 +148,10 @@ class Cluster:
         response = self.step(check=True, topics=topics)
         if response["partitions"] and self._looked_up and self._looked_up.isdisjoint(response["partitions"]):
             names = ", ".join(sorted(self._looked_up))
-            warnings.warn(f"the test looked up the leader of {names}, but no client wrote there", stacklevel=3)
+            response["warnings"].append(f"the test looked up the leader of {names}, but no client wrote there")
         self.reports.append(parse_report(response))
+        for text in response["warnings"]:
+            warnings.warn(text, PlimsollWarning, stacklevel=3)
         return self.reports[-1]
 
     def assert_no_loss(self, topics: Iterable[str] | None = None) -> Report:
@@ -165,10 +168,15 @@ class Cluster:
         return report
 
     def reset(self, delete_topics: bool = False) -> list[Report]:
-        """Ends a test: heals all faults and forgets its records. Returns all its reports."""
+        """Ends a test: heals all faults and forgets its records. Returns all its reports.
+
+        Warns of a loss or violation that no check has covered.
+        """
         response = self.step(reset=True, delete_topics=delete_topics)
         self._looked_up.clear()
         reports, self.reports, self._may_have_faults = self.reports, [], False
+        for text in response.get("warnings", []):
+            warnings.warn(text, PlimsollWarning, stacklevel=2)
         return [*reports, parse_report(response)] if response else reports
 
     def is_running(self) -> bool:
@@ -182,8 +190,11 @@ class Cluster:
     def __enter__(self) -> Cluster:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, error_type: object, *_: object) -> None:
+        # The reset is only for its warnings.
+        with contextlib.closing(self), contextlib.suppress(PlimsollError):
+            if error_type is None:
+                self.reset()
 
     def __repr__(self) -> str:
         return f"<{self.system} at {self.bootstrap_servers}>"

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Generator, Iterator
 from typing import Any
 
 import pytest
 
 from .cluster import Cluster
-from .process import PlimsollError, to_kebab
+from .process import PlimsollError, PlimsollWarning, to_kebab
 
 _CLUSTER = pytest.StashKey[Cluster]()
 
@@ -73,14 +74,15 @@ def kafka(
     yield cluster
     if not cluster.is_running():
         return
+    # A new built-in cluster costs less than a second, and has no leftover group members.
+    if options.get("system", "builtin") == "builtin":
+        with cluster:
+            cluster.heal()
+        return
     try:
         cluster.heal()
     finally:
-        # A new built-in cluster costs less than a second, and has no leftover group members.
-        if options.get("system", "builtin") == "builtin":
-            cluster.close()
-        else:
-            cluster.reset(delete_topics=True)
+        cluster.reset(delete_topics=True)
 
 
 @pytest.hookimpl(trylast=True)
@@ -112,10 +114,14 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
 
 def _describe_faults(cluster: Cluster) -> str:
     try:
-        reports = cluster.reset()
+        # A warning that is an error would abort pytest here.
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always", PlimsollWarning)
+            reports = cluster.reset()
     except PlimsollError as error:
         return f"There is no report: {error}"
     lines = [line for it in reports for line in [*(it.timeline or ["No fault was injected."]), f"Report: {it.path}"]]
+    lines += [f"Warning: {it.message}" for it in caught]
     return "\n".join(lines) or "No fault was injected, and no client sent a record."
 
 

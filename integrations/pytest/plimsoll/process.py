@@ -20,6 +20,10 @@ class PlimsollError(Exception):
     """The cluster could not do what the test asked. This says nothing about the code under test."""
 
 
+class PlimsollWarning(UserWarning):
+    """The test may prove less than it seems to: its faults missed, or no check covered a loss."""
+
+
 def find_binary() -> str:
     """Returns ``$PLIMSOLL_BINARY``, the binary of this wheel, or the one on the ``PATH``."""
     name = os.environ.get("PLIMSOLL_BINARY") or "plimsoll"

@@ -8,7 +8,7 @@ import pytest
 from aiokafka import AIOKafkaProducer
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
-from plimsoll import PlimsollError
+from plimsoll import PlimsollError, PlimsollWarning
 
 
 def send(kafka, topic, values, producer=None, key=None, **settings):
@@ -78,6 +78,27 @@ def test_a_write_to_another_broker_does_not_test_an_isolated_leader(kafka):
         kafka.assert_no_loss()
 
 
+def test_a_fault_with_nothing_at_stake_does_not_pass_in_silence(kafka):
+    kafka.create_topic("orders")
+    kafka.kill("n1").heal()
+    send(kafka, "orders", [b"tea"])
+    with pytest.warns(PlimsollWarning, match="kill of n1 met no request"):
+        kafka.assert_no_loss()
+    kafka.pause("followers").heal()
+    with pytest.raises(PlimsollError, match=r"met\s+no\s+request"):
+        kafka.assert_no_loss()
+
+
+def test_a_fault_on_a_broker_without_a_replica_does_not_pass_in_silence(kafka):
+    kafka.create_topic("orders", replication_factor=1, config={"min.insync.replicas": 1})
+    service = new_producer(kafka)
+    send(kafka, "orders", [b"tea"], service)
+    with kafka.pause(min(set(kafka.brokers) - {kafka.leader("orders")})):
+        send(kafka, "orders", [b"milk"], service)
+    with pytest.warns(PlimsollWarning, match="hit no replica"):
+        kafka.assert_no_loss()
+
+
 def test_a_consumer_meets_a_fault_by_fetching(kafka):
     send(kafka, "orders", [b"tea"])
     with kafka.inject("delay", target=kafka.leader("orders"), strength="10ms"):
@@ -119,8 +140,9 @@ def test_a_check_of_some_topics_ignores_the_others_and_hides_nothing_from_the_ne
     assert kafka.assert_no_loss(["orders"]).acknowledged == 1
     with pytest.raises(AssertionError, match="acks=1 permits this"):
         kafka.assert_no_loss()
-    with pytest.raises(PlimsollError, match=r"tested\s+no\s+write"):
+    with pytest.raises(PlimsollError, match=r"no client sent a record to a checked topic") as error:
         kafka.check("quiet")
+    assert "VALID" not in str(error.value)
     with pytest.raises(PlimsollError, match="topic order has no record"):
         kafka.check(["orders", "order"])
 
@@ -155,6 +177,20 @@ def test_compaction_is_not_an_error(kafka):
     assert "by compaction" in kafka.assert_no_loss().summary
 
 
+def test_compaction_does_not_hide_a_loss(kafka):
+    kafka.create_topic("prices", config={"cleanup.policy": "compact", "segment.ms": 100})
+    leader, service = kafka.leader("prices"), new_producer(kafka, acks=1)
+    send(kafka, "prices", [b"1"], service, key="tea")
+    with kafka.isolate(leader):
+        send(kafka, "prices", [b"2"], service, key="milk")
+        kafka.wait_for_failover(leader)
+    service, deadline = new_producer(kafka), time.monotonic() + 120
+    while first_offset(kafka, "prices") < 2:
+        assert time.monotonic() < deadline
+        send(kafka, "prices", [b"3"], service, key="tea")
+    assert kafka.check().lost == [("prices", 0, 1)]
+
+
 def test_deleted_records_are_not_an_error(kafka, pytestconfig):
     """Kafka Streams purges its repartition topics like this."""
     if "system=kafka" not in pytestconfig.getoption("kafka"):
@@ -179,7 +215,10 @@ def test_recreating_a_topic_is_not_a_violation(kafka):
 def test_deleting_a_scratch_topic_does_not_spoil_the_check(kafka):
     send(kafka, "orders", [b"tea"])
     send(kafka, "scratch", [b"note"])
+    leader = kafka.leader("scratch")
     delete_topic(kafka, "scratch")
+    with kafka.kill(leader):
+        kafka.wait_for_failover(leader)
     kafka.assert_no_loss()
 
 

@@ -7,7 +7,7 @@ import time
 import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
-from plimsoll import LostRecord, PlimsollError
+from plimsoll import LostRecord, PlimsollError, PlimsollWarning
 
 
 class Writer:
@@ -194,9 +194,38 @@ def test_a_leftover_producer_does_not_fail_the_next_test(kafka):
 
 
 @pytest.mark.kafka(system="builtin", faults="pause", fault_interval="1h")
+def test_a_check_before_the_first_random_fault_is_inconclusive(kafka):
+    Writer(kafka).write([1])
+    with pytest.raises(PlimsollError, match="none of the random faults"):
+        kafka.assert_no_loss()
+
+
+@pytest.mark.kafka(system="builtin", faults="kill", fault_interval="2s")
 def test_a_check_between_random_faults_is_conclusive(kafka):
     Writer(kafka).write([1])
-    assert "fault tolerance was not tested" in kafka.assert_no_loss().summary
+    deadline = time.monotonic() + 120
+    while len(kafka.isr("orders")) == 3:
+        assert time.monotonic() < deadline
+    assert kafka.assert_no_loss().timeline
+    kafka.assert_no_loss()
+
+
+@pytest.mark.kafka(system="builtin", enable_faults="power")
+def test_a_loss_after_the_last_check_is_a_warning(kafka):
+    Writer(kafka).write([1])
+    kafka.assert_no_loss()
+    with pytest.warns(PlimsollWarning, match="no check covered"), kafka:
+        kafka.inject("power", target="all")
+
+
+@pytest.mark.kafka(system="builtin", enable_faults="power", bug="ack-before-fsync")
+def test_a_violation_in_an_unchecked_topic_is_a_warning(kafka):
+    for topic in ["orders", "audit"]:
+        kafka.create_topic(topic, config={"flush.messages": 1})
+        Writer(kafka).write(range(10), topic=topic)
+    kafka.inject("power", target="all")
+    with pytest.warns(PlimsollWarning, match="leaves out audit-0"):
+        kafka.check("orders")
 
 
 @pytest.mark.kafka(system="builtin", controllers=1)

@@ -40,4 +40,7 @@ pub struct RecordsRemoved {
     pub deleted: BTreeSet<i64>,
     /// Those that compaction has removed.
     pub compacted: BTreeSet<i64>,
+    /// Those that were not removed but lost, because their offsets went to other records.
+    #[serde(default)]
+    pub overwritten: BTreeSet<i64>,
 }

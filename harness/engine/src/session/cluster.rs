@@ -112,6 +112,8 @@ pub struct Cluster {
     partitions: i32,
     /// The partitions of other topics, if those are tracked. They are numbered after the run's own.
     discovered: Option<Vec<(String, i32)>>,
+    /// The nodes that had each discovered partition when they last served. A deleted one has no entry.
+    holders: BTreeMap<i32, BTreeSet<NodeIndex>>,
     nodes: Vec<NodeState>,
     pub(super) group: GroupTracker,
     /// The time of the last acknowledged write, by partition number.
@@ -127,6 +129,7 @@ impl Cluster {
             topic: topic.to_owned(),
             partitions,
             discovered: None,
+            holders: BTreeMap::new(),
             nodes: nodes.into_iter().map(NodeState::new).collect(),
             group: GroupTracker::default(),
             last_ack_ns: BTreeMap::new(),
@@ -162,7 +165,10 @@ impl Cluster {
 
     /// Iterates over the numbers of the tracked partitions, except those of deleted topics.
     fn numbers(&self) -> impl Iterator<Item = i32> + use<> {
-        let exists = |it: &i32| self.replicas_of(*it).next().is_some() || !self.are_all_serving();
+        let exists = |it: &i32| {
+            self.replicas_of(*it).next().is_some()
+                || (self.holders.contains_key(it) && !self.are_all_serving())
+        };
         let count = self.discovered.as_ref().map_or(0, Vec::len);
         let others = Vec::from_iter((self.partitions..).take(count).filter(exists));
         let own = if others.is_empty() {
@@ -187,6 +193,22 @@ impl Cluster {
             .flat_map(|it| &it.partitions)
             .filter_map(number)
             .collect()
+    }
+
+    /// Updates the holders from the report of `node`, to tell a deleted partition from one whose brokers
+    /// are down. If a replica has only moved, the next reports bring the partition back.
+    fn track_holders(&mut self, node: NodeIndex) {
+        if self.discovered.is_none() || !self.is_serving(self.name(node)) {
+            return;
+        }
+        let replicas = self.nodes[node].report.iter().flat_map(|it| &it.partitions);
+        let held =
+            BTreeSet::from_iter(replicas.filter_map(|it| self.number(&it.topic, it.partition)));
+        self.holders
+            .retain(|number, nodes| held.contains(number) || !nodes.contains(&node));
+        for number in held {
+            self.holders.entry(number).or_default().insert(node);
+        }
     }
 
     /// Returns whether every broker that is not lost [serves](Self::is_serving).
@@ -425,6 +447,7 @@ impl Cluster {
             observation(&observed.info.name, report.as_ref(), &updates)
         });
         observed.report = report;
+        self.track_holders(index);
         line
     }
 
@@ -772,6 +795,26 @@ mod tests {
             cluster.view().partitions["log-0"].leader.as_deref(),
             Some("n2")
         );
+    }
+
+    #[test]
+    fn a_partition_outlives_its_brokers_but_not_its_deletion() {
+        let without = |id| report(id, 1, 0, &[1, 2, 3]);
+        let mut cluster = cluster([1, 2, 3].map(without));
+        cluster.track_all_topics();
+        for (index, mut report) in [1, 2].map(without).into_iter().enumerate() {
+            report.partitions.push(ReplicaReport {
+                topic: "orders".into(),
+                ..ReplicaReport::default()
+            });
+            cluster.observe(index, Some(report), 2);
+            cluster.observe(index, None, 3);
+        }
+        let has_orders = |cluster: &Cluster| cluster.partitions().any(|it| it.1 == "orders-0");
+        cluster.observe(2, Some(without(3)), 4);
+        assert!(has_orders(&cluster));
+        cluster.observe(0, Some(without(1)), 5);
+        assert!(!has_orders(&cluster));
     }
 
     #[test]

@@ -126,13 +126,17 @@ impl Console {
             // A later history would lack the cause of this loss.
             self.ledger.borrow_mut().forget(record.value);
         }
-        let scope = self.run.borrow().scope.clone();
-        let (verdict, mut response) = self
-            .results
-            .borrow_mut()
-            .add(history, report, &scope, run)?;
+        let (scope, ending) = (self.run.borrow().scope.clone(), self.run.borrow().ending);
+        let (verdict, mut response) =
+            self.results
+                .borrow_mut()
+                .add(history, report, (&scope, ending), run)?;
         self.run.borrow_mut().verdict = Some(verdict);
-        response["partitions"] = json!(Vec::from_iter(self.run.borrow().topics.keys()));
+        if let (Ending::Close, Some(warnings)) = (ending, response["warnings"].as_array()) {
+            for warning in warnings.iter().filter_map(Value::as_str) {
+                say!("plimsoll: warning: {warning}");
+            }
+        }
         response["report"] = json!(std::path::absolute(run.record.dir.path())?.join("report.html"));
         self.answer_ending(response);
         Ok(())

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::bail;
-use plimsoll_checkers::history::events::{ProduceSent, Unchecked, topic_of};
+use plimsoll_checkers::history::events::{Unchecked, topic_of};
 use plimsoll_checkers::history::{Header, History, HistoryError, Observation, Op};
 use plimsoll_checkers::{
     AnyVerdict, Checker, Conclusion, Exposure, Gap, LogChecker, LostRecord, Permission, Validity,
@@ -15,7 +15,7 @@ use plimsoll_checkers::{
 use plimsoll_report::{RunMeta, RunReport, Screen};
 use serde_json::{Value, json};
 
-use super::protocol;
+use super::protocol::{self, Ending};
 use crate::context::Run;
 use crate::guarantees::guarantees;
 use crate::report_settings::{settings, settings_changed};
@@ -34,17 +34,14 @@ impl Scope {
         key.is_empty() || self.has_topic(topic_of(key))
     }
 
-    /// Returns `history` without the clients' operations on other topics, and with the settings of `run`.
+    /// Returns `history` without the records of other topics, and with the settings of `run`.
     fn limit(&self, history: &History, run: Run<'_>) -> Result<History, HistoryError> {
-        let is_kept = |op: &&Op| match ProduceSent::from_op(op) {
-            Some(request) => request.topics.iter().any(|it| self.has_topic(it)),
-            None => {
-                let sent = op.value.sends().iter().map(|it| &it.key);
-                let mut keys = sent.chain(op.reads.iter().map(|(key, _)| key));
-                let unchecked = Unchecked::from_op(op).and_then(|it| it.key);
-                keys.all(|key| self.has_partition(key))
-                    && unchecked.is_none_or(|key| self.has_partition(&key))
-            }
+        let is_kept = |op: &&Op| {
+            let sent = op.value.sends().iter().map(|it| &it.key);
+            let mut keys = sent.chain(op.reads.iter().map(|(key, _)| key));
+            let unchecked = Unchecked::from_op(op).and_then(|it| it.key);
+            keys.all(|key| self.has_partition(key))
+                && unchecked.is_none_or(|key| self.has_partition(&key))
         };
         let ops = history.ops().iter().filter(is_kept).cloned().collect();
         let header = history.header().cloned().map(|header| Header {
@@ -60,6 +57,8 @@ impl Scope {
 /// What one run found that a later run cannot find again.
 struct RunFindings {
     lost: Vec<LostRecord>,
+    /// The number of missing records with `acks=0`, including those of earlier runs.
+    missing: u64,
     /// The partitions with a violation.
     violated: BTreeSet<String>,
     summary: String,
@@ -81,6 +80,7 @@ impl RunFindings {
         let summary = report.terminal_with_replay(Screen::PLAIN, None);
         Ok(Self {
             lost: lost.clone(),
+            missing: verdict.measures.missing_unacknowledged,
             violated: keys.chain(losses.map(|it| &it.key)).cloned().collect(),
             summary: summary.trim_end().to_owned(),
         })
@@ -115,22 +115,31 @@ pub fn log_verdict<'r>(report: &'r RunReport<'_>) -> anyhow::Result<&'r Verdict>
 pub struct Results {
     earlier: Vec<RunFindings>,
     faults: Vec<Exposure>,
+    /// The partitions that clients have written to, even if they are deleted now.
+    written: BTreeSet<String>,
 }
 
 impl Results {
+    /// Returns whether one of the runs had a fault.
+    pub fn has_faults(&self) -> bool {
+        !self.faults.is_empty()
+    }
+
     /// Adds the run of `report`, and returns the verdict and the response for `scope`, whose
     /// settings are those of `run`.
     pub fn add(
         &mut self,
         history: &History,
         report: &RunReport<'_>,
-        scope: &Scope,
+        (scope, ending): (&Scope, Ending),
         run: Run<'_>,
     ) -> anyhow::Result<(Validity, Value)> {
         let mut findings = RunFindings::new(report)?;
         let faults = Exposure::measure(history);
         let timeline = protocol::timeline(&faults, &|it| scope.has_topic(it));
         self.faults.extend(faults);
+        let sends = history.ops().iter().flat_map(|op| op.value.sends());
+        self.written.extend(sends.map(|it| it.key.clone()));
         let (valid, mut response) = if scope.0.is_empty() {
             self.answer(history, report, scope)?
         } else {
@@ -141,9 +150,38 @@ impl Results {
             findings.add_violations(RunFindings::new(&report)?);
             self.answer(&history, &report, scope)?
         };
+        let mut warnings = Vec::from_iter(self.unreported(&findings, scope, ending));
+        // A check that fails says enough, and a reset speaks only of the faults since the last check.
+        let needs_doubt = match ending {
+            Ending::Reset { .. } => !timeline.is_empty(),
+            Ending::Check | Ending::Close => valid == Validity::Valid,
+        };
+        if needs_doubt && findings.lost.is_empty() {
+            let doubt = Exposure::doubt(&self.faults, &|it| scope.has_topic(it));
+            warnings.extend(doubt.map(|it| format!("{it}.")));
+        }
+        response["warnings"] = warnings.into();
         response["timeline"] = timeline.into();
+        response["partitions"] = json!(self.written);
         self.earlier.push(findings);
         Ok((valid, response))
+    }
+
+    /// Describes the new `findings` that the caller has not asked about: any at a reset, and at a check
+    /// the violations in other topics.
+    fn unreported(&self, findings: &RunFindings, scope: &Scope, ending: Ending) -> Option<String> {
+        let is_new = |key: &&String| self.earlier.iter().all(|it| !it.violated.contains(*key));
+        let mut violated = findings.violated.iter().filter(is_new);
+        let problem = if let Ending::Reset { .. } = ending {
+            let known_missing = self.earlier.last().map_or(0, |it| it.missing);
+            let has_loss = !findings.lost.is_empty() || findings.missing > known_missing;
+            (has_loss || violated.next().is_some())
+                .then(|| "no check covered this result".to_owned())?
+        } else {
+            let key = violated.find(|key| !scope.has_partition(key))?;
+            format!("the check leaves out {key}, which has a violation")
+        };
+        Some(format!("{problem}:\n{}", findings.summary))
     }
 
     fn answer(
@@ -169,9 +207,15 @@ impl Results {
         let conclusion = Conclusion::of_run(has_violation, gaps);
 
         let reason = conclusion.reason();
-        let mut summary = Vec::from_iter(earlier.iter().map(|it| it.summary.clone()));
-        summary.push(current.summary.clone());
-        if reason != verdict.reason || !earlier.is_empty() {
+        let label = |it: &&RunFindings| format!("From an earlier check:\n{}", it.summary);
+        let mut summary = Vec::from_iter(earlier.iter().map(label));
+        // The verdict of a run without findings would contradict one that has another source.
+        let stands_alone = reason == verdict.reason && earlier.is_empty();
+        let has_loss = !current.lost.is_empty() || current.missing > 0;
+        if stands_alone || has_loss || verdict.valid == Validity::Invalid {
+            summary.push(current.summary.clone());
+        }
+        if !stands_alone {
             summary.splice(..0, reason.map(|it| format!("UNKNOWN: {it}.")));
         }
         let acknowledged = verdict.measures.acked + lost.len() as u64;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, ensure};
 use plimsoll_checkers::history::events::MissingFeature;
-use plimsoll_checkers::history::{Header, Observation, OpType, Outcome};
+use plimsoll_checkers::history::{FaultGoal, Header, Observation, OpType, Outcome, Requirement};
 use plimsoll_checkers::{Checker, LogChecker};
 use plimsoll_clusters::{BoundWorkload, Effective, MissingFeatureFiles, PortMirrors};
 use plimsoll_engine::session::{Cluster, Phase};
@@ -207,18 +207,23 @@ impl Server {
     async fn answer_requests(&self, topics: &Topics) -> Ending {
         let console = &self.console;
         while let Some(line) = console.next_line().await {
-            let request = Request::parse(
-                &line,
-                console.responses.get(),
-                &mut console.parser.borrow_mut(),
-            );
+            let mut parser = console.parser.borrow().clone();
+            let request = Request::parse(&line, console.responses.get(), &mut parser);
             console.respond(match request {
                 Ok(Request::End(ending)) => return ending,
                 Ok(Request::CheckOf(topics)) => {
                     console.run.borrow_mut().scope = Scope(topics);
                     return Ending::Check;
                 }
-                Ok(Request::Step(step)) => self.step(*step, topics).await,
+                Ok(Request::Step(step)) => {
+                    let is_fault = matches!(step.action, Action::Inject { .. });
+                    let result = self.step(*step, topics).await;
+                    // A refused fault leaves no name to heal, but a loop that failed halfway can.
+                    if result.is_ok() || !is_fault {
+                        console.parser.replace(parser);
+                    }
+                    result
+                }
                 Ok(Request::Topic(request)) => self.topic(&request, topics).await,
                 Ok(Request::Supported) => self.supported(),
                 Err(reason) => Err(reason),
@@ -309,6 +314,13 @@ impl AsyncWorkload for Server {
         header.model = None;
         header.clients.clear();
         header.topics.clear();
+        let needs_fault = self.enabled.is_none() && !self.console.results.borrow().has_faults();
+        header.fault_goal = needs_fault.then_some(FaultGoal {
+            requires: Requirement::Fault,
+            detection_ms: 0,
+            suggested_time_limit_ms: 0,
+            needs_each_kind: false,
+        });
         for (name, settings) in &self.console.run.borrow().topics {
             let topic = header.topics.entry(name.clone()).or_default();
             topic.replication_factor = settings.replicas_read.try_into().unwrap_or(u16::MAX);

@@ -38,7 +38,7 @@ pub fn parse_steps(tables: Vec<Table>) -> Result<Vec<Step>, String> {
 }
 
 /// Parses steps in order, and remembers the names of their faults.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct StepParser {
     fault_names: BTreeSet<String>,
 }

@@ -324,6 +324,7 @@ impl Ledger {
                 number,
                 offset: Some(offset),
                 fingerprint: fingerprints[&offset],
+                is_replicated: self.records[&number].acks < 0,
             }));
         }
         let found = BTreeSet::from_iter(written.iter().map(|it| it.number));
@@ -336,6 +337,7 @@ impl Ledger {
             number: *number,
             offset: it.offset,
             fingerprint: it.fingerprint,
+            is_replicated: it.acks < 0,
         }));
         written
     }

@@ -1,6 +1,7 @@
 //! Tells the records that a topic drops by design from those that it lost.
 //!
-//! Cleanup never reuses an offset, so a record whose offset went to another one was not removed.
+//! Cleanup never reuses an offset, so a record whose offset went to another one was lost, even if
+//! that one has been removed since.
 //!
 //! Source: Kafka's design documentation, "Log Compaction", and KIP-107.
 
@@ -16,6 +17,8 @@ pub(super) struct Written {
     /// `None` for a record that was sent with `acks=0`, and that no replica has.
     pub offset: Option<i64>,
     pub fingerprint: Fingerprint,
+    /// Whether it was sent with `acks=all`.
+    pub is_replicated: bool,
 }
 
 /// The final logs of a partition's replicas.
@@ -34,19 +37,14 @@ impl FinalLogs<'_> {
         replicas.all(|it| i64::try_from(it.len()) == Ok(self.end))
     }
 
-    /// Returns the `written` records that some replica lacks by design.
+    /// Returns the `written` records that some replica lacks by design, and those that were overwritten.
     pub fn removed(&self, key: String, written: &[Written]) -> RecordsRemoved {
-        let placed = written
-            .iter()
-            .filter_map(|it| Some((it.offset?, it.fingerprint)));
-        let stored = self.replicas.iter().flat_map(|it| it.iter().copied());
-        let (mut newest, mut occupants) = (HashMap::new(), HashMap::new());
-        for (offset, record) in placed.chain(stored) {
+        let position = |it: &Written| Some((it.offset?, it.fingerprint));
+        let stored = || self.replicas.iter().flat_map(|it| it.iter().copied());
+        let mut newest = HashMap::new();
+        for (offset, record) in written.iter().filter_map(position).chain(stored()) {
             let last = newest.entry(record.key).or_insert(offset);
             *last = offset.max(*last);
-            // `None` marks an offset that two records claim.
-            let occupant = occupants.entry(offset).or_insert(Some(record));
-            *occupant = occupant.filter(|it| *it == record);
         }
         let mut last_sent = HashMap::new();
         for it in written {
@@ -55,28 +53,41 @@ impl FinalLogs<'_> {
         }
         let kept = written.iter().filter(|it| it.offset >= Some(self.start));
         let first_kept = kept.map(|it| it.number).min();
+        // Without an offset, only the order of the sends can place a record.
+        let is_deleted = |it: &Written| match it.offset {
+            Some(at) => at < self.start,
+            None => self.start > 0 && first_kept.is_none_or(|first| it.number < first),
+        };
+        let is_compacted = |it: &Written| {
+            let (key, is_obsolete) = (it.fingerprint.key, it.fingerprint.needs_no_successor);
+            self.is_compacted
+                && match it.offset {
+                    Some(at) => (is_obsolete || newest[&key] > at) && self.skips(at),
+                    None => is_obsolete || last_sent[&key] > it.number,
+                }
+        };
+        // An offset belongs to the record that a replica has there. Otherwise it belongs to one that
+        // cleanup can have removed, and in doubt to the one whose loss would be a violation.
+        let mut claims = Vec::from_iter(written);
+        claims.sort_by_key(|&it| {
+            (
+                is_deleted(it) || is_compacted(it),
+                it.is_replicated,
+                it.number,
+            )
+        });
+        let claims = claims.into_iter().filter_map(position);
+        let owners: HashMap<_, _> = claims.chain(stored()).collect();
         let mut removed = RecordsRemoved {
             key,
             ..RecordsRemoved::default()
         };
         for it in written {
-            if it.offset.is_some_and(|at| occupants[&at].is_none()) {
-                continue;
-            }
-            let key = it.fingerprint.key;
-            // Without an offset, only the order of the sends can place a record.
-            let (is_deleted, has_successor) = match it.offset {
-                Some(at) => (at < self.start, newest[&key] > at),
-                None => (
-                    self.start > 0 && first_kept.is_none_or(|first| it.number < first),
-                    last_sent[&key] > it.number,
-                ),
-            };
-            let is_obsolete = has_successor || it.fingerprint.needs_no_successor;
-            if is_deleted {
+            if it.offset.is_some_and(|at| owners[&at] != it.fingerprint) {
+                removed.overwritten.insert(it.number);
+            } else if is_deleted(it) {
                 removed.deleted.insert(it.number);
-            } else if self.is_compacted && is_obsolete && it.offset.is_none_or(|at| self.skips(at))
-            {
+            } else if is_compacted(it) {
                 removed.compacted.insert(it.number);
             }
         }
@@ -103,15 +114,21 @@ mod tests {
         }
     }
 
-    /// Returns the numbers of the deleted and the compacted records, which count from 0. An offset
-    /// of -1 is unknown.
-    fn removed(logs: &FinalLogs<'_>, acknowledged: &[(i64, Fingerprint)]) -> [Vec<i64>; 2] {
+    /// Numbers the records from 0. An offset of -1 is unknown.
+    fn written(acknowledged: &[(i64, Fingerprint)]) -> Vec<Written> {
         let written = acknowledged.iter().zip(0..).map(|(it, number)| Written {
             number,
             offset: Some(it.0).filter(|at| *at >= 0),
             fingerprint: it.1,
+            is_replicated: false,
         });
-        let removed = logs.removed(String::new(), &Vec::from_iter(written));
+        written.collect()
+    }
+
+    /// Returns the numbers of the deleted and the compacted records, none of which is overwritten.
+    fn removed(logs: &FinalLogs<'_>, acknowledged: &[(i64, Fingerprint)]) -> [Vec<i64>; 2] {
+        let removed = logs.removed(String::new(), &written(acknowledged));
+        assert!(removed.overwritten.is_empty());
         [removed.deleted, removed.compacted].map(Vec::from_iter)
     }
 
@@ -166,7 +183,23 @@ mod tests {
     fn an_overwritten_record_was_not_removed() {
         let all = [(0, record(1, 1)), (0, record(1, 2)), (2, record(1, 3))];
         for logs in [logs(2, false, &all[2..]), logs(0, true, &all[1..])] {
-            assert!(removed(&logs, &all).concat().is_empty());
+            let removed = logs.removed(String::new(), &written(&all));
+            assert_eq!(removed.overwritten, [0].into());
+            assert!(!removed.deleted.contains(&0) && removed.compacted.is_empty());
+        }
+    }
+
+    #[test]
+    fn a_compacted_offset_belonged_to_a_record_with_a_successor_or_else_with_acks_all() {
+        for (key, is_replicated) in [(2, false), (1, true)] {
+            let all = [(0, record(1, 1)), (0, record(key, 2)), (2, record(1, 3))];
+            let mut written = written(&all);
+            written[0].is_replicated = is_replicated;
+            let removed = logs(0, true, &all[2..]).removed(String::new(), &written);
+            assert_eq!(
+                (removed.compacted, removed.overwritten),
+                ([0].into(), [1].into())
+            );
         }
     }
 }

@@ -142,7 +142,9 @@ public final class KafkaCluster {
         return report;
     }
 
+    /** Prints the warnings of a check or reset, and returns its report. */
     private static Report parse(JsonObject response) {
+        response.getAsJsonArray("warnings").forEach(it -> System.err.println("plimsoll: warning: " + it.getAsString()));
         if (response.get("duplicated").isJsonNull()) {
             response.addProperty("duplicated", UNMEASURED);
         }
