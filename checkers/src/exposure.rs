@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::coverage::Gap;
 use crate::facts::faults::FaultWindow;
 use crate::fault_description::FaultEffect;
-use crate::history::events::{FetchSent, NodePoll, ProduceSent, topic_of};
+use crate::history::events::{FetchSent, NodePoll, ProduceSent, TopicDeleted, topic_of};
 use crate::history::{History, Op, OpType};
 
 const REMEDY: &str = "Send records while the fault lasts. A client on an asyncio event loop cannot \
@@ -38,6 +38,8 @@ pub struct Exposure {
     hosted: BTreeSet<String>,
     /// The topics that had a record when the fault began.
     sent_before: BTreeSet<String>,
+    /// The topics that a client deleted after the heal.
+    deleted_after: BTreeSet<String>,
     /// The topics of the Produce requests that were sent to a target.
     sent_to_target: BTreeSet<String>,
     /// The topics of the Produce requests from the start of the fault to the end of the history.
@@ -52,6 +54,7 @@ impl Exposure {
             led: led_topics(history, &window),
             hosted: hosted_topics(history, &window),
             sent_before: written_topics(history, window.from_ns),
+            deleted_after: deleted_topics(history, window.end_ns()),
             window,
             fetches: BTreeMap::new(),
             requests: BTreeMap::new(),
@@ -136,13 +139,30 @@ impl Exposure {
         misses?.into_iter().next()
     }
 
+    /// Names a checked topic whose leader this fault hit, and whose deletion then hid what that did.
+    pub fn erased(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<Gap> {
+        let mut topics = self.led.intersection(&self.deleted_after);
+        let topic = topics.find(|it| is_checked(it))?;
+        Some(Gap::new(
+            format!("a client deleted {topic} after a fault on its leader, which hides any loss"),
+            "Check before you delete it, or name the topics to check",
+        ))
+    }
+
     fn miss(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<Gap> {
         let (window, description) = (&self.window, &self.window.description);
-        // A request fault is recorded only once it has hit a request.
-        if description.effect == FaultEffect::Other {
-            return None;
-        }
         let fault = format!("the {} of {}", description.label, window.targets.join(", "));
+        // A request fault begins after its first hit, so only the retry shows the topic.
+        if description.effect == FaultEffect::Other {
+            let written = &self.sent_since_start;
+            let is_elsewhere = !written.is_empty() && !written.iter().any(|it| is_checked(it));
+            return (is_elsewhere && self.fetches.is_empty()).then(|| {
+                Gap::new(
+                    format!("since {fault}, clients have written only to unchecked topics"),
+                    "Keep other producers from using up the fault",
+                )
+            });
+        }
         // A node that keeps its memory threatens earlier records only by a failover.
         let threatened = match description.freezes_node() || description.affects_links() {
             true => &self.led,
@@ -259,6 +279,13 @@ fn hosted_topics(history: &History, window: &FaultWindow) -> BTreeSet<String> {
         .flat_map(|it| it.partitions);
     let topics = replicas.map(|it| topic_of(&it.key).to_owned());
     &BTreeSet::from_iter(topics) & &written_topics(history, u64::MAX)
+}
+
+/// Returns the topics that a client deleted after `since_ns`.
+fn deleted_topics(history: &History, since_ns: u64) -> BTreeSet<String> {
+    let deletions = history.observations::<TopicDeleted>();
+    let later = deletions.filter(|(op, _)| op.time > since_ns);
+    later.map(|(_, it)| it.topic).collect()
 }
 
 /// Returns the topics to which a record was sent before `until_ns`.

@@ -222,6 +222,28 @@ def test_deleting_a_scratch_topic_does_not_spoil_the_check(kafka):
     kafka.assert_no_loss()
 
 
+def test_deleting_a_topic_after_a_fault_on_its_leader_does_not_pass_in_silence(kafka):
+    for topic in ["orders", "audit"]:
+        send(kafka, topic, [b"tea"])
+    kafka.kill(kafka.leader("orders")).heal()
+    delete_topic(kafka, "orders")
+    with pytest.warns(PlimsollWarning, match="deleted orders"):
+        kafka.assert_no_loss()
+    kafka.assert_no_loss("audit")
+
+
+def test_a_request_fault_that_another_topic_used_up_does_not_pass_in_silence(kafka):
+    service = new_producer(kafka)
+    for topic in ["orders", "heartbeats"]:
+        send(kafka, topic, [b"tea"], service)
+    with kafka.drop_response("Produce"):
+        send(kafka, "heartbeats", [b"beat"], service)
+    send(kafka, "heartbeats", [b"beat"], service)
+    kafka.assert_no_loss("heartbeats")
+    with pytest.warns(PlimsollWarning, match="only to unchecked topics"):
+        kafka.assert_no_loss("orders")
+
+
 def test_a_delay_reaches_the_client(kafka):
     leader = kafka.leader("orders", 0)
     service = new_producer(kafka, acks=1)

@@ -160,6 +160,11 @@ impl Results {
             let doubt = Exposure::doubt(&self.faults, &|it| scope.has_topic(it));
             warnings.extend(doubt.map(|it| format!("{it}.")));
         }
+        if ending == Ending::Check && valid == Validity::Valid {
+            let mut faults = self.faults.iter();
+            let erased = faults.find_map(|fault| fault.erased(&|it| scope.has_topic(it)));
+            warnings.extend(erased.map(|it| format!("{it}.")));
+        }
         response["warnings"] = warnings.into();
         response["timeline"] = timeline.into();
         response["partitions"] = json!(self.written);
