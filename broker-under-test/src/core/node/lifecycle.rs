@@ -227,12 +227,7 @@ impl Node {
                 return;
             };
             let requester = self.lifecycle.waiting_for_ids.remove(0);
-            let response = ClientResponse::InitProducerId {
-                error: ErrorCode::NONE,
-                producer_id,
-                producer_epoch: 0,
-            };
-            out.push(reply(requester, Response::Client(response)));
+            out.push(producer_id_reply(requester, ErrorCode::NONE, producer_id));
         }
     }
 
@@ -245,7 +240,7 @@ impl Node {
             return;
         }
         let Some((target, addr)) = self.controller_target() else {
-            return;
+            return self.refuse_producer_ids(out);
         };
         self.lifecycle.ids_in_flight = true;
         let body = PeerRequest::AllocateProducerIds {
@@ -275,5 +270,24 @@ impl Node {
             self.learn_controller(target, &result);
             self.lifecycle.ids_retry_ms = self.now.mono_ms + RETRY_MS;
         }
+        if result.is_err() {
+            self.refuse_producer_ids(out);
+        }
     }
+
+    /// As on Kafka, a broker without a controller lets its clients try another broker.
+    fn refuse_producer_ids(&mut self, out: &mut Vec<Output>) {
+        let error = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
+        let waiting = self.lifecycle.waiting_for_ids.drain(..);
+        out.extend(waiting.map(|requester| producer_id_reply(requester, error, -1)));
+    }
+}
+
+fn producer_id_reply(requester: Requester, error: ErrorCode, producer_id: i64) -> Output {
+    let response = ClientResponse::InitProducerId {
+        error,
+        producer_id,
+        producer_epoch: 0,
+    };
+    reply(requester, Response::Client(response))
 }

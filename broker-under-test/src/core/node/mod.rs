@@ -243,6 +243,9 @@ pub struct Node {
     ios: BTreeMap<IoId, IoContext>,
     next_id: u64,
     next_checkpoint_ms: u64,
+    /// Whether a high watermark has fallen below its checkpoint. After a crash, that checkpoint would
+    /// commit the records that have taken those offsets since.
+    is_checkpoint_too_high: bool,
     /// Whether the metadata has caught up with this incarnation's registration.
     has_joined: bool,
     now: Now,
@@ -304,6 +307,7 @@ impl Node {
             ios: BTreeMap::new(),
             next_id: 0,
             next_checkpoint_ms: now.mono_ms + config.timers.checkpoint_interval_ms,
+            is_checkpoint_too_high: false,
             has_joined: false,
             now,
             effects: Vec::new(),
@@ -328,6 +332,9 @@ impl Node {
             Input::Disconnected { conn } => self.forget_connection(conn),
             Input::Tick => self.tick(out),
             Input::Stop => self.stop(out),
+        }
+        if std::mem::take(&mut self.is_checkpoint_too_high) {
+            self.checkpoint(out);
         }
     }
 

@@ -27,6 +27,7 @@ impl Node {
             if self.config.bugs.has(Bug::HwZeroedOnRestart) {
                 recovered.high_watermark = 0;
             }
+            self.is_checkpoint_too_high |= recovered.high_watermark > recovered.end;
             // A crash may have prevented the damage marker from being written.
             if recovered.damage.is_none() && recovered.end == 0 {
                 recovered.damage = self.detect_missing_log(tp, out);

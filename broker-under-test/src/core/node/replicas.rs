@@ -148,6 +148,7 @@ impl Node {
                 let replica_id = self.replica_id(tp);
                 self.io(IoContext::Truncate { replica_id }, op, out);
             }
+            ReplicaEffect::HighWatermarkLowered => self.is_checkpoint_too_high = true,
             ReplicaEffect::Restart(at) => {
                 self.truncate_table(tp, 0, out);
                 let log = tp.clone();

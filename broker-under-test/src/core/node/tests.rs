@@ -15,6 +15,7 @@ use crate::core::messages::delete_topics::{DeleteTopicsRequest, TopicToDelete};
 use crate::core::messages::elect_leaders::{ElectLeadersRequest, Election};
 use crate::core::messages::fetch::{FetchPartition, FetchRequest};
 use crate::core::messages::peer::Registration;
+use crate::core::metadata::Mode;
 use crate::record::batch::BatchBuilder;
 
 /// A node with a fake disk and a record of its responses.
@@ -516,4 +517,38 @@ fn node_without_quorum_is_not_ready_and_logs_peer_status() {
     );
     assert!(!node.is_ready_for_clients());
     assert!(Fixture::new().node.is_ready_for_clients());
+}
+
+#[test]
+fn node_without_controller_refuses_a_producer_id() {
+    let mut fixture = Fixture::new();
+    let error = |fixture: &mut Fixture| match fixture.round_trip(ClientRequest::InitProducerId) {
+        ClientResponse::InitProducerId { error, .. } => error,
+        other => panic!("unexpected response {other:?}"),
+    };
+    assert_eq!(error(&mut fixture), ErrorCode::NONE);
+    let isolated = config(&[(1, "me"), (2, "two:9094"), (3, "three:9094")]);
+    fixture.node = Node::new(isolated, RecoveredState::default(), Now::default());
+    assert_eq!(error(&mut fixture), ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+}
+
+#[test]
+fn checkpoint_above_the_recovered_log_is_replaced_at_once() {
+    for (high_watermark, is_replaced) in [(5, false), (6, true)] {
+        let mut node = Fixture::new().node;
+        let topic_id = node.replicas[&log()].topic_id();
+        let recovered = RecoveredLog {
+            topic_id,
+            end: 5,
+            high_watermark,
+            ..RecoveredLog::default()
+        };
+        node.recovered.insert(log(), recovered);
+        let mut out = Vec::new();
+        node.recovered_or_new(&log(), topic_id, Mode::Isr, &mut out);
+        node.step(node.now, Input::Disconnected { conn: 0 }, &mut out);
+        let key = MetaKey::HighWatermarks;
+        let saves = |it: &Output| matches!(it, Output::Io { op: Op::SaveMeta { key: saved, .. }, .. } if *saved == key);
+        assert_eq!(out.iter().any(saves), is_replaced);
+    }
 }

@@ -142,6 +142,8 @@ pub(crate) enum ReplicaEffect {
         /// Whether the producer state must be rebuilt.
         rebuild_producers: bool,
     },
+    /// Committed records were discarded, so the high watermark's checkpoint must be replaced.
+    HighWatermarkLowered,
     /// Fetch from the leader; complete with [`Replica::on_fetched`].
     Fetch {
         /// The leader's replication listener.
@@ -569,6 +571,7 @@ impl Replica {
             to,
             rebuild_producers,
         });
+        fx.extend((to < self.hw).then_some(ReplicaEffect::HighWatermarkLowered));
         self.epochs.truncate(to);
         self.written_end = self.written_end.min(to);
         self.apply_truncation(to);
@@ -581,6 +584,7 @@ impl Replica {
             self.tp, self.start, self.end
         )));
         fx.push(ReplicaEffect::Restart(at));
+        fx.extend((at < self.hw).then_some(ReplicaEffect::HighWatermarkLowered));
         self.epochs = EpochCache::default();
         self.producers = ProducerStates::default();
         self.tail = Tail::default();

@@ -472,3 +472,21 @@ fn new_follower_truncates_to_high_watermark_only_with_bug() {
         assert_eq!(fixture.replica.log_end(), end);
     }
 }
+
+#[test]
+fn only_a_truncation_below_the_high_watermark_lowers_it() {
+    for (high_watermark, is_lowered) in [(2, false), (3, true)] {
+        let mut fixture = Fixture::new(1);
+        fixture.publish();
+        for ticket in 0..3 {
+            fixture.produce(ticket, 1);
+            fixture.written();
+        }
+        fixture.replica.hw = high_watermark;
+        let fx = fixture.step(|replica, _, fx| replica.truncate(2, fx));
+        assert_eq!(
+            fx.contains(&ReplicaEffect::HighWatermarkLowered),
+            is_lowered
+        );
+    }
+}
