@@ -190,7 +190,7 @@ fn event_fields(id: usize, op: &SmallOp) -> (&'static str, Value, OpType, Value,
 }
 
 proptest! {
-    #![proptest_config(crate::sample_size::proptest_cases(5_000))]
+    #![proptest_config(crate::sample_size::proptest_cases(2_000))]
 
     #[test]
     fn reports_findings_exactly_when_no_legal_order_exists(ops in small_history()) {

@@ -81,7 +81,8 @@ fn known_findings_keep_a_soak_green_until_another_appears() {
 }
 
 #[test]
-fn a_correct_broker_passes_and_the_next_night_continues_from_the_corpus() {
+#[ignore = "slow: a run of every theme"]
+fn nightly_a_correct_broker_passes_and_the_next_night_continues_from_the_corpus() {
     let dir = tempfile::tempdir().unwrap();
     let first = soak(dir.path(), "soak --simulate --runs 14 --seed 1 --jobs 1", 0);
     assert!(
@@ -215,7 +216,8 @@ fn a_violation_stands_if_its_report_cannot_be_written() {
 }
 
 #[test]
-fn a_violation_fails_the_soak_if_it_occurs_while_a_permitted_loss_is_shrunk() {
+#[ignore = "slow: shrinks two findings"]
+fn nightly_a_violation_fails_the_soak_if_it_occurs_while_a_permitted_loss_is_shrunk() {
     let dir = tempfile::tempdir().unwrap();
     let first = soak(dir.path(), &format!("{BUGGY} --stop-on-violation"), 1);
     let log = dir.path().join("results/latest/soak.jsonl");

@@ -379,7 +379,7 @@ fn simulated_machine_faults_are_survived() {
 
 #[test]
 #[ignore = "slow: many simulated runs"]
-fn shrink_reduces_the_faults_and_preserves_the_violation() {
+fn nightly_shrink_reduces_the_faults_and_preserves_the_violation() {
     let dir = tempfile::tempdir().unwrap();
     let line = "test --simulate --bug ack-all-on-local-append --faults kill,pause,partition \
                 --fault-interval 1 --time-limit 30 --rate 100 --seed 1";
@@ -420,7 +420,7 @@ fn shrink_reduces_the_faults_and_preserves_the_violation() {
 
 #[test]
 #[ignore = "slow: many simulated runs"]
-fn a_search_with_random_faults_reports_no_false_positives() {
+fn nightly_a_search_with_random_faults_reports_no_false_positives() {
     let dir = tempfile::tempdir().unwrap();
     let line = "soak --simulate --faults process,network --time-limit 10 --runs 20 --seed 1000";
     let output = plimsoll(dir.path(), line);

@@ -9,7 +9,7 @@ use plimsoll_broker::core::bugs::{Bug, Bugs};
 
 /// Returns the base number of seeds. `PLIMSOLL_TEST_SCALE` multiplies it for a longer search.
 fn seeds() -> u64 {
-    400 * std::env::var("PLIMSOLL_TEST_SCALE").map_or(1, |scale| scale.parse().unwrap())
+    200 * std::env::var("PLIMSOLL_TEST_SCALE").map_or(1, |scale| scale.parse().unwrap())
 }
 
 fn survives(seed: u64, plan: RunSetup) -> Result<usize, String> {

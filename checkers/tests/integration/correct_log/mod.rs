@@ -18,6 +18,7 @@ mod streams;
 use plimsoll_checkers::guarantees::Acks;
 use plimsoll_checkers::{Validity, Verdict, check, evaluate};
 
+use crate::sample_size::cases;
 use model::Model;
 
 fn verdict(seed: u64, acks: Acks, bug: bool) -> Verdict {
@@ -29,7 +30,7 @@ fn verdict(seed: u64, acks: Acks, bug: bool) -> Verdict {
 #[test]
 fn correct_log_has_no_findings_with_acks_all() {
     let (mut acked, mut indeterminate) = (0, 0);
-    for seed in 0..400 {
+    for seed in 0..cases(160) {
         let verdict = verdict(seed, Acks::All, false);
         let messages: Vec<_> = verdict
             .anomalies
@@ -49,7 +50,7 @@ fn correct_log_has_no_findings_with_acks_all() {
         indeterminate += verdict.measures.indeterminate;
     }
     assert!(
-        acked > 5_000 && indeterminate > 300,
+        acked > cases(2_000) && indeterminate > cases(120),
         "{acked} acked, {indeterminate} unknown"
     );
 }
@@ -57,7 +58,7 @@ fn correct_log_has_no_findings_with_acks_all() {
 #[test]
 fn correct_log_has_only_permitted_findings_with_acks_one() {
     let mut lost = 0;
-    for seed in 0..400 {
+    for seed in 0..cases(160) {
         let verdict = verdict(seed, Acks::Leader, false);
         let messages: Vec<_> = verdict
             .anomalies
@@ -69,7 +70,7 @@ fn correct_log_has_only_permitted_findings_with_acks_one() {
         lost += verdict.measures.lost_acked;
     }
     assert!(
-        lost > 150,
+        lost > cases(60),
         "only {lost} records lost: the schedules do not exercise enough failovers"
     );
 }

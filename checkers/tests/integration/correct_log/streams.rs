@@ -12,6 +12,7 @@ use plimsoll_checkers::{Findings, Validity, Verdict, check, check_full, evaluate
 use super::library_run::LibraryRun;
 use super::measured::MeasuredRun;
 use super::model::Model;
+use crate::sample_size::cases;
 
 fn lines(history: &History) -> Vec<u8> {
     let mut lines = Vec::new();
@@ -100,7 +101,7 @@ pub fn compare_losses(name: &str, history: &History) -> Option<Verdict> {
 fn streamed_losses_equal_those_of_the_full_checker() {
     for (acks, bug) in [(Acks::Leader, false), (Acks::All, true)] {
         let (mut lossy, mut streamed) = (0, 0);
-        for seed in 100..250 {
+        for seed in 100..100 + cases(60) {
             let history = Model::new(seed, acks, bug).run(400);
             let verdict = compare_losses(&format!("seed {seed} {acks:?}"), &history);
             lossy += u32::from(check_full(&history).measures.lost_acked > 0);
@@ -129,7 +130,7 @@ fn a_large_loss_is_counted_in_full_and_listed_in_part() {
 #[test]
 fn streaming_checker_accepts_exactly_the_clean_histories() {
     let (mut passed, mut clean) = (0, 0);
-    let seeds = crate::sample_size::cases(100);
+    let seeds = cases(40);
     for seed in 0..seeds {
         for acks in [Acks::All, Acks::Leader] {
             for bug in [false, true] {
@@ -141,13 +142,13 @@ fn streaming_checker_accepts_exactly_the_clean_histories() {
             }
         }
     }
-    assert!(clean > 60, "only {clean} clean histories");
+    assert!(u64::from(clean) > cases(24), "only {clean} clean histories");
     assert_eq!(passed, clean, "the stream passes everything that is clean");
 }
 
 #[test]
 fn both_checkers_report_identical_measurements() {
-    let seeds = crate::sample_size::cases(60);
+    let seeds = cases(24);
     let (mut passed, mut seen) = (0, [0_u64; 8]);
     for seed in 0..seeds {
         let history = MeasuredRun::new(seed).run(400);

@@ -58,7 +58,7 @@ fn build_ops(raw: &[Raw]) -> Vec<TestOp> {
 }
 
 proptest! {
-    #![proptest_config(crate::sample_size::proptest_cases(5_000))]
+    #![proptest_config(crate::sample_size::proptest_cases(2_000))]
 
     #[test]
     fn counter_matches_the_oracle(

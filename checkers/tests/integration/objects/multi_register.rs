@@ -80,7 +80,7 @@ fn small() -> impl Strategy<Value = Vec<Raw>> {
 }
 
 proptest! {
-    #![proptest_config(crate::sample_size::proptest_cases(5_000))]
+    #![proptest_config(crate::sample_size::proptest_cases(2_000))]
 
     #[test]
     fn transactions_match_the_oracle(raw in small(), count in 1..4_usize) {

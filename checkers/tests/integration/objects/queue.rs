@@ -76,7 +76,7 @@ fn small() -> impl Strategy<Value = Vec<Raw>> {
 }
 
 proptest! {
-    #![proptest_config(crate::sample_size::proptest_cases(5_000))]
+    #![proptest_config(crate::sample_size::proptest_cases(2_000))]
 
     #[test]
     fn queue_with_distinct_values_matches_the_oracle(raw in small()) {

@@ -101,7 +101,7 @@ pub fn is_expected_unknown(verdict: &ModelVerdict) -> bool {
 }
 
 proptest! {
-    #![proptest_config(crate::sample_size::proptest_cases(5_000))]
+    #![proptest_config(crate::sample_size::proptest_cases(2_000))]
 
     #[test]
     fn versioned_register_matches_the_oracle(

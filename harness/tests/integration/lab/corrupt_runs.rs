@@ -172,7 +172,7 @@ fn assert_corruption_is_detected(sandbox: &Sandbox, run: &Path, seed: u64) {
 
 #[test]
 #[ignore = "slow: checks 75 corrupted copies"]
-fn corrupt_valid_run_is_never_reported_as_invalid() {
+fn nightly_corrupt_valid_run_is_never_reported_as_invalid() {
     let sandbox = Sandbox::new();
     let (code, verdict) = sandbox.verdict("--time-limit 3 --fault-interval 1s --faults kill,pause");
     assert_eq!(code, 0, "{verdict:#}");
@@ -181,7 +181,7 @@ fn corrupt_valid_run_is_never_reported_as_invalid() {
 
 #[test]
 #[ignore = "slow: checks 75 corrupted copies"]
-fn corrupt_invalid_run_is_never_reported_as_valid() {
+fn nightly_corrupt_invalid_run_is_never_reported_as_valid() {
     let sandbox = Sandbox::new();
     let line = "--scenario isr-shrink-kill-leader --unclean-elections --strict --seed 1";
     let (code, verdict) = sandbox.verdict(line);

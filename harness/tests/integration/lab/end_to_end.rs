@@ -124,7 +124,7 @@ fn idempotent_retries_cause_no_duplicates() {
 
 #[test]
 #[ignore = "slow: several runs in real time"]
-fn compare_has_one_cell_per_combination() {
+fn nightly_compare_has_one_cell_per_combination() {
     let sandbox = Sandbox::new();
     let output = sandbox.run(
         "compare --acks 1 --acks all --runs 2 --time-limit 4 --fault-interval 1s --format json \
@@ -189,7 +189,7 @@ fn isr_recovery_scenario_ends_with_the_expected_log() {
 
 #[test]
 #[ignore = "slow: several runs in real time"]
-fn unclean_election_loses_the_isolated_leaders_records() {
+fn nightly_unclean_election_loses_the_isolated_leaders_records() {
     let sandbox = Sandbox::new();
     let line = "--scenario isr-shrink-kill-leader";
     let (_, verdict) = sandbox.verdict(&format!("{line} --unclean-elections --seed 1"));

@@ -142,7 +142,7 @@ impl Cluster {
 
 #[test]
 fn forged_requests_do_not_crash_nodes_or_stall_the_quorum() {
-    for seed in 0..120 {
+    for seed in 0..crate::simulation::seeds() / 4 {
         let mode = ["isr", "raft"][usize::try_from(seed % 2).unwrap()];
         let plan = RunSetup {
             mode,

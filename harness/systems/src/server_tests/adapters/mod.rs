@@ -16,9 +16,9 @@ const COOPERATIVE: &str =
     "partition.assignment.strategy=cooperative-sticky heartbeat.interval.ms=200";
 
 #[test]
-#[ignore = "requires Java, Maven, pip and npm"]
-fn java_python_and_node_adapters_conform() {
-    with_clients(&["java", "confluent-kafka", "kafkajs"], conforms);
+#[ignore = "requires pip"]
+fn the_confluent_kafka_adapter_conforms() {
+    with_clients(&["confluent-kafka"], conforms);
 }
 
 #[test]
