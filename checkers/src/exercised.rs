@@ -23,6 +23,8 @@ pub(crate) struct FaultCoverage {
     pub changes_under_load: u64,
     /// Whether the clients are the user's own, who also decides when the run ends.
     pub is_from_proxy: bool,
+    /// Whether all faults were network faults that met no write.
+    pub were_idle: bool,
 }
 
 impl FaultCoverage {
@@ -38,6 +40,7 @@ impl FaultCoverage {
             isr_shrinks: measures.isr_shrinks,
             changes_under_load: measures.changes_under_load,
             is_from_proxy: measures.is_from_proxy,
+            were_idle: were_idle(measures),
         }
     }
 
@@ -73,6 +76,9 @@ impl FaultCoverage {
                 "no fault was injected, so nothing was tested. Run with {longer} or another --fault-target, or with --faults none for a baseline"
             ));
         }
+        if self.were_idle {
+            return Some("no write met any of the network faults, so nothing was tested. Raise --rate or --fault-interval".to_owned());
+        }
         let missing = match goal.requires {
             Requirement::InstanceFault if self.instance_faults == 0 => {
                 return Some(format!(
@@ -103,6 +109,18 @@ impl FaultCoverage {
             "faults targeted leaders, but no {missing} happened. The longest fault lasted {longest}, and the cluster needs about {expected} to detect one. {advice}"
         ))
     }
+}
+
+/// A write that meets a fault is acknowledged during it, is not acknowledged, or waits. The proxy of
+/// the user's own clients counts their requests instead.
+fn were_idle(measures: &Measures) -> bool {
+    let mut windows = measures.fault_windows.iter();
+    let affected = measures.acks_in_fault_windows + measures.failed + measures.indeterminate;
+    !measures.is_from_proxy
+        && windows.all(|it| it.window.description.affects_links())
+        && measures.acked > 0
+        && affected == 0
+        && measures.unavailable.writes.worst_ms == 0
 }
 
 fn seconds(ms: u64) -> String {

@@ -55,6 +55,7 @@ pub(super) fn apply(verdict: &mut ModelVerdict, history: &History) {
         isr_shrinks: cluster.isr_shrinks,
         changes_under_load: cluster.changes_under_load,
         is_from_proxy: false,
+        were_idle: false,
     };
     let reason = faults_incomplete(history)
         .or_else(|| stopped(history))

@@ -78,5 +78,6 @@ fn exercised(indexed: &HistoryIndex<'_>) -> FaultCoverage {
         isr_shrinks: indexed.cluster.isr_shrinks,
         changes_under_load: 0,
         is_from_proxy: false,
+        were_idle: false,
     }
 }

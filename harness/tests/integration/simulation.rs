@@ -469,6 +469,17 @@ fn faults_at_leaders_without_a_failover_are_inconclusive() {
 }
 
 #[test]
+fn network_faults_that_meet_no_write_are_inconclusive() {
+    let dir = tempfile::tempdir().unwrap();
+    let line = "test --simulate --faults partition --fault-interval 300ms --time-limit 3s \
+                --set concurrency=2 --seed 3 --rate";
+    let idle = plimsoll(dir.path(), &format!("{line} 1"));
+    assert_exit_code(&idle, 2);
+    assert!(stderr(&idle).contains("write met any"), "{}", stderr(&idle));
+    assert_exit_code(&plimsoll(dir.path(), &format!("{line} 50")), 0);
+}
+
+#[test]
 fn leaderless_store_needs_no_failover() {
     let dir = tempfile::tempdir().unwrap();
     let line = "test --simulate --workload register --mode quorum --faults pause --fault-target leader \
