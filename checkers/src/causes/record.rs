@@ -340,9 +340,12 @@ impl Search<'_> {
                 until_short(&mut later.clone().take_while(|it| has_begun(&self.terms[*it]))).terms;
             let own = &self.terms[origin];
             // Otherwise the other record is older, and came back with a leader from its own time.
-            if !terms.is_empty()
-                || own.seen_ns <= *time_ns && node.is_some() && self.is_led_by(own, node.as_ref())
-            {
+            let is_replaced = !terms.is_empty()
+                || own.seen_ns <= *time_ns && node.is_some() && self.is_led_by(own, node.as_ref());
+            let is_restored = !terms.is_empty()
+                && terms.iter().all(|it| self.terms[*it].leader != own.leader)
+                && self.comes_back(origin, &Vec::from_iter(later.clone()));
+            if is_replaced && !is_restored {
                 return Window {
                     terms,
                     is_bounded: true,

@@ -214,6 +214,30 @@ fn an_unclean_election_of_the_leader_that_appended_a_record_does_not_explain_its
 }
 
 #[test]
+fn a_replaced_record_that_returns_with_its_leader_is_lost_only_at_a_later_election() {
+    let poll = |kind, value| json!({"process": 2, "type": kind, "f": "poll", "value": [value]});
+    for (unclean_elections, valid) in [(true, Valid), (false, Invalid)] {
+        let settings = json!({"acks": 1, "unclean_elections": unclean_elections});
+        let verdict = killed(settings, ALL)
+            .has_record(11, 0, ALL)
+            .leads(15, 2, 1, &[2, 3])
+            .send(16, "send", 1, (0, 2), 2)
+            .fault(20, "kill", &["n2", "n3"])
+            .observe(
+                25,
+                1,
+                json!({"leader_epoch": 2, "leo": 1, "hw": 1, "isr": [1]}),
+            )
+            .op(26, poll("invoke", json!(["poll"])))
+            .op(26, poll("ok", json!(["poll", {"log-0": [[0, 1]]}])))
+            .fault(30, "kill", &["n1"])
+            .leads(35, 3, 3, &[3])
+            .finish(3, 0);
+        assert_eq!(verdict.valid, valid, "{:?}", verdict.measures.causes);
+    }
+}
+
+#[test]
 fn allowing_unclean_elections_does_not_excuse_a_clean_one() {
     let run = || killed(json!({"unclean_elections": true}), ALL);
     run()
