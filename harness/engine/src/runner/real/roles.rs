@@ -78,15 +78,16 @@ impl<C: Client> RoleMonitor<C> {
         while !messages.is_closed() {
             let started = Instant::now();
             let send = |report| {
-                messages.send(Message::Poll(Poll {
+                let poll = Poll {
                     node,
                     started,
                     report,
-                }))
+                };
+                let _ = messages.send(Message::Poll(poll));
             };
             let result = match self.poll(spec, &mut connection).await {
                 Ok(NodeStatus::Replicas(report)) => {
-                    let _ = send(Some(report));
+                    send(Some(report));
                     tokio::time::sleep(REPLICA_POLL_INTERVAL).await;
                     continue;
                 }
@@ -112,7 +113,7 @@ impl<C: Client> RoleMonitor<C> {
                     None
                 }
             };
-            let _ = send(report);
+            send(report);
             let _ = messages.send(Message::Event(Event::Role { node, result }));
             tokio::time::sleep(POLL_INTERVAL).await;
         }
