@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use plimsoll_engine::usage::UsageError;
-use plimsoll_report::numbers::outage_ms;
+use plimsoll_report::numbers::{count, outage_ms};
 use serde::Serialize;
 
-use super::gate::{Status, Summary, Thresholds};
+use super::gate::{FailureKind, Status, Summary, Thresholds};
 use super::stored::{JSON_FILE, StoredAudit};
 use crate::engine::read_text;
 
@@ -15,8 +15,10 @@ use crate::engine::read_text;
 pub type Baseline = BTreeMap<String, Summary>;
 
 /// A failover's duration depends on where in its session a broker fails, and on the machine's load.
-const DOWNTIME_FACTOR: u64 = 2;
+/// So does the number of records that it puts at risk.
+const NOISE_FACTOR: u64 = 2;
 const DOWNTIME_MARGIN_MS: u64 = 3000;
+const LOSS_MARGIN: u64 = 100;
 
 /// Reads an audit's directory, or its `audit.json`.
 pub fn read(path: &Path) -> Result<Baseline, UsageError> {
@@ -45,8 +47,7 @@ pub struct Regression {
     pub is_failure: bool,
 }
 
-/// Describes how `now` is worse than `before`. The size of a known loss varies between runs, so it
-/// is not compared.
+/// Describes how `now` is worse than `before`.
 pub fn regression(
     before: Option<&Summary>,
     now: &Summary,
@@ -72,6 +73,9 @@ pub fn regression(
             false,
         ));
     }
+    if let Some(message) = larger_loss(before, now) {
+        return Some(regression(&message, false));
+    }
     // A cluster that acknowledges writes and then loses them only appears to be available.
     if before.lost > Some(0) && now.lost == Some(0) {
         return None;
@@ -90,7 +94,7 @@ pub fn regression(
     ];
     downtimes.into_iter().find_map(|(who, before_ms, now_ms)| {
         let limit_ms = before_ms?
-            .saturating_mul(DOWNTIME_FACTOR)
+            .saturating_mul(NOISE_FACTOR)
             .saturating_add(DOWNTIME_MARGIN_MS);
         let is_comparable = now.status != Status::Inconclusive;
         (is_comparable && now_ms? > limit_ms).then(|| {
@@ -100,5 +104,16 @@ pub fn regression(
                 false,
             )
         })
+    })
+}
+
+fn larger_loss(before: &Summary, now: &Summary) -> Option<String> {
+    let (lost_before, lost_now) = (before.lost_per_trial()?, now.lost_per_trial()?);
+    let limit = lost_before
+        .saturating_mul(NOISE_FACTOR)
+        .saturating_add(LOSS_MARGIN);
+    (now.has(FailureKind::Loss) && lost_now > limit).then(|| {
+        let [before, now] = [lost_before, lost_now].map(count);
+        format!("the loss per trial rose from {before} to {now} records")
     })
 }

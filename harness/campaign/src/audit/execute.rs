@@ -33,6 +33,7 @@ impl Strategy for AuditPlan<'_> {
 
     fn check(&self, trial: &Trial, mut run: Measurements) -> Outcome {
         application::require_acks_all(&trial.incident, &mut run);
+        subject::require_visible_loss(&self.setup, &mut run);
         check_changes(trial, run)
     }
 

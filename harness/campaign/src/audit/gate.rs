@@ -140,6 +140,15 @@ impl Summary {
         self.failures.iter().any(|failure| failure.kind == kind)
     }
 
+    /// Returns the mean loss of the trials that failed.
+    pub fn lost_per_trial(&self) -> Option<u64> {
+        self.per_failed_trial(self.lost)
+    }
+
+    fn per_failed_trial(&self, sum: Option<u64>) -> Option<u64> {
+        Some(sum?.div_ceil(self.failed_trials.max(1) as u64))
+    }
+
     /// Returns the failures, or the reason that the incident was not tested.
     pub fn explanation(&self) -> String {
         let failures = self.failures.iter().map(|failure| failure.message.as_str());
@@ -180,14 +189,15 @@ impl Thresholds {
     /// Returns whether an earlier audit, which may have had other thresholds, failed in this way
     /// and would also fail with these.
     pub fn would_fail(&self, earlier: &Summary, kind: FailureKind) -> bool {
-        let per_trial = |sum: Option<u64>| Some(sum?.div_ceil(earlier.failed_trials.max(1) as u64));
         let downtime_ms = earlier
             .producer_downtime_ms
             .max(earlier.consumer_downtime_ms);
         earlier.has(kind)
             && match kind {
-                FailureKind::Loss => per_trial(earlier.lost) > Some(self.max_lost),
-                FailureKind::Duplicates => per_trial(earlier.duplicated) > self.max_duplicates,
+                FailureKind::Loss => earlier.lost_per_trial() > Some(self.max_lost),
+                FailureKind::Duplicates => {
+                    earlier.per_failed_trial(earlier.duplicated) > self.max_duplicates
+                }
                 FailureKind::Downtime => downtime_ms > self.max_downtime_ms,
                 _ => true,
             }

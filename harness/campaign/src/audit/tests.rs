@@ -381,6 +381,7 @@ fn only_a_regression_from_the_baseline_fails_an_audit() {
     manifest.baseline = Some(before.map(|it| (it.name, it.summary)).collect());
     for (pause, outage, valid) in [
         (losing(0), losing(80), Validity::Valid),
+        (losing(0), losing(201), Validity::Invalid),
         (losing(1), losing(50), Validity::Invalid),
         (
             losing(0),
@@ -520,18 +521,31 @@ fn a_failover_is_survived_only_with_acks_all_or_without_followers() {
 }
 
 #[test]
-fn a_pass_says_what_its_workload_or_baseline_cannot_show() {
-    for (options, lost, expected) in [
-        ("system=kafka", 0, [false, false, false]),
-        ("workload=register", 0, [true, true, false]),
-        ("workload=set", 0, [false, true, false]),
-        ("system=kafka", 9, [false, false, true]),
+fn a_pass_of_a_key_value_store_says_that_it_had_no_minority_side() {
+    for (options, expected) in [("system=kafka", false), ("workload=set", true)] {
+        let mut manifest = manifest(&["long-pause"]);
+        manifest.overrides = overrides(options);
+        let text = limits_of_pass(&manifest, &audit(&manifest, |_| losing(0)));
+        assert_eq!(text.contains("minority"), expected, "{options}");
+    }
+}
+
+#[test]
+fn an_audit_of_registers_can_fail_but_not_pass() {
+    for (options, lost, valid) in [
+        ("workload=register", 0, Validity::Unknown),
+        ("workload=register", 3, Validity::Invalid),
+        ("workload=set", 0, Validity::Valid),
     ] {
         let mut manifest = manifest(&["long-pause"]);
         (manifest.overrides, manifest.reruns) = (overrides(options), false);
-        let text = limits_of_pass(&manifest, &audit(&manifest, |_| losing(lost)));
-        let found = ["--workload set", "minority", "not compared"].map(|it| text.contains(it));
-        assert_eq!(found, expected, "{options}");
+        let result = audit(&manifest, |_| {
+            run(|it| {
+                it.totals.lost_acked = Some(lost);
+                subject::require_visible_loss(&manifest.overrides, it);
+            })
+        });
+        assert_eq!(result.valid, valid, "{options}, {lost} lost");
     }
 }
 

@@ -4,10 +4,10 @@ use plimsoll_checkers::{Coverage, Gap, Validity};
 use plimsoll_report::document::{self, Headline};
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join, text_if};
-use plimsoll_workloads::{DataType, WorkloadChoice};
+use plimsoll_workloads::WorkloadChoice;
 
 use super::Report;
-use crate::audit::gate::{FailureKind, Status};
+use crate::audit::gate::Status;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::AuditResult;
 use crate::audit::subject;
@@ -84,23 +84,14 @@ impl Report<'_> {
 /// Says what a pass does not cover by design.
 pub(in crate::audit) fn limits_of_pass(manifest: &AuditManifest, result: &AuditResult) -> String {
     let workload = subject::workload(&manifest.overrides).ok();
-    let overwrites = text_if(
-        workload == Some(WorkloadChoice::KeyValue(DataType::Register)),
-        "A later write to a register hides a lost one; count losses with --workload set.",
-    );
     let minority = text_if(
         matches!(workload, Some(WorkloadChoice::KeyValue(_))),
         "No incident tests clients on the minority side of a partition; `plimsoll cap` does.",
-    );
-    let mut incidents = result.incidents.iter();
-    let known_loss = text_if(
-        incidents.any(|it| it.summary.has(FailureKind::Loss)),
-        "Records were lost, as in the baseline; how many is not compared.",
     );
     let filtered = format!(
         "Even without faults, {} had no output. That counts as a filter, so check that it is intended.",
         counted(result.filtered_inputs, "input")
     );
     let filtered = text_if(result.filtered_inputs > 0, filtered);
-    join([overwrites, minority, known_loss, filtered], " ")
+    join([minority, filtered], " ")
 }
