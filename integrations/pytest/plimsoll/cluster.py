@@ -192,9 +192,12 @@ class Cluster:
 
     def __exit__(self, error_type: object, *_: object) -> None:
         # The reset is only for its warnings.
-        with contextlib.closing(self), contextlib.suppress(PlimsollError):
-            if error_type is None:
-                self.reset()
+        with contextlib.closing(self):
+            try:
+                if error_type is None and self.is_running():
+                    self.reset()
+            except PlimsollError as error:
+                warnings.warn(f"the records were not checked for a loss: {error}", PlimsollWarning, stacklevel=2)
 
     def __repr__(self) -> str:
         return f"<{self.system} at {self.bootstrap_servers}>"
