@@ -35,6 +35,14 @@ impl Gap {
             remedy: Some(remedy.into()),
         }
     }
+
+    /// Returns the gap of a result whose records were all sent with acks=0.
+    pub fn without_acknowledgments(remedy: &str) -> Self {
+        Self::new(
+            "acks=0 acknowledges nothing, so the loss of acknowledged records was not tested",
+            remedy,
+        )
+    }
 }
 
 /// Wraps a reason that has no separate remedy.

@@ -50,9 +50,10 @@ impl Exposure {
     /// Returns the faults of a history that a proxy recorded, ordered by start time.
     pub fn measure(history: &History) -> Vec<Self> {
         let windows = FaultWindow::from_ops(history.ops().iter()).into_iter();
+        let written = written_topics(history, u64::MAX);
         let mut faults = Vec::from_iter(windows.map(|window| Self {
-            led: led_topics(history, &window),
-            hosted: hosted_topics(history, &window),
+            led: &led_topics(history, &window) & &written,
+            hosted: &hosted_topics(history, &window) & &written,
             sent_before: written_topics(history, window.from_ns),
             deleted_after: deleted_topics(history, window.end_ns()),
             window,
@@ -250,7 +251,7 @@ fn produce_requests(history: &History) -> Vec<(u64, ProduceSent)> {
     invoked.filter_map(first_attempt).collect()
 }
 
-/// Returns the topics with records of which a target of `window` led a partition at its start.
+/// Returns the topics of which a target of `window` led a partition at its start.
 fn led_topics(history: &History, window: &FaultWindow) -> BTreeSet<String> {
     let mut claims = BTreeMap::new();
     let polls = history.observations::<NodePoll>();
@@ -268,17 +269,17 @@ fn led_topics(history: &History, window: &FaultWindow) -> BTreeSet<String> {
     }
     claims.retain(|_, is_leader| *is_leader);
     let topics = claims.keys().map(|(_, key)| topic_of(key).to_owned());
-    &BTreeSet::from_iter(topics) & &written_topics(history, u64::MAX)
+    topics.collect()
 }
 
-/// Returns the topics with records of which a target of `window` ever reported a replica.
+/// Returns the topics of which a target of `window` ever reported a replica.
 fn hosted_topics(history: &History, window: &FaultWindow) -> BTreeSet<String> {
     let polls = history.observations::<NodePoll>().map(|(_, poll)| poll);
     let replicas = polls
         .filter(|it| window.has_target(&it.node))
         .flat_map(|it| it.partitions);
     let topics = replicas.map(|it| topic_of(&it.key).to_owned());
-    &BTreeSet::from_iter(topics) & &written_topics(history, u64::MAX)
+    topics.collect()
 }
 
 /// Returns the topics that a client deleted after `since_ns`.

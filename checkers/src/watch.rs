@@ -13,12 +13,8 @@ pub(crate) fn gaps(history: &History, measures: &Measures) -> Vec<Gap> {
     if history.header().is_none_or(|it| it.external.is_none()) {
         return Vec::new();
     }
-    let unacknowledged = (measures.acked == 0 && measures.unacknowledged > 0).then(|| {
-        Gap::new(
-            "acks=0 acknowledges nothing, so the loss of acknowledged records was not tested",
-            "Watch with --acks all",
-        )
-    });
+    let unacknowledged = (measures.acked == 0 && measures.unacknowledged > 0)
+        .then(|| Gap::without_acknowledgments("Watch with --acks all"));
     Vec::from_iter(unacknowledged.into_iter().chain(offline_replicas(history)))
 }
 

@@ -79,10 +79,8 @@ impl Header {
 /// Returns a version such as `0.1.0+1a2b3c4d`. The checksum tells apart the builds between two
 /// releases whose incidents differ.
 fn version(incidents: &[(&str, &str)]) -> String {
-    let bytes = incidents.iter().flat_map(|(_, text)| text.bytes());
-    let checksum = bytes.fold(0_u32, |sum, byte| {
-        sum.wrapping_mul(31).wrapping_add(byte.into())
-    });
+    let texts = incidents.iter().map(|(_, text)| text.as_bytes());
+    let checksum = texts.fold(0, crc32c::crc32c_append);
     format!("{}+{checksum:08x}", env!("CARGO_PKG_VERSION"))
 }
 

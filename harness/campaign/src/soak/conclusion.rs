@@ -157,8 +157,7 @@ fn no_acknowledgment(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
         Source::Test | Source::Generated => ledger.cells.iter().any(has_none),
     };
     is_untested.then(|| {
-        Gap::new(
-            "acks=0 acknowledges nothing, so the loss of acknowledged records was not tested",
+        Gap::without_acknowledgments(
             "Use --acks 1 or all, or measure acks=0 with `plimsoll compare`",
         )
     })

@@ -61,27 +61,15 @@ impl Recorder {
             ApiKey::Fetch => self.report(Traffic::Fetch(broker.to_owned())),
             ApiKey::AlterConfigs => {
                 for it in request.body::<AlterConfigsRequest>(frame)?.resources {
-                    if it
-                        .configs
-                        .iter()
-                        .any(|it| it.name.as_str() == UNCLEAN_ELECTIONS)
-                    {
-                        self.report_election_switch(it.resource_type, &it.resource_name);
-                    }
+                    let settings = it.configs.iter().map(|it| it.name.as_str());
+                    self.report_election_switch(it.resource_type, &it.resource_name, settings);
                 }
             }
             ApiKey::IncrementalAlterConfigs => {
-                for it in request
-                    .body::<IncrementalAlterConfigsRequest>(frame)?
-                    .resources
-                {
-                    if it
-                        .configs
-                        .iter()
-                        .any(|it| it.name.as_str() == UNCLEAN_ELECTIONS)
-                    {
-                        self.report_election_switch(it.resource_type, &it.resource_name);
-                    }
+                let body = request.body::<IncrementalAlterConfigsRequest>(frame)?;
+                for it in body.resources {
+                    let settings = it.configs.iter().map(|it| it.name.as_str());
+                    self.report_election_switch(it.resource_type, &it.resource_name, settings);
                 }
             }
             _ => {}
@@ -105,9 +93,17 @@ impl Recorder {
         (acks != 0).then_some(open)
     }
 
-    fn report_election_switch(&self, resource_type: i8, name: &str) {
-        let topic = (resource_type == TOPIC_RESOURCE).then(|| name.to_owned());
-        self.report(Traffic::ElectionSwitch(topic));
+    /// Reports a change of a resource's `settings` if it concerns unclean elections.
+    fn report_election_switch<'a>(
+        &self,
+        resource_type: i8,
+        name: &str,
+        mut settings: impl Iterator<Item = &'a str>,
+    ) {
+        if settings.any(|it| it == UNCLEAN_ELECTIONS) {
+            let topic = (resource_type == TOPIC_RESOURCE).then(|| name.to_owned());
+            self.report(Traffic::ElectionSwitch(topic));
+        }
     }
 
     /// Reports the deletions that succeeded. Only the monitor can tell what became of the others.

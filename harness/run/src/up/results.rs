@@ -157,19 +157,28 @@ impl Results {
             Ending::Check | Ending::Close => valid == Validity::Valid,
         };
         if needs_doubt && findings.lost.is_empty() {
-            let doubt = Exposure::doubt(&self.faults, &|it| scope.has_topic(it));
-            warnings.extend(doubt.map(|it| format!("{it}.")));
+            warnings.extend(self.doubt(scope));
         }
         if ending == Ending::Check && valid == Validity::Valid {
-            let mut faults = self.faults.iter();
-            let erased = faults.find_map(|fault| fault.erased(&|it| scope.has_topic(it)));
-            warnings.extend(erased.map(|it| format!("{it}.")));
+            warnings.extend(self.erased(scope));
         }
         response["warnings"] = warnings.into();
         response["timeline"] = timeline.into();
         response["partitions"] = json!(self.written);
         self.earlier.push(findings);
         Ok((valid, response))
+    }
+
+    /// Warns if no fault tested anything in `scope`.
+    fn doubt(&self, scope: &Scope) -> Option<String> {
+        Exposure::doubt(&self.faults, &|it| scope.has_topic(it)).map(|it| format!("{it}."))
+    }
+
+    /// Warns if the deletion of a topic hid what a fault did to it.
+    fn erased(&self, scope: &Scope) -> Option<String> {
+        let mut faults = self.faults.iter();
+        let erased = faults.find_map(|fault| fault.erased(&|it| scope.has_topic(it)))?;
+        Some(format!("{erased}."))
     }
 
     /// Describes the new `findings` that the caller has not asked about: any at a reset, and at a check
