@@ -24,6 +24,7 @@ mod checker;
 mod choice;
 mod consistency;
 mod coverage;
+pub mod diagnosis;
 mod evaluated_finding;
 mod exercised;
 mod exposure;

@@ -13,6 +13,8 @@ pub use super::Observation;
 use super::Outcome;
 pub use super::input_description::InputDescription;
 pub use super::reference::{Output, Reference, Shape};
+pub use super::side_topic::SideRole;
+use super::trace::Trace;
 use crate::guarantees::Delivery;
 
 /// Offsets by partition.
@@ -40,6 +42,9 @@ pub struct AppSettings {
     /// The services that the application reaches through the harness, as `HOST:PORT`.
     #[serde(default)]
     pub dependencies: Vec<String>,
+    /// The number of outputs that each input must have, if the user declared it.
+    #[serde(default)]
+    pub outputs_per_input: Option<u32>,
 }
 
 /// The `pipeline` field of the header.
@@ -193,10 +198,14 @@ pub struct Diverted {
     pub topic: String,
     /// The ids of the inputs.
     pub ids: Vec<i64>,
-    /// Whether it is a retry topic, and no group has consumed these records yet.
-    #[serde(default)]
-    pub is_waiting: bool,
-    /// The number of dead letters in which no input was recognized.
+    /// What became of these records.
+    #[serde(
+        default,
+        alias = "is_waiting",
+        deserialize_with = "super::side_topic::deserialize"
+    )]
+    pub role: SideRole,
+    /// The number of records in which no input was recognized.
     #[serde(default)]
     pub unrecognized: u64,
 }
@@ -219,13 +228,27 @@ pub struct Invariant {
     pub output: String,
 }
 
-/// The end of an instance's log, at a time when its group seemed stuck.
+/// Part of what an instance has logged between `since_ns` and the entry's time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct InstanceLog {
     /// The instance.
     pub instance: String,
-    /// The last lines.
+    /// When the log was last read, in nanoseconds since the start of the run.
+    pub since_ns: u64,
+    /// The first lines that report an error.
+    pub errors: Vec<String>,
+    /// The last of the other lines.
     pub lines: Vec<String>,
+}
+
+/// The harness is about to restart an application that has finished with outputs missing.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Restart {
+    /// The ids of the inputs without an output. It is empty if the outputs have no ids.
+    pub missing: Vec<i64>,
+    /// Whether the last input of a partition is among them, even after a shutdown.
+    pub has_stopped: bool,
 }
 
 /// A write to the compacted topic. It is recorded as `info` first, and again with its outcome.
@@ -272,6 +295,8 @@ super::observation::observations! {
     Outputs = "outputs",
     Invariant = "invariant",
     InstanceLog = "instance-log",
+    Restart = "restart",
+    Trace = "trace",
     Reference = "reference",
     TableWrite = "table-write",
     TableRead = "table-read",

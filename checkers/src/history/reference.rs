@@ -5,6 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use super::side_topic::SideRole;
+use crate::diagnosis::Diagnosed;
+
 const FIELDS_MAX: usize = 64;
 /// A longer value is replaced with its hash.
 const VALUE_CHARS_MAX: usize = 40;
@@ -34,6 +37,8 @@ pub enum Shape {
 pub struct Reference {
     /// The runs had the inputs from 1 to this id. It is 0 during the first of them.
     pub inputs: i64,
+    /// The inputs below this id were sent while the application started.
+    pub first_id: i64,
     /// How the outputs relate to the inputs.
     pub shape: Shape,
     /// Whether each output has a total, and came too slowly to show whether a cache merges outputs.
@@ -50,14 +55,26 @@ pub struct Reference {
     pub silent_topics: BTreeSet<String>,
     /// The other topics whose inputs also had an output, such as an audit log or an earlier stage.
     pub passed_topics: BTreeSet<String>,
+    /// The topics besides the output that had records, and the most advanced role of their records.
+    pub side_topics: BTreeMap<String, SideRole>,
+    /// The inputs that were lost even without faults.
+    pub losses: Vec<Diagnosed>,
     /// The number of inputs in other topics that may stand in for an output.
     pub diverted: u64,
     /// The milliseconds from an instance's start until it processed a record.
     pub start_ms: Option<u64>,
     /// The typical time between commits. `None` if the application did not commit all of its input.
     pub commit_interval_ms: Option<u64>,
+    /// The longest time between two commits.
+    pub slowest_commit_ms: Option<u64>,
+    /// The CPU time of the runs, in percent of their duration.
+    pub cpu_percent: Option<u64>,
+    /// Whether each instance had its own network, and so its own ports.
+    pub has_namespaces: bool,
     /// Whether the application joined a consumer group.
     pub has_members: bool,
+    /// Whether it wrote to any topic besides its output, such as a changelog.
+    pub writes_other_topics: bool,
     /// The outputs of the first run. A history has them in [`Outputs`](super::pipeline::Outputs).
     pub outputs: Vec<Output>,
 }

@@ -8,6 +8,7 @@ use serde_json::Value as Json;
 
 use super::{Metric, Model};
 use crate::attribution::{Attribution, Component};
+use crate::diagnosis::Diagnosed;
 use crate::history::{Op, Operation};
 use crate::level::Level;
 use crate::totals::{Totals, measured};
@@ -143,6 +144,12 @@ pub struct ModelDetail {
     /// Further measurements to display.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<Metric>,
+    /// The bugs behind an application's violations.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub diagnoses: Vec<Diagnosed>,
+    /// The `acks` of an application's outputs, if it is not `all`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub output_acks: Option<u16>,
     /// Jepsen's other result fields for this model, such as `lost` or `reads`.
     #[serde(flatten)]
     pub details: BTreeMap<&'static str, Json>,
@@ -178,6 +185,8 @@ impl ModelVerdict {
             notes: Vec::new(),
             summary: None,
             metrics: Vec::new(),
+            diagnoses: Vec::new(),
+            output_acks: None,
             details: BTreeMap::new(),
         };
         Self::new(Validity::Valid, detail)

@@ -17,6 +17,7 @@ use crate::models::Anomaly;
 
 /// An operation that takes this long has exceeded the timeouts that the workloads set.
 const BLOCKED_NS: u64 = 30_000_000_000;
+const RESCALE: &str = "rescale";
 /// The count that a verdict has if a call to a client library never returned.
 pub const BLOCKED_COUNT: &str = "blocked_count";
 
@@ -195,6 +196,26 @@ impl<'h> Facts<'h> {
     /// Returns whether `name` is an instance of the subject, as opposed to a broker.
     pub fn is_instance(&self, name: &str) -> bool {
         self.header.instances.iter().any(|it| it == name)
+    }
+
+    /// Returns whether the subject fetches its inputs from topics.
+    pub(super) fn is_consumed(&self) -> bool {
+        self.header.app.as_ref().is_none_or(|it| it.input.is_none())
+    }
+
+    pub(super) fn hits_instance(&self, fault: &FaultWindow) -> bool {
+        fault.targets.iter().any(|name| self.is_instance(name))
+    }
+
+    pub(super) fn hits_dependency(&self, fault: &FaultWindow) -> bool {
+        let mut dependencies = self.header.app.iter().flat_map(|it| &it.dependencies);
+        let links = &fault.injection.impaired;
+        dependencies.any(|name| links.iter().any(|(_, to)| to == name))
+    }
+
+    /// Returns whether `fault` started the spare instance.
+    pub(super) fn adds_instance(&self, fault: &FaultWindow) -> bool {
+        fault.fault == RESCALE
     }
 
     /// Returns the input with this id.

@@ -11,14 +11,16 @@ mod facts;
 mod group;
 mod input;
 mod lag;
+mod requests;
+mod symptom;
 #[cfg(test)]
 mod test_run;
 mod txn;
 mod verdict;
 
 pub use app::{
-    BROKEN_INVARIANT, Expected, MALFORMED_COUNT, MISSED_CRASH_COUNT, OUTPUT_ACKS, SINK,
-    describe_reference, is_reproduced, learn_reference,
+    BROKEN_INVARIANT, Expected, MALFORMED_COUNT, MISSED_COUNT, SINK, describe_reference,
+    is_reproduced, learn_reference,
 };
 pub use end_to_end::Expectation;
 pub use facts::{BLOCKED_COUNT, Facts, FinalRead, Input, Observed, StoredRecord};

@@ -6,9 +6,12 @@ use super::PipelineChecker;
 use crate::history::pipeline::{
     CommittedOffsets, Consuming, Drain, FEEDER, FINAL_READER, Observation, Offsets, PartitionRead,
 };
-use crate::history::{Header, History, Op, OpType, Process, SendMop, Value};
+use crate::history::trace::{Call, Exchange, Reply, Trace};
+use crate::history::{Header, History, Op, OpType, Outcome, Process, SendMop, Value};
 use crate::models::ModelVerdict;
 use crate::{AnyVerdict, check_all};
+
+const STEP_NS: u64 = 100_000_000;
 
 /// A run with the partitions `input-0` and `output-0`, two keys and two instances.
 pub(super) struct TestRun {
@@ -36,7 +39,7 @@ impl TestRun {
 
     pub fn push(&mut self, mut op: Op) -> &mut Self {
         op.index = self.ops.len() as u64;
-        op.time = op.index * 100_000_000;
+        op.time = op.index * STEP_NS;
         self.ops.push(op);
         self
     }
@@ -91,6 +94,55 @@ impl TestRun {
         self
     }
 
+    /// Records the steps of `app-1` in `script`, such as `fetch 1 2; send 1; commit 1; kill`. The numbers
+    /// are ids, which are one more than their offsets.
+    pub fn play(&mut self, script: &str) -> &mut Self {
+        for step in script.split(';').filter(|it| !it.trim().is_empty()) {
+            let mut words = step.split_whitespace();
+            let verb = words.next().unwrap();
+            self.step(verb, words.map(|it| it.parse().unwrap()).collect());
+        }
+        self
+    }
+
+    fn step(&mut self, verb: &str, ids: Vec<i64>) {
+        let event =
+            |name: &str, value: Json| Op::new(Process::Nemesis, OpType::Info, name, value.into());
+        let id = self.ops.len();
+        match verb {
+            "start" => {
+                _ = self.push(event(
+                    "instance-start",
+                    json!({"instance": "app-1", "incarnation": 1}),
+                ))
+            }
+            "kill" => {
+                let exit = json!({"instance": "app-1", "status": "signal: 9", "expected": true});
+                self.push(event("instance-exit", exit))
+                    .fault("kill", "app-1");
+            }
+            "outage" => {
+                for phase in ["installed", "healed"] {
+                    let value = json!({"id": id, "phase": phase, "targets": ["app-1"], "impaired": [["app-1", "db:5432"]]});
+                    self.push(event("dependency-refuses", value));
+                }
+            }
+            _ => {
+                let (call, reply, outcome) = request(verb, ids);
+                let sent_ns = id as u64 * STEP_NS;
+                let exchanges = vec![Exchange {
+                    instance: "app-1".to_owned(),
+                    sent_ns,
+                    ended_ns: sent_ns + 1,
+                    call,
+                    reply,
+                    outcome,
+                }];
+                self.push(Trace { exchanges }.to_op());
+            }
+        }
+    }
+
     pub fn drain(&mut self, drained: bool) -> &mut Self {
         let end = Offsets::from([("input-0".to_owned(), self.input_end)]);
         self.push(
@@ -137,5 +189,48 @@ impl TestRun {
             AnyVerdict::Model(verdict) => verdict,
             other => panic!("unexpected verdict {other:?}"),
         }
+    }
+}
+
+fn request(verb: &str, ids: Vec<i64>) -> (Call, Reply, Outcome) {
+    let (first, last) = (
+        ids.first().copied().unwrap_or(0),
+        ids.last().copied().unwrap_or(0),
+    );
+    let partition = |usual: &str| match verb.contains("forward") {
+        true => "stage-0".to_owned(),
+        false => usual.to_owned(),
+    };
+    let send = |acks| Call::Produce {
+        partition: partition("output-0"),
+        acks,
+        ids: ids.clone(),
+    };
+    let commit = Call::Commit {
+        offsets: [("input-0".to_owned(), last)].into(),
+        is_transactional: false,
+    };
+    let fetch = Call::Fetch {
+        partition: partition("input-0"),
+        first: first - 1,
+        end: last,
+    };
+    let rejection = Reply::Error {
+        name: "TopicAuthorizationFailed".to_owned(),
+        is_retriable: false,
+    };
+    match verb {
+        "fetch" | "fetch-forwarded" => (fetch, Reply::Ok, Outcome::Ok),
+        "send" | "forward" => (send(-1), Reply::Ok, Outcome::Ok),
+        "send-weak" => (send(1), Reply::Ok, Outcome::Ok),
+        "send-unanswered" => (send(-1), Reply::Missing, Outcome::Ok),
+        "reset" => (send(-1), Reply::Missing, Outcome::Fail),
+        "reject" => (send(-1), rejection, Outcome::Fail),
+        "commit" => (commit, Reply::Ok, Outcome::Ok),
+        "commit-unanswered" => (commit, Reply::Missing, Outcome::Info),
+        "commit-withheld" => (commit, Reply::Missing, Outcome::Ok),
+        "join" => (Call::Join, Reply::Ok, Outcome::Ok),
+        "unreadable" => (Call::Unreadable, Reply::Missing, Outcome::Info),
+        _ => panic!("unknown step {verb}"),
     }
 }

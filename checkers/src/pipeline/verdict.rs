@@ -1,7 +1,9 @@
 //! Collects the findings and measurements of a pipeline workload.
 
 use super::facts::BrokerLoss;
+use super::symptom::{Symptom, Violation};
 use crate::coverage::Conclusion;
+use crate::diagnosis::Diagnosed;
 use crate::models::{Anomaly, Metric, Model, ModelVerdict, Unit};
 use crate::totals::Totals;
 use crate::verdict::AnomalySummary;
@@ -15,6 +17,7 @@ pub struct VerdictBuilder {
     verdict: ModelVerdict,
     unknown_reasons: Vec<String>,
     broker_loss: Option<BrokerLoss>,
+    pub(super) violations: Vec<Violation>,
 }
 
 impl VerdictBuilder {
@@ -25,6 +28,7 @@ impl VerdictBuilder {
             verdict,
             unknown_reasons: Vec::new(),
             broker_loss: None,
+            violations: Vec::new(),
         }
     }
 
@@ -39,7 +43,12 @@ impl VerdictBuilder {
     }
 
     /// Adds a finding, which makes the verdict invalid unless it is permitted.
-    pub fn add(&mut self, mut finding: Anomaly) {
+    pub fn add(&mut self, finding: Anomaly) {
+        self.add_with(Symptom::Other, finding);
+    }
+
+    /// Like [`Self::add`], for a finding whose inputs can be followed through a trace.
+    pub(super) fn add_with(&mut self, symptom: Symptom, mut finding: Anomaly) {
         if !finding.is_permitted() {
             finding = BrokerLoss::permit(self.broker_loss.as_ref(), finding);
         }
@@ -47,6 +56,13 @@ impl VerdictBuilder {
             && finding.is_permission_unproven
         {
             self.unknown(format!("{} was found, but {reason}", finding.kind));
+        }
+        if !finding.is_permitted() {
+            self.violations.push(Violation {
+                anomaly: finding.kind,
+                message: finding.message.clone(),
+                symptom,
+            });
         }
         let row = self.row(finding.kind);
         row.found += 1;
@@ -74,6 +90,14 @@ impl VerdictBuilder {
     /// Sets a count that appears only in `verdict.json`.
     pub fn count(&mut self, name: &'static str, number: u64) {
         self.verdict.counts.insert(name, number);
+    }
+
+    pub(super) fn diagnoses(&mut self, diagnoses: Vec<Diagnosed>) {
+        self.verdict.diagnoses = diagnoses;
+    }
+
+    pub(super) fn output_acks(&mut self, acks: u16) {
+        self.verdict.output_acks = Some(acks);
     }
 
     /// Adds a measurement to the reports. `None` means not measured.

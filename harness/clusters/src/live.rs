@@ -55,7 +55,7 @@ impl LiveNodes {
             .nodes())
     }
 
-    /// Creates the topics, reads the configuration, and starts the proxy if a fault needs it.
+    /// Creates the topics, reads the configuration, and starts the proxy if a fault or a trace needs it.
     pub fn prepare(
         &mut self,
         info: &mut ClusterInfo,
@@ -77,7 +77,9 @@ impl LiveNodes {
             }
             self.nemeses
                 .splice(..0, info.host_proxy.as_ref().map(HostProxy::nemesis));
-        } else if effective.faults().any(FaultKind::affects_requests) {
+        } else if effective.faults().any(FaultKind::affects_requests)
+            || effective.options.is_traced()
+        {
             let nodes = info.layout.names();
             let namespaces = lab.into_iter().flat_map(Lab::namespaces);
             let clients = Vec::from_iter(
@@ -86,9 +88,6 @@ impl LiveNodes {
             let proxy = Proxy::start(&info.layout, info.client_port(), &clients)
                 .context("starting the proxy for request faults")?;
             self.nemeses.insert(0, proxy.nemesis());
-            if effective.options.workload.properties().has_user_clients {
-                self.observations = proxy.observe_weak_acks();
-            }
             info.proxy = Some(proxy);
         }
         Ok(())

@@ -17,6 +17,7 @@
 //! assert!(render::markdown(&document).contains("| all | 0 |"));
 //! ```
 
+pub mod diagnosis;
 pub mod document;
 pub mod environment;
 pub mod escape;

@@ -3,8 +3,11 @@
 use std::fs;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
+use std::time::Instant;
 
 use anyhow::{Context, anyhow, bail};
+use nix::sys::resource::{UsageWho, getrusage};
+use nix::sys::time::TimeValLike;
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::pipeline::Reference;
 use plimsoll_checkers::pipeline::{BROKEN_INVARIANT, describe_reference, learn_reference};
@@ -45,7 +48,7 @@ pub fn needs_reference(options: &Options) -> bool {
     let can_start_afresh = options.can_start_afresh();
     if !can_start_afresh {
         say!(
-            "plimsoll: assuming one output per input; a run without faults could show that if --setup-command emptied the sink"
+            "plimsoll: assuming one output per input; a run without faults could show that if --setup-command emptied the source and the sink"
         );
     }
     can_start_afresh
@@ -109,6 +112,7 @@ pub fn record_reference(
             .with(Setting::Reference(draft.clone()));
         fs::create_dir_all(dir)?;
         write_reference(&draft, &Reference::default())?;
+        let (start, cpu_at_start) = (Instant::now(), cpu_of_children());
         // Fields that name the instance differ between one instance and several.
         let first = run(
             &calm.clone().with(Setting::AppInstances(1)),
@@ -120,11 +124,23 @@ pub fn record_reference(
             write_reference(&draft, &reference)?;
             reference = learn_reference(&first, Some(&run(&calm, dir, interrupted)?))?;
         }
+        let cpu = cpu_of_children().zip(cpu_at_start);
+        let percent = |(end, start_cpu): (u64, u64)| {
+            let wall_ms = u64::try_from(start.elapsed().as_millis()).ok()?;
+            (100 * end.saturating_sub(start_cpu)).checked_div(wall_ms)
+        };
+        reference.cpu_percent = cpu.and_then(percent);
         write_reference(&draft, &reference)?;
         fs::rename(&draft, &file)?;
         say!("plimsoll: {}", describe_reference(&reference));
     }
     Ok(given.clone().with(Setting::Reference(file)))
+}
+
+/// Returns the CPU time of the child processes that have ended, in milliseconds.
+fn cpu_of_children() -> Option<u64> {
+    let usage = getrusage(UsageWho::RUSAGE_CHILDREN).ok()?;
+    u64::try_from((usage.user_time() + usage.system_time()).num_milliseconds()).ok()
 }
 
 fn run(options: &Overrides, out: &Path, interrupted: &AtomicBool) -> anyhow::Result<History> {

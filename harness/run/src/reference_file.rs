@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Context;
-use plimsoll_checkers::history::pipeline::Reference;
+use plimsoll_checkers::history::pipeline::{Reference, Shape};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_spec::options::Options;
 
@@ -14,7 +14,7 @@ const NONE: &str = "none";
 /// Reads the reference that `options` name, if they name one.
 ///
 /// # Errors
-/// A usage error if the file is unreadable or is not a reference.
+/// A usage error if the file is unreadable, is not a reference, or rules out a declaration.
 pub fn read_reference(options: &Options) -> Result<Option<Reference>, UsageError> {
     let Some(file) = options
         .reference
@@ -36,12 +36,28 @@ pub fn read_reference(options: &Options) -> Result<Option<Reference>, UsageError
         }
         anyhow::Ok(reference)
     };
-    read().map(Some).map_err(|error| {
+    let mut reference = read().map_err(|error| {
         UsageError(format!(
             "cannot read the reference {}: {error}; remove the `reference` option",
             file.display()
         ))
-    })
+    })?;
+    let is_recorded = reference.shape != Shape::Unknown;
+    if let Some(count) = options.outputs_per_input.filter(|_| is_recorded) {
+        if !reference.has_ids {
+            return Err(UsageError(
+                "`outputs-per-input` needs outputs that name their input; add --output-id"
+                    .to_owned(),
+            ));
+        }
+        // Such runs have not shown which fields vary, so their outputs cannot be compared.
+        if let Shape::Unreliable(_) = reference.shape {
+            reference.outputs.clear();
+        }
+        reference.shape = Shape::Each(count);
+        reference.filtered.clear();
+    }
+    Ok(Some(reference))
 }
 
 pub(crate) fn write_reference(file: &Path, reference: &Reference) -> anyhow::Result<()> {
@@ -54,6 +70,27 @@ mod tests {
     use plimsoll_spec::options::{Overrides, Setting};
 
     use super::*;
+
+    #[test]
+    fn a_declared_count_needs_ids_and_drops_outputs_that_cannot_be_compared() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let settings = [
+            Setting::Reference(file.path().into()),
+            Setting::OutputsPerInput(2),
+        ];
+        let read = |has_ids: bool| {
+            let outputs = r#""outputs":[{"id":1,"fields":{}}]"#;
+            let text = format!(r#"{{"shape":{{"unreliable":""}},"has_ids":{has_ids},{outputs}}}"#);
+            fs::write(&file, text).unwrap();
+            read_reference(&Overrides::from_iter(settings.clone()).options())
+        };
+        let reference = read(true).unwrap().unwrap();
+        assert_eq!(
+            (reference.shape, reference.outputs.len()),
+            (Shape::Each(2), 0)
+        );
+        assert!(read(false).unwrap_err().0.contains("--output-id"));
+    }
 
     #[test]
     fn an_ignored_field_may_change_or_become_null() {

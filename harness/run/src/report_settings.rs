@@ -10,7 +10,7 @@ use plimsoll_workloads::WorkloadChoice;
 use crate::context::Run;
 
 /// The label of each option that a report may list, in display order.
-const ROWS: [(&str, Key); 47] = [
+const ROWS: [(&str, Key); 48] = [
     ("nodes", Key::Nodes),
     ("controllers", Key::Controllers),
     ("mode", Key::Mode),
@@ -47,6 +47,7 @@ const ROWS: [(&str, Key); 47] = [
     ("ordered", Key::Ordered),
     ("record template", Key::RecordTemplate),
     ("output id", Key::OutputId),
+    ("input command", Key::InputCommand),
     ("output command", Key::OutputCommand),
     ("input file", Key::InputFile),
     ("setup command", Key::SetupCommand),

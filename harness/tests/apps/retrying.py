@@ -1,4 +1,4 @@
-"""Copies two topics to `output`, and sends one refund to a retry topic instead.
+"""Copies two topics to `output`, and sends one refund to a retry topic with a misleading name instead.
 
 With `keep` the refund waits there. With `drop` a second group consumes it and does nothing.
 """
@@ -23,7 +23,7 @@ while True:
     records = [record for record in consumer.consume(200, 0.05) if not record.error()]
     for record in records:
         if (record.topic(), record.partition(), record.offset()) == ("refunds", 0, 2):
-            producer.produce("shop-retry", record.value(), on_delivery=skip_retry)
+            producer.produce("shop-dlt", record.value(), on_delivery=skip_retry)
         else:
             producer.produce("output", record.value())
     producer.flush()

@@ -60,9 +60,9 @@ fn conflicting_options_are_usage_errors() {
         ("--workload group --client raw", "requires a client library"),
         (
             "--workload group --client-config enable.auto.commit=true",
-            "use --commit",
+            "use `commit`",
         ),
-        ("--commit auto", "requires --workload group"),
+        ("--set commit=auto", "requires --workload group"),
     ] {
         let output = Sandbox::new().run(&format!("test {options}"));
         assert_exit_code(&output, 64);
@@ -124,7 +124,7 @@ fn nightly_finds_a_commit_regression() {
     assert_finds(
         "commit-regression",
         "CommitsStaleOffset",
-        &format!("{STEADY} --commit auto"),
+        &format!("{STEADY} --set commit=auto"),
     );
 }
 
@@ -165,7 +165,7 @@ fn nightly_finds_an_unowned_partition() {
 fn nightly_a_crash_skips_records_whose_offsets_are_stored_on_delivery() {
     for (stores_on_delivery, code) in [(true, 1), (false, 0)] {
         let (exit, verdict) = Sandbox::new().verdict(&format!(
-            "--workload group --commit auto --set churn=none --app-instances 1 --set static-membership=true \
+            "--workload group --set commit=auto --set churn=none --app-instances 1 --set static-membership=true \
              --client-config enable.auto.offset.store={stores_on_delivery},auto.commit.interval.ms=10 \
              --faults kill --fault-target app --fault-interval 2 --rate 50 --time-limit 40 --seed 2"
         ));

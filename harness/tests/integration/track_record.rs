@@ -75,7 +75,7 @@ bugs! {
     nightly_kafka_17582: "scenario abort-without-seek", ""
         => "lost-input", Some("--set after-abort=rewind");
     nightly_kafka_14196:
-        "test --workload group --commit auto --set churn=leave --faults none --nodes 1 --replication-factor 1",
+        "test --workload group --set commit=auto --set churn=leave --faults none --nodes 1 --replication-factor 1",
         "--client java:3.2.1" => "redelivery", Some("--client java:3.2.3");
     nightly_franz_go_1217: "scenario canceled-after-timeout", "--client franz-go:1.20.6"
         => "lost-write", Some("--client franz-go:1.20.7");

@@ -38,6 +38,10 @@ impl NodeGroup {
 pub enum Feed {
     /// About a second of work, all at once.
     Backlog,
+    /// As much as the application processes in several seconds, all at once.
+    DeepBacklog,
+    /// From now on, one record at a time, with a commit between them.
+    Trickle,
     /// A backlog with one unreadable record in the middle.
     Malformed,
 }
@@ -167,6 +171,12 @@ pub enum ApplicationState {
     BeforeCommit,
     /// More than one commit interval has passed since the step began.
     CommitInterval,
+    /// The same for the slowest commit timer that the application may have.
+    SlowestCommit,
+    /// An instance has fetched part of the last backlog.
+    BacklogFetched,
+    /// The output has stopped growing.
+    Idle,
 }
 
 impl Condition {
@@ -213,6 +223,9 @@ impl fmt::Display for Condition {
                 ApplicationState::Rebalanced => "the group to rebalance",
                 ApplicationState::BeforeCommit => "the next commit to be due",
                 ApplicationState::CommitInterval => "a commit interval to pass",
+                ApplicationState::SlowestCommit => "the slowest commit timer to fire",
+                ApplicationState::BacklogFetched => "an instance to fetch the backlog",
+                ApplicationState::Idle => "the application to be idle",
             }),
             Self::Writes => write!(f, "writes on every partition"),
             Self::Consumed => write!(f, "consumers to advance on every partition"),

@@ -72,7 +72,6 @@ super::observation::observations! {
     TopicDeleted = "topic-deleted",
     LogEnd = "log-end",
     ProduceSent = "produce-sent",
-    WeakAcks = "weak-acks",
     FetchSent = "fetch-sent",
     RecordsRemoved = "records-removed",
     ReplicaUnread = "replica-unread",

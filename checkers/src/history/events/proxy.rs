@@ -13,15 +13,6 @@ pub struct ProduceSent {
     pub topics: BTreeSet<String>,
 }
 
-/// A client has sent a Produce request that does not wait for the ISR.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WeakAcks {
-    /// 0 or 1.
-    pub acks: u16,
-    /// The topics that it has records for. Empty since Produce v13, which has only their ids.
-    pub topics: BTreeSet<String>,
-}
-
 /// A client has sent a Fetch request through the proxy. Its topics are unknown, because an incremental
 /// fetch omits them (KIP-227).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

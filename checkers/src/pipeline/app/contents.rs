@@ -15,6 +15,7 @@ use crate::history::pipeline::{Output, Outputs, Reference, Shape};
 use crate::history::{History, record_key};
 use crate::models::Anomaly;
 use crate::pipeline::end_to_end::{DUPLICATE, LOST};
+use crate::pipeline::symptom::Symptom;
 use crate::pipeline::{Expectation, Facts, Observed, Unit, VerdictBuilder};
 use crate::statistics::with_separators;
 
@@ -94,11 +95,13 @@ pub(super) fn check_each(
         .first()
         .copied()
         .unwrap_or(i64::MAX);
+    // The inputs that precede a start can be treated differently, such as in a snapshot of a table.
+    let start = reference.first_id.max(facts.first_id.unwrap_or(0));
     let [expected, found] = [&reference.outputs, &outputs].map(|outputs| {
         let mut by_id: BTreeMap<i64, BTreeSet<Fields<'_>>> = BTreeMap::new();
         // An output of several inputs has no fields, because its contents depend on the batching.
         for output in outputs.iter().filter(|it| !it.fields.is_empty()) {
-            if let Some(id) = output.id.filter(|id| *id < end) {
+            if let Some(id) = output.id.filter(|id| (start..end).contains(id)) {
                 by_id
                     .entry(id)
                     .or_default()
@@ -112,6 +115,7 @@ pub(super) fn check_each(
         if reference.filtered.contains(id) {
             return Some(Difference {
                 subject,
+                id: Some(*id),
                 ..Difference::between(&Fields::new(), found.first()?)
             });
         }
@@ -124,6 +128,7 @@ pub(super) fn check_each(
         );
         Some(Difference {
             subject,
+            id: Some(*id),
             expected: absent.or(wrong.and(expected.first()))?.clone(),
             found: wrong.cloned().unwrap_or_default(),
         })
@@ -186,6 +191,10 @@ fn last_differences<'o>(
     let found = last_by_key(outputs);
     let each = expected.into_iter().map(|(key, expected)| Difference {
         subject: format!("key {key}"),
+        id: found
+            .get(key)
+            .and_then(|it| it.id)
+            .filter(|_| reference.has_ids),
         expected: stable(reference, expected),
         found: found
             .get(key)
@@ -250,30 +259,38 @@ fn surplus<'o>(
     counts
 }
 
-/// Counts the missing outputs that a new one replaces, with a total that includes a redelivered input.
-fn shifted(
+/// Pairs missing outputs with new ones of the same key. Such an output is wrong, and neither lost nor
+/// duplicated. A total that includes a redelivered input is preferred, because it may be permitted.
+fn replacements<'o>(
     reference: &Reference,
-    counts: &BTreeMap<Fields<'_>, (i64, i64)>,
-    delivery: Delivery,
-) -> u64 {
+    counts: &BTreeMap<Fields<'o>, (i64, i64)>,
+) -> Vec<Difference<'o>> {
     let trends = trends(reference);
     let mut new: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for (fields, _) in counts.iter().filter(|(_, (expected, _))| *expected == 0) {
-        new.entry(fields.get(Output::KEY)).or_default().push(fields);
+    for (fields, (_, surplus)) in counts.iter().filter(|(_, (expected, _))| *expected == 0) {
+        let copies = std::iter::repeat_n(fields, usize::try_from(*surplus).unwrap_or(0));
+        new.entry(fields.get(Output::KEY))
+            .or_default()
+            .extend(copies);
     }
-    let missing = counts
-        .iter()
-        .filter(|(_, (_, surplus))| *surplus < 0 && delivery == Delivery::AtLeastOnce);
-    let replaced = missing.filter_map(|(expected, _)| {
-        let candidates = new.get_mut(&expected.get(Output::KEY))?;
+    let missing = counts.iter().flat_map(|(fields, (_, surplus))| {
+        std::iter::repeat_n(fields, usize::try_from(-surplus).unwrap_or(0))
+    });
+    let replaced = missing.filter_map(|expected| {
+        let key = expected.get(Output::KEY);
+        let candidates = new.get_mut(&key).filter(|it| !it.is_empty())?;
         let is_shifted = |found: &&Fields<'_>| {
             Difference::between(expected, found)
-                .permission(delivery, &trends)
+                .permission(Delivery::AtLeastOnce, &trends)
                 .is_some()
         };
-        Some(candidates.swap_remove(candidates.iter().position(is_shifted)?))
+        let found = candidates.remove(candidates.iter().position(is_shifted).unwrap_or(0));
+        Some(Difference {
+            subject: key.map_or("one".to_owned(), |key| format!("key {key}")),
+            ..Difference::between(expected, found)
+        })
     });
-    replaced.count() as u64
+    replaced.collect()
 }
 
 fn check_counts(
@@ -286,7 +303,8 @@ fn check_counts(
     verdict.checked(LOST, "outputs of the run without faults are missing");
     verdict.checked(DUPLICATE, "an output occurs more often than without faults");
     let counts = surplus(reference, outputs);
-    let shifted = shifted(reference, &counts, delivery);
+    let replacements = replacements(reference, &counts);
+    let wrong = replacements.len() as u64;
     let sum = |sign: i64| {
         counts
             .values()
@@ -299,11 +317,18 @@ fn check_counts(
         .expected
         .diverted_count()
         .saturating_sub(reference.diverted);
-    let excused = (changed as u64 + diverted) * per_input + shifted;
-    let (lost, extra) = (sum(-1).saturating_sub(excused), sum(1));
+    let excused = (changed as u64 + diverted) * per_input + wrong;
+    let (lost, extra) = (sum(-1).saturating_sub(excused), sum(1) - wrong);
     if let Some(doubt) = facts.expected.doubt(lost) {
         return verdict.unknown(doubt);
     }
+    report(
+        facts,
+        replacements,
+        "outputs have a value",
+        delivery,
+        verdict,
+    );
     let events = || facts.drain.iter().map(|it| it.op);
     for (name, count, sign, what, permission) in [
         (
@@ -327,7 +352,8 @@ fn check_counts(
         {
             let message = format!("{} {what}, such as {example:?}.", with_separators(count));
             let finding = Anomaly::from_events(name, message, events());
-            verdict.add(
+            verdict.add_with(
+                Symptom::Anonymous,
                 finding
                     .attributed_to(Component::Application, EVIDENCE)
                     .permitted_if(permission),
@@ -371,7 +397,15 @@ fn report(
             format!("{count} {what} that differs from the run without faults: {example}.");
         let finding =
             Anomaly::from_events(WRONG_OUTPUT, message, facts.drain.iter().map(|it| it.op));
-        verdict.add(
+        let ids = Vec::from_iter(differences.iter().filter_map(|it| it.id));
+        let is_ahead =
+            |it: &Difference<'_>| it.permission(Delivery::AtLeastOnce, &trends).is_some();
+        let symptom = match differences.iter().all(is_ahead) {
+            true => Symptom::CountedTwice(ids),
+            false => Symptom::Wrong(ids),
+        };
+        verdict.add_with(
+            symptom,
             finding
                 .attributed_to(Component::Application, EVIDENCE)
                 .permitted_if(permission),

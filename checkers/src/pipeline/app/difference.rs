@@ -58,6 +58,8 @@ fn compare(a: &str, b: &str) -> Option<Ordering> {
 pub struct Difference<'o> {
     /// Such as `input 7` or `key 3`.
     pub subject: String,
+    /// The input of the output that was found.
+    pub id: Option<i64>,
     pub expected: Fields<'o>,
     pub found: Fields<'o>,
 }
@@ -119,6 +121,7 @@ impl<'o> Difference<'o> {
     pub fn between(expected: &Fields<'o>, found: &Fields<'o>) -> Self {
         Self {
             subject: String::new(),
+            id: None,
             expected: expected.clone(),
             found: found.clone(),
         }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{MALFORMED_COUNT, describe_reference};
 use crate::checker::CheckError;
 use crate::history::History;
-use crate::history::pipeline::{Diverted, Malformed, Outputs, Reference, Shape};
+use crate::history::pipeline::{Diverted, Malformed, Outputs, Reference, Shape, SideRole};
 use crate::pipeline::{Facts, Observed, Unit, VerdictBuilder};
 use crate::statistics::with_separators;
 
@@ -13,23 +13,30 @@ use crate::statistics::with_separators;
 #[derive(Debug, Default)]
 pub struct Expected {
     pub(super) reference: Option<Reference>,
+    /// The number of outputs of every input, if the user declared it.
+    declared: Option<u32>,
     /// The number of outputs of each input in the reference.
     counts: BTreeMap<i64, u32>,
     /// The inputs that have no output, by the other topic that has them.
     diverted: BTreeMap<String, BTreeSet<i64>>,
     /// The inputs that are in such a topic, even if they have outputs.
     reached: BTreeSet<i64>,
+    /// The inputs that a group consumed from another topic, by topic. Earlier stages are left out.
+    consumed: BTreeMap<String, BTreeSet<i64>>,
+    /// The most advanced role of the records of each other topic.
+    pub(super) side_topics: BTreeMap<String, SideRole>,
     /// The other topics of which most inputs have an output.
     pub(super) passed_topics: BTreeSet<String>,
-    /// The number of dead letters in which no input was recognized, by topic.
+    /// The number of possible dead letters in which no input was recognized, by topic.
     unrecognized: BTreeMap<String, u64>,
     pub(super) malformed: BTreeSet<i64>,
 }
 
 impl Expected {
-    /// Combines what is known. `delivered` are the ids in the output.
+    /// Combines what is known. `declared` is the number of outputs per input, and `delivered` are the ids
+    /// in the output.
     pub fn new(
-        reference: Option<Reference>,
+        (reference, declared): (Option<Reference>, Option<u32>),
         other_topics: impl IntoIterator<Item = Diverted>,
         malformed: BTreeSet<i64>,
         delivered: &BTreeSet<i64>,
@@ -37,6 +44,7 @@ impl Expected {
         let mut expected = Self {
             counts: reference.as_ref().map(count_outputs).unwrap_or_default(),
             reference,
+            declared,
             malformed,
             ..Self::default()
         };
@@ -47,19 +55,44 @@ impl Expected {
     }
 
     fn add_topic(&mut self, name: String, topic: OtherTopic, delivered: &BTreeSet<i64>) {
-        let with_output = topic.ids.intersection(delivered).count();
-        if 2 * with_output > topic.ids.len() {
+        let ids = BTreeSet::from_iter(topic.ids.values().flatten().copied());
+        let with_output = ids.intersection(delivered).count();
+        if 2 * with_output > ids.len() {
             self.passed_topics.insert(name.clone());
         }
         // An audit log or an earlier stage would hide every loss of the inputs that pass through it.
-        let mut reference = self.reference.iter();
-        let is_passed = reference.any(|it| it.passed_topics.contains(&name))
-            || 2 * with_output > delivered.len();
-        if topic.is_waiting || !is_passed {
-            self.reached.extend(&topic.ids);
-            self.diverted.insert(name.clone(), &topic.ids - delivered);
+        let reference = self.reference.as_ref();
+        let is_stage = 2 * with_output > delivered.len();
+        let was_passed = reference.map(|it| it.passed_topics.contains(&name));
+        let is_passed = is_stage || was_passed == Some(true);
+        let mut excused = BTreeSet::new();
+        for (role, ids) in &topic.ids {
+            match role {
+                SideRole::Unread if is_passed => {}
+                // In an outage, most inputs can also pass through a retry topic.
+                SideRole::Waiting if is_stage && was_passed != Some(false) => {}
+                SideRole::Consumed if is_stage => {}
+                SideRole::Consumed => _ = self.consumed.insert(name.clone(), ids.clone()),
+                SideRole::Unread | SideRole::Waiting | SideRole::Retry | SideRole::DeadLetter => {
+                    excused.extend(ids)
+                }
+            }
         }
-        self.unrecognized.insert(name, topic.unrecognized);
+        self.diverted.insert(name.clone(), &excused - delivered);
+        self.reached.extend(excused);
+        // Records that are also written without faults, such as metrics, are no dead letters.
+        let role = topic.ids.keys().last().copied().unwrap_or_default();
+        let is_usual = reference.is_some_and(|it| it.side_topics.contains_key(&name));
+        if role == SideRole::DeadLetter || !is_usual {
+            self.unrecognized.insert(name.clone(), topic.unrecognized);
+        }
+        self.side_topics.insert(name, role);
+    }
+
+    /// Returns the side topic from which a group consumed the input `id`.
+    pub(super) fn consumed_from(&self, id: i64) -> Option<&str> {
+        let (name, _) = self.consumed.iter().find(|(_, ids)| ids.contains(&id))?;
+        Some(name)
     }
 
     pub(in crate::pipeline) fn read(
@@ -71,7 +104,14 @@ impl Expected {
         let others = others.into_iter().map(|it| it.value);
         let malformed = Observed::<Malformed>::all(history)?;
         let malformed = malformed.iter().map(|it| it.id).collect();
-        Ok(Self::new(reference, others, malformed, delivered))
+        let settings = history.header().and_then(|it| it.app.as_ref());
+        let declared = settings.and_then(|it| it.outputs_per_input);
+        Ok(Self::new(
+            (reference, declared),
+            others,
+            malformed,
+            delivered,
+        ))
     }
 
     pub(in crate::pipeline) fn shape(&self) -> Option<&Shape> {
@@ -83,13 +123,18 @@ impl Expected {
         self.reference.as_ref().is_some_and(|it| it.has_ids)
     }
 
+    /// Like [`Self::has_ids`], but assumes it without a reference.
+    pub(super) fn may_have_ids(&self) -> bool {
+        self.reference.as_ref().is_none_or(|it| it.has_ids)
+    }
+
     /// Returns the number of outputs that the input `id` must have.
     pub fn count(&self, id: i64) -> u32 {
         match self.shape() {
             _ if self.malformed.contains(&id) || self.is_diverted(id) => 0,
             Some(Shape::Each(count)) => *count,
             Some(Shape::Varying) => self.counts.get(&id).copied().unwrap_or(0),
-            _ => 1,
+            _ => self.declared.unwrap_or(1),
         }
     }
 
@@ -163,8 +208,7 @@ impl Expected {
 /// The sum of a topic's [`Diverted`] entries.
 #[derive(Default)]
 struct OtherTopic {
-    ids: BTreeSet<i64>,
-    is_waiting: bool,
+    ids: BTreeMap<SideRole, BTreeSet<i64>>,
     unrecognized: u64,
 }
 
@@ -172,8 +216,7 @@ fn by_topic(entries: impl IntoIterator<Item = Diverted>) -> BTreeMap<String, Oth
     let mut topics = BTreeMap::<_, OtherTopic>::new();
     for entry in entries {
         let topic = topics.entry(entry.topic).or_default();
-        topic.ids.extend(entry.ids);
-        topic.is_waiting |= entry.is_waiting;
+        topic.ids.entry(entry.role).or_default().extend(entry.ids);
         topic.unrecognized = topic.unrecognized.saturating_add(entry.unrecognized);
     }
     topics

@@ -8,6 +8,7 @@ use super::WRONG_OUTPUT;
 use crate::attribution::Component;
 use crate::history::pipeline::Output;
 use crate::models::Anomaly;
+use crate::pipeline::symptom::Symptom;
 use crate::pipeline::{Facts, VerdictBuilder};
 
 pub(super) fn check(facts: &Facts<'_>, outputs: &[Output], verdict: &mut VerdictBuilder) {
@@ -36,6 +37,10 @@ pub(super) fn check(facts: &Facts<'_>, outputs: &[Output], verdict: &mut Verdict
             Anomaly::from_events(WRONG_OUTPUT, message, facts.drain.iter().map(|it| it.op));
         let evidence =
             "Each was stored once, and a receiver recognizes a repetition only by that key.";
-        verdict.add(finding.attributed_to(Component::Application, evidence));
+        let symptom = Symptom::NewIdempotencyKey(keys.keys().map(|(id, _)| *id).collect());
+        verdict.add_with(
+            symptom,
+            finding.attributed_to(Component::Application, evidence),
+        );
     }
 }

@@ -4,12 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::contents::{NULL, last_by_key, recorded_outputs};
 use super::crashes;
+use super::diagnose::diagnose;
 use super::difference::is_total;
+use super::log::Logs;
 use crate::causes::and_list;
 use crate::checker::CheckError;
-use crate::history::events::InstanceStart;
+use crate::diagnosis::Diagnosed;
+use crate::history::events::{InstanceStart, topic_of};
 use crate::history::pipeline::{Consuming, Output, Reference, Shape};
+use crate::history::trace::Call;
 use crate::history::{History, Outcome};
+use crate::pipeline::end_to_end::LOST;
+use crate::pipeline::requests::Requests;
+use crate::pipeline::symptom::{Symptom, Violation};
 use crate::pipeline::{Facts, Observed, seconds};
 
 const MS: u64 = 1_000_000;
@@ -23,6 +30,7 @@ const KEYS_PER_STEP: usize = 4;
 /// One run without faults.
 struct Sample<'h> {
     facts: Facts<'h>,
+    requests: Option<Requests>,
     outputs: Vec<Output>,
 }
 
@@ -33,12 +41,19 @@ struct Sample<'h> {
 pub fn learn_reference(first: &History, second: Option<&History>) -> Result<Reference, CheckError> {
     let mut first = Sample::new(first)?;
     let inputs = first.facts.inputs.last().map_or(0, |input| input.id);
+    let gaps_ms = commit_gaps_ms(&first.facts).unwrap_or_default();
     let mut reference = Reference {
         inputs,
+        first_id: first.facts.first_id.unwrap_or(0),
         has_ids: has_ids(&first.outputs, inputs),
         start_ms: start_ms(&first.facts)?,
-        commit_interval_ms: commit_interval_ms(&first.facts),
+        // The longer gaps of an application that commits after each batch are pauses in its input.
+        commit_interval_ms: gaps_ms.get(gaps_ms.len() / 4).copied(),
+        slowest_commit_ms: gaps_ms.last().copied(),
+        side_topics: first.facts.expected.side_topics.clone(),
         has_members: (first.facts.group_states.iter()).any(|it| !it.members.is_empty()),
+        has_namespaces: first.has_namespaces(),
+        writes_other_topics: first.writes_other_topics(),
         diverted: first.facts.expected.diverted_count(),
         ..Reference::default()
     };
@@ -67,6 +82,12 @@ pub fn learn_reference(first: &History, second: Option<&History>) -> Result<Refe
         if reference.shape == Shape::Varying {
             (reference.filtered, reference.silent_topics) = first.filtered(second);
         }
+        if matches!(reference.shape, Shape::Each(_) | Shape::Varying) {
+            let needed = first.needed(second);
+            reference.losses = first.losses(second, &needed)?;
+            reference.losses.extend(second.losses(&first, &needed)?);
+            first.borrow_outputs(second);
+        }
     }
     reference.outputs = first.outputs;
     Ok(reference)
@@ -92,6 +113,7 @@ pub fn describe_reference(reference: &Reference) -> String {
     let [ignored, silent] = [&reference.ignored, &reference.silent_topics].map(Vec::from_iter);
     let parts = [
         Some(shape),
+        (!reference.losses.is_empty()).then(|| "some were lost nevertheless".to_owned()),
         (!silent.is_empty()).then(|| format!("no input of {} has an output", and_list(&silent))),
         timing("starts in", reference.start_ms),
         timing("commits every", reference.commit_interval_ms),
@@ -105,9 +127,26 @@ pub fn describe_reference(reference: &Reference) -> String {
 
 impl<'h> Sample<'h> {
     fn new(history: &'h History) -> Result<Self, CheckError> {
+        let facts = Facts::new(history)?;
         Ok(Self {
-            facts: Facts::new(history)?,
+            requests: Requests::read(&facts)?,
+            facts,
             outputs: recorded_outputs(history)?,
+        })
+    }
+
+    /// Only then can the proxy name the instance that sent a request.
+    fn has_namespaces(&self) -> bool {
+        let mut requests = self.requests.iter().flat_map(|it| &it.all);
+        requests.any(|it| self.facts.is_instance(&it.instance))
+    }
+
+    fn writes_other_topics(&self) -> bool {
+        let output = self.facts.info.output.as_deref();
+        let mut requests = self.requests.iter().flat_map(|it| &it.all);
+        requests.any(|it| match &it.call {
+            Call::Produce { partition, .. } => Some(topic_of(partition)) != output,
+            _ => false,
         })
     }
 
@@ -135,11 +174,15 @@ impl<'h> Sample<'h> {
     fn may_hide_cache(&self, varying: &BTreeSet<String>) -> bool {
         let inputs = self.facts.inputs.iter();
         let fed = inputs.filter(|it| Some(it.id) >= self.facts.first_id);
+        fed.count() < CACHE_INPUTS_PER_KEY * self.keys()
+            && self.has_total(varying, self.keys() / KEYS_PER_STEP)
+    }
+
+    /// Returns whether a field that is not `varying` is a total, with more than `steps_min` steps.
+    fn has_total(&self, varying: &BTreeSet<String>, steps_min: usize) -> bool {
         let names = self.outputs.first().map(|it| it.fields.keys());
         let mut names = names.into_iter().flatten();
-        let steps_min = self.keys() / KEYS_PER_STEP;
-        fed.count() < CACHE_INPUTS_PER_KEY * self.keys()
-            && names.any(|name| !varying.contains(name) && is_total(&self.outputs, name, steps_min))
+        names.any(|name| !varying.contains(name) && is_total(&self.outputs, name, steps_min))
     }
 
     /// Returns the number of input keys.
@@ -159,13 +202,69 @@ impl<'h> Sample<'h> {
                     .to_owned(),
             )
         };
-        let (filtered, passed): (BTreeMap<_, _>, _) = self
-            .counts(other)
-            .into_iter()
-            .partition(|(_, count)| *count == 0);
+        let needed = self.needed(other).into_iter();
+        let (filtered, passed): (BTreeMap<_, _>, _) = needed.partition(|(_, count)| *count == 0);
         let topics = |ids: &BTreeMap<_, _>| BTreeSet::from_iter(ids.keys().filter_map(topic));
         let silent = &topics(&filtered) - &topics(&passed);
         (filtered.into_keys().collect(), silent)
+    }
+
+    /// Returns the number of outputs that each id needs. An input needs one if it had one in either run,
+    /// or if the application set it aside in another topic and took it up again.
+    fn needed(&self, other: &Self) -> BTreeMap<i64, u32> {
+        let declared = self.declared_outputs();
+        let counts = self.counts(other).into_iter();
+        let pairs = counts.zip(other.counts(self).into_values());
+        let needed = |((id, own), others): ((i64, u32), u32)| {
+            let is_set_aside = self.facts.expected.consumed_from(id).is_some();
+            let seen = own.max(others).max(is_set_aside.into());
+            (id, declared.unwrap_or(seen))
+        };
+        pairs.map(needed).collect()
+    }
+
+    fn declared_outputs(&self) -> Option<u32> {
+        self.facts.header.app.as_ref()?.outputs_per_input
+    }
+
+    /// Diagnoses the inputs that have fewer outputs than are `needed`.
+    fn losses(
+        &self,
+        other: &Self,
+        needed: &BTreeMap<i64, u32>,
+    ) -> Result<Vec<Diagnosed>, CheckError> {
+        let counts = self.counts(other);
+        let is_lost = |(id, count): &(&i64, &u32)| needed.get(*id) > Some(*count);
+        let ids = Vec::from_iter(counts.iter().filter(is_lost).map(|(id, _)| *id));
+        let expect = self.facts.header.app.as_ref().map(|it| it.expect);
+        let is_permitted = expect.is_some_and(|it| it.permits_loss().is_some());
+        let Some(first) = ids.first().filter(|_| !is_permitted) else {
+            return Ok(Vec::new());
+        };
+        let violation = Violation {
+            anomaly: LOST,
+            message: format!(
+                "{} of {} inputs were lost in a run without faults (first id {first}).",
+                ids.len(),
+                counts.len()
+            ),
+            symptom: Symptom::Lost(ids),
+        };
+        let logs = Logs::read(self.facts.history)?;
+        Ok(diagnose(
+            &self.facts,
+            self.requests.as_ref(),
+            &logs,
+            &[violation],
+        ))
+    }
+
+    /// Adds the outputs of the inputs that only the `other` run did not lose.
+    fn borrow_outputs(&mut self, other: &Self) {
+        let counts = self.counts(other);
+        let is_lost = |it: &&Output| it.id.is_some_and(|id| counts.get(&id) == Some(&0));
+        self.outputs
+            .extend(other.outputs.iter().filter(is_lost).cloned());
     }
 
     /// Returns the number of outputs of each id. Probes and diverted inputs are left out.
@@ -195,19 +294,35 @@ fn compare(
     if let Some(problem) = second.problem() {
         return unreliable(&problem);
     }
-    let counts = first.counts(second);
+    let (counts, other_counts) = (first.counts(second), second.counts(first));
+    // An input that only one run lost is a finding, and says nothing about the shape.
+    let is_in_both = |id: &i64| {
+        [&counts, &other_counts]
+            .iter()
+            .all(|it| it.get(id) > Some(&0))
+    };
     let agree = match reference.has_ids {
-        true => counts == second.counts(first),
+        true => (counts.iter()).all(|(id, count)| !is_in_both(id) || other_counts[id] == *count),
         false => first.outputs.len() == second.outputs.len(),
     };
-    let [all, other] = [first, second].map(|sample| {
-        let outputs = sample.outputs.iter();
-        Vec::from_iter(outputs.filter(|it| it.id.is_none_or(|id| counts.contains_key(&id))))
-    });
+    let outputs_of = |has_id: &dyn Fn(&i64) -> bool| {
+        [first, second].map(|sample| {
+            let outputs = sample.outputs.iter();
+            Vec::from_iter(outputs.filter(|it| it.id.as_ref().is_none_or(has_id)))
+        })
+    };
+    let [all, other] = outputs_of(&is_in_both);
     let varying = varying_fields(&all, &other, |it| it.id);
+    if let Some(count) = first.declared_outputs().filter(|_| reference.has_ids) {
+        return (Shape::Each(count), varying);
+    }
+    let [all, other] = outputs_of(&|id| counts.contains_key(id));
     let is_sparse = 2 * all.len() < counts.len();
-    if !(reference.has_ids && agree && !is_sparse)
-        && let Some(ignored) = latest_value(first, second, &varying, is_sparse)
+    let unequal = varying_fields(&all, &other, |it| it.id);
+    // A cache omits many outputs, or else shows in a total. Any other output that comes and goes is lost.
+    let has_total = || first.has_total(&varying, 0);
+    if (!reference.has_ids || is_sparse || (counts != other_counts && has_total()))
+        && let Some(ignored) = latest_value(first, second, &unequal, is_sparse)
     {
         return (Shape::Latest, ignored);
     }
@@ -217,8 +332,11 @@ fn compare(
             .keys()
             .any(|name| name != Output::KEY && !varying.contains(name))
     };
-    let shape = match Vec::from_iter(BTreeSet::from_iter(counts.into_values()))[..] {
-        _ if !agree => return unreliable("two runs without faults had different outputs"),
+    let shape = match Vec::from_iter(BTreeSet::from_iter(first.needed(second).into_values()))[..] {
+        // Few outputs that differ between the runs may be summaries of windows.
+        _ if !agree || (is_sparse && counts != other_counts) => {
+            return unreliable("two runs without faults had different outputs");
+        }
         _ if !reference.has_ids && !all.iter().all(is_stable) => {
             return unreliable(
                 "the outputs have no id, and no field that is equal in two runs; use --output-id",
@@ -292,7 +410,8 @@ fn start_ms(facts: &Facts<'_>) -> Result<Option<u64>, CheckError> {
         .map(|((start, _), end)| end.op.time.saturating_sub(start.time) / MS))
 }
 
-fn commit_interval_ms(facts: &Facts<'_>) -> Option<u64> {
+/// Returns the times between commits in ascending order, if the application committed all its input.
+fn commit_gaps_ms(facts: &Facts<'_>) -> Option<Vec<u64>> {
     let drain = facts.drain.as_ref()?;
     drain
         .end
@@ -313,12 +432,8 @@ fn commit_interval_ms(facts: &Facts<'_>) -> Option<u64> {
     if let [_] = times_ns[..] {
         times_ns.insert(0, facts.inputs.first()?.sent_ns);
     }
-    let mut gaps_ns = Vec::from_iter(
-        times_ns
-            .windows(2)
-            .map(|pair| pair[1].saturating_sub(pair[0])),
-    );
-    gaps_ns.sort_unstable();
-    // The longer gaps of an application that commits after each batch are pauses in its input.
-    gaps_ns.get(gaps_ns.len() / 4).map(|ns| ns / MS)
+    let gaps = times_ns.windows(2);
+    let mut gaps_ms = Vec::from_iter(gaps.map(|pair| pair[1].saturating_sub(pair[0]) / MS));
+    gaps_ms.sort_unstable();
+    Some(gaps_ms)
 }

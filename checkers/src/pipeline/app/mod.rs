@@ -1,10 +1,13 @@
-//! Checks an unmodified application, of which only the input, output and commits are visible.
+//! Checks an unmodified application, from its input, its output and its requests.
 
 mod contents;
+mod diagnose;
 mod difference;
 mod expected;
 mod idempotency;
 mod learn;
+mod log;
+mod restart;
 mod stall;
 #[cfg(test)]
 mod tests;
@@ -15,7 +18,9 @@ use std::collections::BTreeSet;
 pub use self::contents::is_reproduced;
 pub use self::expected::Expected;
 pub use self::learn::{describe_reference, learn_reference};
-pub use self::untested::{MISSED_CRASH_COUNT, OUTPUT_ACKS};
+use self::log::Logs;
+pub use self::untested::MISSED_COUNT;
+use super::requests::Requests;
 use super::{Expectation, Facts, Observed, Unit, VerdictBuilder, end_to_end};
 use crate::attribution::Component;
 use crate::checker::CheckError;
@@ -42,6 +47,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
         ordered: settings.ordered,
         subject: Component::Application,
     };
+    let (logs, requests) = (Logs::read(facts.history)?, Requests::read(facts)?);
     match facts.expected.shape() {
         Some(Shape::Unknown) => {
             verdict.unknown("this run only recorded a reference, so its outputs were not checked")
@@ -50,17 +56,23 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
             contents::check_all(facts, &expectation, verdict)?
         }
         _ => {
-            end_to_end::check(facts, &expectation, verdict);
+            let output = (&facts.output_log, requests.as_ref());
+            end_to_end::check_traced(facts, output, &expectation, verdict);
             contents::check_each(facts, expectation.delivery, verdict)?;
         }
     }
-    stall::check(facts, verdict)?;
+    stall::check(facts, &logs, verdict);
+    restart::check(facts, verdict)?;
     check_invariant(facts, verdict)?;
     facts.expected.report(facts, verdict);
-    untested::report_crashes(facts, verdict);
+    if let Some(requests) = &requests {
+        untested::report_misses(facts, requests, verdict);
+    }
     if settings.expect.permits_loss().is_none() {
         untested::report_acks(facts, verdict);
     }
+    let diagnoses = diagnose::diagnose(facts, requests.as_ref(), &logs, &verdict.violations);
+    verdict.diagnoses(diagnoses);
     report_instances(facts, verdict)?;
     report_dependencies(facts, &settings.dependencies, verdict);
     Ok(())

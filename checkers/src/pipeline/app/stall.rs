@@ -9,14 +9,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::crashes;
+use super::log::Logs;
 use crate::attribution::Component;
-use crate::checker::CheckError;
 use crate::fault_description::FaultEffect;
 use crate::history::Op;
 use crate::history::events::{InstanceExit, InstanceStart};
-use crate::history::pipeline::{GroupMember, InstanceLog};
+use crate::history::pipeline::GroupMember;
 use crate::models::Anomaly;
-use crate::pipeline::{Facts, Input, Observed, VerdictBuilder, seconds};
+use crate::pipeline::symptom::Symptom;
+use crate::pipeline::{Facts, Input, VerdictBuilder, seconds};
 
 const STUCK: &str = "stuck-partition";
 const CRASH_LOOP: &str = "crash-loop";
@@ -28,7 +29,6 @@ const STUCK_AFTER_TIMEOUT_NS: u64 = 70 * SECOND_NS;
 /// How long the outputs of earlier work may still arrive.
 const IN_FLIGHT_NS: u64 = 5 * SECOND_NS;
 const CRASHES_MIN: usize = 3;
-const LOG_LINES: usize = 3;
 
 /// A time in which the committed offset of a partition did not change.
 struct Plateau<'h> {
@@ -62,15 +62,15 @@ struct Disturbance {
 
 struct Search<'f, 'h> {
     facts: &'f Facts<'h>,
-    logs: Vec<Observed<'h, InstanceLog>>,
+    logs: &'f Logs<'h>,
     /// The acknowledged inputs of each partition, in offset order.
     inputs: BTreeMap<&'h str, Vec<&'f Input<'h>>>,
 }
 
-pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(), CheckError> {
+pub(super) fn check<'h>(facts: &Facts<'h>, logs: &Logs<'h>, verdict: &mut VerdictBuilder) {
     let plateaus = plateaus(facts);
     if plateaus.iter().all(|it| it.offset <= 0) {
-        return Ok(());
+        return;
     }
     verdict.checked(
         STUCK,
@@ -86,12 +86,12 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
     }
     let search = Search {
         facts,
-        logs: Observed::all(facts.history)?,
+        logs,
         inputs,
     };
-    if let Some(finding) = search.crash_loop(&plateaus) {
-        verdict.add(finding);
-        return Ok(());
+    if let Some((symptom, finding)) = search.crash_loop(&plateaus) {
+        verdict.add_with(symptom, finding);
+        return;
     }
     let disturbances = disturbances(facts);
     for plateau in plateaus
@@ -108,11 +108,10 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
                 seconds(calm.0),
                 seconds(resumed_ns)
             )),
-            (Some(finding), None) => verdict.add(finding),
+            (Some((symptom, finding)), None) => verdict.add_with(symptom, finding),
             (None, _) => {}
         }
     }
-    Ok(())
 }
 
 fn plateaus<'f>(facts: &'f Facts<'_>) -> Vec<Plateau<'f>> {
@@ -156,7 +155,7 @@ fn disturbances(facts: &Facts<'_>) -> Vec<Disturbance> {
     let faults = facts
         .faults
         .iter()
-        .filter(|it| it.fault != "rescale")
+        .filter(|it| !facts.adds_instance(it))
         .map(|fault| {
             let is_silent = match fault.description.effect {
                 FaultEffect::Freeze => !fault.targets.iter().all(|it| facts.is_instance(it)),
@@ -286,7 +285,11 @@ impl<'f, 'h> Search<'f, 'h> {
         })
     }
 
-    fn stuck(&self, plateau: &Plateau<'_>, (from_ns, to_ns): (u64, u64)) -> Option<Anomaly> {
+    fn stuck(
+        &self,
+        plateau: &Plateau<'_>,
+        (from_ns, to_ns): (u64, u64),
+    ) -> Option<(Symptom, Anomaly)> {
         let waiting = self.first_unprocessed(plateau, from_ns, to_ns)?;
         let evidence = match self.has_drained_another(plateau, from_ns.midpoint(to_ns), to_ns) {
             true => "The group kept up with other partitions in that time.",
@@ -310,15 +313,14 @@ impl<'f, 'h> Search<'f, 'h> {
             owner.map_or("it had no owner".to_owned(), |it| format!(
                 "its owner was {it}"
             )),
-            self.log(owner, to_ns)
+            self.logs.quote(owner, plateau.first.time..=to_ns)
         );
         let finding =
             Anomaly::from_events(STUCK, message, [waiting.op, plateau.first, plateau.last]);
-        Some(
-            finding
-                .with_key(plateau.partition)
-                .attributed_to(Component::Application, evidence),
-        )
+        let finding = finding
+            .with_key(plateau.partition)
+            .attributed_to(Component::Application, evidence);
+        Some((Symptom::Stalled(vec![waiting.id]), finding))
     }
 
     /// Returns an old input of the backlog that had no output by `to_ns`, unless others got one.
@@ -335,7 +337,7 @@ impl<'f, 'h> Search<'f, 'h> {
             .take_while(|it| it.op.time <= from_ns.midpoint(to_ns));
         let shows_times = facts.info.output.is_some()
             && facts.output_log.complete
-            && (facts.expected.has_ids() || facts.expected.reference.is_none());
+            && facts.expected.may_have_ids();
         if !shows_times {
             // Then only the reference shows that processing would have led to a commit.
             return self.commit_interval_ns().and(old.next());
@@ -384,7 +386,7 @@ impl<'f, 'h> Search<'f, 'h> {
         })
     }
 
-    fn crash_loop(&self, plateaus: &[Plateau<'_>]) -> Option<Anomaly> {
+    fn crash_loop(&self, plateaus: &[Plateau<'_>]) -> Option<(Symptom, Anomaly)> {
         let facts = self.facts;
         let drain = facts.drain.as_ref().filter(|it| !it.drained)?;
         let is_final = |it: &&Plateau<'_>| drain.committed.get(it.partition) == Some(&it.offset);
@@ -393,10 +395,8 @@ impl<'f, 'h> Search<'f, 'h> {
             .filter(is_final)
             .filter(|it| !self.backlog(it).is_empty());
         let malformed = |it: &Plateau<'_>| {
-            let mut backlog = self.backlog(it).iter();
-            backlog
-                .find(|it| facts.expected.malformed.contains(&it.id))
-                .and_then(|it| it.offset)
+            let mut backlog = self.backlog(it).iter().copied();
+            backlog.find(|it| facts.expected.malformed.contains(&it.id))
         };
         // The record that causes the crash is in the partition that stopped first.
         let plateau = stuck.min_by_key(|it| (malformed(it).is_none(), it.first.time))?;
@@ -413,37 +413,22 @@ impl<'f, 'h> Search<'f, 'h> {
             crashes.len(),
             plateau.offset.max(0),
             plateau.partition,
-            malformed(plateau).map_or(String::new(), |at| format!(
-                ", which has a malformed input at offset {at}"
-            )),
+            malformed(plateau)
+                .and_then(|it| it.offset)
+                .map_or(String::new(), |at| format!(
+                    ", which has a malformed input at offset {at}"
+                )),
             exit.instance,
             exit.status,
-            self.log(Some(&exit.instance), u64::MAX)
+            self.logs.quote(Some(&exit.instance), calm_ns..=u64::MAX)
         );
         let finding = Anomaly::from_events(CRASH_LOOP, message, [plateau.first, *last]);
         let evidence =
             "No fault was active, and the committed offset did not move between the exits.";
-        Some(
-            finding
-                .with_key(plateau.partition)
-                .attributed_to(Component::Application, evidence),
-        )
-    }
-
-    /// Quotes the last log that was recorded by `time_ns`, as a sentence that starts with a space.
-    fn log(&self, instance: Option<&str>, time_ns: u64) -> String {
-        let mut logs = self
-            .logs
-            .iter()
-            .filter(|it| it.op.time <= time_ns && !it.lines.is_empty());
-        let log = logs.rfind(|it| instance.is_none_or(|name| name == it.instance));
-        log.map_or(String::new(), |log| {
-            let lines = &log.lines[log.lines.len().saturating_sub(LOG_LINES)..];
-            format!(
-                " The log of {} ends with: {}",
-                log.instance,
-                lines.join(" | ")
-            )
-        })
+        let finding = finding
+            .with_key(plateau.partition)
+            .attributed_to(Component::Application, evidence);
+        let cause = malformed(plateau).or(self.backlog(plateau).first().copied())?;
+        Some((Symptom::CrashLoop(cause.id), finding))
     }
 }

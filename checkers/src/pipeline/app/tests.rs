@@ -3,10 +3,11 @@
 use serde_json::{Value as Json, json};
 
 use super::*;
+use crate::diagnosis::Diagnosis;
 use crate::history::History;
 use crate::history::pipeline::{
     CommittedOffsets, Consuming, Diverted, Drain, GroupMember, GroupState, InstanceLog, Malformed,
-    Observation, Offsets, Output, Outputs, Reference,
+    Observation, Offsets, Output, Outputs, Reference, SideRole,
 };
 use crate::history::{OpType, Process, SendMop, Value};
 use crate::pipeline::test_run::TestRun;
@@ -211,7 +212,8 @@ fn a_missing_total_is_unknown_if_the_runs_without_faults_were_too_slow_to_show_a
 
 #[test]
 fn without_a_reliable_reference_a_missing_output_is_unknown() {
-    let reference = learn(&without(&copies(), 9), &without(&copies(), 8));
+    let repeated = [copies(), copies()[9..].to_vec()].concat();
+    let reference = learn(&copies(), &repeated);
     assert!(
         matches!(reference.shape, Shape::Unreliable(_)),
         "{reference:?}"
@@ -237,7 +239,11 @@ fn a_dead_letter_or_a_waiting_retry_is_not_lost_but_an_audit_log_excuses_nothing
             Diverted {
                 topic: "other".into(),
                 ids,
-                is_waiting,
+                role: if is_waiting {
+                    SideRole::Waiting
+                } else {
+                    SideRole::Unread
+                },
                 unrecognized: 0,
             }
             .to_op(),
@@ -542,7 +548,8 @@ fn repeated_exits_at_one_offset_are_a_crash_loop() {
         run.push(
             InstanceLog {
                 instance: "app-1".into(),
-                lines: vec!["ValueError".into()],
+                errors: vec!["ValueError".into()],
+                ..Default::default()
             }
             .to_op(),
         )
@@ -563,38 +570,105 @@ fn repeated_exits_at_one_offset_are_a_crash_loop() {
 
 #[test]
 fn a_crash_misses_if_a_filter_drops_every_input_that_was_at_stake() {
-    // Only the input at offset 4 has an output.
     let sparse = each(|id| (id == 5).then(|| id.to_string()));
     let reference = learn(&sparse, &sparse);
-    let crash = json!({"id": 1, "phase": "installed", "targets": ["app-1"],
-        "description": {"effect": "crash"}});
-    for (kind, before, after, is_missed) in [
-        ("kill-client", 2, 4, true),
-        ("kill-client", 5, 7, true),
-        ("kill-client", 4, 5, false),
-        ("kill", 5, 5, true),
-        ("kill", 4, 4, false),
+    for (script, is_missed) in [
+        ("fetch 1 10; commit 2; commit-withheld 4", true),
+        ("fetch 1 10; commit 4; commit-withheld 5", false),
+        ("fetch 1 10; send 5; commit 5", true),
+        ("fetch 1 10; commit 4", false),
     ] {
         let mut run = run("at-least-once", &reference, &sparse);
-        let crash = Op::new(Process::Nemesis, OpType::Info, kind, crash.clone().into());
-        run.commit(before).push(crash).commit(after);
-        run.push(GroupState::default().to_op()).commit(10);
-        let has_count = run.check().counts.contains_key(MISSED_CRASH_COUNT);
-        assert_eq!(has_count, is_missed, "{kind} {before}");
+        run.play("start").play(script).play("kill");
+        let has_count = run.check().counts.contains_key(MISSED_COUNT);
+        assert_eq!(has_count, is_missed, "{script}");
     }
 }
 
 #[test]
-fn weak_acks_matter_only_for_outputs_that_must_not_be_lost() {
-    let reference = learn(&copies(), &copies());
-    for (expect, topic, acks) in [
-        ("at-least-once", "output", Some(&1)),
-        ("at-least-once", "metrics", None),
-        ("at-most-once", "output", None),
-    ] {
-        let topics = [topic.to_owned()].into();
-        let mut run = run(expect, &reference, &copies());
-        run.push(crate::history::events::WeakAcks { acks: 1, topics }.to_op());
-        assert_eq!(run.check().counts.get(OUTPUT_ACKS), acks);
+fn inputs_that_only_one_run_without_faults_lost_are_a_finding_and_keep_the_check_on() {
+    let reference = learn(&without(&copies(), 2), &without(&copies(), 6));
+    assert_eq!(
+        (&reference.shape, reference.losses.len()),
+        (&Shape::Each(1), 2)
+    );
+    assert!(reference.ignored.is_empty() && learn(&copies(), &copies()).losses.is_empty());
+    assert_verdict(&run("at-least-once", &reference, &copies()), Valid, &[]);
+    let lossy = run("at-least-once", &reference, &without(&copies(), 2));
+    assert_verdict(&lossy, Invalid, &["lost-input"]);
+}
+
+#[test]
+fn a_declared_number_of_outputs_turns_a_filter_into_a_loss() {
+    for (declared, losses) in [(None, 0), (Some(1), 2)] {
+        let mut run = run(
+            "at-least-once",
+            &Reference::default(),
+            &without(&copies(), 2),
+        );
+        run.header.app.as_mut().unwrap().outputs_per_input = declared;
+        let history = History::new(Some(run.header), run.ops).unwrap();
+        let reference = learn_reference(&history, Some(&history)).unwrap();
+        assert_eq!(reference.losses.len(), losses);
+    }
+}
+
+#[test]
+fn an_output_without_an_id_that_is_wrong_is_neither_lost_nor_duplicated() {
+    let records =
+        |price: &str| Vec::from_iter(INPUTS.map(|id| (None, format!("order{id} {price}"))));
+    let reference = learn(&records("ten"), &records("ten"));
+    let run = run("at-least-once", &reference, &records("none"));
+    assert_verdict(&run, Invalid, &["wrong-output"]);
+    let totals = run.check().totals;
+    assert_eq!((totals.lost_acked, totals.duplicates), (Some(0), Some(0)));
+}
+
+#[test]
+fn a_wrong_output_is_blamed_on_a_restart_only_if_it_came_after_one() {
+    let priced =
+        |wrong: i64| each(|id| Some(format!("{id} {}", if id == wrong { "none" } else { "ten" })));
+    let reference = learn(&priced(0), &priced(0));
+    for (wrong, expected) in [(7, Diagnosis::WrongAfterTakeover), (2, Diagnosis::Unknown)] {
+        let mut run = run("at-least-once", &reference, &priced(wrong));
+        run.play("start; fetch 1 5; send 2; commit 5; kill; start; fetch 6 10; send 7");
+        assert_eq!(run.check().diagnoses[0].diagnosis, expected);
+    }
+}
+
+#[test]
+fn a_few_outputs_that_depend_on_timing_are_no_loss_without_faults() {
+    let summaries = |last: i64| each(|id| (id == 3 || id == last).then(|| id.to_string()));
+    let reference = learn(&summaries(5), &summaries(7));
+    assert!(
+        matches!(reference.shape, Shape::Unreliable(_)),
+        "{reference:?}"
+    );
+    assert!(reference.losses.is_empty());
+}
+
+#[test]
+fn an_input_that_waits_in_an_earlier_stage_is_not_excused_unless_that_holds_retries() {
+    let reference = learn_with(&copies(), &copies(), &INPUTS);
+    for (role, valid) in [(SideRole::Waiting, Invalid), (SideRole::Retry, Valid)] {
+        let stage = Diverted {
+            topic: "other".into(),
+            ids: INPUTS.into(),
+            role,
+            unrecognized: 0,
+        };
+        let mut run = run("at-least-once", &reference, &without(&copies(), 4));
+        assert_eq!(run.push(stage.to_op()).check().valid, valid, "{role:?}");
+    }
+}
+
+#[test]
+fn the_outputs_of_inputs_that_preceded_the_start_may_differ() {
+    let phases = |first_id| each(|id| Some(format!("{id} snapshot={}", id < first_id)));
+    let reference = learn(&phases(1), &phases(1));
+    for (first_id, valid) in [(4, Valid), (3, Invalid)] {
+        let mut run = run("at-least-once", &reference, &phases(4));
+        run.ops[0] = Consuming { first_id }.to_op();
+        assert_eq!(run.check().valid, valid);
     }
 }

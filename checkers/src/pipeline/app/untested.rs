@@ -1,77 +1,116 @@
 //! Finds what a run could not show about an application. An audit counts such a run as not tested.
 
+use std::ops::RangeInclusive;
+
 use crate::facts::faults::FaultWindow;
-use crate::fault_description::FaultEffect;
-use crate::history::events::WeakAcks;
-use crate::history::pipeline::{Offsets, Shape};
-use crate::pipeline::{Facts, VerdictBuilder};
+use crate::history::Outcome;
+use crate::history::events::topic_of;
+use crate::history::trace::{Call, Exchange, Reply, Trace};
+use crate::pipeline::requests::{Request, Requests, fetched_ids};
+use crate::pipeline::{Facts, Input, VerdictBuilder};
 
-/// The count that a verdict has if its crashes hit only inputs that the application filters out.
-pub const MISSED_CRASH_COUNT: &str = "missed_crash_count";
-/// The count that a verdict has if outputs were sent without acks=all. Its value is their `acks`.
-pub const OUTPUT_ACKS: &str = "output_acks";
+/// The count that a verdict has if its crashes, pauses and rebalances met no work in flight.
+pub const MISSED_COUNT: &str = "missed_count";
 
-/// The crash that directly follows a request, by default a commit.
-const CRASH_AFTER_REQUEST: &str = "kill-client";
-
-pub(super) fn report_crashes(facts: &Facts<'_>, verdict: &mut VerdictBuilder) {
-    let crashes = Vec::from_iter(facts.faults.iter().filter(|fault| {
-        fault.description.effect == FaultEffect::Crash
-            && fault.targets.iter().any(|name| facts.is_instance(name))
-    }));
-    let may_filter = facts.expected.shape() == Some(&Shape::Varying);
-    if may_filter && !crashes.is_empty() && !crashes.iter().any(|it| risks_output(facts, it)) {
-        verdict.count(MISSED_CRASH_COUNT, crashes.len() as u64);
-        verdict.note("no crash hit an input that has an output");
+pub(super) fn report_misses(facts: &Facts<'_>, requests: &Requests, verdict: &mut VerdictBuilder) {
+    // A fault on a dependency is recorded only if it hit a request, which is work in flight.
+    if !facts.is_consumed() || facts.faults.iter().any(|it| facts.hits_dependency(it)) {
+        return;
+    }
+    let work = Work { facts, requests };
+    let results = Vec::from_iter(facts.faults.iter().filter_map(|it| work.is_met_by(it)));
+    if !results.is_empty() && !results.contains(&true) {
+        verdict.count(MISSED_COUNT, results.len() as u64);
+        verdict.note("no crash, pause or rebalance met an unfinished input that needs an output");
     }
 }
 
-/// Returns whether an input that needs an output was at stake: one in the commit that the crash
-/// followed, or for any other crash one that was not committed.
-fn risks_output(facts: &Facts<'_>, crash: &FaultWindow) -> bool {
-    let (from, to) = if crash.fault == CRASH_AFTER_REQUEST {
-        let mut commits = commits_until(facts, departure_ns(facts, crash));
-        let last = commits.pop();
-        (commits.pop(), last)
-    } else {
-        (commits_until(facts, crash.from_ns).pop(), None)
-    };
-    facts.inputs.iter().any(|input| {
-        let committed = |offsets: &Offsets| input.offset < offsets.get(input.partition).copied();
-        facts.expected.count(input.id) > 0
-            && input.sent_ns <= crash.end_ns()
-            && !from.is_some_and(committed)
-            && to.is_none_or(committed)
-    })
+struct Work<'f> {
+    facts: &'f Facts<'f>,
+    requests: &'f Requests,
 }
 
-/// Returns the distinct committed offsets that were observed by `time_ns`, in order.
-fn commits_until<'f>(facts: &'f Facts<'_>, time_ns: u64) -> Vec<&'f Offsets> {
-    let observed = facts.commits.iter().take_while(|it| it.op.time <= time_ns);
-    let mut commits = Vec::from_iter(observed.map(|it| &it.offsets));
-    commits.dedup();
-    commits
+impl Work<'_> {
+    /// Returns `None` for a fault that interrupts no instance.
+    fn is_met_by(&self, fault: &FaultWindow) -> Option<bool> {
+        let processes = &self.requests.processes;
+        let target = processes
+            .iter()
+            .rposition(|it| fault.has_target(&it.instance) && it.start_ns <= fault.from_ns);
+        let end_ns = target.map_or(u64::MAX, |it| processes[it].end_ns());
+        if self.facts.adds_instance(fault) {
+            Some(self.is_in_flight(None, self.rebalance(fault)))
+        } else if fault.description.freezes_node() {
+            Some(self.is_in_flight(Some(target?), fault.from_ns..=fault.end_ns()))
+        } else if !fault.description.stops_node() {
+            None
+        } else if let Some(commit) = self.withheld_commit(target?) {
+            Some(self.inputs().any(|input| {
+                let own = self.requests.commit_past(input);
+                own.is_some_and(|it| std::ptr::eq(it, commit))
+            }))
+        } else {
+            Some(self.is_in_flight(target, fault.from_ns.min(end_ns)..=end_ns))
+        }
+    }
+
+    /// Returns the time from the start of `fault` until the group had taken in the new instance.
+    fn rebalance(&self, fault: &FaultWindow) -> RangeInclusive<u64> {
+        let states = self.facts.group_states.iter();
+        let mut changes = states.skip_while(|it| it.op.time < fault.from_ns);
+        let from_ns = changes.next().map_or(fault.from_ns, |it| it.op.time);
+        let stable = changes.find(|it| it.state == "Stable");
+        from_ns..=stable.map_or(fault.end_ns(), |it| it.op.time)
+    }
+
+    /// Returns the commit that a crash was aimed at. Only the inputs in it were at stake.
+    fn withheld_commit(&self, process: usize) -> Option<&Request> {
+        let mut own = self.requests.all.iter().filter(|it| it.process == process);
+        own.rfind(
+            |it| matches!(it.call, Call::Commit { is_transactional, .. } if !is_transactional),
+        )
+        .filter(|it| it.outcome == Outcome::Ok && it.reply == Reply::Missing)
+    }
+
+    /// Iterates over the inputs that need an output.
+    fn inputs(&self) -> impl Iterator<Item = &Input<'_>> {
+        let inputs = self.facts.inputs.iter();
+        inputs.filter(|it| self.facts.expected.count(it.id) > 0)
+    }
+
+    /// Returns whether `process`, or else any, held an unfinished input at some time in `period`.
+    fn is_in_flight(&self, process: Option<usize>, period: RangeInclusive<u64>) -> bool {
+        let fetches = self.requests.all.iter().rev().filter(|it| {
+            process.is_none_or(|process| it.process == process) && it.ended_ns <= *period.end()
+        });
+        let ids = fetches.flat_map(|it| fetched_ids(self.facts, it));
+        let mut inputs = ids.filter_map(|id| self.facts.input(id));
+        inputs.any(|it| self.facts.expected.count(it.id) > 0 && !self.is_done(it, *period.start()))
+    }
+
+    /// Without commits, the application's own record of its progress is invisible.
+    fn is_done(&self, input: &Input<'_>, time_ns: u64) -> bool {
+        let is_before = |it: &Request| it.is_acknowledged() && it.ended_ns < time_ns;
+        let is_committed = self.requests.commit_past(input).is_some_and(is_before);
+        let has_traced_output =
+            self.facts.info.output.is_some() && self.facts.expected.may_have_ids();
+        let is_sent = self.requests.sends(input.id).into_iter().any(is_before);
+        is_committed && (is_sent || !has_traced_output)
+    }
 }
 
-/// Returns when the crashed instance was seen to leave its group. Its last commit is known by then,
-/// and its successor has made none. Without a group, the next poll has to do.
-fn departure_ns(facts: &Facts<'_>, crash: &FaultWindow) -> u64 {
-    let mut changes = facts.group_states.iter().map(|it| it.op.time);
-    let next_poll = facts.commits.iter().find(|it| it.start_ns > crash.from_ns);
-    changes
-        .find(|time_ns| *time_ns > crash.from_ns)
-        .or(next_poll.map(|it| it.op.time))
-        .unwrap_or(u64::MAX)
-}
-
+/// A trace with a hole still shows the `acks` of the other requests.
 pub(super) fn report_acks(facts: &Facts<'_>, verdict: &mut VerdictBuilder) {
-    let Some(output) = &facts.info.output else {
-        return;
+    let entries = facts.history.observations::<Trace>();
+    let exchanges = entries.flat_map(|(_, it)| it.exchanges);
+    let weak_acks = |exchange: Exchange| match &exchange.call {
+        Call::Produce {
+            partition, acks, ..
+        } if facts.info.output.as_deref() == Some(topic_of(partition)) => u16::try_from(*acks).ok(),
+        _ => None,
     };
-    let requests = facts.history.observations::<WeakAcks>().map(|(_, it)| it);
-    let outputs = requests.filter(|it| it.topics.is_empty() || it.topics.contains(output));
-    if let Some(acks) = outputs.map(|it| it.acks).min() {
-        verdict.count(OUTPUT_ACKS, acks.into());
+    if let Some(acks) = exchanges.filter_map(weak_acks).min() {
+        verdict.output_acks(acks);
         verdict.note(format!(
             "the application produces with acks={acks}, so a leader that fails can lose its outputs"
         ));

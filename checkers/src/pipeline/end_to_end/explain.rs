@@ -6,6 +6,7 @@ use super::{DUPLICATE, Expectation, LOST};
 use crate::attribution::Component;
 use crate::history::pipeline::InputDescription;
 use crate::models::Anomaly;
+use crate::pipeline::requests::Requests;
 use crate::pipeline::{Facts, input, offsets_were, seconds};
 
 /// How long after a commit a disruption is still mentioned in the explanation of a loss.
@@ -16,13 +17,20 @@ pub(super) struct Explainer<'f> {
     expectation: &'f Expectation,
     tally: &'f Tally<'f>,
     timeline: Timeline<'f>,
+    /// With a trace, no fault is named for being near. The diagnosis shows what happened.
+    requests: Option<&'f Requests>,
     /// Whether the broker may have lost outputs and commits.
     is_broker_suspect: bool,
     input: Option<InputDescription>,
 }
 
 impl<'f> Explainer<'f> {
-    pub fn new(facts: &'f Facts<'f>, expectation: &'f Expectation, tally: &'f Tally<'f>) -> Self {
+    pub fn new(
+        facts: &'f Facts<'f>,
+        expectation: &'f Expectation,
+        tally: &'f Tally<'f>,
+        requests: Option<&'f Requests>,
+    ) -> Self {
         let timeline = Timeline::new(facts);
         let configured = facts.header.guarantees.without_strict();
         let may_truncate = configured
@@ -37,6 +45,7 @@ impl<'f> Explainer<'f> {
                 || (may_truncate && timeline.has_broker_fault()),
             tally,
             timeline,
+            requests,
         }
     }
 
@@ -58,6 +67,7 @@ impl<'f> Explainer<'f> {
         let nearby = self
             .timeline
             .disruptions(range, time_ns.saturating_add(AFTER_COMMIT_NS));
+        let nearby = nearby.filter(|_| self.requests.is_none());
         let cause = nearby.min_by_key(|it| (!it.ends_instance, it.from_ns.abs_diff(time_ns)));
         let event = match commit {
             None if self.input.is_some() => format!("accepted by {}", seconds(time_ns)),
@@ -80,7 +90,16 @@ impl<'f> Explainer<'f> {
         let finding = self.finding(LOST, range, [event, result], commit, cause);
         let may_be_lost_output =
             self.facts.info.output.is_some() && cause.is_some_and(|cause| !cause.is_instance);
-        let finding = if may_be_lost_output {
+        let outputs = self.facts.expected.count(id);
+        let was_acknowledged = self
+            .requests
+            .is_some_and(|it| it.trusted_acks(id).len() >= outputs as usize);
+        let finding = if was_acknowledged {
+            finding.attributed_to(
+                Component::Unknown,
+                "The output was sent and not rejected, so the cluster may have lost it.",
+            )
+        } else if may_be_lost_output {
             finding.attributed_to(Component::Unknown, "A broker fault was near, so the output may have been written and then lost. Check the producer's acks and error handling.")
         } else if let Some(input) = &self.input {
             self.attribute(finding, range, &input.acceptance)
@@ -103,6 +122,7 @@ impl<'f> Explainer<'f> {
         let commit = self.timeline.commit(range);
         let time_ns = commit.map_or(range.last.op.time, |commit| commit.op.time);
         let nearby = self.timeline.disruptions(range, time_ns);
+        let nearby = nearby.filter(|_| self.requests.is_none());
         let cause = nearby.max_by_key(|it| (it.ends_instance, it.is_instance, it.from_ns));
         let event = format!("output {} times", range.outputs);
         let result = match commit {

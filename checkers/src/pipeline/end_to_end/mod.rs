@@ -11,6 +11,8 @@ mod tally;
 mod tests;
 mod timeline;
 
+use super::requests::Requests;
+use super::symptom::Symptom;
 use super::{Facts, FinalRead, Unit, VerdictBuilder, input};
 use crate::attribution::Component;
 use crate::guarantees::Delivery;
@@ -49,6 +51,16 @@ pub fn check_output(
     expectation: &Expectation,
     verdict: &mut VerdictBuilder,
 ) {
+    check_traced(facts, (output, None), expectation, verdict);
+}
+
+/// Like [`check_output`], with the requests of an application if they are known.
+pub(super) fn check_traced(
+    facts: &Facts<'_>,
+    (output, requests): (&FinalRead<'_>, Option<&Requests>),
+    expectation: &Expectation,
+    verdict: &mut VerdictBuilder,
+) {
     verdict.checked(LOST, "a range of records in the input topic has no output");
     verdict.checked(DUPLICATE, "a range of inputs has more than one output each");
     verdict.checked(
@@ -59,20 +71,23 @@ pub fn check_output(
     if let Some(reason) = misread_ids(facts, output, &tally).filter(|_| !facts.expected.has_ids()) {
         return verdict.unknown(reason);
     }
-    let explainer = Explainer::new(facts, expectation, &tally);
+    let explainer = Explainer::new(facts, expectation, &tally, requests);
     let doubt = facts
         .incomplete_reason()
         .or_else(|| unproved_loss(facts, output, &tally));
     let is_conclusive = doubt.is_none();
     match doubt {
         Some(reason) => verdict.unknown(reason),
-        None => explainer
-            .by_commit(&tally.missing)
-            .iter()
-            .for_each(|range| verdict.add(explainer.loss(range))),
+        None => {
+            for range in &explainer.by_commit(&tally.missing) {
+                let ids = range.select(facts, &tally.missing);
+                verdict.add_with(Symptom::Lost(ids), explainer.loss(range));
+            }
+        }
     }
     for range in &explainer.by_commit(&tally.repeated) {
-        verdict.add(explainer.duplicate(range));
+        let ids = range.select(facts, &tally.repeated);
+        verdict.add_with(Symptom::Duplicated(ids), explainer.duplicate(range));
     }
     check_unexpected(facts, output, verdict);
     let reordered = expectation

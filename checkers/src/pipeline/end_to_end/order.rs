@@ -9,6 +9,7 @@ use super::tally::input_offsets;
 use crate::attribution::Component;
 use crate::history::record_key;
 use crate::models::Anomaly;
+use crate::pipeline::symptom::Symptom;
 use crate::pipeline::{Facts, FinalRead, SINK, StoredRecord, VerdictBuilder};
 
 const NAME: &str = "reordered-output";
@@ -49,7 +50,9 @@ pub(super) fn check(
                 compared += 1;
                 if offset > offsets[index] {
                     reordered += 1;
-                    verdict.add(finding(partition, previous, record, subject));
+                    let (id, by) = (record.id, previous.id);
+                    let finding = finding(partition, previous, record, subject);
+                    verdict.add_with(Symptom::Overtaken { id, by }, finding);
                 }
             }
         }

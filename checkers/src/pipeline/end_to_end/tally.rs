@@ -20,6 +20,24 @@ pub(super) struct InputRange<'f> {
 }
 
 impl InputRange<'_> {
+    /// Returns the ids of those `parts` that were joined to this range. The parts are in offset order.
+    pub fn select(&self, facts: &Facts<'_>, parts: &[Self]) -> Vec<i64> {
+        let position = |it: &Self| (it.first.partition.to_owned(), it.first_offset);
+        let start = position(self);
+        let parts = parts[parts.partition_point(|it| position(it) < start)..].iter();
+        let parts = parts.take_while(|it| {
+            it.first.partition == self.first.partition && it.last_offset <= self.last_offset
+        });
+        let stored = facts.input_log.partitions.get(self.first.partition);
+        let stored = stored.map_or(&[][..], Vec::as_slice);
+        let ids = |part: &Self| {
+            let from = stored.partition_point(|it| it.offset < part.first_offset);
+            let to = stored.partition_point(|it| it.offset <= part.last_offset);
+            stored[from..to.max(from)].iter().map(|it| it.id)
+        };
+        parts.flat_map(ids).collect()
+    }
+
     /// Appends this range to `ranges`, as part of the last one if they are alike and `may_join`.
     pub fn append_to(self, ranges: &mut Vec<Self>, may_join: impl Fn(&Self) -> bool) {
         match ranges.last_mut() {

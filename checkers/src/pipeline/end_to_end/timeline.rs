@@ -89,7 +89,7 @@ impl<'f> Timeline<'f> {
 
 impl<'f> Disruption<'f> {
     fn from_fault(facts: &'f Facts<'_>, fault: &FaultWindow) -> Self {
-        let is_instance = fault.targets.iter().any(|name| facts.is_instance(name));
+        let is_instance = facts.hits_instance(fault);
         let ends_instance = is_instance && fault.description.stops_node();
         let role = if is_instance { "instance" } else { "broker" };
         let text = match fault.targets.as_slice() {

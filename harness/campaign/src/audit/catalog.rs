@@ -6,7 +6,7 @@ use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_spec::options::Options;
 use plimsoll_spec::scenario::{self, INCIDENT_PREFIX};
 
-use super::application::{self, MALFORMED_INPUT};
+use super::application;
 
 /// The incident whose latency and downtime show what a change costs. It does not use FUSE, where
 /// syncing is free, and it always runs on a new cluster.
@@ -60,7 +60,7 @@ pub fn defaults(options: &Options) -> Vec<&'static str> {
     match application::is_subject(options) {
         true => relevant
             .map(|it| it.name)
-            .filter(|it| *it != MALFORMED_INPUT)
+            .filter(|it| !application::OPTIONAL.contains(it))
             .collect(),
         false => incident_names().collect(),
     }

@@ -10,13 +10,15 @@ use super::change::{self, Scope};
 use super::executor::Strategy;
 use super::manifest::{AuditDir, AuditManifest};
 use super::trial::{Measurements, Outcome, Trial, TrialRecord};
-use super::{application, progress, result, subject};
+use super::{luck, progress, result, subject};
 
 /// An audit in progress.
 pub struct AuditPlan<'a> {
     pub dir: &'a AuditDir,
     /// The manifest's options, and an application's reference.
     pub setup: Overrides,
+    /// The number of trials that run at once.
+    pub jobs: usize,
 }
 
 impl Strategy for AuditPlan<'_> {
@@ -32,13 +34,13 @@ impl Strategy for AuditPlan<'_> {
     }
 
     fn check(&self, trial: &Trial, mut run: Measurements) -> Outcome {
-        application::require_acks_all(&trial.incident, &mut run);
-        subject::require_visible_loss(&self.setup, &mut run);
+        luck::require_acks_all(&trial.incident, &mut run);
+        luck::require_visible_loss(&self.setup, &mut run);
         check_changes(trial, run)
     }
 
     fn progress(&self, records: &[TrialRecord], planned: &[Trial]) -> String {
-        progress::line(&self.dir.manifest, records, planned)
+        progress::line(&self.dir.manifest, records, planned, self.jobs)
     }
 
     fn resolve(&self, trial: &Trial, records: &[TrialRecord]) -> anyhow::Result<RunSpec> {

@@ -47,9 +47,6 @@ pub enum FailureKind {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Failure {
     pub kind: FailureKind,
-    /// The name of the anomaly, if this is a violation by an application.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub anomaly: Option<String>,
     /// A sentence without its final period.
     pub message: String,
 }
@@ -130,7 +127,7 @@ impl Summary {
             consumer_downtime_ms: max(|it| it.totals.reads_unavailable_ms),
             latency_p50_ms: slowest(|it| it.totals.latency_ms.p50),
             latency_p99_ms: slowest(|it| it.totals.latency_ms.p99),
-            evidence: decisive.and_then(|it| Some(format!("{}/report.html", it.run_dir.as_ref()?))),
+            evidence: decisive.and_then(|it| it.report()),
             wall_ms: records.iter().map(|it| it.wall_ms).sum(),
         }
     }
@@ -176,6 +173,11 @@ impl<T> TrialRecord<T> {
         }
     }
 
+    /// Returns the path of the run's report, relative to the campaign's directory.
+    pub fn report(&self) -> Option<String> {
+        Some(format!("{}/report.html", self.run_dir.as_ref()?))
+    }
+
     /// Returns whether another trial would be refused for the same reason.
     pub fn is_refused(&self) -> bool {
         matches!(
@@ -206,7 +208,7 @@ impl Thresholds {
     /// Returns whether a trial showed nothing because of its timing, so that another one may.
     pub fn has_missed(&self, record: &TrialRecord) -> bool {
         let run = record.measurements();
-        run.is_some_and(|it| it.detail.missed_crash_count.is_some() && self.failures(it).is_empty())
+        run.is_some_and(|it| it.detail.missed_count.is_some() && self.failures(it).is_empty())
     }
 
     fn failures(&self, run: &Measurements) -> Vec<Failure> {
@@ -263,10 +265,6 @@ impl Thresholds {
         let failure = |(kind, message): (_, Option<_>)| {
             Some(Failure {
                 kind,
-                anomaly: run
-                    .anomaly
-                    .clone()
-                    .filter(|_| kind == FailureKind::Violation),
                 message: message?,
             })
         };
@@ -287,8 +285,8 @@ impl Thresholds {
             run.reason.as_deref().unwrap_or("the verdict is unknown")
         } else if totals.faults.unwrap_or(0) == 0 && run.detail.malformed_count.is_none() {
             "no fault was injected"
-        } else if run.detail.missed_crash_count.is_some() {
-            "the crash hit only inputs that the application filters out; use an --input-file in which most records have an output"
+        } else if run.detail.missed_count.is_some() {
+            "the fault met no work in flight; raise --rate, or for a filter use an --input-file in which most records have an output"
         } else if self.max_downtime_ms.is_some() && totals.unavailable_ms.is_none() {
             "--max-downtime is set, but producer downtime was not measured"
         } else if self.max_downtime_ms.is_some() && totals.reads_unavailable_ms.is_none() {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use plimsoll_checkers::Coverage;
 use plimsoll_report::document::{TestCase, TestResult, TestSuite};
 
+use super::findings::NO_FAULT;
 use super::gate::Status;
 use super::manifest::AuditManifest;
 use super::result::{AuditResult, IncidentResult};
@@ -19,6 +20,13 @@ pub fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite {
         ..TestCase::default()
     });
     let mut cases = Vec::from_iter(cases.chain(skipped));
+    let without_faults = result.findings.iter().filter(|it| it.needs_no_fault());
+    cases.extend(without_faults.take(1).map(|it| TestCase {
+        class: "audit".to_owned(),
+        name: NO_FAULT.to_owned(),
+        result: TestResult::Failed(it.example.message.clone()),
+        ..TestCase::default()
+    }));
     if result.count(Status::NotApplicable) == result.incidents.len() as u64 {
         cases.push(TestCase {
             class: "audit".to_owned(),

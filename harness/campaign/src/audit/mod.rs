@@ -11,9 +11,12 @@ mod change;
 pub(crate) mod cost;
 mod execute;
 pub(crate) mod executor;
+mod findings;
 pub(crate) mod gate;
 mod index;
+mod jobs;
 mod junit;
+mod luck;
 mod manifest;
 
 mod output;
@@ -32,7 +35,6 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
 use plimsoll_checkers::guarantees::Delivery;
-use plimsoll_checkers::pipeline::describe_reference;
 use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::{UsageError, usage_error};
@@ -94,7 +96,7 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
     anyhow::ensure!(
         given.can_start_afresh(),
         usage_error(
-            "an audit runs the application many times; add a --setup-command that empties the sink"
+            "an audit runs the application many times; add a --setup-command that empties its source and its sink"
         )
     );
     let overrides = subject::with_audit_defaults(&options.overrides)?;
@@ -144,10 +146,15 @@ fn complete(mut dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
         setup = record_reference(&setup, &dir.path().join("reference"), &interrupted)?;
     }
     let reference = read_reference(&setup.options())?;
-    let records = executor::execute(&AuditPlan { dir: &dir, setup }, &dir, 1, &interrupted)?;
+    let jobs = jobs::for_audit(&options, reference.as_ref());
+    let plan = AuditPlan {
+        dir: &dir,
+        setup,
+        jobs,
+    };
+    let records = executor::execute(&plan, &dir, jobs, &interrupted)?;
     let (mut result, _) = result::evaluate(&dir.manifest, &records);
-    result.reference = reference.as_ref().map(describe_reference);
-    result.filtered_inputs = reference.map_or(0, |it| it.filtered.len() as u64);
+    result.add_application(reference.as_ref(), &records);
     if let Some(recipe) = Recipe::of(&result, &dir.manifest.overrides)
         && let Some(script) = recipe.script().filter(|_| result.is_complete)
     {
@@ -156,7 +163,7 @@ fn complete(mut dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
         result.is_complete = !interrupted.load(Ordering::Relaxed);
     }
     dir.finish(!result.is_complete)?;
-    output::publish(&dir, &result, format)?;
+    output::publish(&dir, &result, reference.as_ref(), format)?;
     if !result.is_complete {
         let path = shell_quote(&dir.path().to_string_lossy());
         say!("Resume:  plimsoll audit --resume {path}");

@@ -4,6 +4,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
+use plimsoll_checkers::history::pipeline::Reference;
 use plimsoll_report::escape::printable_json;
 use plimsoll_report::render;
 use plimsoll_spec::options::Format;
@@ -17,12 +18,18 @@ use super::{junit, subject};
 use crate::engine::print_json;
 
 /// Writes the report files and prints the summary.
-pub fn publish(dir: &AuditDir, result: &AuditResult, format: Format) -> anyhow::Result<()> {
+pub fn publish(
+    dir: &AuditDir,
+    result: &AuditResult,
+    reference: Option<&Reference>,
+    format: Format,
+) -> anyhow::Result<()> {
     let manifest = &dir.manifest;
     let options = &manifest.overrides.options();
     let report = Report {
         manifest,
         result,
+        reference,
         options,
         names_kafka_settings: subject::speaks_kafka(options),
         dir: dir.path(),

@@ -14,8 +14,13 @@ use super::result::evaluate;
 use super::trial::{Trial, TrialRecord};
 use crate::engine::{Manifest, Progress, read_log};
 
-/// Describes the last record, and estimates the time for the rest of `planned`.
-pub fn line(manifest: &AuditManifest, records: &[TrialRecord], planned: &[Trial]) -> String {
+/// Describes the last record, and estimates the time for the rest of `planned`, with `jobs` trials at once.
+pub fn line(
+    manifest: &AuditManifest,
+    records: &[TrialRecord],
+    planned: &[Trial],
+    jobs: usize,
+) -> String {
     let Some(last) = records.last() else {
         return String::new();
     };
@@ -29,6 +34,7 @@ pub fn line(manifest: &AuditManifest, records: &[TrialRecord], planned: &[Trial]
     let total = manifest.incidents.len() * manifest.trials;
     let mut line = format!("[{}/{total}] {outcome}", total.saturating_sub(left.len()));
     if let Some(ms) = estimate_ms(records, &left) {
+        let ms = ms / jobs.min(left.len()).max(1) as u64;
         let qualifier = text_if(
             manifest.reruns && application::find(&last.trial.incident).is_none(),
             " before reruns",

@@ -1,5 +1,7 @@
 //! Derives an audit's result, and the trials that it still lacks, from the trials so far.
 
+use plimsoll_checkers::history::pipeline::Reference;
+use plimsoll_checkers::pipeline::describe_reference;
 use plimsoll_checkers::{Conclusion, Validity};
 use plimsoll_report::ChangedTimers;
 use plimsoll_report::text::and_list;
@@ -9,13 +11,14 @@ use serde::Serialize;
 use super::catalog::{self, REFERENCE};
 use super::change::{self, Change, Scope};
 use super::cost::{self, Cost};
+use super::findings::{self, Finding};
 use super::gate::{Status, Summary, Thresholds};
 use super::manifest::AuditManifest;
 use super::remedy::{Problem, weak_settings};
 use super::trial::{Measurements, Trial, TrialRecord};
 use super::{application, baseline};
 
-/// The most trials of one incident that are repeated because their crash missed.
+/// The most trials of one incident that are repeated because their fault met no work.
 const REPEATS_MAX: usize = 4;
 
 /// The contents of `audit.json`.
@@ -25,6 +28,9 @@ pub struct AuditResult {
     /// Whether every planned trial has ended.
     pub is_complete: bool,
     pub thresholds: Thresholds,
+    /// The bugs of an application.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub findings: Vec<Finding>,
     pub incidents: Vec<IncidentResult>,
     /// The default incidents that the user left out.
     pub skipped: Vec<&'static str>,
@@ -129,6 +135,23 @@ fn as_properties<S: serde::Serializer>(changes: &[Change], out: S) -> Result<S::
 }
 
 impl AuditResult {
+    /// Adds what is known of an application: its `reference`, and the diagnoses in `records`.
+    pub fn add_application(&mut self, reference: Option<&Reference>, records: &[TrialRecord]) {
+        self.reference = reference.map(describe_reference);
+        self.filtered_inputs = reference.map_or(0, |it| it.filtered.len() as u64);
+        let losses = reference.map_or(&[][..], |it| &it.losses);
+        let trials = self.incidents.iter().flat_map(|incident| {
+            let own = records
+                .iter()
+                .filter(|it| it.trial.incident == incident.name);
+            own.filter(|it| it.trial.changes.is_empty())
+        });
+        self.findings = findings::group(losses, trials);
+        if !losses.is_empty() {
+            self.valid = Validity::Invalid;
+        }
+    }
+
     /// Returns the number of incidents with this status.
     pub fn count(&self, status: Status) -> u64 {
         let incidents = self.incidents.iter();
@@ -181,6 +204,7 @@ pub fn evaluate(manifest: &AuditManifest, records: &[TrialRecord]) -> (AuditResu
         skipped: manifest.skipped(),
         is_complete: missing.is_empty(),
         thresholds: manifest.thresholds,
+        findings: Vec::new(),
         incidents,
         changes,
         weak_settings: weak,
@@ -302,15 +326,8 @@ impl<'a> Trials<'a> {
             thresholds: &self.manifest.thresholds,
         };
         // No setting of the cluster fixes an application.
-        if let Some(incident) = application::find(incident) {
-            let anomaly = match &summary.failures[..] {
-                [only] => only.anomaly.as_deref(),
-                _ => None,
-            };
-            return Some(Recommendation {
-                advice: Some(incident.advice(anomaly)),
-                ..Recommendation::default()
-            });
+        if application::find(incident).is_some() {
+            return None;
         }
         let candidates = problem.changes();
         let mut recommendation = self.try_in_order(incident, &candidates);

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use plimsoll_checkers::Validity;
 use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::usage::{UsageError, not_applicable, unsupported, usage_error};
 use plimsoll_nemesis::faults::FaultKind;
@@ -19,7 +18,6 @@ use super::application;
 use super::catalog::{
     self, CONTROLLER_LOSS, COORDINATOR_LOSS, FORCED_ELECTION, LAGGING_FOLLOWERS, REFERENCE,
 };
-use super::trial::Measurements;
 
 /// The options of `plimsoll test` that choose faults, which an audit takes from its catalog.
 pub const FAULT_OPTIONS: [Key; 9] = [
@@ -64,17 +62,6 @@ pub fn with_audit_defaults(given: &Overrides) -> anyhow::Result<Overrides> {
             "an audit counts acknowledged records, and acks=0 acknowledges none; use `plimsoll test --acks 0`",
         ).into()),
         _ => Ok(overrides),
-    }
-}
-
-/// Makes a valid run of registers inconclusive, because it could not have shown a loss.
-pub fn require_visible_loss(setup: &Overrides, run: &mut Measurements) {
-    let overwrites = workload(setup).is_ok_and(|it| it.data_type() == Some(DataType::Register));
-    if overwrites && run.valid == Validity::Valid {
-        run.valid = Validity::Unknown;
-        run.reason =
-            Some("a later write to a register hides a lost one; use --workload set".to_owned());
-        run.totals.lost_acked.take_if(|lost| *lost == 0);
     }
 }
 

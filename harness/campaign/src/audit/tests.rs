@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::diagnosis::{Diagnosed, Diagnosis};
+use plimsoll_checkers::history::pipeline::Reference;
 use plimsoll_checkers::{Totals, Validity};
 use plimsoll_clusters::resolve;
 use plimsoll_engine::usage::{NotApplicable, Unsupported};
@@ -9,10 +11,10 @@ use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::{Key, Overrides};
 use plimsoll_spec::scenario::INCIDENTS;
 
-use super::application::require_acks_all;
 use super::catalog;
 use super::change::{self, Change};
 use super::gate::{Status, Thresholds};
+use super::luck::require_acks_all;
 use super::manifest::AuditManifest;
 use super::progress;
 use super::report::headline::limits_of_pass;
@@ -45,7 +47,6 @@ fn manifest(incidents: &[&str]) -> AuditManifest {
 pub fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
     let mut run = Measurements {
         finding: None,
-        anomaly: None,
         valid: Validity::Valid,
         reason: None,
         violations: Vec::new(),
@@ -107,7 +108,7 @@ fn audit_with_progress(
             run_dir: None,
             wall_ms: 0,
         });
-        lines.push(progress::line(manifest, &records, &missing));
+        lines.push(progress::line(manifest, &records, &missing, 1));
     }
 }
 
@@ -496,7 +497,7 @@ fn a_crash_that_missed_is_repeated_and_never_counts_as_survived() {
         (5, 0, Status::Inconclusive),
     ] {
         let result = audit(&manifest, |trial| match trial.number < misses {
-            true => run(|it| it.detail.missed_crash_count = Some(1)),
+            true => run(|it| it.detail.missed_count = Some(1)),
             false => losing(lost),
         });
         assert_eq!(result.incidents[0].summary.status, status, "{misses}");
@@ -542,7 +543,7 @@ fn an_audit_of_registers_can_fail_but_not_pass() {
         let result = audit(&manifest, |_| {
             run(|it| {
                 it.totals.lost_acked = Some(lost);
-                subject::require_visible_loss(&manifest.overrides, it);
+                super::luck::require_visible_loss(&manifest.overrides, it);
             })
         });
         assert_eq!(result.valid, valid, "{options}, {lost} lost");
@@ -568,4 +569,65 @@ fn a_pass_names_the_inputs_that_it_took_for_filtered() {
     assert_eq!(limits_of_pass(&manifest, &result), "");
     result.filtered_inputs = 380;
     assert!(limits_of_pass(&manifest, &result).contains("380 inputs had no output"));
+}
+
+fn diagnosed(diagnosis: Diagnosis, inputs: u64) -> Diagnosed {
+    Diagnosed {
+        diagnosis,
+        anomaly: "lost-input".to_owned(),
+        inputs,
+        message: String::new(),
+        life: None,
+    }
+}
+
+#[test]
+fn one_bug_is_one_finding_whichever_incidents_showed_it() {
+    use Diagnosis::{CommittedBeforeAck, CommittedBeforeWork, IgnoredDeliveryError, Skipped};
+    let records = [
+        ("first-commit", Skipped, 900),
+        ("rejected-output", IgnoredDeliveryError, 100),
+        ("stalled-output", CommittedBeforeAck, 2),
+        ("shutdown", CommittedBeforeWork, 40),
+    ];
+    let records = records.map(|(incident, diagnosis, inputs)| TrialRecord {
+        trial: Trial {
+            incident: incident.to_owned(),
+            changes: Vec::new(),
+            number: 0,
+        },
+        run_dir: Some(incident.to_owned()),
+        wall_ms: 0,
+        outcome: run(|it| it.detail.diagnoses = vec![diagnosed(diagnosis, inputs)]),
+    });
+    let [first, second] = &super::findings::group(&[], records.iter())[..] else {
+        panic!("expected two findings");
+    };
+    assert_eq!(
+        (first.example.diagnosis, first.inputs),
+        (CommittedBeforeWork, 142)
+    );
+    assert_eq!(first.related, [IgnoredDeliveryError, CommittedBeforeAck]);
+    assert_eq!(first.evidence.as_deref(), Some("shutdown/report.html"));
+    assert_eq!(second.incidents, ["first-commit"]);
+}
+
+#[test]
+fn a_loss_without_faults_fails_an_audit_whose_incidents_were_all_survived() {
+    let manifest = manifest(&["shutdown"]);
+    for (losses, valid) in [
+        (vec![diagnosed(Diagnosis::Dropped, 5)], Validity::Invalid),
+        (Vec::new(), Validity::Valid),
+    ] {
+        let mut result = audit(&manifest, |_| losing(0));
+        let reference = Reference {
+            losses,
+            ..Reference::default()
+        };
+        result.add_application(Some(&reference), &[]);
+        assert_eq!(
+            (result.valid, result.findings.len()),
+            (valid, reference.losses.len())
+        );
+    }
 }

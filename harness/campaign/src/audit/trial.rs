@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers::diagnosis::Diagnosed;
 use plimsoll_checkers::models::Unit;
-use plimsoll_checkers::pipeline::{MALFORMED_COUNT, MISSED_CRASH_COUNT, OUTPUT_ACKS};
+use plimsoll_checkers::pipeline::{MALFORMED_COUNT, MISSED_COUNT};
 use plimsoll_checkers::{Latency, StoredVerdict, Totals, Validity};
 use plimsoll_report::ORDER_ANOMALIES;
 use plimsoll_run::{ClusterFacts, Finished, Situation};
@@ -57,8 +58,6 @@ pub struct Measurements {
     /// The first violation of an application, as a sentence.
     #[serde(default)]
     pub finding: Option<String>,
-    /// The name of its anomaly.
-    pub anomaly: Option<String>,
     /// If a scenario has steps, the latency is that before the first fault.
     pub totals: Totals,
     pub reordered: Option<u64>,
@@ -97,8 +96,10 @@ pub struct WorkloadFigures {
     pub metrics: Vec<Metric>,
     /// The number of unreadable inputs that were sent.
     pub malformed_count: Option<u64>,
-    /// The number of crashes, if they hit only inputs that the application filters out.
-    pub missed_crash_count: Option<u64>,
+    /// The number of crashes, pauses and rebalances, if none of them met work in flight.
+    pub missed_count: Option<u64>,
+    #[serde(default)]
+    pub diagnoses: Vec<Diagnosed>,
     /// The `acks` of the application's outputs, if the proxy saw another value than `all`.
     pub output_acks: Option<u64>,
 }
@@ -120,13 +121,11 @@ impl Measurements {
             .anomalies
             .iter()
             .find(|it| !it.permitted && run.tests_application);
-        let anomaly = finding.map(|it| it.kind.clone());
         let finding =
             finding.map(|it| format!("{}: {}", it.kind, it.message.trim_end_matches('.')));
         let (mut totals, mut detail) = (verdict.totals, verdict.detail.0);
         detail.malformed_count = verdict.counts.get(MALFORMED_COUNT).copied();
-        detail.missed_crash_count = verdict.counts.get(MISSED_CRASH_COUNT).copied();
-        detail.output_acks = verdict.counts.get(OUTPUT_ACKS).copied();
+        detail.missed_count = verdict.counts.get(MISSED_COUNT).copied();
         if let Some(steps) = steps {
             totals.latency_ms = steps.healthy_latency_ms;
         }
@@ -143,7 +142,6 @@ impl Measurements {
             reason: verdict.reason,
             violations: verdict.violations,
             finding,
-            anomaly,
             totals,
             reordered,
             detail,

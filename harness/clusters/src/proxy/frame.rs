@@ -61,6 +61,13 @@ pub async fn write_frame(to: &mut (impl AsyncWrite + Unpin), frame: &[u8]) -> io
     to.flush().await
 }
 
+/// Returns the body of a response, unless it cannot be decoded.
+pub fn decode<R: Decodable + HeaderVersion>(frame: &Bytes, version: i16) -> Option<R> {
+    let mut body = frame.clone();
+    ResponseHeader::decode(&mut body, R::header_version(version)).ok()?;
+    R::decode(&mut body, version).ok()
+}
+
 /// Returns a response after `change`, or `None` if it cannot be decoded or `change` returns false.
 pub fn edit<R: Decodable + Encodable + HeaderVersion>(
     frame: &Bytes,

@@ -126,7 +126,7 @@ impl HostProxy {
         let mut mirrors = PortMirrors::default();
         for (node, listener) in brokers {
             let tap = Tap {
-                weak_acks: Default::default(),
+                tracer: Default::default(),
                 rules: rules.clone(),
                 route: Route {
                     client: LOCAL_CLIENTS.to_owned(),

@@ -1,4 +1,4 @@
-//! A Kafka-aware proxy that injects request faults.
+//! A Kafka-aware proxy that injects request faults, and traces the requests of an application.
 //!
 //! Each client connection maps to one broker connection, whose messages are never reordered or
 //! repeated. The proxy runs inside the client's network namespace, so network faults apply to its
@@ -18,17 +18,17 @@ pub(crate) mod socket;
 mod tap;
 #[cfg(test)]
 mod tests;
+mod tracer;
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
-use plimsoll_checkers::history::Op;
 use plimsoll_engine::system::Layout;
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::lab::Netns;
+use plimsoll_workloads::pipeline::SeenRequests;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 
@@ -38,6 +38,7 @@ pub use self::port::PortMirrors;
 use self::rewrite::Endpoints;
 use self::rules::{Route, Rules};
 use self::tap::Tap;
+use self::tracer::Tracer;
 
 /// The address that stands in for the first node.
 const FIRST_ADDR: Ipv4Addr = Ipv4Addr::new(127, 10, 0, 1);
@@ -51,7 +52,7 @@ pub struct Proxy {
     layout: Layout,
     port: u16,
     rules: Rules,
-    weak_acks: Arc<OnceLock<Sender<Op>>>,
+    tracer: Tracer,
     /// A thread ends when its sender is dropped.
     threads: Vec<oneshot::Sender<()>>,
 }
@@ -73,7 +74,7 @@ impl Proxy {
             layout,
             port: 0,
             rules: Rules::default(),
-            weak_acks: Arc::default(),
+            tracer: Tracer::default(),
             threads: Vec::new(),
         };
         if namespaces.is_empty() {
@@ -100,10 +101,9 @@ impl Proxy {
         Box::new(RequestNemesis::new(self.rules.clone()))
     }
 
-    /// Starts to report the Produce requests without acks=all. Only the first call returns a receiver.
-    pub fn observe_weak_acks(&self) -> Option<Receiver<Op>> {
-        let (sender, observations) = channel();
-        self.weak_acks.set(sender).ok().map(|()| observations)
+    /// Starts to trace the requests of new connections. Only the first call returns a receiver.
+    pub fn trace(&self) -> Option<SeenRequests> {
+        self.tracer.start()
     }
 
     /// Serves `client` on a new thread, which inherits the namespace of the calling thread.
@@ -118,7 +118,7 @@ impl Proxy {
             let tap = Tap {
                 rules: self.rules.clone(),
                 recorder: None,
-                weak_acks: Arc::clone(&self.weak_acks),
+                tracer: self.tracer.clone(),
                 route: Route {
                     client: client.to_owned(),
                     broker: node.name.clone(),

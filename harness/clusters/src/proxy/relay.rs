@@ -14,6 +14,7 @@ use super::recorder::OpenRequest;
 use super::request::Request;
 use super::rewrite::Endpoints;
 use super::tap::{Interruption, Tap};
+use super::tracer::{ConnectionTracer, OpenCalls};
 
 /// Limit on tracked requests. Requests with acks=0 get no response, so the oldest are evicted.
 const PENDING_MAX: usize = 1 << 16;
@@ -33,6 +34,7 @@ pub async fn relay(
     let connection = Connection {
         endpoints,
         tap,
+        tracer: tap.and_then(|it| it.tracer.connect(&it.route.client)),
         pending: Mutex::default(),
     };
     let interruption = tokio::select! {
@@ -52,6 +54,7 @@ pub async fn relay(
 struct Connection<'a> {
     endpoints: &'a Endpoints,
     tap: Option<&'a Tap>,
+    tracer: Option<ConnectionTracer>,
     pending: Mutex<VecDeque<Pending>>,
 }
 
@@ -60,6 +63,7 @@ struct Pending {
     /// The response, if a fault has rejected the request.
     rejection: Option<Bytes>,
     recorded: Option<OpenRequest>,
+    traced: Option<OpenCalls>,
 }
 
 impl Connection<'_> {
@@ -72,25 +76,32 @@ impl Connection<'_> {
             let frame = from.read().await?;
             let mut request = Request::parse(&frame)?;
             let record = |tap: &Tap| {
-                tap.report_weak_acks(&request, &frame);
                 tap.recorder
                     .as_ref()?
                     .record(&tap.route.broker, &request, &frame)
             };
             let recorded = self.tap.and_then(record);
+            let mut traced = self.tracer.as_ref().map(|it| it.open(&request, &frame));
             if let Some(tap) = self.active_tap()
                 && let Some(interruption) = tap.on_request(&mut request, &frame).await
             {
+                if let Interruption::Hold(_) = interruption {
+                    traced.iter_mut().for_each(OpenCalls::forwarded);
+                }
                 return Ok(interruption);
             }
             let rejection = self
                 .active_tap()
                 .and_then(|tap| tap.reject(&request, &frame));
+            if rejection.is_none() {
+                traced.iter_mut().for_each(OpenCalls::forwarded);
+            }
             let frame = rejection.as_ref().map_or(frame, |_| placeholder(&request));
             self.remember(Pending {
                 request,
                 rejection,
                 recorded,
+                traced,
             });
             write_frame(&mut to, &frame).await?;
         }
@@ -116,6 +127,10 @@ impl Connection<'_> {
         };
         let request = &pending.request;
         let frame = self.endpoints.rewrite(request, &frame).unwrap_or(frame);
+        let mut traced = self.tracer.as_ref().zip(pending.traced);
+        if let Some((tracer, open)) = traced.as_mut().filter(|_| pending.rejection.is_none()) {
+            tracer.applied(open, request, &frame);
+        }
         let response = match (pending.rejection, self.active_tap()) {
             (Some(rejection), _) => rejection,
             (None, Some(tap)) => tap.on_response(request, frame).await?,
@@ -123,6 +138,9 @@ impl Connection<'_> {
         };
         if let Some(recorded) = pending.recorded {
             recorded.complete(request, &response);
+        }
+        if let Some((tracer, open)) = traced {
+            tracer.replied(open, request, &response);
         }
         Some(response)
     }

@@ -1,15 +1,10 @@
 //! Applies the armed faults to the messages between one client and one broker.
 
 use std::io;
-use std::sync::mpsc::Sender;
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
-use kafka_protocol::messages::ProduceRequest;
-use plimsoll_checkers::history::events::WeakAcks;
-use plimsoll_checkers::history::{Observation, Op};
-use plimsoll_nemesis::faults::{Api, RequestAction};
+use plimsoll_nemesis::faults::RequestAction;
 use plimsoll_nemesis::schedule::UNTIL_HEALED_MS;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::oneshot;
@@ -19,6 +14,7 @@ use super::recorder::Recorder;
 use super::request::Request;
 use super::response::{Outcome, rejection, with_error};
 use super::rules::{Delay, Release, Route, Rules};
+use super::tracer::Tracer;
 
 /// How long to wait for the response to a released request. The broker may be unreachable.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -28,8 +24,7 @@ pub struct Tap {
     pub rules: Rules,
     pub route: Route,
     pub recorder: Option<Recorder>,
-    /// Receives the Produce requests without acks=all, once it is set.
-    pub weak_acks: Arc<OnceLock<Sender<Op>>>,
+    pub tracer: Tracer,
 }
 
 /// The reason to reset the client's side of a connection.
@@ -41,18 +36,6 @@ pub enum Interruption {
 }
 
 impl Tap {
-    pub fn report_weak_acks(&self, request: &Request, frame: &Bytes) {
-        if let Some(sender) = self.weak_acks.get().filter(|_| request.is(Api::Produce))
-            && let Some(body) = request.body::<ProduceRequest>(frame)
-            && let Ok(acks) = u16::try_from(body.acks)
-        {
-            let names = body.topic_data.iter().map(|it| it.name.as_str().to_owned());
-            let topics = names.filter(|it| !it.is_empty()).collect();
-            // An error means that the run has ended.
-            let _ = sender.send(WeakAcks { acks, topics }.to_op());
-        }
-    }
-
     /// Returns `None` if the request is to be forwarded.
     pub async fn on_request(&self, request: &mut Request, frame: &Bytes) -> Option<Interruption> {
         // The signal takes milliseconds to arrive. To the brokers, the client is already dead.

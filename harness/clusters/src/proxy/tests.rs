@@ -4,11 +4,13 @@ use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 
 use bytes::{Bytes, BytesMut};
+use kafka_protocol::messages::produce_request::PartitionProduceData;
 use kafka_protocol::messages::produce_request::TopicProduceData;
 use kafka_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use kafka_protocol::messages::{
     EndTxnRequest, EndTxnResponse, ProduceRequest, ProduceResponse, RequestHeader, ResponseHeader,
 };
+use kafka_protocol::protocol::StrBytes;
 use kafka_protocol::protocol::{Encodable, HeaderVersion, Request};
 use plimsoll_nemesis::faults::{
     Api, ClusterView, Fault, RequestAction, RequestFault, TargetSelector,
@@ -52,11 +54,22 @@ fn produce(correlation: i32, acks: i16) -> Bytes {
     request(correlation, &ProduceRequest::default().with_acks(acks))
 }
 
+/// Returns a request for the partition of [`produced`].
+fn produce_to_partition(correlation: i32) -> Bytes {
+    let topic = TopicProduceData::default()
+        .with_name(StrBytes::from_static_str("output").into())
+        .with_partition_data(vec![PartitionProduceData::default()]);
+    let body = ProduceRequest::default().with_acks(-1);
+    request(correlation, &body.with_topic_data(vec![topic]))
+}
+
 fn produced(correlation: i32, code: i16) -> Bytes {
     let partition = PartitionProduceResponse::default()
         .with_base_offset(42)
         .with_error_code(code);
-    let topic = TopicProduceResponse::default().with_partition_responses(vec![partition]);
+    let topic = TopicProduceResponse::default()
+        .with_name(StrBytes::from_static_str("output").into())
+        .with_partition_responses(vec![partition]);
     response(
         correlation,
         VERSION,
@@ -208,14 +221,35 @@ fn unknown_apis_and_versions_pass_unchanged_and_the_fault_is_skipped() {
 }
 
 #[test]
-fn only_a_produce_request_without_acks_all_is_reported() {
-    let fixture = Fixture::new(RequestAction::ErrorResponse, |_| {});
-    fixture.heal();
-    let observations = fixture.proxy.observe_weak_acks().unwrap();
-    let link = fixture.connect();
-    for (correlation, acks, expected) in [(1, -1, 0), (2, 1, 1)] {
-        link.assert_unaffected(&produce(correlation, acks), &produced(correlation, 0));
-        assert_eq!(observations.try_iter().count(), expected);
+fn a_trace_tells_what_the_broker_did_from_what_the_client_was_told() {
+    use plimsoll_checkers::history::Outcome;
+    use plimsoll_checkers::history::trace::{Call, Reply};
+
+    for (action, outcome, is_told) in [
+        (RequestAction::ErrorResponse, Outcome::Ok, true),
+        (RequestAction::DropResponse, Outcome::Ok, false),
+        (RequestAction::RejectRequest, Outcome::Fail, true),
+        (RequestAction::ResetConnection, Outcome::Fail, false),
+    ] {
+        let fixture = Fixture::new(action, |_| {});
+        let requests = fixture.proxy.trace().unwrap();
+        let link = fixture.connect();
+        link.client.send(&[&produce_to_partition(1)]);
+        if link.broker.receive().is_some() {
+            link.broker.send(&[&produced(1, 0)]);
+        }
+        let seen = requests.recv_timeout(Duration::from_secs(30)).unwrap();
+        assert!(
+            matches!(seen.call, Call::Produce { acks: -1, .. }),
+            "{seen:?}"
+        );
+        assert_eq!(seen.outcome, outcome, "{action:?}");
+        assert_eq!(
+            matches!(seen.reply, Reply::Error { .. }),
+            is_told,
+            "{seen:?}"
+        );
+        assert_ne!(seen.reply, Reply::Ok);
     }
 }
 

@@ -7,7 +7,7 @@ use plimsoll_nemesis::schedule::script::ApplicationState;
 use super::MS;
 use super::group::{ApplicationOrders, ApplicationReport, GroupTracker};
 
-/// The default `auto.commit.interval.ms`, for an application without a reference.
+/// The default `auto.commit.interval.ms`. Such a timer can hide behind more frequent manual commits.
 const DEFAULT_COMMIT_INTERVAL_MS: u64 = 5_000;
 const DEFAULT_START_MS: u64 = 15_000;
 /// The other members learn of a rebalance at their next heartbeat, by default within 3 or 5 s.
@@ -21,16 +21,16 @@ const OVERDUE_NS: u64 = 5_000 * MS;
 
 impl GroupTracker {
     pub fn observe_application(&mut self, report: ApplicationReport) -> ApplicationOrders {
-        let is_frozen = self.is_frozen();
         let application = self.application.get_or_insert_default();
         if report.outputs > application.report.outputs {
             application.output_ns = self.now_ns;
         }
         application.report = report;
+        // The workload learns of these feeds only now.
+        application.report.awaits_backlog |= !application.orders.feeds.is_empty();
         ApplicationOrders {
             silenced: application.orders.silenced.clone(),
             feeds: std::mem::take(&mut application.orders.feeds),
-            is_frozen,
         }
     }
 
@@ -137,12 +137,32 @@ impl GroupTracker {
                     || self.now_ns - since_ns > interval_ns.saturating_mul(2);
                 unless(is_due, "no commit is due")
             }
-            ApplicationState::CommitInterval => {
-                let due_ns =
-                    since_ns.saturating_add(interval_ns + interval_ns / 5 + 2 * OBSERVATION_NS);
-                unless(self.now_ns >= due_ns, "the interval has not passed")
+            ApplicationState::CommitInterval => self.unless_passed(interval_ns, since_ns),
+            ApplicationState::SlowestCommit => {
+                let slowest_ms = self
+                    .application
+                    .as_ref()
+                    .and_then(|it| it.report.slowest_commit_ms);
+                let slowest_ms = slowest_ms.unwrap_or(0).max(DEFAULT_COMMIT_INTERVAL_MS);
+                self.unless_passed(slowest_ms.saturating_mul(MS), since_ns)
+            }
+            ApplicationState::BacklogFetched => {
+                let mut application = self.application.iter();
+                let is_due =
+                    application.any(|it| it.report.awaits_backlog || !it.orders.feeds.is_empty());
+                unless(!is_due, "no instance has fetched it")
+            }
+            ApplicationState::Idle => {
+                let output_ns = self.application.as_ref().map_or(0, |it| it.output_ns);
+                let is_quiet = output_ns.max(since_ns) + OBSERVATION_NS <= self.now_ns;
+                unless(is_quiet, "the output is still growing")
             }
         }
+    }
+
+    fn unless_passed(&self, interval_ns: u64, since_ns: u64) -> Option<String> {
+        let due_ns = since_ns.saturating_add(interval_ns + interval_ns / 5 + 2 * OBSERVATION_NS);
+        (self.now_ns < due_ns).then(|| "the interval has not passed".to_owned())
     }
 
     fn unbalanced(&self) -> Option<String> {

@@ -76,6 +76,10 @@ pub struct ApplicationReport {
     pub outputs: u64,
     /// The time between commits without faults, if it is known.
     pub commit_interval_ms: Option<u64>,
+    /// The longest time between commits without faults, if it is known.
+    pub slowest_commit_ms: Option<u64>,
+    /// Whether a backlog is still being sent, or no instance has fetched any of it.
+    pub awaits_backlog: bool,
     /// The time that an instance took to start without faults, if it is known.
     pub start_ms: Option<u64>,
 }
@@ -87,8 +91,6 @@ pub struct ApplicationOrders {
     pub silenced: BTreeSet<String>,
     /// The extra input that steps have asked for.
     pub feeds: Vec<Feed>,
-    /// Whether a partition has stopped making progress, so that the logs may become evidence.
-    pub is_frozen: bool,
 }
 
 #[derive(Debug, Default)]

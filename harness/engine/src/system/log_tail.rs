@@ -46,6 +46,47 @@ pub fn log_tail(log: &Path) -> String {
         .join("\n")
 }
 
+/// A few of the lines that a log has gained.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct LogNews {
+    /// The first lines that report an error.
+    pub errors: Vec<String>,
+    /// The last of the others.
+    pub lines: Vec<String>,
+}
+
+/// Reads the complete lines of an application's `log` from `position` on, and advances that.
+pub(super) fn log_news(log: &Path, position: &mut u64) -> LogNews {
+    let length = std::fs::metadata(log).map_or(*position, |it| it.len());
+    if length == *position {
+        return LogNews::default();
+    }
+    let mut text = tail(log, *position).unwrap_or_default();
+    let complete = text
+        .iter()
+        .rposition(|it| *it == b'\n')
+        .map_or(0, |at| at + 1);
+    *position = length.saturating_sub((text.len() - complete) as u64);
+    text.truncate(complete);
+    let text = strip_str(&String::from_utf8_lossy(&text)).to_string();
+    let lines = text.lines().filter(|it| !it.trim().is_empty());
+    let (errors, others): (Vec<_>, Vec<_>) = lines.partition(|it| reports_error(it));
+    let last = &others[others.len().saturating_sub(ERROR_LINES)..];
+    LogNews {
+        errors: errors.into_iter().take(ERROR_LINES).map(excerpt).collect(),
+        lines: last.iter().copied().map(excerpt).collect(),
+    }
+}
+
+/// Applications log in any format. The frames of a stack trace are indented or have a path.
+fn reports_error(line: &str) -> bool {
+    let text = line.to_lowercase();
+    let words = ["error", "exception", "fatal", "panic", "fail"];
+    let is_frame = line.starts_with(char::is_whitespace)
+        || !line.contains(char::is_whitespace) && line.contains('/');
+    !is_frame && words.iter().any(|it| text.contains(it))
+}
+
 fn is_error(line: &&str) -> bool {
     ERROR_MARKERS.iter().any(|word| line.contains(word))
 }
@@ -99,6 +140,22 @@ pub fn excerpt(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn news_has_each_complete_line_once_and_no_stack_frame_as_an_error() {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let first = "started\nsend failed\n\tat ErrorHandler\nhalf";
+        std::fs::write(&log, first).unwrap();
+        let mut position = 0;
+        let news = log_news(log.path(), &mut position);
+        assert_eq!(
+            (news.errors, news.lines.len()),
+            (vec!["send failed".to_owned()], 2)
+        );
+        std::fs::write(&log, format!("{first} a line\n")).unwrap();
+        assert_eq!(log_news(log.path(), &mut position).lines, ["half a line"]);
+        assert_eq!(log_news(log.path(), &mut position), LogNews::default());
+    }
 
     #[test]
     fn the_exit_cause_is_the_root_cause_of_the_last_error() {

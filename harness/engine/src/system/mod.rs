@@ -18,7 +18,7 @@ pub use definition::{DataDir, System};
 pub use instances::{Instance, InstanceProcess, InstanceStatus, Instances, Launch, Pipes};
 pub use layout::{Layout, NodeSpec, Ports};
 pub use lifetime::die_with_thread;
-pub use log_tail::{excerpt, exit_cause, log_tail};
+pub use log_tail::{LogNews, excerpt, exit_cause, log_tail};
 pub use machine::{DISK_SERVER, MachineSetup, disk_server};
 pub use node_set::{AttachedNode, NodeSet, RunningNodes};
 pub use process::Node;

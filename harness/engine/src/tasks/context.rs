@@ -89,6 +89,12 @@ impl TaskContext {
         })
     }
 
+    /// Returns the time of `instant`, in nanoseconds since the start of the run.
+    pub fn time_ns(&self, instant: Instant) -> u64 {
+        let ago_ns = u64::try_from(instant.elapsed().as_nanos()).unwrap_or(u64::MAX);
+        self.now_ns().saturating_sub(ago_ns)
+    }
+
     /// Returns the current phase.
     pub fn phase(&self) -> Phase {
         self.shared.phase.borrow().unwrap_or(Phase::Setup)

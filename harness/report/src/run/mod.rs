@@ -33,6 +33,7 @@ pub use log::ORDER_ANOMALIES;
 pub use storage::FUSE_LATENCY_NOTE;
 
 const FIGURE_CSS: &str = concat!(
+    include_str!("../../assets/sequence.css"),
     include_str!("../../assets/timeline.css"),
     include_str!("../../assets/witness.css")
 );

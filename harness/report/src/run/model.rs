@@ -14,15 +14,18 @@ use super::{findings, headline};
 use crate::document::{Block, Document, Fact, Headline, Section, Status, Table};
 use crate::events::{fault_label, summarize_faults};
 use crate::numbers::{NOT_MEASURED, count, duration_ms, elapsed, measured, outage_ms};
-use crate::row;
 use crate::text::{join, text_if};
+use crate::{diagnosis, row};
 
 pub(super) fn document(context: &Context<'_>, verdict: &ModelVerdict) -> Document {
     let mut document = Document::new(headline(context, verdict));
     let notes = verdict.notes.iter().map(|note| format!("Note: {note}."));
     document.summary.extend(notes.map(Block::Note));
+    let diagnoses = verdict.diagnoses.iter();
+    let diagnoses = diagnoses.flat_map(|it| diagnosis::of_run(it, context.is_page()));
     document.sections = vec![
         Section::new("", vec![Block::Metrics(metrics(context, verdict))]),
+        Section::new("Diagnosis", diagnoses.collect()),
         context.timeline(String::new()),
         operations(context),
         faults(context),

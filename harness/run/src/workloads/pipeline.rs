@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use anyhow::Context;
-use plimsoll_clusters::BoundWorkload;
+use plimsoll_clusters::{BoundWorkload, Proxy};
 use plimsoll_workloads::PipelineKind;
 use plimsoll_workloads::app::App;
 use plimsoll_workloads::group::GroupSubject;
@@ -32,6 +32,7 @@ pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkloa
         input_choice: run.options.input_choice(),
         output_choice: run.options.output_choice(),
         reference: read_reference(run.options)?,
+        declared: run.options.declared(),
         warms_up: run.options.warm_up,
     };
     settings.setup_limit_ms += settings.settle_limit_ms + SETUP_MARGIN_MS;
@@ -43,11 +44,17 @@ pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkloa
         }),
         PipelineKind::Txn => Rc::new(transactions(run)?),
     };
+    let proxy = run
+        .cluster
+        .proxy
+        .as_ref()
+        .filter(|_| run.options.is_traced());
     let workload = PipelineWorkload {
         config: Rc::new(config),
         subject,
         instances: run.cluster.instances.clone(),
         client: run.cluster.kafka_client(&run.options.topic),
+        requests: proxy.and_then(Proxy::trace).map(Rc::new),
     };
     Ok(bind_async(run, Rc::new(workload), settings))
 }

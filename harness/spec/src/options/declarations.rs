@@ -171,6 +171,8 @@ declare_options! {
             => "record-template", RecordTemplate::from_str, value("TEXT").text();
         /// Replay these records instead: a file with one per line, or a directory with one per file
         InputFile input_file: PathBuf => "input-file", parse::path, value("PATH");
+        /// Shell command that stores the inputs that it reads, one per line, for a source other than a topic
+        InputCommand input_command: String => "input-command", parse::command, value("COMMAND").text();
         /// Where an output has its id: value, key, header:NAME, json:POINTER or regex:PATTERN
         OutputId output_id: OutputId = "value" => "output-id", OutputId::from_str, value("SOURCE").text();
         /// Shell command that prints one line per output, for a sink other than a topic
@@ -184,6 +186,12 @@ declare_options! {
         Reference reference: PathBuf => "reference", parse::path, value("FILE").tuning();
         /// Fields of the output that may differ from the runs without faults, such as /cache_hit
         IgnoreFields ignore_fields: String => "ignore-fields", parse::fields, value("FIELD,...").list().tuning();
+        /// Number of outputs that each input must have. By default, the runs without faults show it
+        OutputsPerInput outputs_per_input: u32 => "outputs-per-input", number::<u32>(1..=1000), value("N").tuning();
+        /// Topics in which an input waits for another attempt, even if nothing reads them during the test
+        RetryTopics retry_topics: String => "retry-topics", parse::topics, value("TOPIC,...").list().tuning();
+        /// Topics in which an input has ended, even if something consumes them
+        DeadLetterTopics dead_letter_topics: String => "dead-letter-topics", parse::topics, value("TOPIC,...").list().tuning();
         /// Wait for the application's first output before the faults start, instead of only for its group
         WarmUp warm_up: bool = "true" => "warm-up", boolean, switch().tuning();
     }
@@ -200,7 +208,7 @@ declare_options! {
         /// When members commit: before or after processing, after it without waiting (async), or
         /// with enable.auto.commit
         Commit commit: CommitMode = "after"
-            => "commit", CommitMode::from_str, value("WHEN").one_of(CommitMode::NAMES);
+            => "commit", CommitMode::from_str, value("WHEN").one_of(CommitMode::NAMES).tuning();
         /// Rebalance protocol: eager, cooperative (KIP-429) or consumer (KIP-848, requires Kafka 4)
         Rebalance rebalance: RebalanceProtocol = "eager" => "rebalance", RebalanceProtocol::from_str,
             value("PROTOCOL").one_of(RebalanceProtocol::NAMES).tuning();

@@ -87,13 +87,22 @@ pub(super) fn topic(text: &str) -> Result<String, String> {
 
 /// Parses topic names, or the address of another kind of input.
 pub(super) fn input(text: &str) -> Result<String, String> {
-    if !InputChoice(text.to_owned()).properties().is_consumed {
+    let choice = InputChoice {
+        target: text.to_owned(),
+        command: None,
+    };
+    if !choice.properties().is_consumed {
         return Ok(text.to_owned());
     }
     if text.contains("://") {
         let examples = InputChoice::examples().join(" or ");
         return Err(format!("expected a topic, or a URL such as {examples}"));
     }
+    topics(text)
+}
+
+/// Parses comma-separated topic names.
+pub(super) fn topics(text: &str) -> Result<String, String> {
     let names = text.split(',').map(|name| topic(name.trim()));
     Ok(names.collect::<Result<Vec<_>, _>>()?.join(","))
 }

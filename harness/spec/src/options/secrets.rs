@@ -9,8 +9,9 @@ use super::declarations::{Key, Options, Setting};
 use crate::run_spec::RunSpec;
 
 /// Kafka settings are not among these, because they are refused if they contain a secret.
-const COMMANDS: [Key; 5] = [
+const COMMANDS: [Key; 6] = [
     Key::App,
+    Key::InputCommand,
     Key::OutputCommand,
     Key::SetupCommand,
     Key::CheckCommand,

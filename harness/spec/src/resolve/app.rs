@@ -5,7 +5,7 @@ use plimsoll_checkers::history::pipeline::AppSettings;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_workloads::PipelineKind;
 use plimsoll_workloads::app::{AppConfig, OutputId, have_ids, read_samples};
-use plimsoll_workloads::pipeline::{InputChoice, OutputChoice};
+use plimsoll_workloads::pipeline::{Declared, InputChoice, OutputChoice};
 
 use crate::options::Options;
 
@@ -15,9 +15,39 @@ impl Options {
         self.workload.pipeline() == Some(PipelineKind::App)
     }
 
+    /// Returns whether a proxy records the subject's requests. A compose service bypasses it.
+    pub fn is_traced(&self) -> bool {
+        self.is_app() && self.app_service.is_none()
+    }
+
+    /// Returns what the user has declared about the application.
+    pub fn declared(&self) -> Declared {
+        let names = |list: &Option<String>| {
+            let names = list.iter().flat_map(|it| it.split(','));
+            names.map(str::to_owned).collect()
+        };
+        Declared {
+            outputs_per_input: self.outputs_per_input,
+            retry_topics: names(&self.retry_topics),
+            dead_letter_topics: names(&self.dead_letter_topics),
+        }
+    }
+
+    /// Returns whether runs of the application cannot meet outside their clusters.
+    pub fn is_self_contained(&self) -> bool {
+        self.input_choice().properties().is_consumed
+            && self.output_choice().properties().is_in_cluster
+            && !self.may_have_dependencies()
+            && self.setup_command.is_none()
+            && self.check_command.is_none()
+    }
+
     /// Returns how the inputs reach the subject.
     pub fn input_choice(&self) -> InputChoice {
-        InputChoice(self.input.clone().unwrap_or_default())
+        InputChoice {
+            target: self.input.clone().unwrap_or_default(),
+            command: self.input_command.clone(),
+        }
     }
 
     /// Returns where the subject writes its results, if its workload has any.
@@ -28,9 +58,12 @@ impl Options {
         }
     }
 
-    /// Returns whether each run starts with an empty output.
+    /// Returns whether each run starts with an empty source and an empty output.
     pub fn can_start_afresh(&self) -> bool {
-        self.output_choice().properties().is_in_cluster || self.setup_command.is_some()
+        let description = self.input_choice().properties().description;
+        let is_new = self.output_choice().properties().is_in_cluster
+            && description.is_none_or(|it| !it.is_stored_first);
+        is_new || self.setup_command.is_some()
     }
 
     /// Returns whether faults on dependencies may find a target. Only the cluster knows the services
@@ -60,6 +93,7 @@ impl Options {
                 ordered: self.ordered,
                 input: self.input_choice().properties().description,
                 dependencies: dependencies.to_vec(),
+                outputs_per_input: self.outputs_per_input,
             },
             template: self.record_template.clone(),
             samples,
@@ -79,6 +113,8 @@ impl Options {
             "tests one application; remove --app or --app-service"
         } else if self.output_command.is_some() && self.output.is_some() {
             "reads one output; remove --output or --output-command"
+        } else if self.input_command.is_some() && self.input.is_some() {
+            "has one input; remove --input or --input-command"
         } else if holds_lines && matches!(self.output_id, OutputId::Key | OutputId::Header(_)) {
             "reads this output as lines, which have no key or header; use --output-id json:POINTER or regex:PATTERN"
         } else if self.input_file.is_some()

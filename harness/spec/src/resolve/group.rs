@@ -55,7 +55,7 @@ impl Options {
     fn group_setting_conflict(&self, name: &str, value: &str) -> Option<&'static str> {
         let is_cooperative = self.rebalance == RebalanceProtocol::Cooperative;
         Some(match name {
-            "enable.auto.commit" => "use --commit",
+            "enable.auto.commit" => "use `commit`",
             "group.protocol" => "use `rebalance`",
             "auto.offset.reset" if value != "earliest" => "members must read every record",
             "session.timeout.ms" | "heartbeat.interval.ms" | "partition.assignment.strategy"

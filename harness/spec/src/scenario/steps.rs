@@ -25,7 +25,8 @@ pub(super) const ACTIONS: [&str; 11] = [
 ];
 const CONDITIONS: &str = "serving, isr-full, isr-shrinks, in-isr, out-of-isr, catching-up, \
                           leader-changes, leader, not-leader, acknowledged, writes, consumed, operations, \
-                          processing, progress, rebalancing, rebalanced, before-commit, commit-interval";
+                          processing, progress, rebalancing, rebalanced, before-commit, commit-interval, \
+                          slowest-commit, backlog-fetched, idle";
 /// The value of `heal` that means every active fault.
 pub(super) const ALL_FAULTS: &str = "all";
 

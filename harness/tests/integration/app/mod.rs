@@ -50,10 +50,11 @@ fn explains_the_loss_of_records_that_were_committed_before_a_crash() {
     assert_eq!(loss["attribution"], "application");
     assert_eq!(loss["count"], found["lost_acked"]);
     assert!((loss["first_id"].as_u64()..=loss["last_id"].as_u64()).contains(&Some(300)));
-    let message = loss["message"].as_str().unwrap();
+    let diagnosed = &found["diagnoses"][0];
+    assert_eq!(diagnosed["diagnosis"], "committed-before-work");
     assert!(
-        message.contains("committed") && message.contains("exit status: 9"),
-        "{message}"
+        diagnosed["life"].to_string().contains("exit status: 9"),
+        "{diagnosed}"
     );
 
     let stored = verdict(
@@ -61,6 +62,7 @@ fn explains_the_loss_of_records_that_were_committed_before_a_crash() {
         1,
     );
     assert_eq!(stored["anomalies"], found["anomalies"]);
+    assert_eq!(stored["diagnoses"], found["diagnoses"]);
 }
 
 #[test]
@@ -113,18 +115,46 @@ fn reads_several_topics_and_excuses_only_the_retries_that_still_wait() {
         require_python("confluent_kafka"),
         fixture_path("apps/retrying.py"),
     );
-    for (mode, code) in [("keep", 0), ("drop", 1)] {
+    // The topic is called `shop-dlt`, which must not excuse anything.
+    for (mode, declared, code) in [
+        ("keep", "", 0),
+        ("drop", "", 1),
+        ("drop", "--set dead-letter-topics=shop-dlt", 0),
+    ] {
         let options = format!(
-            "{SMALL} --input orders,refunds --app-instances 1 --faults none --time-limit 3 --set reference=none"
+            "{SMALL} --input orders,refunds --app-instances 1 --faults none --time-limit 3 --set reference=none {declared}"
         );
         let app = format!("{python:?} {script:?} {mode}");
         let verdict = verdict(&mut test_app(&Sandbox::new(), &app, &options), code);
         let text = verdict.to_string();
+        assert_eq!(text.contains("in topic shop-dlt"), code == 0, "{text}");
         assert_eq!(
-            text.contains("in topic shop-retry"),
-            mode == "keep",
+            text.contains("dropped-from-side-topic"),
+            code == 1,
             "{text}"
         );
-        assert_eq!(text.contains("of refunds-"), mode == "drop", "{text}");
+    }
+}
+
+#[test]
+#[ignore = "requires confluent-kafka"]
+fn a_shipper_of_a_file_that_resumes_after_a_restart_has_stalled_and_lost_nothing() {
+    let (python, script) = (
+        require_python("confluent_kafka"),
+        fixture_path("apps/shipper.py"),
+    );
+    for (mode, code) in [("steady", 0), ("stall", 1)] {
+        let sandbox = Sandbox::new();
+        let options = format!(
+            "{SMALL} --app-instances 1 --faults none --time-limit 3 --set reference=none --set settle-limit=18s"
+        );
+        let mut command = test_app(&sandbox, &format!("{python:?} {script:?} {mode}"), &options);
+        let found = verdict(command.args(["--input-command", "cat >> app.log"]), code);
+        assert_eq!(found["lost_acked"], 0);
+        assert_eq!(
+            found["diagnoses"][0]["diagnosis"] == "stalled",
+            code == 1,
+            "{found}"
+        );
     }
 }

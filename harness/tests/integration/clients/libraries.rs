@@ -62,7 +62,7 @@ fn what_a_library_lacks_is_refused_before_the_cluster_starts() {
     );
     assert_refused(
         "kafkajs",
-        "--workload group --commit async",
+        "--workload group --set commit=async",
         64,
         "asynchronous commits",
     );

@@ -40,6 +40,13 @@ pub struct AppConfig {
     pub check_command: Option<String>,
 }
 
+impl AppConfig {
+    /// Returns the value of the input `id`.
+    pub fn value(&self, id: i64) -> Vec<u8> {
+        samples::render(&self.samples, id).unwrap_or_else(|| self.template.render(id).into())
+    }
+}
+
 /// An application under test.
 pub struct App {
     config: AppConfig,
@@ -49,11 +56,6 @@ impl App {
     /// Creates the subject. Nothing is started yet.
     pub fn new(config: AppConfig) -> Self {
         Self { config }
-    }
-
-    fn value(&self, id: i64) -> Vec<u8> {
-        samples::render(&self.config.samples, id)
-            .unwrap_or_else(|| self.config.template.render(id).into())
     }
 }
 
@@ -81,7 +83,7 @@ impl Subject for App {
     fn encode(&self, id: i64, default: Record) -> Record {
         Record {
             key: default.key,
-            value: Some(self.value(id)),
+            value: Some(self.config.value(id)),
             headers: vec![(ID_HEADER.to_owned(), id.to_string().into())],
         }
     }
@@ -123,7 +125,7 @@ impl Subject for App {
         }
         let by_value = template
             .id_in(&value)
-            .or_else(|| envelope::find_input(&value, &|id| self.value(id)));
+            .or_else(|| envelope::find_input(&value, &|id| self.config.value(id)));
         by_value.map_or_else(|| self.output_ids(record), |id| vec![id])
     }
 

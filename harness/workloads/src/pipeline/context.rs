@@ -14,7 +14,7 @@ use plimsoll_nemesis::schedule::script::Feed;
 use super::input::PipelineInput;
 use super::output::OutputReader;
 use super::topic::Topic;
-use super::{PipelineConfig, PipelineWorkload, Subject};
+use super::{PipelineConfig, PipelineWorkload, SeenRequests, Subject};
 use crate::clients::groups::CoordinatorKey;
 
 /// The latest observations.
@@ -26,14 +26,30 @@ pub(super) struct Observed {
     pub listed_groups: BTreeMap<String, bool>,
     pub state: Option<GroupState>,
     pub committed: Offsets,
+    /// The offset after the highest that an instance has fetched, in any topic.
+    pub fetched: Offsets,
     pub ends: EndOffsets,
     pub coordinators: BTreeMap<CoordinatorKey, NodeIndex>,
     /// The instances that a long pause or partition keeps from the brokers.
     pub silenced: BTreeSet<String>,
     /// The extra input that the scenario has asked for.
     pub feeds: Vec<Feed>,
+    pub backlog: Backlog,
+    /// How far each instance's log has been recorded, in bytes, and when, in nanoseconds.
+    pub logs: BTreeMap<String, (u64, u64)>,
     /// The topics that the application has not written.
     pub foreign_topics: BTreeSet<String>,
+}
+
+/// The progress of the last backlog.
+#[derive(Default)]
+pub(super) enum Backlog {
+    /// None has been asked for, or it has been fetched.
+    #[default]
+    Done,
+    Sending,
+    /// It has been sent, and begins at these offsets.
+    Sent(Offsets),
 }
 
 /// A [`Subject`]'s view of the run. Clones are cheap.
@@ -53,6 +69,7 @@ pub struct PipelineContext {
     /// That topic, and then any other input.
     pub(super) inputs: Rc<[Rc<Topic>]>,
     pub(super) output: Option<Rc<Topic>>,
+    pub(super) requests: Option<Rc<SeenRequests>>,
     pub(super) observed: Rc<RefCell<Observed>>,
 }
 
@@ -73,6 +90,7 @@ impl PipelineContext {
             input: Rc::clone(&inputs[0]),
             inputs,
             output: workload.config.output.as_ref().map(topic),
+            requests: workload.requests.clone(),
             observed: Rc::new(RefCell::new(observed)),
             tasks,
         }
@@ -81,6 +99,44 @@ impl PipelineContext {
     /// Returns the group's last observed offsets, with -1 for a partition that has no commit.
     pub fn committed(&self) -> Offsets {
         self.observed.borrow().committed.clone()
+    }
+
+    /// Returns whether a trace shows that an instance has fetched an input.
+    pub(super) fn has_fetched(&self) -> bool {
+        self.observed
+            .borrow()
+            .fetched
+            .keys()
+            .any(|key| self.is_input(key))
+    }
+
+    /// Returns whether the subject fetches its input and keeps its offsets elsewhere.
+    pub(super) fn keeps_own_offsets(&self) -> bool {
+        let observed = self.observed.borrow();
+        let will_commit = match &self.config.reference {
+            Some(reference) if reference.inputs > 0 => reference.commit_interval_ms.is_some(),
+            _ => observed.state.iter().any(|it| !it.members.is_empty()),
+        };
+        !will_commit && observed.committed.values().all(|it| *it <= 0) && self.has_fetched()
+    }
+
+    /// Returns how far the subject has got in its input: its commits, or else its fetches.
+    pub(super) fn position(&self) -> Offsets {
+        match self.keeps_own_offsets() {
+            true => self.observed.borrow().fetched.clone(),
+            false => self.committed(),
+        }
+    }
+
+    /// Returns whether a backlog is still being sent, or a trace shows that none of it was fetched.
+    pub(super) fn awaits_backlog(&self) -> bool {
+        let observed = self.observed.borrow();
+        let is_fetched = |(key, start)| observed.fetched.get(key) > Some(start);
+        match &observed.backlog {
+            Backlog::Done => !observed.feeds.is_empty(),
+            Backlog::Sending => true,
+            Backlog::Sent(starts) => !observed.feeds.is_empty() || !starts.iter().any(is_fetched),
+        }
     }
 
     /// Returns the last observed end offsets of the input and the output.

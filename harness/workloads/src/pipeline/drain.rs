@@ -1,5 +1,6 @@
 //! Waits until the subject has processed all input, so that a missing output is a loss.
 //!
+//! Its position is what it has committed, or what it has fetched if it keeps its offsets elsewhere.
 //! Committed offsets alone do not prove that: a subject that commits early may still hold records.
 //! Its output must also stay quiet, and for much longer if some of it is missing.
 
@@ -8,17 +9,16 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use plimsoll_checkers::history::events::Settled;
 use plimsoll_checkers::history::pipeline::{Drain, EndOffsets, Observation, Offsets};
+use plimsoll_engine::system::Instance;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::feeder::{Feeder, Missing};
 use super::group_observer::{is_rebalancing, owned};
-use super::{PipelineContext, reference, supervision};
+use super::pacing::{QUIET, SLOW_INTERVAL};
+use super::{PipelineContext, reference, restart, supervision};
 use crate::PipelineKind;
 
-const INTERVAL: Duration = Duration::from_millis(500);
-/// The quiet period if no output is missing. It gives duplicates time to arrive.
-const QUIET: Duration = Duration::from_secs(2);
-/// The shortest quiet period otherwise. librdkafka waits up to 10 s before it reconnects.
+/// The shortest quiet period if an output is missing. librdkafka waits up to 10 s before it reconnects.
 const QUIET_IF_MISSING: Duration = Duration::from_secs(12);
 /// A subject that keeps making progress gets this many settle limits.
 const LIMITS_MAX: u32 = 4;
@@ -34,7 +34,8 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()>
         true => await_subject(cx, feeder).await?.err(),
         false => Some("the cluster did not recover".to_owned()),
     };
-    if reason.is_some() && cx.config.kind == PipelineKind::App {
+    if cx.config.kind == PipelineKind::App {
+        cx.instances.iter().for_each(Instance::save_log);
         supervision::record_logs(cx);
     }
     let drain = Drain {
@@ -50,7 +51,7 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()>
 
 async fn settle(cx: &PipelineContext, feeder: &mut Feeder) {
     loop {
-        sleep(INTERVAL).await;
+        sleep(SLOW_INTERVAL).await;
         let lagging = cx.tasks.with_cluster(|cluster| cluster.first_not_in_sync());
         if lagging.await.is_none() {
             break;
@@ -73,7 +74,8 @@ struct Position {
 async fn await_subject(cx: &PipelineContext, feeder: &Feeder) -> Result<Result<(), String>> {
     let start = Instant::now();
     let (mut position, mut moved, mut rebalanced) = (Position::default(), start, start);
-    let mut missing = None;
+    // The outer option is empty until the output has been read at this position.
+    let mut missing: Option<Option<Missing>> = None;
     let crashes = || {
         cx.instances
             .iter()
@@ -82,10 +84,10 @@ async fn await_subject(cx: &PipelineContext, feeder: &Feeder) -> Result<Result<(
     };
     let mut crashes_at_commit = crashes();
     loop {
-        sleep(INTERVAL).await;
+        sleep(SLOW_INTERVAL).await;
         let current = Position {
             progress: cx.output_reader.count(cx).await?,
-            committed: cx.committed(),
+            committed: cx.position(),
             ends: cx.end_offsets(),
         };
         if current.committed != position.committed {
@@ -129,39 +131,25 @@ async fn await_subject(cx: &PipelineContext, feeder: &Feeder) -> Result<Result<(
                     .iter()
                     .any(|it| !it.passed_topics.is_empty()),
             // Without faults there is no backoff to wait for, and the shutdown flushes any buffer.
-            may_be_buffering: missing == Some(Missing::Newest) && !cx.is_recording(),
-            is_complete: missing == Some(Missing::Nothing),
+            may_be_buffering: missing.iter().flatten().any(|it| it.has_newest)
+                && !cx.is_recording(),
+            is_complete: missing == Some(None),
             must_commit: cx.config.kind != PipelineKind::App,
+            has_committed: cx.committed().values().any(|it| *it > 0),
         };
         if missing.is_none() && status.quiet >= QUIET {
             missing = Some(match cx.config.kind {
                 PipelineKind::App => reference::missing_output(cx, feeder).await?,
                 // The harness drives these subjects, and they hold no output after a commit.
-                PipelineKind::Group | PipelineKind::Txn => Missing::Nothing,
+                PipelineKind::Group | PipelineKind::Txn => None,
             });
         } else if let Some(result) = status.decide(cx.settle_limit()) {
-            if result.is_ok() && missing == Some(Missing::Newest) {
-                return Ok(shut_down(cx).await);
-            }
-            return Ok(result);
+            return match missing.flatten().filter(|_| result.is_ok()) {
+                Some(missing) => restart::run(cx, feeder, &missing).await,
+                None => Ok(result),
+            };
         }
     }
-}
-
-/// A buffer that is flushed by size never fills once the input ends. A graceful shutdown either
-/// flushes it or proves that its records are lost.
-async fn shut_down(cx: &PipelineContext) -> Result<(), String> {
-    cx.instances.stop();
-    let exited = async {
-        while cx.instances.is_any_running() {
-            sleep(INTERVAL).await;
-        }
-    };
-    timeout(cx.settle_limit(), exited)
-        .await
-        .map_err(|_| "the application may still hold output, and did not shut down".to_owned())?;
-    sleep(QUIET).await;
-    Ok(())
 }
 
 /// The input is written without transactions, so no offset is a marker that consumers skip.
@@ -189,6 +177,7 @@ struct Status {
     is_complete: bool,
     /// False for an application, which may store its offsets elsewhere.
     must_commit: bool,
+    has_committed: bool,
 }
 
 impl Status {
@@ -210,10 +199,17 @@ impl Status {
         } else {
             limit
         };
+        let lacks_only_commits =
+            self.is_complete && !self.must_commit && !self.has_open_transactions;
+        let limit = match lacks_only_commits && !self.has_committed {
+            // Kafka Streams makes its first commit after a third of the default limit.
+            true => limit * 2 / 5,
+            false => limit,
+        };
         if self.quiet < limit && self.waited < LIMITS_MAX * limit {
             return None;
         }
-        if self.is_complete && !self.must_commit && !self.has_open_transactions {
+        if lacks_only_commits {
             return Some(Ok(()));
         }
         Some(Err(format!(

@@ -5,11 +5,9 @@ use plimsoll_checkers::history::pipeline::{FINAL_READER, Observation};
 use plimsoll_checkers::history::{Outcome, ReadInfo, Value};
 
 use super::feeder::Feeder;
+use super::pacing::IDS_PER_ENTRY;
 use super::visibility::PartitionLog;
 use super::{PipelineContext, Record, other_topics, reference};
-
-/// Keeps each line of the history far below its size limit.
-const IDS_PER_POLL: usize = 1000;
 
 pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     let ids = |record: &Record| Vec::from_iter(feeder.id_of(record));
@@ -79,7 +77,7 @@ fn polls(visible: &[(i64, i64)]) -> Vec<Vec<(i64, i64)>> {
     let mut polls: Vec<Vec<_>> = Vec::new();
     for record in visible.chunk_by(|a, b| a.0 == b.0) {
         match polls.last_mut() {
-            Some(poll) if poll.len() < IDS_PER_POLL => poll.extend_from_slice(record),
+            Some(poll) if poll.len() < IDS_PER_ENTRY => poll.extend_from_slice(record),
             _ => polls.push(record.to_vec()),
         }
     }

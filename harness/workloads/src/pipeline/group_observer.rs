@@ -1,31 +1,28 @@
 //! Discovers the subject's group, and records its committed offsets and members.
 
-use std::time::Duration;
-
 use plimsoll_checkers::history::pipeline::{
     CommittedOffsets, GroupMember, GroupState, Observation, Offsets,
 };
 use plimsoll_engine::session::{GroupReport, NodeIndex};
 
 use super::PipelineContext;
+use super::pacing::{POLL_INTERVAL, SLOW_INTERVAL};
 use crate::PipelineKind;
 use crate::clients::groups::{CoordinatorKey, GroupRequest, GroupResponse, MemberDescription};
 
-const INTERVAL: Duration = Duration::from_millis(100);
-const DISCOVERY_INTERVAL: Duration = Duration::from_millis(300);
 /// Unchanged offsets are recorded this often, because they can prove that a commit was lost.
 const REPEAT_NS: u64 = 1_000_000_000;
 
 pub(super) fn spawn(cx: &PipelineContext) {
     for node in cx.brokers() {
-        cx.repeat(DISCOVERY_INTERVAL, async move |cx| {
+        cx.repeat(SLOW_INTERVAL, async move |cx| {
             if cx.observed.borrow().group.is_none() {
                 discover(cx, node).await;
             }
         });
     }
     let mut recorded = CommittedOffsets::default();
-    cx.repeat(INTERVAL, async move |cx| {
+    cx.repeat(POLL_INTERVAL, async move |cx| {
         if let Some((group, node)) = coordinator(cx) {
             observe_offsets(cx, node, &group, &mut recorded).await;
             observe_members(cx, node, &group).await;

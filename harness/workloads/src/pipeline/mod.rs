@@ -13,7 +13,9 @@ mod group_observer;
 mod input;
 mod other_topics;
 mod output;
+mod pacing;
 mod reference;
+mod restart;
 mod routing;
 pub(crate) mod shell;
 mod startup;
@@ -21,6 +23,7 @@ mod subject;
 mod supervision;
 mod topic;
 mod topic_reader;
+mod trace;
 mod visibility;
 
 use std::rc::Rc;
@@ -38,8 +41,10 @@ pub(crate) use self::compacted::CompactedTopic;
 pub use self::context::PipelineContext;
 use self::feeder::Feeder;
 pub use self::input::{InputChoice, InputProperties, REQUEST_TIMEOUT};
+pub use self::other_topics::Declared;
 pub use self::output::{OutputChoice, OutputProperties};
 pub use self::subject::Subject;
+pub use self::trace::{SeenRequest, SeenRequests};
 pub use crate::clients::records::Record;
 use crate::clients::{NewTopic, RecordFormat};
 use crate::transport::KafkaClient;
@@ -68,6 +73,8 @@ pub struct PipelineConfig {
     pub output_choice: OutputChoice,
     /// What an application does without faults, if that is known or being recorded.
     pub reference: Option<Reference>,
+    /// What the user has declared about an application.
+    pub declared: Declared,
     /// Whether the faults wait for the subject's first output, and not only for its group.
     pub warms_up: bool,
 }
@@ -93,6 +100,8 @@ pub struct PipelineWorkload {
     pub instances: Instances,
     /// The client for the workload's own requests.
     pub client: KafkaClient,
+    /// The requests of the instances, if a proxy traces them.
+    pub requests: Option<Rc<SeenRequests>>,
 }
 
 impl PipelineWorkload {
@@ -103,6 +112,7 @@ impl PipelineWorkload {
         group_observer::spawn(cx);
         if self.config.kind == PipelineKind::App {
             supervision::spawn(cx);
+            trace::spawn(cx);
             reference::record(cx);
             other_topics::exclude_existing(cx).await?;
         }
@@ -133,6 +143,7 @@ impl PipelineWorkload {
         self.subject.after_drain(cx).await?;
         cx.tasks.begin_final_read();
         final_read::run(cx, &feeder).await?;
+        trace::record(cx);
         self.subject.final_read(cx).await
     }
 }

@@ -1,13 +1,15 @@
 //! Finds inputs in the topics that an application writes besides its output, such as dead letters.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use plimsoll_checkers::history::pipeline::{Diverted, Offsets};
+use plimsoll_checkers::history::pipeline::{Diverted, Offsets, SideRole};
 use tokio::time::{Instant, sleep};
 
 use super::PipelineContext;
 use super::group_observer::list_groups;
+use super::pacing::{IDS_PER_ENTRY, SLOW_INTERVAL};
 use super::topic::Topic;
 use super::topic_reader::read_topic;
 use crate::PipelineKind;
@@ -15,11 +17,19 @@ use crate::clients::records::Isolation;
 use crate::clients::{Request, Response};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
-const BACKOFF: Duration = Duration::from_millis(250);
-const DEAD_LETTER_NAMES: [&str; 5] = ["dlt", "dlq", "dead", "error", "fail"];
-const IDS_PER_ENTRY: usize = 1_000;
 /// A cluster with more topics has other users, so none of its topics is taken for the application's.
 const EXISTING_MAX: usize = 50;
+
+/// What the user has declared about an application. It overrides what its runs suggest.
+#[derive(Clone, Debug, Default)]
+pub struct Declared {
+    /// The number of outputs that each input must have.
+    pub outputs_per_input: Option<u32>,
+    /// The topics in which an input waits for another attempt, until a group commits it.
+    pub retry_topics: BTreeSet<String>,
+    /// The topics in which an input has ended, even if something consumes them.
+    pub dead_letter_topics: BTreeSet<String>,
+}
 
 /// Excludes the topics that have records before the application starts. They belong to someone else.
 pub(super) async fn exclude_existing(cx: &PipelineContext) -> Result<()> {
@@ -35,42 +45,64 @@ pub(super) async fn exclude_existing(cx: &PipelineContext) -> Result<()> {
     Ok(())
 }
 
-/// Returns the ids of the inputs in each other topic. A retry topic counts only with the records that
-/// still wait in it: one that was consumed again must have ended up elsewhere.
+/// Returns the ids of the inputs in each other topic, by what became of them there.
 pub(super) async fn read(cx: &PipelineContext) -> Result<Vec<Diverted>> {
     let mut diverted = Vec::new();
     for topic in list(cx).await? {
         find_leaders(cx, &topic).await;
-        // Commits cannot tell the two apart, because Spring also consumes its dead letters, to log them.
-        let name = topic.name.to_lowercase();
-        let has_dead_letters = DEAD_LETTER_NAMES.iter().any(|it| name.contains(it));
-        let is_waiting = name.contains("retry") && !has_dead_letters;
-        let consumed = match is_waiting {
-            true => retry(cx, async || consumed(cx, &topic).await).await.with_context(|| format!("a broker does not report the offsets of its groups, so it is unknown which records still wait in topic {}", topic.name))?,
-            false => Offsets::new(),
-        };
-        for mut log in read_topic(cx, &topic, &|record| cx.subject.diverted_ids(record)).await {
+        let consumed = retry(cx, async || consumed(cx, &topic).await).await;
+        let consumed = consumed.with_context(|| {
+            format!(
+                "a broker does not report the offsets of its groups, so it is unknown which records still wait in topic {}",
+                topic.name
+            )
+        })?;
+        let unconsumed = unconsumed_role(cx, &topic, &consumed);
+        for log in read_topic(cx, &topic, &|record| cx.subject.diverted_ids(record)).await {
             if let Some(error) = log.summary.error {
                 bail!("cannot read {}: {error}", log.summary.key);
             }
-            let first = consumed.get(&log.summary.key).copied().unwrap_or(0);
-            log.visible.retain(|(offset, _)| *offset >= first);
-            diverted.extend(log.visible.chunks(IDS_PER_ENTRY).map(|records| Diverted {
+            let position = consumed.get(&log.summary.key).copied();
+            let position = position.filter(|_| unconsumed != SideRole::DeadLetter);
+            let split = log
+                .visible
+                .partition_point(|(offset, _)| Some(*offset) < position);
+            let (past, rest) = log.visible.split_at(split);
+            let entry = |role| Diverted {
                 topic: topic.name.clone(),
-                ids: records.iter().map(|(_, id)| *id).collect(),
-                is_waiting,
-                unrecognized: 0,
+                role,
+                ..Diverted::default()
+            };
+            for (records, role) in [(past, SideRole::Consumed), (rest, unconsumed)] {
+                diverted.extend(records.chunks(IDS_PER_ENTRY).map(|records| Diverted {
+                    ids: records.iter().map(|(_, id)| *id).collect(),
+                    ..entry(role)
+                }));
+            }
+            let unrecognized = log.summary.unrecognized;
+            diverted.extend((unrecognized > 0).then(|| Diverted {
+                unrecognized,
+                ..entry(unconsumed)
             }));
-            diverted.extend(
-                (has_dead_letters && log.summary.unrecognized > 0).then(|| Diverted {
-                    topic: topic.name.clone(),
-                    unrecognized: log.summary.unrecognized,
-                    ..Diverted::default()
-                }),
-            );
         }
     }
     Ok(diverted)
+}
+
+/// Returns the role of the records of `topic` that no group has committed.
+fn unconsumed_role(cx: &PipelineContext, topic: &Topic, consumed: &Offsets) -> SideRole {
+    let declared = &cx.config.declared;
+    let has_reader = consumed.values().any(|offset| *offset >= 0)
+        || (cx.observed.borrow().fetched.keys()).any(|key| topic.contains(key));
+    if declared.dead_letter_topics.contains(&topic.name) {
+        SideRole::DeadLetter
+    } else if declared.retry_topics.contains(&topic.name) {
+        SideRole::Retry
+    } else if has_reader {
+        SideRole::Waiting
+    } else {
+        SideRole::Unread
+    }
 }
 
 /// Returns the names of the other topics that have records, as far as they can be found.
@@ -104,7 +136,7 @@ async fn retry<T>(cx: &PipelineContext, attempt: impl AsyncFn() -> Option<T>) ->
         if result.is_some() || Instant::now() >= deadline {
             return result;
         }
-        sleep(BACKOFF).await;
+        sleep(SLOW_INTERVAL).await;
     }
 }
 

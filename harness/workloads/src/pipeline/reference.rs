@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use anyhow::Result;
 use plimsoll_checkers::history::pipeline::{
-    Diverted, Observation, Output, Outputs, Reference, Shape,
+    Diverted, Observation, Output, Outputs, Reference, Shape, SideRole,
 };
 use plimsoll_checkers::pipeline::{Expected, is_reproduced};
 use tokio::time::{Instant, sleep};
 
 use super::feeder::{Feeder, Missing};
+use super::pacing::{ITEMS_PER_ENTRY, POLL_INTERVAL};
 use super::{PipelineContext, other_topics};
 
 /// The first run without faults sends bursts of these sizes, for as long as the application keeps up.
@@ -18,9 +19,6 @@ const BURSTS: [usize; 6] = [100, 200, 400, 800, 1_600, 3_200];
 const BURSTS_TIME: Duration = Duration::from_secs(7);
 /// A burst has been processed once the output has been quiet for this long.
 const QUIET: Duration = Duration::from_millis(1_500);
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// Keeps each line of the history far below its size limit.
-const OUTPUTS_PER_ENTRY: usize = 100;
 
 /// Records the reference, so that the history can be checked on its own.
 pub(super) fn record(cx: &PipelineContext) {
@@ -47,7 +45,7 @@ pub(super) fn record_outputs(cx: &PipelineContext, mut outputs: Vec<Output>) {
 }
 
 fn record_chunks(cx: &PipelineContext, outputs: &[Output], is_reference: bool) {
-    for records in outputs.chunks(OUTPUTS_PER_ENTRY).map(Vec::from) {
+    for records in outputs.chunks(ITEMS_PER_ENTRY).map(Vec::from) {
         cx.tasks.record(
             Outputs {
                 is_reference,
@@ -83,8 +81,11 @@ pub(super) async fn calibrate(cx: &PipelineContext, feeder: &mut Feeder) -> Resu
     Ok(())
 }
 
-/// Returns whether outputs that the application must write are still missing.
-pub(super) async fn missing_output(cx: &PipelineContext, feeder: &Feeder) -> Result<Missing> {
+/// Returns the outputs that the application must still write, if there are any.
+pub(super) async fn missing_output(
+    cx: &PipelineContext,
+    feeder: &Feeder,
+) -> Result<Option<Missing>> {
     let logs = cx.output_reader.read(cx).await?;
     let outputs = Vec::from_iter(logs.into_iter().flat_map(|log| log.contents));
     let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|it| it.id));
@@ -95,16 +96,16 @@ pub(super) async fn missing_output(cx: &PipelineContext, feeder: &Feeder) -> Res
         }
         Some(it) if it.shape == Shape::Unknown => is_recorded(it, &outputs, &diverted, feeder),
         reference => {
-            let expected =
-                Expected::new(reference.clone(), diverted, feeder.malformed(), &delivered);
+            let known = (reference.clone(), cx.config.declared.outputs_per_input);
+            let expected = Expected::new(known, diverted, feeder.malformed(), &delivered);
             return Ok(feeder.missing_from(&|id| expected.count(id) > 0, &delivered));
         }
     };
-    Ok(match (is_complete, cx.is_recording()) {
-        (true, _) => Missing::Nothing,
-        (false, true) => Missing::Newest,
-        (false, false) => Missing::Older,
-    })
+    Ok((!is_complete).then(|| Missing {
+        ids: Vec::new(),
+        // A fetch does not show that a record has left the buffers, as a commit should.
+        has_newest: cx.is_recording() || cx.keeps_own_offsets(),
+    }))
 }
 
 /// Returns whether a run without faults has as many outputs as the first one, or else as inputs.
@@ -119,6 +120,7 @@ fn is_recorded(
             let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|it| it.id));
             let elsewhere = diverted
                 .iter()
+                .filter(|it| it.role != SideRole::Consumed)
                 .flat_map(|it| &it.ids)
                 .filter(|id| !delivered.contains(id));
             outputs.len() + BTreeSet::from_iter(elsewhere).len() >= feeder.acked_since_start()

@@ -11,11 +11,11 @@ use plimsoll_checkers::history::pipeline::{Coordinator, EndOffsets, Observation}
 use plimsoll_engine::session::NodeIndex;
 
 use super::PipelineContext;
+use super::pacing::SLOW_INTERVAL;
 use super::topic::Topic;
 use crate::clients::groups::{CoordinatorKey, GroupRequest, GroupResponse};
 use crate::clients::records::Isolation;
 
-const TOPIC_INTERVAL: Duration = Duration::from_millis(250);
 const COORDINATOR_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The coordinator that each broker names.
@@ -26,7 +26,7 @@ pub(super) fn spawn(cx: &PipelineContext) {
     for node in cx.brokers() {
         for topic in cx.topics().map(Rc::clone) {
             let mut recorded = EndOffsets::default();
-            cx.repeat(TOPIC_INTERVAL, async move |cx| {
+            cx.repeat(SLOW_INTERVAL, async move |cx| {
                 topic.refresh_metadata(node).await;
                 poll_ends(cx, &topic, node, &mut recorded).await;
             });

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use plimsoll_report::secret::hide_known;
-use tokio::io::{AsyncRead, AsyncReadExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const MAX_OUTPUT_MIB: u64 = 256;
@@ -63,17 +63,33 @@ impl Drop for ShellGuard {
 
 /// Runs the `script` of `option` until it exits.
 pub(crate) async fn run(option: &str, script: &str, bootstrap: &str) -> Result<Exited> {
+    run_with_input(option, script, bootstrap, &[]).await
+}
+
+/// Like [`run`], with `input` as the standard input.
+pub(super) async fn run_with_input(
+    option: &str,
+    script: &str,
+    bootstrap: &str,
+    input: &[u8],
+) -> Result<Exited> {
     let mut command = tokio::process::Command::from(command(script, bootstrap));
     command
-        .stdin(Stdio::null())
+        .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
     let child = command.process_group(0).spawn();
     let mut shell = ShellGuard(child.with_context(|| format!("cannot start {option}"))?);
     let finished = async {
         let (stdout, stderr) = (shell.0.stdout.take(), shell.0.stderr.take());
-        let (stdout, stderr) =
-            tokio::try_join!(read_all(option, stdout), read_all(option, stderr))?;
+        let stdin = shell.0.stdin.take();
+        let write = async {
+            let mut stdin = stdin.with_context(|| format!("{option} has no pipe"))?;
+            // A command that exits without reading says why through its status.
+            anyhow::Ok(stdin.write_all(input).await.is_ok())
+        };
+        let (_, stdout, stderr) =
+            tokio::try_join!(write, read_all(option, stdout), read_all(option, stderr))?;
         Ok(Exited {
             status: shell.0.wait().await?,
             stdout,

@@ -8,12 +8,12 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::feeder::Feeder;
 use super::group_observer::{is_rebalancing, owned};
+use super::pacing::POLL_INTERVAL;
 use super::topic::Topic;
 use super::{PipelineContext, final_read, other_topics, routing};
 use crate::PipelineKind;
 use crate::clients::groups::CoordinatorKey;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const PROBE_INTERVAL: Duration = Duration::from_millis(400);
 /// How long to wait for the other instances once one consumes.
 const JOIN_GRACE: Duration = Duration::from_secs(20);
@@ -105,6 +105,8 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
         }
         match consuming_since {
             Some(since) if since.elapsed() >= join_grace(cx) => break,
+            // An application that has begun to fetch is slow, and not misconfigured.
+            None if cx.has_fetched() && start.elapsed() < 2 * limit && !has_committed(cx) => {}
             None if start.elapsed() > limit || idleness.is_hopeless(cx) => {
                 let written = other_topics::written(cx).await;
                 bail!(explain_silence(cx, feeder, start.elapsed(), &written))
@@ -259,12 +261,12 @@ fn explain_silence(
     let problem = match (&observed.group, observed.listed_groups.first_key_value()) {
         _ if !cx.writer.properties().is_consumed => match feeder.acked_since_start() {
             0 => format!(
-                "accepted no {unit} within {seconds} s ({}); check --input",
+                "accepted no {unit} within {seconds} s ({}); check --input or --input-command",
                 feeder.last_error()
             ),
             _ => format!("accepted {unit}s but wrote no output within {seconds} s; check --output"),
         },
-        _ if has_committed(cx) => {
+        _ if has_committed(cx) || cx.has_fetched() => {
             let (place, option) = match &cx.output {
                 Some(topic) => (
                     format!("topic {}", topic.name),

@@ -8,60 +8,61 @@ use std::time::Duration;
 
 use plimsoll_checkers::history::pipeline::{Eviction, InstanceLog, Observation};
 use plimsoll_engine::session::{ApplicationOrders, ApplicationReport};
-use tokio::time::Instant;
+use plimsoll_engine::system::LogNews;
 
 use super::PipelineContext;
 use super::group_observer::coordinator;
+use super::pacing::{POLL_INTERVAL, SLOW_INTERVAL};
 use crate::clients::groups::{GroupRequest, GroupResponse};
 
 const INTERVAL: Duration = Duration::from_millis(25);
-const EVICTION_INTERVAL: Duration = Duration::from_millis(100);
-const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 pub(super) fn spawn(cx: &PipelineContext) {
-    let mut logged: Option<Instant> = None;
     cx.repeat(INTERVAL, async move |cx| {
         let reference = cx.config.reference.as_ref();
         let report = ApplicationReport {
             ends: cx.input_ends(),
             outputs: cx.output_count(),
             commit_interval_ms: reference.and_then(|it| it.commit_interval_ms),
+            slowest_commit_ms: reference.and_then(|it| it.slowest_commit_ms),
+            awaits_backlog: cx.awaits_backlog(),
             start_ms: reference.and_then(|it| it.start_ms),
         };
         let orders = cx
             .tasks
             .with_cluster(|cluster| cluster.observe_application(report));
-        let ApplicationOrders {
-            silenced,
-            feeds,
-            is_frozen,
-        } = orders.await;
-        if is_frozen && logged.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) {
-            logged = Some(Instant::now());
-            record_logs(cx);
-        }
+        let ApplicationOrders { silenced, feeds } = orders.await;
         let mut observed = cx.observed.borrow_mut();
         observed.silenced = silenced;
         observed.feeds.extend(feeds);
     });
+    cx.repeat(SLOW_INTERVAL, async |cx| record_logs(cx));
     let mut incarnations = BTreeMap::new();
-    cx.repeat(EVICTION_INTERVAL, async move |cx| {
+    cx.repeat(POLL_INTERVAL, async move |cx| {
         evict(cx, &mut incarnations).await
     });
 }
 
-/// Records the end of each instance's log.
+/// Records a few of the lines that each instance has logged since the last call.
 pub(super) fn record_logs(cx: &PipelineContext) {
-    for instance in cx.instances.iter().filter(|it| it.status().incarnation > 0) {
-        // The first line names the file.
-        let lines = instance
-            .log_tail()
-            .lines()
-            .skip(1)
-            .map(|it| it.trim().to_owned())
-            .collect();
-        let instance = instance.name().to_owned();
-        cx.tasks.record(InstanceLog { instance, lines }.to_op());
+    for instance in cx.instances.iter() {
+        let logs = &mut cx.observed.borrow_mut().logs;
+        let (position, read_ns) = logs.entry(instance.name().to_owned()).or_default();
+        let LogNews { errors, lines } = instance.log_news(position);
+        if errors.is_empty() && lines.is_empty() {
+            // The log of a container is only saved at the end, and then covers the whole run.
+            if *position > 0 {
+                *read_ns = cx.tasks.now_ns();
+            }
+            continue;
+        }
+        let log = InstanceLog {
+            instance: instance.name().to_owned(),
+            since_ns: std::mem::replace(read_ns, cx.tasks.now_ns()),
+            errors,
+            lines,
+        };
+        cx.tasks.record(log.to_op());
     }
 }
 

@@ -9,13 +9,13 @@ use plimsoll_engine::session::NodeIndex;
 use tokio::time::{Instant, sleep};
 
 use super::PipelineContext;
+use super::pacing::SLOW_INTERVAL;
 use super::topic::Topic;
 use super::visibility::{Classifier, IdExtractor, PartitionLog};
 use crate::clients::records::{Isolation, LogSlice};
 use crate::clients::{Fetch, Request, Response, outcome};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
-const BACKOFF: Duration = Duration::from_millis(250);
 
 /// Reads the output topic, if there is one.
 pub(super) async fn read_output_topic(cx: &PipelineContext) -> Vec<PartitionLog> {
@@ -42,7 +42,7 @@ pub(super) async fn read_topic(
             if log.summary.error.is_none() || Instant::now() >= deadline {
                 break;
             }
-            sleep(BACKOFF).await;
+            sleep(SLOW_INTERVAL).await;
         }
         log.summary.key = topic.key(partition);
         logs.push(log);

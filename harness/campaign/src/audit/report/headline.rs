@@ -6,7 +6,7 @@ use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join, text_if};
 use plimsoll_workloads::WorkloadChoice;
 
-use super::Report;
+use super::{Report, application};
 use crate::audit::gate::Status;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::AuditResult;
@@ -24,15 +24,32 @@ impl Report<'_> {
             Validity::Unknown => (document::Status::Unknown, "Inconclusive"),
         };
         let system = result.setup.as_ref().map_or("", |it| &it.system);
+        let explanation = match result.valid {
+            Validity::Valid => limits_of_pass(self.manifest, result),
+            Validity::Unknown => self.gaps(),
+            Validity::Invalid => String::new(),
+        };
+        let (subject, text, explanation) = match application::name(&self.manifest.overrides) {
+            Some(name) => (
+                format!("{name} on {system}"),
+                format!("{name} has {}.", self.findings_count()),
+                join([self.counts(), explanation], " "),
+            ),
+            None => (system.to_owned(), self.counts(), explanation),
+        };
         Headline {
             label,
-            explanation: match result.valid {
-                Validity::Valid => limits_of_pass(self.manifest, result),
-                Validity::Unknown => self.gaps(),
-                Validity::Invalid => String::new(),
-            },
-            context: format!("Audit of {system}, {}", self.manifest.header.started_utc),
-            ..Headline::new(status, self.counts())
+            explanation,
+            context: format!("Audit of {subject}, {}", self.manifest.header.started_utc),
+            ..Headline::new(status, text)
+        }
+    }
+
+    fn findings_count(&self) -> String {
+        match self.result.findings.len() as u64 {
+            0 if self.result.count(Status::Failed) > 0 => "failed an incident".to_owned(),
+            0 => "no findings".to_owned(),
+            count => counted(count, "finding"),
         }
     }
 
@@ -89,7 +106,7 @@ pub(in crate::audit) fn limits_of_pass(manifest: &AuditManifest, result: &AuditR
         "No incident tests clients on the minority side of a partition; `plimsoll cap` does.",
     );
     let filtered = format!(
-        "Even without faults, {} had no output. That counts as a filter, so check that it is intended.",
+        "Even without faults, {} had no output. That counts as a filter, so check that it is intended, or else set `outputs-per-input`.",
         counted(result.filtered_inputs, "input")
     );
     let filtered = text_if(result.filtered_inputs > 0, filtered);

@@ -1,21 +1,24 @@
 //! Builds an audit's report: one table of incidents, and what to do about each failure.
 
+mod application;
 pub(super) mod headline;
 mod recipes;
 mod recommendations;
 
 use std::path::Path;
 
+use plimsoll_checkers::history::pipeline::Reference;
 use plimsoll_checkers::{Coverage, Validity};
 use plimsoll_report::document::{self, Block, Cell, Document, Fact, Item, Section, Table};
 use plimsoll_report::numbers::{count, outage_ms};
-use plimsoll_report::text::capitalize;
-use plimsoll_report::{Screen, render};
+use plimsoll_report::text::{capitalize, text_if};
+use plimsoll_report::{Screen, diagnosis, render};
 use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
 use plimsoll_spec::options::{Options, Setting, shell_quote};
 
-use super::gate::{Status, Summary};
+use super::application::{LONG_OUTAGE, is_subject};
+use super::gate::{Failure, FailureKind, Status, Summary};
 use super::manifest::AuditManifest;
 use super::result::{AuditResult, IncidentResult};
 use crate::engine::{CampaignDir, Resumable};
@@ -25,6 +28,7 @@ pub const OVERRIDE_FILE: &str = "recommended.override.yml";
 /// The recommended changes as properties.
 pub const PROPERTIES_FILE: &str = "recommended.properties";
 const EVICTION_NOTE: &str = "The members of dead and frozen instances were removed from the group at once. Real downtime also includes session.timeout.ms, which is 45 s by default.";
+const LONG_OUTAGE_NOTE: &str = "No outage outlasted the default delivery timeouts of 120 to 300 s. To test that, run --incident long-output-outage, which takes six minutes.";
 const NOT_MEASURED: &str = "-";
 const COLUMNS: [&str; 8] = [
     "result",
@@ -65,6 +69,7 @@ pub const SETTINGS: [Key; 17] = [
     Key::App,
     Key::Expect,
 ];
+const APP_SETTINGS: [Key; 4] = [Key::App, Key::Expect, Key::Nodes, Key::Partitions];
 const STORE_SETTINGS: [Key; 3] = [Key::Nodes, Key::Racks, Key::Workload];
 
 /// The format that a document is built for.
@@ -107,6 +112,8 @@ pub(crate) fn publish_document<M: Resumable>(
 pub struct Report<'a> {
     pub manifest: &'a AuditManifest,
     pub result: &'a AuditResult,
+    /// What an application does without faults.
+    pub reference: Option<&'a Reference>,
     pub options: &'a Options,
     /// Whether a change is given as a Kafka setting, instead of an option.
     pub names_kafka_settings: bool,
@@ -118,28 +125,30 @@ impl Report<'_> {
         let mut document = Document::new(self.headline());
         let incidents = self.result.incidents.iter();
         let rows = incidents.map(|it| (it.name.clone(), &it.summary));
-        document.summary = vec![
+        let results = vec![
             Block::Settings(self.settings()),
             summary_table("incident", rows, medium).into(),
             self.result.changed_timers.note(),
             Block::Note(self.legend(medium)),
             Block::List(self.explanations()),
         ];
-        let application = self
-            .result
-            .reference
-            .iter()
-            .flat_map(|it| [capitalize(it) + ".", EVICTION_NOTE.to_owned()]);
-        let notes = application
-            .chain(self.manifest.notes.iter().cloned())
-            .map(Item::from);
-        document.sections = vec![
+        if self.result.findings.is_empty() {
+            document.summary = results;
+        } else {
+            document.stylesheet = diagnosis::STYLESHEET;
+            document.sections = vec![
+                Section::new("Findings", self.findings(medium)),
+                Section::new("Results", results),
+            ];
+        }
+        document.sections.extend([
             Section::new("Recommendations", self.recommendations(medium)),
             Section::new("Changes with a price", self.costly_changes(medium)),
             Section::new("For a new cluster", self.new_cluster()),
             Section::new("For an existing cluster", self.existing_cluster(medium)),
-            Section::new("Notes", vec![Block::List(notes.collect())]),
-        ];
+            Section::new("Learned shape", self.shape()),
+            Section::new("Notes", vec![Block::List(self.notes())]),
+        ]);
         if matches!(medium, Medium::Markdown | Medium::Html) {
             let describe = |it: &IncidentResult| Fact::new(&it.name, &it.title);
             let titles = Block::Facts(self.result.incidents.iter().map(describe).collect());
@@ -149,6 +158,20 @@ impl Report<'_> {
                 .push(Section::new("Incidents", vec![titles, repeat]));
         }
         document
+    }
+
+    fn notes(&self) -> Vec<Item> {
+        let mut notes = Vec::new();
+        if let Some(reference) = &self.result.reference {
+            notes.extend([capitalize(reference) + ".", EVICTION_NOTE.to_owned()]);
+        }
+        let has_output_topic = self.options.output_choice().properties().is_in_cluster;
+        let has_run = self.manifest.incidents.iter().any(|it| it == LONG_OUTAGE);
+        if is_subject(self.options) && has_output_topic && !has_run {
+            notes.push(LONG_OUTAGE_NOTE.to_owned());
+        }
+        notes.extend(self.manifest.notes.iter().cloned());
+        notes.into_iter().map(Item::from).collect()
     }
 
     /// Returns the command that runs the same trials.
@@ -205,6 +228,7 @@ impl Report<'_> {
         let row = |label| Some(Fact::new(label, setup.settings.get(label)?));
         let mut facts = vec![Fact::new("system", &setup.system)];
         let keys = match self.options.system.properties.has_log {
+            _ if is_subject(self.options) => &APP_SETTINGS[..],
             true => &SETTINGS[..],
             false => &STORE_SETTINGS[..],
         };
@@ -228,6 +252,17 @@ impl Report<'_> {
         }
     }
 
+    /// Returns whether the findings say all that is known about the failure of `incident`.
+    fn is_explained(&self, incident: &IncidentResult) -> bool {
+        let (summary, mut findings) = (&incident.summary, self.result.findings.iter());
+        let is_diagnosed =
+            |it: &Failure| matches!(it.kind, FailureKind::Loss | FailureKind::Violation);
+        findings.any(|it| it.incidents.contains(&incident.name))
+            && summary.failures.iter().all(is_diagnosed)
+            && summary.failed_trials == summary.trials
+            && incident.regression.is_none()
+    }
+
     /// Lists the reason for each failure, regression and gap that the headline does not explain.
     fn explanations(&self) -> Vec<Item> {
         let explain = |incident: &IncidentResult| {
@@ -237,6 +272,8 @@ impl Report<'_> {
                     document::Status::Invalid,
                     incident.regression.as_ref()?.message.clone(),
                 ),
+                // The findings have said why.
+                Status::Failed if self.is_explained(incident) => return None,
                 Status::Failed => (document::Status::Invalid, summary.explanation()),
                 _ if self.result.valid == Validity::Unknown
                     && matches!(self.manifest.coverage(summary), Coverage::Untested(_)) =>
@@ -254,8 +291,13 @@ impl Report<'_> {
             };
             if summary.trials > 1 && summary.failed_trials > 0 {
                 text += &format!(
-                    " ({} of {} trials failed)",
-                    summary.failed_trials, summary.trials
+                    " ({} of {} trials failed{})",
+                    summary.failed_trials,
+                    summary.trials,
+                    text_if(
+                        summary.failed_trials < summary.trials,
+                        ", so the result varied"
+                    )
                 );
             }
             match &incident.regression {

@@ -6,7 +6,6 @@ use plimsoll_report::text::join;
 use plimsoll_spec::options::Overrides;
 
 use super::{Medium, Report, summary_table};
-use crate::audit::application;
 use crate::audit::change::{self, Change};
 use crate::audit::cost::Cost;
 use crate::audit::gate::Status;
@@ -73,9 +72,6 @@ impl Report<'_> {
                 format!("{name}: survives with {changes} (verified)")
             }
             (true, _) => format!("{name}: set {changes} (verified)"),
-            (_, Some(_)) if application::find(name).is_some() => {
-                format!("{name}: change the application")
-            }
             (_, Some(_)) => format!("{name}: no verified change"),
             (_, None) => format!("{name}: try {changes} (not verified)"),
         };

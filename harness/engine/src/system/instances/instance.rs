@@ -16,7 +16,7 @@ use super::InstanceProcess;
 use crate::mutex::lock;
 use crate::runner::real::{Message, Messages};
 use crate::session::{Event, InstanceEvent};
-use crate::system::log_tail;
+use crate::system::log_tail::{LogNews, log_news, log_tail};
 
 /// The time from SIGTERM to SIGKILL, as in `docker stop`.
 const GRACE_PERIOD: Duration = Duration::from_secs(if cfg!(test) { 2 } else { 10 });
@@ -138,14 +138,24 @@ impl Instance {
 
     /// Returns the path and the last lines of the log, for an error message.
     pub fn log_tail(&self) -> String {
-        if let Some(control) = &*lock(&self.0.control) {
-            control.process.save_log(self.log());
-        }
+        self.save_log();
         let (path, tail) = (self.log().display(), log_tail(self.log()));
         match tail.is_empty() {
             true => format!("its log {path} is empty"),
             false => format!("the end of {path}:\n{tail}"),
         }
+    }
+
+    /// Brings the log of a container up to date, which is slow. That of a process always is.
+    pub fn save_log(&self) {
+        if let Some(control) = &*lock(&self.0.control) {
+            control.process.save_log(self.log());
+        }
+    }
+
+    /// Returns what the log has gained since byte `position`, and advances that.
+    pub fn log_news(&self, position: &mut u64) -> LogNews {
+        log_news(self.log(), position)
     }
 
     /// Sends SIGKILL now, and restarts the instance after `down_for`. Returns `false` if it is down
@@ -195,6 +205,14 @@ impl Instance {
                 current.kill_at = None;
             }
             Ok(())
+        });
+    }
+
+    pub(super) fn stop_and_start(&self) {
+        self.or_fail(|control| {
+            control.expect_down();
+            control.restart_at = Some(Instant::now());
+            control.signal(Signal::SIGTERM)
         });
     }
 

@@ -132,6 +132,12 @@ impl Instances {
         self.iter().for_each(Instance::stop);
     }
 
+    /// Stops all instances but the spare as an orchestrator would, and starts them again.
+    pub fn restart(&self) {
+        let regular = self.iter().filter(|it| !it.is_spare());
+        regular.for_each(Instance::stop_and_start);
+    }
+
     /// Returns whether any instance has a process.
     pub fn is_any_running(&self) -> bool {
         self.iter().any(|instance| instance.status().is_running)

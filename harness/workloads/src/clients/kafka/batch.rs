@@ -77,7 +77,7 @@ fn read_batch(
 }
 
 /// Like [`read_batches`], but keeps the records' contents and the transaction markers.
-pub(super) fn read_entries(bytes: &Bytes, from: i64) -> Result<LogSlice, Malformed> {
+pub(crate) fn read_entries(bytes: &Bytes, from: i64) -> Result<LogSlice, Malformed> {
     let mut read = LogSlice {
         batches: bytes.clone(),
         next_offset: from,

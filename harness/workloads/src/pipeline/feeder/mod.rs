@@ -7,16 +7,20 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-use plimsoll_checkers::history::pipeline::{Malformed, Observation, Offsets, PartitionRead};
+use plimsoll_checkers::history::pipeline::{
+    Malformed, Observation, Offsets, PartitionRead, Reference,
+};
 use plimsoll_checkers::history::record_key;
 use plimsoll_nemesis::schedule::script::Feed;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use tokio::sync::mpsc::{Sender, channel};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use self::writer::{PartitionWriter, fingerprint};
-use super::input::BACKOFF;
+use super::context::Backlog;
+use super::input::{BACKOFF, REQUEST_TIMEOUT};
+use super::pacing::QUIET;
 use super::topic::Topic;
 use super::visibility::PartitionLog;
 use super::{PipelineContext, Record};
@@ -32,16 +36,15 @@ const ORDER_INTERVAL_NS: u64 = 10_000_000;
 const DEFAULT_BACKLOG: usize = 500;
 /// A backlog is this part of the reference's inputs, which took the application 5 to 15 s. It is half
 /// of that if the inputs are limited.
-const BACKLOGS_PER_REFERENCE: i64 = 8;
+const BACKLOGS_PER_REFERENCE: usize = 8;
 
 /// The inputs that have no output.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Missing {
-    Nothing,
-    /// Each is followed by an input that has one.
-    Older,
-    /// They include the last input of a partition, so they may be waiting in a buffer.
-    Newest,
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct Missing {
+    /// Their ids, if the outputs have any.
+    pub ids: Vec<i64>,
+    /// Whether they include the last input of a partition, so that they may be waiting in a buffer.
+    pub has_newest: bool,
 }
 
 #[derive(Default)]
@@ -151,7 +154,7 @@ impl Feeder {
         &self,
         needs_output: &dyn Fn(i64) -> bool,
         outputs: &BTreeSet<i64>,
-    ) -> Missing {
+    ) -> Option<Missing> {
         let ledger = self.ledger.borrow();
         let acked = ledger
             .acked
@@ -161,13 +164,11 @@ impl Feeder {
         let needed = BTreeSet::from_iter(acked);
         let newest: HashMap<usize, &i64> =
             needed.iter().map(|id| (self.queue_of(*id), id)).collect();
-        if needed.is_subset(outputs) {
-            Missing::Nothing
-        } else if newest.values().all(|id| outputs.contains(id)) {
-            Missing::Older
-        } else {
-            Missing::Newest
-        }
+        let missing = Missing {
+            ids: needed.difference(outputs).copied().collect(),
+            has_newest: !newest.values().all(|id| outputs.contains(id)),
+        };
+        (!missing.ids.is_empty()).then_some(missing)
     }
 
     /// Returns the end offsets of the input. The polled ones can predate an acknowledgment.
@@ -197,9 +198,8 @@ impl Feeder {
                 let earliest_ns = now_ns.saturating_sub(CATCH_UP_NS);
                 due_ns = next_due_ns(due_ns, earliest_ns, tasks.settings().rate, &mut rng);
             }
-            let feeds = std::mem::take(&mut self.cx.observed.borrow_mut().feeds);
-            for feed in feeds {
-                self.feed_backlog(feed).await;
+            while let Some(feed) = self.take_order() {
+                self.follow(feed).await;
             }
             sleep(Duration::from_nanos(
                 (due_ns - now_ns).min(ORDER_INTERVAL_NS),
@@ -208,22 +208,75 @@ impl Feeder {
         }
     }
 
-    async fn feed_backlog(&mut self, feed: Feed) {
-        let inputs =
-            self.cx.config.reference.as_ref().map(|it| {
-                it.inputs / BACKLOGS_PER_REFERENCE / if it.limits_inputs() { 2 } else { 1 }
-            });
-        let size = inputs
-            .and_then(|it| usize::try_from(it).ok())
-            .unwrap_or(DEFAULT_BACKLOG);
-        // Records of the same partition must follow the malformed one.
-        let size = size.max(4 * self.queues.len());
-        if feed == Feed::Malformed {
-            let id = self.next_id + i64::from(self.cx.input.partitions);
-            self.ledger.borrow_mut().malformed.insert(id);
-            self.cx.tasks.record(Malformed { id }.to_op());
+    fn take_order(&self) -> Option<Feed> {
+        let mut observed = self.cx.observed.borrow_mut();
+        let feed = (!observed.feeds.is_empty()).then(|| observed.feeds.remove(0))?;
+        observed.backlog = Backlog::Sending;
+        Some(feed)
+    }
+
+    async fn follow(&mut self, feed: Feed) {
+        let size = self.backlog_size();
+        match feed {
+            Feed::Backlog => self.feed_backlog(size).await,
+            Feed::DeepBacklog => self.feed_backlog(size * BACKLOGS_PER_REFERENCE).await,
+            Feed::Malformed => {
+                let id = self.next_id + i64::from(self.cx.input.partitions);
+                self.ledger.borrow_mut().malformed.insert(id);
+                self.cx.tasks.record(Malformed { id }.to_op());
+                self.feed_backlog(size).await;
+            }
+            Feed::Trickle => self.trickle().await,
         }
+    }
+
+    fn backlog_size(&self) -> usize {
+        let size = |reference: &Reference| {
+            let size = usize::try_from(reference.inputs).ok()? / BACKLOGS_PER_REFERENCE;
+            Some(if reference.limits_inputs() {
+                size / 2
+            } else {
+                size
+            })
+        };
+        let size = self.cx.config.reference.as_ref().and_then(size);
+        // Records of the same partition must follow a malformed one.
+        size.unwrap_or(DEFAULT_BACKLOG).max(4 * self.queues.len())
+    }
+
+    async fn feed_backlog(&mut self, size: usize) {
+        let starts = self.end_offsets();
         self.feed_burst(size).await;
+        // A partition without a leader must not hold up the others.
+        let _ = timeout(REQUEST_TIMEOUT, self.flush()).await;
+        let is_visible = self.cx.has_fetched();
+        self.cx.observed.borrow_mut().backlog = match is_visible && starts != self.end_offsets() {
+            true => Backlog::Sent(starts),
+            false => Backlog::Done,
+        };
+    }
+
+    /// Feeds one input at a time, until the future is dropped. A filter or a buffer may write nothing for
+    /// one input, so the number doubles for as long as the output does not grow.
+    async fn trickle(&mut self) {
+        self.cx.observed.borrow_mut().backlog = Backlog::Done;
+        let interval_ms = self
+            .cx
+            .config
+            .reference
+            .as_ref()
+            .and_then(|it| it.commit_interval_ms);
+        let pause = QUIET + interval_ms.map_or(2 * QUIET, Duration::from_millis);
+        let (mut size, size_max) = (1, self.backlog_size() * BACKLOGS_PER_REFERENCE);
+        sleep(pause).await;
+        loop {
+            let outputs = self.cx.output_count();
+            self.feed_burst(size).await;
+            sleep(pause).await;
+            if self.cx.output_count() == outputs {
+                size = (2 * size).min(size_max);
+            }
+        }
     }
 
     /// Feeds `count` records as fast as they are accepted.

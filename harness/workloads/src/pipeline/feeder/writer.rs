@@ -42,6 +42,7 @@ impl PartitionWriter {
                         self.cx.tasks.acknowledged(self.partition);
                     }
                     self.ledger.borrow_mut().acked.extend(ids);
+                    self.cx.writer.pause().await;
                 }
                 Outcome::Fail | Outcome::Info => sleep(BACKOFF).await,
             }

@@ -17,17 +17,17 @@ use tokio::net::TcpSocket;
 use tokio::time::timeout;
 use url::{Position, Url};
 
-use super::{Batch, InputProperties, PipelineInput, REQUEST_TIMEOUT, SendError};
+use super::{Batch, InputChoice, InputProperties, PipelineInput, REQUEST_TIMEOUT, SendError};
 use crate::pipeline::Record;
 
 /// A URL on the loopback interface of each instance.
 struct HttpInput(Url);
 
-pub(super) fn select(text: &str) -> Option<Rc<dyn PipelineInput>> {
+pub(super) fn select(choice: &InputChoice) -> Option<Rc<dyn PipelineInput>> {
     let is_local = |url: &Url| {
         url.scheme() == "http" && matches!(url.host_str(), Some("localhost" | "127.0.0.1"))
     };
-    let url = Url::parse(text).ok().filter(is_local)?;
+    let url = Url::parse(&choice.target).ok().filter(is_local)?;
     Some(Rc::new(HttpInput(url)))
 }
 

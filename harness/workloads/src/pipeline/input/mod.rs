@@ -1,5 +1,6 @@
 //! The ways in which inputs reach the subject. A new kind is a module here and a line in [`KINDS`].
 
+mod command;
 mod http;
 mod topic;
 
@@ -19,12 +20,17 @@ use super::{PipelineContext, Record};
 /// How long the sender of an input waits for a response.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 pub(super) const BACKOFF: Duration = Duration::from_millis(100);
+/// Well below the default `max.message.bytes`.
+const BATCH_BYTES: usize = 64 << 10;
 
-/// Returns the input that a value of `--input` selects, if it is of this kind.
-type Selector = fn(&str) -> Option<Rc<dyn PipelineInput>>;
+/// Returns the input that the options select, if it is of this kind.
+type Selector = fn(&InputChoice) -> Option<Rc<dyn PipelineInput>>;
 
-/// The kinds of input besides topics, each with an example of its value.
-const KINDS: &[(Selector, &str)] = &[(http::select, "http://localhost:8080/orders")];
+/// The kinds of input besides topics, each with an example if it is a value of `--input`.
+const KINDS: &[(Selector, Option<&str>)] = &[
+    (command::select, None),
+    (http::select, Some("http://localhost:8080/orders")),
+];
 
 /// Why a batch was not accepted. The outcome is `Fail` only if it certainly had no effect.
 pub(super) type SendError = (Outcome, String);
@@ -39,6 +45,11 @@ pub(super) trait PipelineInput {
     /// Returns the size at which a batch is closed. By default it has one record.
     fn batch_bytes(&self) -> usize {
         0
+    }
+
+    /// Waits after a batch has been accepted.
+    fn pause(&self) -> LocalFuture<'_, ()> {
+        Box::pin(async {})
     }
 
     /// Waits for the broker that takes the next batch of a partition, if a broker does.
@@ -89,14 +100,19 @@ impl<'a> Batch<'a> {
     }
 }
 
-/// The value of `--input`. It names topics, unless another kind of input recognizes it.
-#[derive(Clone, Debug)]
-pub struct InputChoice(pub String);
+/// The options that name the input. It is topics, unless another kind of input recognizes them.
+#[derive(Clone, Debug, Default)]
+pub struct InputChoice {
+    /// The value of `--input`.
+    pub target: String,
+    /// The value of `--input-command`.
+    pub command: Option<String>,
+}
 
 impl InputChoice {
     /// Returns an example of each kind of input besides topics.
     pub fn examples() -> Vec<&'static str> {
-        KINDS.iter().map(|(_, example)| *example).collect()
+        KINDS.iter().filter_map(|(_, example)| *example).collect()
     }
 
     /// Returns what the input can do.
@@ -105,7 +121,7 @@ impl InputChoice {
     }
 
     pub(super) fn open(&self) -> Rc<dyn PipelineInput> {
-        let selected = KINDS.iter().find_map(|(select, _)| select(&self.0));
+        let selected = KINDS.iter().find_map(|(select, _)| select(self));
         selected.unwrap_or_else(|| Rc::new(topic::TopicInput))
     }
 }

@@ -5,7 +5,9 @@ use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::tasks::LocalFuture;
 use tokio::time::sleep;
 
-use super::{BACKOFF, Batch, InputProperties, PipelineInput, REQUEST_TIMEOUT, SendError};
+use super::{
+    BACKOFF, BATCH_BYTES, Batch, InputProperties, PipelineInput, REQUEST_TIMEOUT, SendError,
+};
 use crate::clients::records::ProduceBatch;
 use crate::clients::{Request, outcome};
 use crate::pipeline::PipelineContext;
@@ -13,8 +15,6 @@ use crate::pipeline::topic::Topic;
 use crate::pipeline::topic_reader::read_topic;
 use crate::pipeline::visibility::{IdExtractor, PartitionLog};
 
-/// Well below the default `max.message.bytes`.
-const BATCH_BYTES: usize = 64 << 10;
 const REPLICATION_TIMEOUT_MS: i32 = 2000;
 
 pub(super) struct TopicInput;

@@ -1,0 +1,154 @@
+//! What the rules need to know about a run, beyond the requests for one input.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use crate::facts::faults::FaultWindow;
+use crate::history::record_key;
+use crate::history::trace::Call;
+use crate::pipeline::requests::{Request, Requests};
+use crate::pipeline::symptom::{Symptom, Violation};
+use crate::pipeline::{Facts, Input};
+
+/// A time in nanoseconds since the start of the run.
+pub(super) type Period = RangeInclusive<u64>;
+
+pub(super) struct Context<'f> {
+    pub facts: &'f Facts<'f>,
+    pub requests: &'f Requests,
+    pub lost: BTreeSet<i64>,
+    /// The processes that lost an input which was fetched only once.
+    pub losers_of_new_inputs: BTreeSet<usize>,
+    /// Whether any input was fetched by two processes.
+    pub has_redelivery: bool,
+    /// By process and then by key, when it first received the newest input that it finished.
+    newest_finished_ns: BTreeMap<usize, BTreeMap<i64, u64>>,
+    /// By process, the sends that were not acknowledged.
+    failed_sends: BTreeMap<usize, Vec<&'f Request>>,
+    /// The process that first fetched from each partition.
+    first_readers: BTreeMap<&'f str, usize>,
+}
+
+impl<'f> Context<'f> {
+    pub fn new(facts: &'f Facts<'f>, requests: &'f Requests, violations: &[Violation]) -> Self {
+        let losses = violations
+            .iter()
+            .filter(|it| matches!(it.symptom, Symptom::Lost(_)));
+        let mut context = Self {
+            facts,
+            requests,
+            lost: losses.flat_map(|it| it.symptom.ids()).copied().collect(),
+            losers_of_new_inputs: BTreeSet::new(),
+            has_redelivery: false,
+            newest_finished_ns: BTreeMap::new(),
+            failed_sends: BTreeMap::new(),
+            first_readers: BTreeMap::new(),
+        };
+        for id in &context.lost {
+            if let [only] = requests.fetches(*id)[..] {
+                context.losers_of_new_inputs.insert(only.process);
+            }
+        }
+        for id in facts.output_log.ids() {
+            context.add_finished(id);
+        }
+        for request in &requests.all {
+            match &request.call {
+                Call::Fetch { partition, .. } => {
+                    let readers = &mut context.first_readers;
+                    readers.entry(partition).or_insert(request.process);
+                }
+                Call::Produce { acks, .. } if *acks != 0 && !request.is_acknowledged() => {
+                    let failed = context.failed_sends.entry(request.process);
+                    failed.or_default().push(request);
+                }
+                _ => {}
+            }
+        }
+        context
+    }
+
+    fn add_finished(&mut self, id: i64) {
+        let fetches = self.requests.fetches(id);
+        let Some(first) = fetches.first() else {
+            return;
+        };
+        if fetches.iter().all(|it| it.process == first.process) {
+            let key = self.key(id);
+            let by_key = self.newest_finished_ns.entry(first.process).or_default();
+            let newest_ns = by_key.entry(key).or_default();
+            *newest_ns = first.ended_ns.max(*newest_ns);
+        } else {
+            self.has_redelivery = true;
+        }
+    }
+
+    /// Returns whether `process` finished an input that it received after `time_ns`, or was still
+    /// running at the end. Either way, it was not cut short in the work that it had at that time.
+    pub fn has_lived_on(&self, process: usize, time_ns: u64) -> bool {
+        self.requests.processes[process].exit.is_none() || self.has_moved_on(process, time_ns)
+    }
+
+    /// Returns whether `process` finished an input that it received after `time_ns`.
+    pub fn has_moved_on(&self, process: usize, time_ns: u64) -> bool {
+        let by_key = self.newest_finished_ns.get(&process);
+        by_key.is_some_and(|it| it.values().any(|newest_ns| *newest_ns > time_ns))
+    }
+
+    /// Like [`Self::has_lived_on`], for the key of the input `id`. The workers of a process can differ in speed.
+    pub fn has_outlived(&self, process: usize, id: i64, time_ns: u64) -> bool {
+        let by_key = self.newest_finished_ns.get(&process);
+        self.requests.processes[process].exit.is_none()
+            || by_key.and_then(|it| it.get(&self.key(id))) > Some(&time_ns)
+    }
+
+    /// Returns the key of the input `id`. Without keys, all inputs share one.
+    pub fn key(&self, id: i64) -> i64 {
+        self.facts.info.keys.map_or(0, |keys| record_key(id, keys))
+    }
+
+    /// Returns whether `process` received the partition of `input` after another one had read it.
+    pub fn has_taken_over(&self, process: usize, input: &Input<'_>) -> bool {
+        let first = self.first_readers.get(input.partition);
+        first.is_some_and(|first| *first != process)
+    }
+
+    /// Iterates over the sends of `process` that failed in `period`.
+    pub fn failed_sends(&self, process: usize, period: Period) -> impl Iterator<Item = &Request> {
+        let failed = self.failed_sends.get(&process).into_iter().flatten();
+        failed
+            .copied()
+            .filter(move |it| overlap(&(it.sent_ns..=it.ended_ns), &period))
+    }
+
+    /// Iterates over the faults that were active in `period`.
+    pub fn faults(&self, period: Period) -> impl Iterator<Item = &FaultWindow> {
+        let faults = self.facts.faults.iter();
+        faults.filter(move |it| overlap(&(it.from_ns..=it.end_ns()), &period))
+    }
+
+    /// Returns a fault on a dependency that was active in `period`.
+    pub fn dependency_fault(&self, period: Period) -> Option<&FaultWindow> {
+        self.faults(period)
+            .find(|it| self.facts.hits_dependency(it))
+    }
+
+    /// Returns the first request of `process` to join its group that was open in `period`.
+    pub fn join(&self, process: usize, period: &Period) -> Option<&Request> {
+        self.requests.all.iter().find(|it| {
+            it.process == process
+                && it.call == Call::Join
+                && overlap(&(it.sent_ns..=it.ended_ns), period)
+        })
+    }
+
+    /// Returns whether the group changed in `period`. Members of a KIP-848 group send no JoinGroup.
+    pub fn has_rebalance(&self, process: usize, period: &Period) -> bool {
+        let mut changes = self.facts.group_states.iter();
+        changes.any(|it| period.contains(&it.op.time)) || self.join(process, period).is_some()
+    }
+}
+
+fn overlap(a: &Period, b: &Period) -> bool {
+    a.start() <= b.end() && b.start() <= a.end()
+}

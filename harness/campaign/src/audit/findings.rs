@@ -1,0 +1,104 @@
+//! Groups the failures of an application by their diagnosis, so that one bug is one finding.
+
+use std::cmp::Reverse;
+
+use plimsoll_checkers::diagnosis::{Diagnosed, Diagnosis};
+use serde::Serialize;
+
+use super::trial::TrialRecord;
+
+/// Stands for the runs without faults among the incidents of a finding.
+pub const NO_FAULT: &str = "no fault";
+
+/// One bug, and the trials that showed it.
+#[derive(Debug, Serialize)]
+pub struct Finding {
+    /// The evidence of the trial in which most inputs had this diagnosis.
+    pub example: Diagnosed,
+    /// The other diagnoses that the same bug got.
+    pub related: Vec<Diagnosis>,
+    /// The incidents, in the order of the audit.
+    pub incidents: Vec<String>,
+    /// The affected inputs of all those trials.
+    pub inputs: u64,
+    /// The report of the example's trial, relative to the audit's directory.
+    pub evidence: Option<String>,
+}
+
+impl Finding {
+    /// Returns whether the application has this bug even without faults.
+    pub fn needs_no_fault(&self) -> bool {
+        self.incidents.iter().any(|it| it == NO_FAULT)
+    }
+
+    fn includes(&self, found: &Diagnosed) -> bool {
+        let (own, new) = (self.example.diagnosis, found.diagnosis);
+        // Two anomalies without a diagnosis need not have the same cause.
+        (own.explains(new) || new.explains(own))
+            && (!new.is_unknown() || self.example.anomaly == found.anomaly)
+    }
+
+    fn add(&mut self, incident: &str, found: &Diagnosed, evidence: Option<String>) {
+        let (own, new) = (self.example.diagnosis, found.diagnosis);
+        // A loss without faults is the simplest example.
+        let is_larger = found.inputs > self.example.inputs && !self.needs_no_fault();
+        let is_better = new.explains(own) && (is_larger || !own.explains(new));
+        let other = match is_better {
+            true => {
+                self.evidence = evidence;
+                std::mem::replace(&mut self.example, found.clone()).diagnosis
+            }
+            false => found.diagnosis,
+        };
+        if !self.related.contains(&other) {
+            self.related.push(other);
+        }
+        self.related.retain(|it| *it != self.example.diagnosis);
+        if !self.incidents.iter().any(|it| it == incident) {
+            self.incidents.push(incident.to_owned());
+        }
+        self.inputs += found.inputs;
+    }
+}
+
+/// Returns the findings: any without faults, then those with a diagnosis, by the number of their incidents.
+pub fn group<'a>(
+    without_faults: &[Diagnosed],
+    records: impl Iterator<Item = &'a TrialRecord>,
+) -> Vec<Finding> {
+    let mut findings: Vec<Finding> = Vec::new();
+    let mut add = |incident: &str, found: &Diagnosed, evidence: Option<String>| match findings
+        .iter_mut()
+        .find(|it| it.includes(found))
+    {
+        Some(finding) => finding.add(incident, found, evidence),
+        None => findings.push(Finding {
+            example: found.clone(),
+            related: Vec::new(),
+            incidents: vec![incident.to_owned()],
+            inputs: found.inputs,
+            evidence,
+        }),
+    };
+    for found in without_faults {
+        add(NO_FAULT, found, None);
+    }
+    for record in records {
+        for found in record
+            .measurements()
+            .iter()
+            .flat_map(|it| &it.detail.diagnoses)
+        {
+            add(&record.trial.incident, found, record.report());
+        }
+    }
+    findings.sort_by_key(|it| {
+        let is_unknown = it.example.diagnosis.is_unknown();
+        (
+            !it.needs_no_fault(),
+            is_unknown,
+            Reverse(it.incidents.len()),
+        )
+    });
+    findings
+}

@@ -1,0 +1,77 @@
+//! Decides how many incidents of an application run at once. They mostly wait.
+
+use std::time::{Duration, Instant};
+
+use plimsoll_checkers::history::pipeline::Reference;
+use plimsoll_clusters::capabilities;
+use plimsoll_spec::options::Options;
+
+use crate::engine::{default_jobs, millis};
+
+/// The most incidents at once, however little CPU time they need.
+const JOBS_MAX: usize = 6;
+const SAMPLE_TIME: Duration = Duration::from_millis(300);
+
+/// Returns the number of runs that fit into the idle CPU time, if the runs share no state.
+pub fn for_audit(options: &Options, reference: Option<&Reference>) -> usize {
+    let is_separate = options.is_self_contained() && !capabilities(options).is_discovered;
+    let reference = reference.filter(|it| is_separate && it.has_namespaces);
+    let run_percent = reference.and_then(|it| it.cpu_percent);
+    let jobs = run_percent.and_then(|it| Some(fitting(it, idle_percent()?)));
+    jobs.unwrap_or(1)
+}
+
+/// Both arguments are in percent of one core.
+fn fitting(run_percent: u64, idle_percent: u64) -> usize {
+    let jobs = usize::try_from(idle_percent / run_percent.max(1)).unwrap_or(JOBS_MAX);
+    jobs.clamp(1, JOBS_MAX)
+}
+
+/// Measures the CPU time that nothing uses, in percent of one core.
+fn idle_percent() -> Option<u64> {
+    let (start, before_ms) = (Instant::now(), idle_ms()?);
+    std::thread::sleep(SAMPLE_TIME);
+    let percent = 100 * idle_ms()?.saturating_sub(before_ms) / millis(start.elapsed());
+    // A container sees the idle time of its host, but may be limited to fewer cores.
+    Some(percent.min(100 * default_jobs(true) as u64))
+}
+
+/// Returns the sum of the idle time of all cores.
+fn idle_ms() -> Option<u64> {
+    let text = std::fs::read_to_string("/proc/uptime").ok()?;
+    let seconds = text.split_whitespace().nth(1)?.parse().ok()?;
+    Some(millis(Duration::try_from_secs_f64(seconds).ok()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_spec::options::Overrides;
+
+    use super::*;
+
+    #[test]
+    fn a_busy_machine_or_a_heavy_application_gets_one_run_at_a_time() {
+        let jobs =
+            [(40, 200), (40, 10), (150, 200), (1, 6400)].map(|(run, idle)| fitting(run, idle));
+        assert_eq!(jobs, [5, 1, 1, JOBS_MAX]);
+    }
+
+    #[test]
+    fn runs_that_may_share_state_never_overlap() {
+        let reference = Reference {
+            cpu_percent: Some(0),
+            has_namespaces: true,
+            ..Reference::default()
+        };
+        for shared in [
+            "setup-command=y",
+            "app-forward=5432",
+            "input-command=y",
+            "output-command=y",
+        ] {
+            let setup: Overrides = format!("app=x {shared}").parse().unwrap();
+            assert!(!setup.options().is_self_contained(), "{shared}");
+            assert_eq!(for_audit(&setup.options(), Some(&reference)), 1);
+        }
+    }
+}

@@ -1,0 +1,170 @@
+//! The parts of a report that are for the author of an application: its name, its bugs and its shape.
+
+use plimsoll_checkers::history::pipeline::{Reference, Shape, SideRole};
+use plimsoll_report::diagnosis::{evidence, title};
+use plimsoll_report::document::{Block, Cell, Fact, Item, Status};
+use plimsoll_report::numbers::counted;
+use plimsoll_report::text::{and_list, capitalize, join, text_if, truncate};
+use plimsoll_spec::options::{Key, Overrides, Setting};
+
+use super::{Medium, Report};
+use crate::audit::findings::{Finding, NO_FAULT};
+
+const NAME_WORDS_MAX: usize = 3;
+const NAME_CHARS_MAX: usize = 50;
+
+/// Returns a short name for the application in `setup`: its command without directories and options.
+pub(super) fn name(setup: &Overrides) -> Option<String> {
+    let setting = setup.get(Key::App).or(setup.get(Key::AppService));
+    let command = setting.map(Setting::text)?;
+    let last = command
+        .rsplit([';', '&'])
+        .find(|it| !it.trim().is_empty())?;
+    let words = last
+        .split_whitespace()
+        .map(|it| it.trim_matches(['"', '\'']));
+    let words = words.filter(|it| !it.starts_with('-') && !it.contains(['=', '*']));
+    let name = words.filter_map(|it| it.rsplit('/').next());
+    let name = join(name.take(NAME_WORDS_MAX), " ");
+    Some(truncate(&name, NAME_CHARS_MAX))
+}
+
+impl Report<'_> {
+    pub(super) fn findings(&self, medium: Medium) -> Vec<Block> {
+        let findings = self.result.findings.iter().zip(1..);
+        let blocks = findings.flat_map(|(finding, number)| self.finding(finding, number, medium));
+        blocks.collect()
+    }
+
+    fn finding(&self, finding: &Finding, number: usize, medium: Medium) -> Vec<Block> {
+        let example = &finding.example;
+        let heading = format!("{number}. {}", capitalize(title(example.diagnosis)));
+        let mut blocks = vec![
+            Block::Heading(Item::new(Status::Invalid, heading)),
+            Block::Paragraph(describe(finding)),
+        ];
+        let payload = example.life.as_ref().and_then(|life| {
+            let value = self.options.app_config(&[]).ok()?.value(life.id);
+            Some(String::from_utf8_lossy(&value).into_owned())
+        });
+        blocks.extend(evidence(
+            example,
+            payload.as_deref(),
+            medium == Medium::Html,
+        ));
+        let link = finding.evidence.iter().filter(|_| medium == Medium::Html);
+        let link =
+            link.map(|path| Fact::new("Evidence", Cell::from("the report of this run").link(path)));
+        blocks.push(Block::Facts(link.collect()));
+        blocks
+    }
+
+    /// Proposes the shape of the runs without faults as declarations.
+    pub(super) fn shape(&self) -> Vec<Block> {
+        let lines = self.reference.map(declarations).unwrap_or_default();
+        let caption = "If this is wrong, correct it in plimsoll.toml";
+        vec![Block::Listing(caption.to_owned(), lines.join("\n"))]
+    }
+}
+
+fn describe(finding: &Finding) -> String {
+    let example = &finding.example;
+    let incidents = Vec::from_iter(finding.incidents.iter().filter(|it| *it != NO_FAULT));
+    let occasions = [
+        text_if(finding.needs_no_fault(), "without any fault"),
+        text_if(
+            !incidents.is_empty(),
+            format!("in {}", and_list(&incidents)),
+        ),
+    ];
+    let inputs = text_if(
+        finding.inputs > 0,
+        format!(" to {}", counted(finding.inputs, "input")),
+    );
+    let related = finding.related.iter().map(|it| title(*it));
+    let related = text_if(
+        !finding.related.is_empty(),
+        format!("It also showed as: {}.", join(related, "; ")),
+    );
+    let seen = format!("It happened{inputs} {}.", join(occasions, ", and "));
+    join(
+        [
+            seen,
+            related,
+            format!("Example ({}): {}", example.anomaly, example.message),
+        ],
+        " ",
+    )
+}
+
+fn declarations(reference: &Reference) -> Vec<String> {
+    let (outputs, name) = (Key::OutputsPerInput.name(), Key::IgnoreFields.name());
+    let outputs = match reference.shape {
+        Shape::Each(count) => format!("{outputs} = {count}"),
+        _ if reference.has_ids => {
+            format!("# {outputs} = 1  # they varied, as in a filter or a cache")
+        }
+        _ => format!("# {outputs} = 1  # needs --output-id"),
+    };
+    let list = |name: &str, values: Vec<&String>| {
+        let values = Vec::from_iter(values.into_iter().cloned());
+        let comment = text_if(values.is_empty(), "# ");
+        format!("{comment}{name} = {}", toml::Value::from(values))
+    };
+    let topics = |key: Key, roles: &[SideRole]| {
+        let topics = reference.side_topics.iter();
+        let topics = topics.filter(|(name, role)| {
+            let is_declared = matches!(role, SideRole::Retry | SideRole::DeadLetter);
+            roles.contains(role) && (is_declared || !reference.passed_topics.contains(*name))
+        });
+        list(key.name(), topics.map(|(name, _)| name).collect())
+    };
+    vec![
+        "[audit]".to_owned(),
+        outputs,
+        topics(
+            Key::RetryTopics,
+            &[SideRole::Waiting, SideRole::Retry, SideRole::Consumed],
+        ),
+        topics(
+            Key::DeadLetterTopics,
+            &[SideRole::Unread, SideRole::DeadLetter],
+        ),
+        list(
+            name,
+            reference
+                .ignored
+                .iter()
+                .filter(|it| !it.is_empty())
+                .collect(),
+        ),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_has_no_directories_options_or_variables() {
+        let command = "cd shop && WORK=1 /usr/bin/java -Xmx1g -cp 'lib/*' shop.Main fast";
+        let setup = Overrides::from_iter([Setting::App(command.to_owned())]);
+        assert_eq!(name(&setup).unwrap(), "java shop.Main fast");
+    }
+
+    #[test]
+    fn the_learned_shape_is_valid_toml() {
+        let topics = [("dlt", SideRole::Unread), ("later", SideRole::Waiting)];
+        let reference = Reference {
+            shape: Shape::Each(2),
+            side_topics: topics.map(|(name, role)| (name.to_owned(), role)).into(),
+            ..Reference::default()
+        };
+        let table: toml::Table = declarations(&reference).join("\n").parse().unwrap();
+        let table = &table["audit"];
+        assert_eq!(table.get("ignore-fields"), None);
+        assert_eq!(table["outputs-per-input"].as_integer(), Some(2));
+        assert_eq!(table["dead-letter-topics"][0].as_str(), Some("dlt"));
+        assert_eq!(table["retry-topics"][0].as_str(), Some("later"));
+    }
+}

@@ -1,0 +1,304 @@
+//! Reports what an application fetches, produces and commits, and what it is told.
+
+use std::collections::BTreeMap;
+use std::sync::mpsc::{Sender, channel};
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::Instant;
+
+use bytes::Bytes;
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::{
+    ApiKey, EndTxnRequest, FetchRequest, FetchResponse, MetadataResponse, OffsetCommitRequest,
+    ProduceRequest, ProduceResponse, TxnOffsetCommitRequest,
+};
+use plimsoll_broker::record::batch::batches;
+use plimsoll_checkers::history::Outcome;
+use plimsoll_checkers::history::trace::{Call, Reply};
+use plimsoll_engine::mutex::lock;
+use plimsoll_engine::session::key;
+use plimsoll_workloads::pipeline::{SeenRequest, SeenRequests};
+
+use super::frame::decode;
+use super::request::Request;
+use super::response;
+
+/// What all connections of a proxy share. It reports nothing until [`Tracer::start`].
+#[derive(Clone, Default)]
+pub struct Tracer {
+    sender: Arc<OnceLock<Sender<SeenRequest>>>,
+    /// Newer requests have only a topic's id (KIP-516), which the client got from a Metadata response.
+    topic_names: Arc<Mutex<BTreeMap<[u8; 16], String>>>,
+}
+
+impl Tracer {
+    /// Returns the receiver of all later requests. Only the first call has one.
+    pub fn start(&self) -> Option<SeenRequests> {
+        let (sender, requests) = channel();
+        self.sender.set(sender).ok().map(|()| requests)
+    }
+
+    /// Returns the tracer of a new connection of `client`.
+    pub fn connect(&self, client: &str) -> Option<ConnectionTracer> {
+        Some(ConnectionTracer {
+            client: client.to_owned(),
+            sender: self.sender.get()?.clone(),
+            topic_names: Arc::clone(&self.topic_names),
+            positions: Mutex::default(),
+        })
+    }
+}
+
+pub struct ConnectionTracer {
+    client: String,
+    sender: Sender<SeenRequest>,
+    topic_names: Arc<Mutex<BTreeMap<[u8; 16], String>>>,
+    /// The last fetch offset of each partition. An incremental fetch does not repeat it (KIP-227).
+    positions: Mutex<BTreeMap<String, i64>>,
+}
+
+/// The parts of one request. Dropping it reports them, with whatever is known by then.
+pub struct OpenCalls {
+    sender: Sender<SeenRequest>,
+    parts: Vec<SeenRequest>,
+}
+
+impl ConnectionTracer {
+    /// Notes a request, which has not been forwarded yet.
+    pub fn open(&self, request: &Request, frame: &Bytes) -> OpenCalls {
+        let calls = self.calls(request, frame);
+        let calls = calls.unwrap_or_else(|| vec![(Call::Unreadable, Bytes::new())]);
+        let part = |(call, records)| self.part(request, call, records);
+        OpenCalls {
+            sender: self.sender.clone(),
+            parts: calls.into_iter().map(part).collect(),
+        }
+    }
+
+    fn part(&self, request: &Request, call: Call, records: Bytes) -> SeenRequest {
+        SeenRequest {
+            client: self.client.clone(),
+            sent: request.received,
+            ended: request.received,
+            call,
+            records,
+            reply: Reply::Missing,
+            outcome: Outcome::Fail,
+        }
+    }
+
+    /// Returns `None` if the request matters and cannot be decoded.
+    fn calls(&self, request: &Request, frame: &Bytes) -> Option<Vec<(Call, Bytes)>> {
+        let call = match request.api() {
+            Some(ApiKey::Produce) => return self.produce(request.body(frame)?),
+            Some(ApiKey::Fetch) => {
+                self.note_positions(&request.body(frame)?)?;
+                return Some(Vec::new());
+            }
+            Some(ApiKey::OffsetCommit) => self.commit(&request.body(frame)?)?,
+            Some(ApiKey::TxnOffsetCommit) => transactional_commit(&request.body(frame)?),
+            Some(ApiKey::EndTxn) => Call::EndTxn {
+                is_commit: request.body::<EndTxnRequest>(frame)?.committed,
+            },
+            Some(ApiKey::JoinGroup) => Call::Join,
+            Some(ApiKey::LeaveGroup) => Call::Leave,
+            _ => return Some(Vec::new()),
+        };
+        Some(vec![(call, Bytes::new())])
+    }
+
+    /// Returns the name of a partition whose topic is given by `name`, or else by `id`.
+    fn partition(&self, name: &str, id: &[u8; 16], index: i32) -> Option<String> {
+        match name {
+            "" => Some(key(lock(&self.topic_names).get(id)?, index)),
+            name => Some(key(name, index)),
+        }
+    }
+
+    fn produce(&self, request: ProduceRequest) -> Option<Vec<(Call, Bytes)>> {
+        let mut calls = Vec::new();
+        for topic in request.topic_data {
+            for data in topic.partition_data {
+                let call = Call::Produce {
+                    partition: self.partition(
+                        &topic.name,
+                        topic.topic_id.as_bytes(),
+                        data.index,
+                    )?,
+                    acks: request.acks,
+                    ids: Vec::new(),
+                };
+                calls.push((call, data.records.unwrap_or_default()));
+            }
+        }
+        Some(calls)
+    }
+
+    fn commit(&self, request: &OffsetCommitRequest) -> Option<Call> {
+        let mut offsets = BTreeMap::new();
+        for topic in &request.topics {
+            for it in &topic.partitions {
+                let id = topic.topic_id.as_bytes();
+                let partition = self.partition(&topic.name, id, it.partition_index)?;
+                offsets.insert(partition, it.committed_offset);
+            }
+        }
+        Some(Call::Commit {
+            offsets,
+            is_transactional: false,
+        })
+    }
+
+    fn note_positions(&self, request: &FetchRequest) -> Option<()> {
+        for topic in &request.topics {
+            for it in &topic.partitions {
+                let name = self.partition(&topic.topic, topic.topic_id.as_bytes(), it.partition)?;
+                lock(&self.positions).insert(name, it.fetch_offset);
+            }
+        }
+        Some(())
+    }
+
+    /// Notes the response of the broker.
+    pub fn applied(&self, open: &mut OpenCalls, request: &Request, response: &Bytes) {
+        let errors = self.errors(open, request, response);
+        for (part, error) in open.parts.iter_mut().zip(errors) {
+            part.outcome = match error {
+                None => Outcome::Ok,
+                // After these, a leader may still have the records.
+                Some(
+                    ResponseError::RequestTimedOut | ResponseError::NotEnoughReplicasAfterAppend,
+                ) => Outcome::Info,
+                Some(_) => Outcome::Fail,
+            };
+        }
+    }
+
+    /// Notes the response that the client is about to get, which a fault may have changed.
+    pub fn replied(&self, mut open: OpenCalls, request: &Request, response: &Bytes) {
+        let errors = self.errors(&open, request, response);
+        for (part, error) in open.parts.iter_mut().zip(errors) {
+            part.reply = error.map_or(Reply::Ok, |it| Reply::Error {
+                name: it.to_string(),
+                is_retriable: it.is_retriable(),
+            });
+        }
+        match request.api() {
+            Some(ApiKey::Metadata) => self.note_topics(request, response),
+            Some(ApiKey::Fetch) => {
+                let calls = self.fetches(request, response);
+                let calls = calls.unwrap_or_else(|| vec![Call::Unreadable]).into_iter();
+                open.parts.extend(calls.map(|call| SeenRequest {
+                    reply: Reply::Ok,
+                    outcome: Outcome::Ok,
+                    ..self.part(request, call, Bytes::new())
+                }));
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the error of each part.
+    fn errors(
+        &self,
+        open: &OpenCalls,
+        request: &Request,
+        frame: &Bytes,
+    ) -> Vec<Option<ResponseError>> {
+        if open.parts.is_empty() {
+            return Vec::new();
+        } else if request.api() != Some(ApiKey::Produce) {
+            return vec![response::Outcome::read(request, frame).error()];
+        }
+        let response = decode::<ProduceResponse>(frame, request.version).unwrap_or_default();
+        let mut codes = BTreeMap::new();
+        for topic in &response.responses {
+            for it in &topic.partition_responses {
+                let name = self.partition(&topic.name, topic.topic_id.as_bytes(), it.index);
+                codes.extend(name.map(|name| (name, it.error_code)));
+            }
+        }
+        let error = |part: &SeenRequest| match &part.call {
+            Call::Produce { partition, .. } if codes.contains_key(partition) => {
+                ResponseError::try_from_code(codes[partition])
+            }
+            _ => Some(ResponseError::UnknownServerError),
+        };
+        open.parts.iter().map(error).collect()
+    }
+
+    fn note_topics(&self, request: &Request, frame: &Bytes) {
+        let response = decode::<MetadataResponse>(frame, request.version).unwrap_or_default();
+        let named = response.topics.into_iter();
+        let named = named.filter_map(|it| Some((*it.topic_id.as_bytes(), it.name?.to_string())));
+        lock(&self.topic_names).extend(named);
+    }
+
+    fn fetches(&self, request: &Request, frame: &Bytes) -> Option<Vec<Call>> {
+        let mut calls = Vec::new();
+        for topic in decode::<FetchResponse>(frame, request.version)?.responses {
+            for data in topic.partitions {
+                let Some((base, end)) = offset_range(&data.records.unwrap_or_default()) else {
+                    continue;
+                };
+                let id = topic.topic_id.as_bytes();
+                let partition = self.partition(&topic.topic, id, data.partition_index)?;
+                // The first batch can begin below the requested offset, and the client skips that part.
+                let position = lock(&self.positions).get(&partition).copied();
+                calls.push(Call::Fetch {
+                    partition,
+                    first: base.max(position.unwrap_or(base)),
+                    end,
+                });
+            }
+        }
+        Some(calls)
+    }
+}
+
+fn transactional_commit(request: &TxnOffsetCommitRequest) -> Call {
+    let offsets = request.topics.iter().flat_map(|topic| {
+        let partitions = topic.partitions.iter();
+        partitions.map(|it| (key(&topic.name, it.partition_index), it.committed_offset))
+    });
+    Call::Commit {
+        offsets: offsets.collect(),
+        is_transactional: true,
+    }
+}
+
+/// Returns the first offset of the complete batches in `records`, and the offset after the last.
+fn offset_range(records: &Bytes) -> Option<(i64, i64)> {
+    let mut headers = batches(records).map_while(|it| Some(it.ok()?.0));
+    let first = headers.next()?;
+    let last = headers
+        .last()
+        .map_or(first.last_offset(), |it| it.last_offset());
+    Some((first.base_offset, last.saturating_add(1)))
+}
+
+impl OpenCalls {
+    /// Notes that the request may reach the broker. With acks=0, that is all that will be known.
+    pub fn forwarded(&mut self) {
+        for part in &mut self.parts {
+            part.outcome = Outcome::Info;
+        }
+        let has_no_response = |it: &SeenRequest| matches!(it.call, Call::Produce { acks: 0, .. });
+        if self.parts.iter().any(has_no_response) {
+            self.report();
+        }
+    }
+
+    fn report(&mut self) {
+        let ended = Instant::now();
+        for part in self.parts.drain(..) {
+            // An error means that the run has ended.
+            let _ = self.sender.send(SeenRequest { ended, ..part });
+        }
+    }
+}
+
+impl Drop for OpenCalls {
+    fn drop(&mut self) {
+        self.report();
+    }
+}
