@@ -28,6 +28,8 @@ fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
         let app = example(&sandbox, "consumer-app.py", mode, "0.05");
         let audit = verdict(sandbox.command(&line).args(["--app", &app]), code);
         assert_eq!(audit["incidents"][0]["status"], status, "{audit}");
+        let diagnosis = &audit["findings"][0]["example"]["diagnosis"];
+        assert_eq!(diagnosis == "committed-before-work", code == 1, "{audit}");
         assert!(
             audit["reference"]
                 .as_str()
@@ -54,7 +56,13 @@ fn a_sink_must_be_emptied_between_the_runs() {
 fn nightly_the_python_services_get_their_correct_results() {
     let sandbox = Sandbox::new();
     let output = Command::new(fixture_path("../../benchmarks/applications/run.py"))
-        .args([PLIMSOLL, "--seeds", "1", "--only", "^(?!spring|streams)"])
+        .args([
+            PLIMSOLL,
+            "--seeds",
+            "1",
+            "--only",
+            "^(?!spring|streams|tool)",
+        ])
         .current_dir(sandbox.path())
         .output()
         .unwrap();

@@ -1,0 +1,206 @@
+"""Builds the services of the benchmark, and lists what an audit must say about each."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+SERVICES = Path(__file__).resolve().parent / "services"
+BUILD = SERVICES.parents[2] / "target" / "applications"
+ORDER = '{"order":{id},"quantity":2}'
+ORDER_IDS = ["--record-template", '{"order":{id}}', "--output-id", "json:/order"]
+BALANCED = "SELECT coalesce(sum(balance), 0) = 5 * (SELECT count(*) FROM payments) FROM balances"
+
+
+def built(name, build):
+    """Returns the directory `name`, which `build` fills once."""
+    directory = BUILD / name
+    if not (directory / "ready").exists():
+        directory.mkdir(parents=True, exist_ok=True)
+        build(directory)
+        (directory / "ready").touch()
+    return directory
+
+
+def venv(package):
+    def build(directory):
+        subprocess.run([sys.executable, "-m", "venv", directory], check=True)
+        packages = ["confluent-kafka", "psycopg[binary]", "fastavro", *package.split()]
+        subprocess.run([directory / "bin/pip", "install", "--quiet", "--disable-pip-version-check", *packages], check=True)
+
+    return built(f"venv-{re.sub('[^a-z0-9.]+', '-', package)}", build) / "bin/python"
+
+
+def python(name, *arguments, package="kafka-python==3.0.9", environment=""):
+    return ["--app", " ".join([environment, f"{venv(package)} -B {SERVICES}/python/{name}.py", *arguments]).strip()]
+
+
+def project(name, variant, *commands, environment=None):
+    """Runs `commands` in a copy of a project, and returns its directory."""
+
+    def build(directory):
+        shutil.copytree(SERVICES / name, directory, dirs_exist_ok=True)
+        for command in commands:
+            subprocess.run(command, cwd=directory, env=os.environ | (environment or {}), stdout=sys.stderr, check=True)
+
+    return built(f"{name}-{variant}", build)
+
+
+def maven(name, variant, *arguments):
+    return project(name, variant, ["mvn", "-q", *arguments]) / "target"
+
+
+def go(name, variant, *modules):
+    commands = [["mod", "init", name], ["get", *modules], ["mod", "tidy"], ["build", "-o", name]]
+    return project(name, variant, *(["go", *it] for it in commands)) / name
+
+
+def spring(profiles, arguments="", jvm="", spring_kafka="4.0.9"):
+    target = maven("spring", spring_kafka, "package", f"-Dspring-kafka.version={spring_kafka}")
+    app = f"java {jvm} -jar {target}/shop.jar --spring.profiles.active={profiles} {arguments}"
+    topic = ["--output", "invoices", "--output-id", "json:/order"]
+    return ["--app", app, "--input", "orders", "--record-template", ORDER, *(table("invoices") if "db" in profiles else topic)]
+
+
+def streams(topology, settings="", *options):
+    target = maven("streams", "default", "compile", "dependency:copy-dependencies")
+    app = f"java -cp '{target}/classes:{target}/dependency/*' Topologies {topology} state.dir=$STATE/$PLIMSOLL_INSTANCE {settings}"
+    return ["--app", app, "--setup-command", 'rm -rf "$STATE"', *options]
+
+
+def counts(topology, guarantee):
+    # The built-in broker has no transactions.
+    system = ["--system", "kafka"] if guarantee == "exactly_once_v2" else []
+    options = [*system, "--output-id", "json:/id", "--expect", "exactly-once"]
+    return streams(topology, f"processing.guarantee={guarantee}", *options)
+
+
+def table(name):
+    return [
+        "--app-forward", os.environ["PGPORT"],
+        "--setup-command", f"psql -qf {SERVICES}/schema.sql",
+        "--output-command", f"psql -Atc 'SELECT id FROM {name}'",
+    ]  # fmt: skip
+
+
+def payments():
+    check = f'test "$(psql -Atc "{BALANCED}")" = t'
+    return [*table("payments"), "--record-template", '{"id":{id},"amount":5}', "--check-command", check]
+
+
+def poison(variant, environment=""):
+    return [*python("poison", variant, environment=environment), *ORDER_IDS, "--incident", "malformed-input"]
+
+
+def outbox():
+    reset = "DROP TABLE IF EXISTS outbox; CREATE TABLE outbox (id bigint PRIMARY KEY, sent bool)"
+    return ["--app-forward", os.environ["PGPORT"], "--setup-command", f"psql -qc '{reset}'"]
+
+
+def faststream(version):
+    return [*python("faststream_app", package=f"faststream[confluent]=={version}"), *ORDER_IDS]
+
+
+def sarama(version, argument=""):
+    return ["--app", f"{go('sarama', version, f'github.com/IBM/sarama@v{version}')} {argument}", "--ordered"]
+
+
+def bytewax(environment=""):
+    run = f"{venv('bytewax==0.21.1')} -B -m bytewax"
+    app = f"{environment} PYTHONPATH={SERVICES}/python {run}.run bytewax_copy:flow -r $STATE -s 1 -b 0"
+    setup = f'rm -rf "$STATE"; mkdir "$STATE"; {run}.recovery "$STATE" 1'
+    return ["--app", app, "--app-instances", "1", "--setup-command", setup]
+
+
+def collector(configuration, receiver="0.165.0"):
+    contrib = "github.com/open-telemetry/opentelemetry-collector-contrib"
+    modules = [f"{contrib}/receiver/kafkareceiver@v{receiver}", f"{contrib}/exporter/kafkaexporter@v0.165.0"]
+    binary = go("otel", receiver, *modules, "go.opentelemetry.io/collector/otelcol@v0.165.0")
+    return ["--app", f"{binary} --config {SERVICES}/otel/{configuration}.yaml"]
+
+
+def javascript(argument=""):
+    """The registry has no prebuilt addon, so it is compiled against the librdkafka of conda-forge."""
+    prefix = BUILD / "librdkafka"
+    environment = {
+        "BUILD_LIBRDKAFKA": "0",
+        "CKJS_LINKING": "dynamic",
+        "CPLUS_INCLUDE_PATH": f"{prefix}/include:{prefix}/include/librdkafka",
+        "LDFLAGS": f"-L{prefix}/lib -Wl,-rpath,{prefix}/lib",
+        "npm_config_nodedir": str(Path(shutil.which("node")).resolve().parents[1]),
+    }
+    library = ["micromamba", "create", "-qy", "-p", prefix, "-c", "conda-forge", "librdkafka=2.14"]
+    addon = ["npm", "install", "--prefix", ".", "@confluentinc/kafka-javascript@1.10.0"]
+    directory = project("javascript", "1.10.0", library, addon, environment=environment)
+    return ["--app", f"node {directory}/pause_when_slow.js {argument}"]
+
+
+def flink(connector):
+    target = maven("flink", connector, "compile", "dependency:copy-dependencies", f"-Dconnector.version={connector}-1.19")
+    opens = " ".join(f"--add-opens=java.base/java.{it}=ALL-UNNAMED" for it in ["util", "lang"])
+    return ["--app", f"java -XX:TieredStopAtLevel=1 {opens} -cp '{target}/classes:{target}/dependency/*' Job", "--app-instances", "1"]
+
+
+def debezium():
+    directory = maven("debezium", "default", "dependency:copy-dependencies").parent
+    return [
+        "--app", f"{directory}/start.sh", "--app-instances", "1", "--app-forward", os.environ["PGPORT"],
+        "--setup-command", f"{directory}/setup.sh", "--input-command", "psql -qc 'COPY orders FROM STDIN'",
+        "--output", "db.public.orders", "--output-id", "json:/after/id",
+    ]  # fmt: skip
+
+
+def twins(name, diagnoses, options=list, environment=""):
+    def case(variant):
+        return lambda: python(name, variant, environment=environment) + options()
+
+    return [(f"{name} buggy", diagnoses, case("buggy")), (f"{name} correct", None, case("correct"))]
+
+
+SLOW_HANDLERS = "-Dwork.ms=4000 -Dslow.from=2"
+COOPERATIVE = "--spring.kafka.consumer.properties.partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
+EARLY_COMMIT = "committed-before-work committed-before-ack"
+# The name, the diagnoses that are true or None if the audit must pass, and the options.
+CASES = [
+    *twins("delivery_errors", "ignored-delivery-error"),
+    *twins("thread_pool", EARLY_COMMIT),
+    *twins("swallowed_db_error", "dropped-in-dependency-fault", lambda: table("orders")),
+    *twins("offset_reset", "skipped"),
+    *twins("running_total", "unknown", payments),
+    ("poison buggy", "dropped-with-malformed-input", lambda: poison("buggy")),
+    ("poison buggy, crashing", "crash-loop", lambda: poison("buggy", "ON_POISON=crash")),
+    ("poison correct", None, lambda: poison("correct")),
+    *twins("http_producer", "accepted-before-ack", lambda: ["--input", "http://localhost:8080/orders"]),
+    ("rebalance_listener 3.0.8", "stalled", lambda: python("rebalance_listener", package="kafka-python==3.0.8")),
+    ("rebalance_listener 3.0.9", None, lambda: python("rebalance_listener")),
+    *twins("dual_write", "skipped-redelivery", outbox, "TABLE=outbox"),
+    *twins("wrong_payload", "wrong-after-takeover", lambda: ["--record-template", ORDER, "--output-id", "json:/order"]),
+    ("wrong_payload avro", "unknown-without-ids", lambda: [*python("wrong_payload", "buggy", environment="FORMAT=avro"), "--record-template", ORDER]),
+    ("faststream 0.6.2", EARLY_COMMIT, lambda: faststream("0.6.2")),
+    ("spring sync", None, lambda: spring("sync")),
+    ("spring fire", EARLY_COMMIT, lambda: spring("fire")),
+    ("spring db", "dropped-in-dependency-fault", lambda: spring("db")),
+    ("spring db,forever", None, lambda: spring("db,forever")),
+    ("spring validate,dlt", None, lambda: spring("validate,dlt")),
+    ("spring retry", None, lambda: spring("retry", "--shop.delay=120000")),
+    ("spring async 4.0.7", "stalled", lambda: spring("async", COOPERATIVE, SLOW_HANDLERS, "4.0.7")),
+    ("streams filter", None, lambda: streams("filter")),
+    ("streams route", None, lambda: streams("route")),
+    ("streams count-id exactly_once_v2", None, lambda: counts("count-id", "exactly_once_v2")),
+    ("streams count-id at_least_once", "redelivered", lambda: counts("count-id", "at_least_once")),
+    ("streams count-id-nolog", "wrong-after-takeover", lambda: counts("count-id-nolog", "exactly_once_v2")),
+    ("tool sarama 1.41", "overtaken-retry", lambda: sarama("1.41.0")),
+    ("tool sarama 1.62 idempotent", None, lambda: sarama("1.62.0", "idempotent")),
+    ("tool bytewax 5 s", "ignored-delivery-error", lambda: bytewax("SEND_TIMEOUT_MS=5000")),
+    ("tool bytewax", "ignored-delivery-error", lambda: [*bytewax(), "--incident", "long-output-outage"]),
+    ("tool faust", "dropped-in-rebalance", lambda: python("faust_copy", "worker -l info", package="faust-streaming==0.15.3 aiokafka==0.14.0")),
+    ("tool collector default", f"{EARLY_COMMIT} dropped dropped-while-output-stalled ignored-delivery-error", lambda: collector("default")),
+    ("tool collector safe", "stalled", lambda: collector("safe")),
+    ("tool javascript flow", "dropped-while-output-stalled", lambda: javascript("flow")),
+    ("tool javascript", None, javascript),
+    ("tool flink 3.2.0", "ignored-delivery-error", lambda: flink("3.2.0")),
+    ("tool flink 3.3.0", None, lambda: flink("3.3.0")),
+    ("tool debezium", "stalled ignored-delivery-error", debezium),
+]
