@@ -17,13 +17,12 @@ const NAME_CHARS_MAX: usize = 50;
 pub(super) fn name(setup: &Overrides) -> Option<String> {
     let setting = setup.get(Key::App).or(setup.get(Key::AppService));
     let command = setting.map(Setting::text)?;
-    let last = command
-        .rsplit([';', '&'])
-        .find(|it| !it.trim().is_empty())?;
+    let commands = command.split(';').flat_map(|it| it.split("&&"));
+    let last = commands.filter(|it| !it.trim().is_empty()).last()?;
     let words = last
         .split_whitespace()
         .map(|it| it.trim_matches(['"', '\'']));
-    let words = words.filter(|it| !it.starts_with('-') && !it.contains(['=', '*']));
+    let words = words.filter(|it| !it.starts_with('-') && !it.contains(['=', '*', '>']));
     let name = words.filter_map(|it| it.rsplit('/').next());
     let name = join(name.take(NAME_WORDS_MAX), " ");
     Some(truncate(&name, NAME_CHARS_MAX))
@@ -147,7 +146,7 @@ mod tests {
 
     #[test]
     fn a_name_has_no_directories_options_or_variables() {
-        let command = "cd shop && WORK=1 /usr/bin/java -Xmx1g -cp 'lib/*' shop.Main fast";
+        let command = "cd shop && WORK=1 /usr/bin/java -Xmx1g -cp 'lib/*' shop.Main 2>&1 fast";
         let setup = Overrides::from_iter([Setting::App(command.to_owned())]);
         assert_eq!(name(&setup).unwrap(), "java shop.Main fast");
     }
