@@ -15,7 +15,7 @@ pub enum SideRole {
     Retry,
     /// A group has committed them, so they must have ended elsewhere.
     Consumed,
-    /// The user declared that they ended there, whoever reads them.
+    /// The topic is in `dead-letter-topics`, so they are final even if a group consumes them.
     DeadLetter,
 }
 

@@ -1,6 +1,6 @@
 //! `stalled-input`: inputs had no output until the harness restarted the application.
 //!
-//! They are not lost, but in production they would have waited until somebody noticed.
+//! They are not lost, but in production they would wait for a manual restart.
 
 use std::collections::BTreeSet;
 
