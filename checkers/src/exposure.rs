@@ -7,15 +7,17 @@
 //! Fetch requests count instead if the test only consumes. They cannot count beside a producer, because
 //! a consumer in the background would hide that its records were sent too late.
 //!
-//! Any other fault can also test earlier records, or a client that cannot connect and so sends nothing.
-//! If such faults seem to have tested nothing, that is only a doubt.
+//! Any other fault can also test earlier records, or a client that waits for a leader and so sends only
+//! Metadata requests. While every broker is down, a waiting client cannot be told from none at all.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::coverage::Gap;
 use crate::facts::faults::FaultWindow;
 use crate::fault_description::FaultEffect;
-use crate::history::events::{FetchSent, NodePoll, ProduceSent, TopicDeleted, topic_of};
+use crate::history::events::{
+    FetchSent, NodePoll, ProduceSent, RequestSent, TopicDeleted, topic_of,
+};
 use crate::history::{History, Op, OpType};
 
 const REMEDY: &str = "Send records while the fault lasts. A client on an asyncio event loop cannot \
@@ -32,6 +34,12 @@ pub struct Exposure {
     pub fetches: BTreeMap<String, u64>,
     /// The number of Produce requests for each combination of topics.
     requests: BTreeMap<BTreeSet<String>, u64>,
+    /// Whether a client sent any other request to a target, or while a target refused connections.
+    has_waiting_client: bool,
+    /// Whether a client had needed a target for such a request by the heal, as it needs its coordinator.
+    has_used_target: bool,
+    /// Whether every broker was down at some time, so that the proxy could see no client.
+    is_blackout: bool,
     /// The clients' topics of which a target led a partition when the fault began.
     led: BTreeSet<String>,
     /// The clients' topics of which a target ever had a replica.
@@ -49,14 +57,17 @@ pub struct Exposure {
 impl Exposure {
     /// Returns the faults of a history that a proxy recorded, ordered by start time.
     pub fn measure(history: &History) -> Vec<Self> {
-        let windows = FaultWindow::from_ops(history.ops().iter()).into_iter();
+        let windows = FaultWindow::from_ops(history.ops().iter());
         let written = written_topics(history, u64::MAX);
-        let mut faults = Vec::from_iter(windows.map(|window| Self {
+        let mut faults = Vec::from_iter(windows.iter().cloned().map(|window| Self {
             led: &led_topics(history, &window) & &written,
             hosted: &hosted_topics(history, &window) & &written,
             sent_before: written_topics(history, window.from_ns),
             deleted_after: deleted_topics(history, window.end_ns()),
+            is_blackout: is_blackout(history, &windows, &window),
             window,
+            has_waiting_client: false,
+            has_used_target: false,
             fetches: BTreeMap::new(),
             requests: BTreeMap::new(),
             sent_to_target: BTreeSet::new(),
@@ -70,6 +81,11 @@ impl Exposure {
         for (op, request) in history.observations::<FetchSent>() {
             for fault in faults.iter_mut().filter(|it| it.window.contains(op.time)) {
                 *fault.fetches.entry(request.node.clone()).or_default() += 1;
+            }
+        }
+        for (op, request) in history.observations::<RequestSent>() {
+            for fault in faults.iter_mut().filter(|it| op.time <= it.window.end_ns()) {
+                fault.count_other(op.time, &request);
             }
         }
         faults
@@ -88,6 +104,14 @@ impl Exposure {
         }
     }
 
+    /// Counts a request other than Produce and Fetch that was sent before the heal.
+    fn count_other(&mut self, time_ns: u64, request: &RequestSent) {
+        let is_to_target = self.window.has_target(&request.node);
+        self.has_used_target |= is_to_target && !request.is_discovery;
+        self.has_waiting_client |=
+            self.window.contains(time_ns) && (is_to_target || self.window.description.stops_node());
+    }
+
     /// Returns the number of Produce requests that had records for a topic that `is_checked`.
     pub fn requests(&self, is_checked: &dyn Fn(&str) -> bool) -> u64 {
         let requests = self.requests.iter();
@@ -103,8 +127,8 @@ impl Exposure {
         Self::gaps(&Self::measure(history), &|it| written.contains(it))
     }
 
-    /// Returns a gap for each network fault that tested none of the topics that are checked, or for a
-    /// test that only paused idle followers.
+    /// Returns a gap for each network fault that tested none of the topics that are checked, or else one
+    /// if no fault at all did.
     ///
     /// A fault that the test held until it healed it must have met a request. Faults that end by
     /// themselves, such as random ones, are a sample, in which one is enough.
@@ -118,20 +142,10 @@ impl Exposure {
         if timed.iter().all(|it| gap(it).is_some()) {
             gaps.extend(timed.first().and_then(gap));
         }
-        if faults.iter().all(Self::is_idle_pause) {
+        if gaps.is_empty() && !faults.iter().any(|it| it.is_blackout) {
             gaps.extend(Self::doubt(faults, is_checked));
         }
         gaps
-    }
-
-    /// Returns whether it paused only followers of a topic in use, and no client sent a request although
-    /// the leaders would have taken one.
-    fn is_idle_pause(&self) -> bool {
-        self.window.description.freezes_node()
-            && self.window.injection.lasts_ms.is_none()
-            && self.requests.is_empty()
-            && self.led.is_empty()
-            && !self.hosted.is_disjoint(&self.sent_before)
     }
 
     /// Explains why the first of the `faults` tested nothing that the proxy can see, if none of them did.
@@ -173,7 +187,7 @@ impl Exposure {
         if at_risk.any(|it| is_checked(it)) {
             return None;
         }
-        if self.requests(is_checked) == 0 && self.fetches.is_empty() {
+        if self.requests(is_checked) == 0 && self.fetches.is_empty() && !self.has_waiting_client {
             return Some(Gap::new(
                 format!(
                     "{fault} met no request for a checked topic, and put no earlier record at risk"
@@ -184,6 +198,7 @@ impl Exposure {
         let mut topics = self.hosted.union(&self.sent_to_target);
         let is_involved = topics.any(|it| is_checked(it))
             || self.fetches.keys().any(|it| window.has_target(it))
+            || self.has_used_target
             || window.injection.role == CONTROLLER_ROLE;
         (!is_involved).then(|| {
             Gap::new(
@@ -249,6 +264,20 @@ fn produce_requests(history: &History) -> Vec<(u64, ProduceSent)> {
     };
     let invoked = history.ops().iter().filter(|op| op.kind == OpType::Invoke);
     invoked.filter_map(first_attempt).collect()
+}
+
+/// Returns whether `window` and the `faults` that overlap it stopped every broker that has a replica.
+fn is_blackout(history: &History, faults: &[FaultWindow], window: &FaultWindow) -> bool {
+    let overlaps =
+        |it: &&FaultWindow| it.from_ns <= window.end_ns() && window.from_ns <= it.end_ns();
+    let stops = faults
+        .iter()
+        .filter(overlaps)
+        .filter(|it| it.description.stops_node());
+    let polls = history.observations::<NodePoll>().map(|(_, poll)| poll);
+    let mut brokers = polls.filter(|it| !it.partitions.is_empty());
+    window.description.stops_node()
+        && brokers.all(|poll| stops.clone().any(|it| it.has_target(&poll.node)))
 }
 
 /// Returns the topics of which a target of `window` led a partition at its start.
@@ -410,6 +439,7 @@ mod tests {
             hosted: ["a".to_owned()].into(),
             sent_before: ["a".to_owned()].into(),
             sent_to_target: BTreeSet::new(),
+            is_blackout: false,
             ..measure(name, None, &[during]).remove(0)
         }
     }
@@ -421,12 +451,26 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_tests_the_earlier_records_if_there_are_any() {
+    fn a_crash_needs_earlier_records_or_a_client() {
         let mut crash = on_follower("kill", &[]);
         assert_eq!(assess(&[crash.clone()]), (0, false));
         crash.sent_before.clear();
-        assert_eq!(assess(&[crash]), (0, true));
+        assert_eq!(assess(&[crash.clone()]), (1, true));
         assert_eq!(assess(&[]), (0, false));
+        let metadata = RequestSent {
+            node: "n2".to_owned(),
+            is_discovery: true,
+        };
+        crash.count_other(crash.window.from_ns, &metadata);
+        assert_eq!(assess(&[crash]), (0, false));
+    }
+
+    #[test]
+    fn a_crash_of_every_broker_hides_the_clients_and_is_only_a_doubt() {
+        let mut crash = on_follower("kill", &[]);
+        crash.sent_before.clear();
+        crash.is_blackout = true;
+        assert_eq!(assess(&[crash]), (0, true));
     }
 
     #[test]
@@ -443,11 +487,16 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_on_a_node_without_a_replica_is_doubtful_unless_it_is_the_controller() {
+    fn a_fault_on_a_node_without_a_replica_tests_nothing_unless_it_is_a_coordinator_or_the_controller()
+     {
         let mut fault = on_follower("partition", &["a"]);
         assert_eq!(assess(&[fault.clone()]), (0, false));
         fault.hosted.clear();
-        assert_eq!(assess(&[fault.clone()]), (0, true));
+        assert_eq!(assess(&[fault.clone()]), (1, true));
+        let (mut coordinator, node) = (fault.clone(), "n1".to_owned());
+        let is_discovery = false;
+        coordinator.count_other(0, &RequestSent { node, is_discovery });
+        assert_eq!(assess(&[coordinator]), (0, false));
         fault.window.injection.role = CONTROLLER_ROLE.to_owned();
         assert_eq!(assess(&[fault]), (0, false));
     }

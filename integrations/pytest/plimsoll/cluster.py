@@ -170,14 +170,21 @@ class Cluster:
     def reset(self, delete_topics: bool = False) -> list[Report]:
         """Ends a test: heals all faults and forgets its records. Returns all its reports.
 
-        Warns of a loss or violation that no check has covered.
+        Fails if there is a loss or violation that no check has covered.
         """
+        __tracebackhide__ = True
+        reports, unchecked = self._reset(delete_topics)
+        if unchecked:
+            raise AssertionError(unchecked)
+        return reports
+
+    def _reset(self, delete_topics: bool = False) -> tuple[list[Report], str | None]:
         response = self.step(reset=True, delete_topics=delete_topics)
         self._looked_up.clear()
         reports, self.reports, self._may_have_faults = self.reports, [], False
         for text in response.get("warnings", []):
-            warnings.warn(text, PlimsollWarning, stacklevel=2)
-        return [*reports, parse_report(response)] if response else reports
+            warnings.warn(text, PlimsollWarning, stacklevel=3)
+        return [*reports, parse_report(response)] if response else reports, response.get("unchecked")
 
     def is_running(self) -> bool:
         """Returns whether the cluster still takes requests."""
@@ -191,7 +198,7 @@ class Cluster:
         return self
 
     def __exit__(self, error_type: object, *_: object) -> None:
-        # The reset is only for its warnings.
+        # The reset reports what no check has covered.
         with contextlib.closing(self):
             try:
                 if error_type is None and self.is_running():

@@ -117,11 +117,11 @@ def _describe_faults(cluster: Cluster) -> str:
         # A warning that is an error would abort pytest here.
         with warnings.catch_warnings(record=True) as caught:
             warnings.simplefilter("always", PlimsollWarning)
-            reports = cluster.reset()
+            reports, unchecked = cluster._reset()
     except PlimsollError as error:
         return f"There is no report: {error}"
     lines = [line for it in reports for line in [*(it.timeline or ["No fault was injected."]), f"Report: {it.path}"]]
-    lines += [f"Warning: {it.message}" for it in caught]
+    lines += [f"Warning: {it}" for it in [*(it.message for it in caught), unchecked] if it]
     return "\n".join(lines) or "No fault was injected, and no client sent a record."
 
 

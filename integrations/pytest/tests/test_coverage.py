@@ -78,24 +78,42 @@ def test_a_write_to_another_broker_does_not_test_an_isolated_leader(kafka):
         kafka.assert_no_loss()
 
 
-def test_a_fault_with_nothing_at_stake_does_not_pass_in_silence(kafka):
+def test_a_fault_with_nothing_at_stake_is_inconclusive(kafka):
     kafka.create_topic("orders")
     kafka.kill("n1").heal()
     send(kafka, "orders", [b"tea"])
-    with pytest.warns(PlimsollWarning, match="kill of n1 met no request"):
+    with pytest.raises(PlimsollError, match=r"kill\s+of\s+n1\s+met\s+no\s+request"):
         kafka.assert_no_loss()
     kafka.pause("followers").heal()
     with pytest.raises(PlimsollError, match=r"met\s+no\s+request"):
         kafka.assert_no_loss()
 
 
-def test_a_fault_on_a_broker_without_a_replica_does_not_pass_in_silence(kafka):
+def test_a_producer_that_waits_for_a_dead_leader_meets_the_fault(kafka):
+    kafka.create_topic("orders", replication_factor=1, config={"min.insync.replicas": 1})
+    with kafka.kill(kafka.leader("orders")):
+        service = new_producer(kafka)
+        service.produce("orders", b"tea")
+        service.list_topics(timeout=60)
+    service.flush(60)
+    assert kafka.assert_no_loss().timeline[0].endswith("Produce requests: 0")
+
+
+def test_a_fault_that_hides_every_client_is_a_warning(kafka):
+    kafka.create_topic("orders")
+    kafka.kill("all").heal()
+    send(kafka, "orders", [b"tea"])
+    with pytest.warns(PlimsollWarning, match="met no request"):
+        kafka.assert_no_loss()
+
+
+def test_a_fault_on_a_broker_without_a_replica_is_inconclusive(kafka):
     kafka.create_topic("orders", replication_factor=1, config={"min.insync.replicas": 1})
     service = new_producer(kafka)
     send(kafka, "orders", [b"tea"], service)
     with kafka.pause(min(set(kafka.brokers) - {kafka.leader("orders")})):
         send(kafka, "orders", [b"milk"], service)
-    with pytest.warns(PlimsollWarning, match="hit no replica"):
+    with pytest.raises(PlimsollError, match=r"hit\s+no\s+replica"):
         kafka.assert_no_loss()
 
 
@@ -232,7 +250,7 @@ def test_deleting_a_topic_after_a_fault_on_its_leader_does_not_pass_in_silence(k
     kafka.assert_no_loss("audit")
 
 
-def test_a_request_fault_that_another_topic_used_up_does_not_pass_in_silence(kafka):
+def test_a_request_fault_that_another_topic_used_up_is_inconclusive(kafka):
     service = new_producer(kafka)
     for topic in ["orders", "heartbeats"]:
         send(kafka, topic, [b"tea"], service)
@@ -240,7 +258,7 @@ def test_a_request_fault_that_another_topic_used_up_does_not_pass_in_silence(kaf
         send(kafka, "heartbeats", [b"beat"], service)
     send(kafka, "heartbeats", [b"beat"], service)
     kafka.assert_no_loss("heartbeats")
-    with pytest.warns(PlimsollWarning, match="only to unchecked topics"):
+    with pytest.raises(PlimsollError, match="only to unchecked topics"):
         kafka.assert_no_loss("orders")
 
 

@@ -211,10 +211,10 @@ def test_a_check_between_random_faults_is_conclusive(kafka):
 
 
 @pytest.mark.kafka(system="builtin", enable_faults="power")
-def test_a_loss_after_the_last_check_is_a_warning(kafka):
+def test_a_loss_after_the_last_check_fails_the_test(kafka):
     Writer(kafka).write([1])
     kafka.assert_no_loss()
-    with pytest.warns(PlimsollWarning, match="no check covered"), kafka:
+    with pytest.raises(AssertionError, match="no check covered"), kafka:
         kafka.inject("power", target="all")
 
 

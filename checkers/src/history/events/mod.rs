@@ -73,6 +73,7 @@ super::observation::observations! {
     LogEnd = "log-end",
     ProduceSent = "produce-sent",
     FetchSent = "fetch-sent",
+    RequestSent = "request-sent",
     RecordsRemoved = "records-removed",
     ReplicaUnread = "replica-unread",
     ReplicaValues = "replica",

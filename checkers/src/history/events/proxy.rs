@@ -21,6 +21,15 @@ pub struct FetchSent {
     pub node: String,
 }
 
+/// A client has sent a request other than Produce and Fetch through the proxy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RequestSent {
+    /// The broker that it was sent to.
+    pub node: String,
+    /// Whether any broker would have given the same response, as to Metadata.
+    pub is_discovery: bool,
+}
+
 /// The values of the records that a replica may lack by design. A history has no record keys, so the
 /// final read decides this.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

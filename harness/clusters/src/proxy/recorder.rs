@@ -9,15 +9,23 @@ use kafka_protocol::messages::{
     AlterConfigsRequest, ApiKey, DeleteTopicsResponse, IncrementalAlterConfigsRequest,
     ProduceRequest, ProduceResponse,
 };
+use plimsoll_checkers::history::events::RequestSent;
 use plimsoll_spec::options::config_names::UNCLEAN_ELECTIONS;
 use plimsoll_workloads::external::{Batch, Partition, Traffic};
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::frame::edit;
+use super::frame::decode;
 use super::request::Request;
 
 /// The `resource_type` of a topic in a request that alters configurations.
 const TOPIC_RESOURCE: i8 = 2;
+/// The requests that a client may send to any broker.
+const DISCOVERY: [ApiKey; 4] = [
+    ApiKey::ApiVersions,
+    ApiKey::Metadata,
+    ApiKey::FindCoordinator,
+    ApiKey::InitProducerId,
+];
 
 #[derive(Clone)]
 pub struct Recorder {
@@ -48,7 +56,14 @@ impl Recorder {
 
     /// Reports a request to `broker`. Returns it if its response matters.
     pub fn record(&self, broker: &str, request: &Request, frame: &Bytes) -> Option<OpenRequest> {
-        match request.api()? {
+        let api = request.api()?;
+        if !matches!(api, ApiKey::Produce | ApiKey::Fetch) {
+            self.report(Traffic::Other(RequestSent {
+                node: broker.to_owned(),
+                is_discovery: DISCOVERY.contains(&api),
+            }));
+        }
+        match api {
             ApiKey::Produce => match request.body(frame).and_then(batches) {
                 Some((acks, batches)) => {
                     return self
@@ -108,14 +123,12 @@ impl Recorder {
 
     /// Reports the deletions that succeeded. Only the monitor can tell what became of the others.
     fn report_deletions(&self, request: &Request, response: &Bytes) {
-        let report = |response: &mut DeleteTopicsResponse| {
-            let deleted = response.responses.iter().filter(|it| it.error_code == 0);
-            for name in deleted.filter_map(|it| it.name.as_ref()) {
-                self.report(Traffic::Deletion(name.to_string()));
-            }
-            false
-        };
-        edit(response, request.version, report);
+        let response = decode::<DeleteTopicsResponse>(response, request.version);
+        let results = response.iter().flat_map(|it| &it.responses);
+        let deleted = results.filter(|it| it.error_code == 0);
+        for name in deleted.filter_map(|it| it.name.as_ref()) {
+            self.report(Traffic::Deletion(name.to_string()));
+        }
     }
 
     fn report(&self, traffic: Traffic) {
@@ -149,21 +162,15 @@ impl OpenRequest {
 
 impl OpenProduce {
     fn complete(mut self, request: &Request, response: &Bytes) {
-        edit(
-            response,
-            request.version,
-            |response: &mut ProduceResponse| {
-                for topic in &response.responses {
-                    for it in &topic.partition_responses {
-                        self.results.insert(
-                            (topic.name.to_string(), it.index),
-                            (it.error_code, it.base_offset),
-                        );
-                    }
-                }
-                false
-            },
-        );
+        let response = decode::<ProduceResponse>(response, request.version);
+        for topic in response.iter().flat_map(|it| &it.responses) {
+            for it in &topic.partition_responses {
+                self.results.insert(
+                    (topic.name.to_string(), it.index),
+                    (it.error_code, it.base_offset),
+                );
+            }
+        }
         if self.results.is_empty() {
             self.recorder.report(Traffic::Undecodable);
         }

@@ -150,7 +150,11 @@ impl Results {
             findings.add_violations(RunFindings::new(&report)?);
             self.answer(&history, &report, scope)?
         };
-        let mut warnings = Vec::from_iter(self.unreported(&findings, scope, ending));
+        let mut warnings = Vec::new();
+        match (ending, self.unreported(&findings, scope, ending)) {
+            (Ending::Reset { .. }, unchecked) => response["unchecked"] = unchecked.into(),
+            (_, left_out) => warnings.extend(left_out),
+        }
         // A check that fails says enough, and a reset speaks only of the faults since the last check.
         let needs_doubt = match ending {
             Ending::Reset { .. } => !timeline.is_empty(),
@@ -169,7 +173,7 @@ impl Results {
         Ok((valid, response))
     }
 
-    /// Warns if no fault tested anything in `scope`.
+    /// Warns if no fault tested anything in `scope`, where no check was inconclusive for that reason.
     fn doubt(&self, scope: &Scope) -> Option<String> {
         Exposure::doubt(&self.faults, &|it| scope.has_topic(it)).map(|it| format!("{it}."))
     }
@@ -190,7 +194,7 @@ impl Results {
             let known_missing = self.earlier.last().map_or(0, |it| it.missing);
             let has_loss = !findings.lost.is_empty() || findings.missing > known_missing;
             (has_loss || violated.next().is_some())
-                .then(|| "no check covered this result".to_owned())?
+                .then(|| "no check covered this result; end the test with one".to_owned())?
         } else {
             let key = violated.find(|key| !scope.has_partition(key))?;
             format!("the check leaves out {key}, which has a violation")

@@ -169,7 +169,8 @@ impl Server {
     }
 
     fn record(&self, event: Traffic, cx: &TaskContext) {
-        self.console.run.borrow_mut().has_traffic |= !matches!(event, Traffic::Fetch(_));
+        self.console.run.borrow_mut().has_traffic |=
+            !matches!(event, Traffic::Fetch(_) | Traffic::Other(_));
         if let Some(request) = event.produce_sent() {
             cx.record(request.to_op());
         }

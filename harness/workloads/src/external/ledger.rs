@@ -131,6 +131,7 @@ impl Ledger {
             }
             Traffic::Undecodable => self.has_undecodable = true,
             Traffic::Fetch(node) => ops.push(FetchSent { node }.to_op()),
+            Traffic::Other(request) => ops.push(request.to_op()),
             Traffic::ElectionSwitch(topic) => _ = self.election_switches.insert(topic),
             Traffic::Deletion(topic) => {
                 self.forget_topic(&topic);

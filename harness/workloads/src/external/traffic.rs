@@ -6,7 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use bytes::Bytes;
 use plimsoll_broker::record::batch::batches;
 use plimsoll_broker::record::compression::DecompressedBatch;
-use plimsoll_checkers::history::events::ProduceSent;
+use plimsoll_checkers::history::events::{ProduceSent, RequestSent};
 
 /// A topic and a partition index.
 pub type Partition = (String, i32);
@@ -50,6 +50,8 @@ pub enum Traffic {
     Undecodable,
     /// A client has sent a Fetch request to the broker with this name.
     Fetch(String),
+    /// A client has sent any other request.
+    Other(RequestSent),
     /// A client has asked to change `unclean.leader.election.enable` of this topic, or else of brokers.
     ElectionSwitch(Option<String>),
     /// The cluster has confirmed to a client that it deleted the topic with this name.

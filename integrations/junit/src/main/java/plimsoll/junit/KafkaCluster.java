@@ -3,10 +3,12 @@ package plimsoll.junit;
 import static plimsoll.junit.UpProcess.GSON;
 
 import com.google.gson.JsonObject;
+import com.google.gson.JsonPrimitive;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 
 /**
  * A running cluster that a test can break.
@@ -175,14 +177,16 @@ public final class KafkaCluster {
         return last;
     }
 
-    /** Ends a test, and returns all its reports. */
-    synchronized List<Report> reset(boolean deleteTopics) {
-        List<Report> all = new ArrayList<>(reports);
+    /** Ends a test, and passes all its reports to {@code onReport}. Fails if no check has covered a loss or violation. */
+    synchronized void reset(boolean deleteTopics, Consumer<Report> onReport) {
+        reports.forEach(onReport);
         reports.clear();
         JsonObject response = process.request(Map.of("reset", true, "delete-topics", deleteTopics));
         if (response.has("verdict")) {
-            all.add(parse(response));
+            onReport.accept(parse(response));
         }
-        return all;
+        if (response.get("unchecked") instanceof JsonPrimitive unchecked) {
+            throw new AssertionError(unchecked.getAsString());
+        }
     }
 }

@@ -3,7 +3,6 @@ package plimsoll.junit;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.extension.AfterEachCallback;
@@ -83,10 +82,11 @@ final class PlimsollExtension implements BeforeEachCallback, AfterEachCallback, 
             cluster.process.request(Map.of("supported", true));
             cluster.heal();
         } finally {
-            List<Report> reports = cluster.reset(annotation(context.getRequiredTestClass()).deleteTopics());
-            if (context.getExecutionException().isPresent()) {
-                reports.forEach(report -> print(context.getDisplayName(), report));
-            }
+            cluster.reset(annotation(context.getRequiredTestClass()).deleteTopics(), report -> {
+                if (context.getExecutionException().isPresent()) {
+                    print(context.getDisplayName(), report);
+                }
+            });
         }
     }
 
