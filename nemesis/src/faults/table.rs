@@ -135,6 +135,8 @@ table! {
             .with_needs(&[Need::Real, Need::Lab, Need::Instances]);
         /// Rejects a Produce request with TOPIC_AUTHORIZATION_FAILED, which is not retriable.
         RejectRequest = FaultSpec::new("reject-request", Effect::Other).with_past_tense("had a write rejected");
+        /// The response, and those behind it, arrive only after `delay` or the heal.
+        DelayResponse = FaultSpec::new("delay-response", Effect::Other).with_past_tense("had a response delayed");
     }
 }
 

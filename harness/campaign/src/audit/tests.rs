@@ -175,6 +175,14 @@ fn an_incident_that_cannot_be_injected_differs_from_one_that_cannot_happen() {
 }
 
 #[test]
+fn an_incident_runs_without_an_optional_fault_that_cannot_be_injected() {
+    let setup = overrides("system=compose:x.yml app-service=a");
+    let test = subject::for_incident(&setup, "rebalance", None).unwrap();
+    let spec = resolve(&test).unwrap();
+    assert!(!spec.faults().any(|it| it.affects_requests()));
+}
+
+#[test]
 fn a_known_failure_does_not_stand_in_for_the_other_trials() {
     let mut manifest = AuditManifest {
         reruns: false,

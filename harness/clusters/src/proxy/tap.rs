@@ -70,6 +70,9 @@ impl Tap {
 
     /// Returns the response for the client, or `None` to reset the connection instead.
     pub async fn on_response(&self, request: &Request, frame: Bytes) -> Option<Bytes> {
+        if let Some(mut delay) = self.delay_response(request) {
+            delay.wait().await;
+        }
         let outcome = Outcome::read(request, &frame);
         if outcome.error().is_some() {
             return Some(frame);
@@ -84,6 +87,19 @@ impl Tap {
         };
         delay.wait().await;
         replacement
+    }
+
+    /// Unlike the other faults on responses, this one also hits errors.
+    fn delay_response(&self, request: &Request) -> Option<Delay> {
+        let mut rules = self.rules.lock();
+        let mut delays = rules
+            .values_mut()
+            .filter(|it| it.fault.action == RequestAction::DelayResponse);
+        delays.find_map(|rule| {
+            let api = rule.select(&self.route, request)?;
+            rule.hit(&self.route, request, api, "the response was delayed");
+            Some(rule.delay(UNTIL_HEALED_MS))
+        })
     }
 
     fn pending_kill(&self) -> Option<Delay> {
@@ -155,6 +171,7 @@ impl Tap {
                 RequestAction::HoldRequest
                     | RequestAction::ResetConnection
                     | RequestAction::RejectRequest
+                    | RequestAction::DelayResponse
             ) {
                 return None;
             }

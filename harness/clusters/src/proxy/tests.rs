@@ -286,6 +286,25 @@ fn no_response_overtakes_a_dropped_one() {
 }
 
 #[test]
+fn a_delayed_response_arrives_unchanged_at_the_heal_even_if_it_is_an_error() {
+    let fixture = Fixture::new(RequestAction::DelayResponse, |_| {});
+    let link = fixture.connect();
+    link.forward(&end_txn(1, true));
+    link.broker.send(&[&ended(1, CONCURRENT_TRANSACTIONS)]);
+    let nemesis = || fixture.proxy.nemesis();
+    while nemesis().is_pending(fixture.planned.id, &mut Targets::new()) {
+        std::thread::yield_now();
+    }
+    assert!(fixture.is_installed() && !link.client.has_input());
+    fixture.heal();
+    assert_eq!(
+        link.client.receive(),
+        Some(ended(1, CONCURRENT_TRANSACTIONS))
+    );
+    link.assert_unaffected(&end_txn(2, true), &ended(2, 0));
+}
+
+#[test]
 fn a_rejected_write_never_reaches_the_broker_and_its_response_keeps_its_place() {
     let fixture = Fixture::new(RequestAction::RejectRequest, |_| {});
     let link = fixture.connect();

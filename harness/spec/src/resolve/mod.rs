@@ -87,6 +87,9 @@ pub fn resolve(
     {
         leaderless::adapt(&mut scenario.steps);
     }
+    if let Some(scenario) = &mut scenario {
+        faults::drop_refused_optional(&mut scenario.steps, &cluster, &mut Vec::new());
+    }
     // Until the nodes are discovered, assume that there are enough.
     if cluster.is_discovered && !explicit.contains(Key::Nodes) {
         options.nodes = options.replication_factor;

@@ -33,6 +33,10 @@ impl Scenario {
     /// Updates the expectation for the user's options. It becomes unknown if they change a relevant
     /// option that `expect-loss-with` does not cover.
     pub fn adjust_expectation(&mut self, overrides: &Overrides) {
+        // Such a scenario says what any application should do, and predicts no outcome.
+        if self.options.options().is_app() && self.expect_loss.is_none() {
+            return;
+        }
         let changes = overrides.iter().filter(|setting| {
             let key = setting.key();
             let is_named = self
@@ -96,6 +100,14 @@ mod tests {
         let unclean = [("unclean-elections", "true")];
         assert_eq!(expected(&unclean), Some(ExpectedLoss::Some));
         assert_eq!(expected(&[("acks", "1")]), None, "no rule covers acks=1");
+    }
+
+    #[test]
+    fn naming_the_application_does_not_change_what_is_expected_of_it() {
+        let text = "title='t'\nexpect='No loss.'\n[test]\nworkload='app'\n";
+        let mut scenario = Scenario::parse("mine", text).unwrap();
+        scenario.adjust_expectation(&"app=shop".parse().unwrap());
+        assert_eq!(scenario.expect, "No loss.");
     }
 
     #[test]

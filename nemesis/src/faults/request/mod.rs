@@ -48,7 +48,7 @@ pub struct RequestFault {
     /// The successful responses to the same client, in order, that release a held request. `None`
     /// means the response to its retry.
     pub release_after: Option<Vec<Api>>,
-    /// The wait before the reset, error or release, in milliseconds. Healing ends it.
+    /// The wait before the reset, error, response or release, in milliseconds. Healing ends it.
     pub delay_ms: Option<u64>,
     /// How long to wait for the first hit before the fault is skipped, in milliseconds.
     pub timeout_ms: u64,
