@@ -52,8 +52,9 @@ def maven(name, variant, *arguments):
     return project(name, variant, ["mvn", "-q", *arguments]) / "target"
 
 
-def go(name, variant, *modules):
-    commands = [["mod", "init", name], ["get", *modules], ["mod", "tidy"], ["build", "-o", name]]
+def go(name, variant, *modules, replace=None):
+    pins = [["mod", "edit", "-replace", replace]] if replace else []
+    commands = [["mod", "init", name], *pins, ["get", *modules], ["mod", "tidy"], ["build", "-o", name]]
     return project(name, variant, *(["go", *it] for it in commands)) / name
 
 
@@ -114,10 +115,11 @@ def bytewax(environment=""):
     return ["--app", app, "--app-instances", "1", "--setup-command", setup]
 
 
-def collector(configuration, receiver="0.165.0"):
+def collector(configuration, version="0.165.1"):
     contrib = "github.com/open-telemetry/opentelemetry-collector-contrib"
-    modules = [f"{contrib}/receiver/kafkareceiver@v{receiver}", f"{contrib}/exporter/kafkaexporter@v0.165.0"]
-    binary = go("otel", receiver, *modules, "go.opentelemetry.io/collector/otelcol@v0.165.0")
+    receiver, exporter = f"{contrib}/receiver/kafkareceiver", f"{contrib}/exporter/kafkaexporter"
+    modules = [f"{receiver}@v0.165.1", f"{exporter}@v0.165.1", "go.opentelemetry.io/collector/otelcol@v0.165.0"]
+    binary = go("otel", version, *modules, replace=f"{receiver}={receiver}@v{version}")
     return ["--app", f"{binary} --config {SERVICES}/otel/{configuration}.yaml"]
 
 
@@ -179,6 +181,7 @@ CASES = [
     *twins("wrong_payload", "wrong-after-takeover", lambda: ["--record-template", ORDER, "--output-id", "json:/order"]),
     ("wrong_payload avro", "unknown-without-ids", lambda: [*python("wrong_payload", "buggy", environment="FORMAT=avro"), "--record-template", ORDER]),
     ("faststream 0.6.2", EARLY_COMMIT, lambda: faststream("0.6.2")),
+    ("faststream 0.6.7", None, lambda: faststream("0.6.7")),
     ("spring sync", None, lambda: spring("sync")),
     ("spring fire", EARLY_COMMIT, lambda: spring("fire")),
     ("spring db", "dropped-in-dependency-fault", lambda: spring("db")),
@@ -197,6 +200,7 @@ CASES = [
     ("tool bytewax", "ignored-delivery-error", lambda: [*bytewax(), "--incident", "long-output-outage"]),
     ("tool faust", "dropped-in-rebalance", lambda: python("faust_copy", "worker -l info", package="faust-streaming==0.15.3 aiokafka==0.14.0")),
     ("tool collector default", f"{EARLY_COMMIT} dropped dropped-while-output-stalled ignored-delivery-error", lambda: collector("default")),
+    ("tool collector no-queue 0.160.0", f"dropped-in-rebalance {EARLY_COMMIT}", lambda: collector("no-queue", "0.160.0")),
     ("tool collector safe", "stalled", lambda: collector("safe")),
     ("tool javascript flow", "dropped-while-output-stalled", lambda: javascript("flow")),
     ("tool javascript", None, javascript),

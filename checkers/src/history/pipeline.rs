@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 pub use super::Observation;
 use super::Outcome;
 pub use super::input_description::InputDescription;
-pub use super::reference::{Output, Reference, Shape};
+pub use super::reference::{Output, OutputsPerInput, Reference, Shape};
 pub use super::side_topic::SideRole;
 use super::trace::Trace;
 use crate::guarantees::Delivery;
@@ -44,7 +44,7 @@ pub struct AppSettings {
     pub dependencies: Vec<String>,
     /// The number of outputs that each input must have, if the user declared it.
     #[serde(default)]
-    pub outputs_per_input: Option<u32>,
+    pub outputs_per_input: Option<OutputsPerInput>,
 }
 
 /// The `pipeline` field of the header.

@@ -31,6 +31,27 @@ pub enum Shape {
     Unreliable(String),
 }
 
+/// What the user has declared about the outputs of each input.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum OutputsPerInput {
+    /// A later output of the same key may replace it, as in a cached table.
+    Latest,
+    /// Each input has this many.
+    #[serde(untagged)]
+    Each(u32),
+}
+
+impl OutputsPerInput {
+    /// Returns the number of outputs, if it is the same for every input.
+    pub fn count(self) -> Option<u32> {
+        match self {
+            Self::Latest => None,
+            Self::Each(count) => Some(count),
+        }
+    }
+}
+
 /// The behavior of an application in two runs without faults on the same inputs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Context;
-use plimsoll_checkers::history::pipeline::{Reference, Shape};
+use plimsoll_checkers::history::pipeline::{OutputsPerInput, Reference, Shape};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_spec::options::Options;
 
@@ -42,22 +42,47 @@ pub fn read_reference(options: &Options) -> Result<Option<Reference>, UsageError
             file.display()
         ))
     })?;
-    let is_recorded = reference.shape != Shape::Unknown;
-    if let Some(count) = options.outputs_per_input.filter(|_| is_recorded) {
-        if !reference.has_ids {
-            return Err(UsageError(
-                "`outputs-per-input` needs outputs that name their input; add --output-id"
-                    .to_owned(),
-            ));
-        }
-        // Such runs have not shown which fields vary, so their outputs cannot be compared.
-        if let Shape::Unreliable(_) = reference.shape {
-            reference.outputs.clear();
-        }
-        reference.shape = Shape::Each(count);
-        reference.filtered.clear();
+    if let Some(declared) = options.outputs_per_input
+        && reference.shape != Shape::Unknown
+    {
+        apply(declared, &mut reference)?;
     }
     Ok(Some(reference))
+}
+
+/// Like [`read_reference`], for a run that is about to start and so cannot record one.
+pub(crate) fn final_reference(options: &Options) -> Result<Option<Reference>, UsageError> {
+    match (read_reference(options)?, options.outputs_per_input) {
+        (None, Some(OutputsPerInput::Latest)) => Err(needs_latest()),
+        (reference, _) => Ok(reference),
+    }
+}
+
+/// Replaces the learned shape with the `declared` one.
+fn apply(declared: OutputsPerInput, reference: &mut Reference) -> Result<(), UsageError> {
+    let is_unreliable = matches!(reference.shape, Shape::Unreliable(_));
+    match declared {
+        OutputsPerInput::Latest if is_unreliable || reference.shape == Shape::Latest => Ok(()),
+        _ if !reference.has_ids => Err(UsageError(
+            "`outputs-per-input` needs outputs that name their input; add --output-id".to_owned(),
+        )),
+        OutputsPerInput::Latest => Err(needs_latest()),
+        OutputsPerInput::Each(count) => {
+            // Such runs have not shown which fields vary, so their outputs cannot be compared.
+            if is_unreliable {
+                reference.outputs.clear();
+            }
+            reference.shape = Shape::Each(count);
+            reference.filtered.clear();
+            Ok(())
+        }
+    }
+}
+
+fn needs_latest() -> UsageError {
+    UsageError(
+        "`outputs-per-input = \"latest\"` needs runs without faults that have it too, and in which the last input of each key has an output with a key; check the `reference` option".to_owned(),
+    )
 }
 
 pub(crate) fn write_reference(file: &Path, reference: &Reference) -> anyhow::Result<()> {
@@ -76,7 +101,7 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         let settings = [
             Setting::Reference(file.path().into()),
-            Setting::OutputsPerInput(2),
+            Setting::OutputsPerInput(OutputsPerInput::Each(2)),
         ];
         let read = |has_ids: bool| {
             let outputs = r#""outputs":[{"id":1,"fields":{}}]"#;
@@ -90,6 +115,20 @@ mod tests {
             (Shape::Each(2), 0)
         );
         assert!(read(false).unwrap_err().0.contains("--output-id"));
+    }
+
+    #[test]
+    fn only_runs_without_faults_can_show_the_latest_output_of_each_key() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let latest = Overrides::from_iter([Setting::OutputsPerInput(OutputsPerInput::Latest)]);
+        assert!(final_reference(&latest.options()).is_err());
+        let options = latest
+            .with(Setting::Reference(file.path().into()))
+            .options();
+        for (shape, is_accepted) in [("latest", true), ("varying", false)] {
+            fs::write(&file, format!(r#"{{"shape":"{shape}","has_ids":true}}"#)).unwrap();
+            assert_eq!(final_reference(&options).is_ok(), is_accepted, "{shape}");
+        }
     }
 
     #[test]

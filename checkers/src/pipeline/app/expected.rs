@@ -105,7 +105,7 @@ impl Expected {
         let malformed = Observed::<Malformed>::all(history)?;
         let malformed = malformed.iter().map(|it| it.id).collect();
         let settings = history.header().and_then(|it| it.app.as_ref());
-        let declared = settings.and_then(|it| it.outputs_per_input);
+        let declared = settings.and_then(|it| it.outputs_per_input?.count());
         Ok(Self::new(
             (reference, declared),
             others,

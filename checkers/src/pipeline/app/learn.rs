@@ -11,7 +11,7 @@ use crate::causes::and_list;
 use crate::checker::CheckError;
 use crate::diagnosis::Diagnosed;
 use crate::history::events::{InstanceStart, topic_of};
-use crate::history::pipeline::{Consuming, Output, Reference, Shape};
+use crate::history::pipeline::{Consuming, Output, OutputsPerInput, Reference, Shape};
 use crate::history::trace::Call;
 use crate::history::{History, Outcome};
 use crate::pipeline::end_to_end::LOST;
@@ -79,13 +79,14 @@ pub fn learn_reference(first: &History, second: Option<&History>) -> Result<Refe
         reference.never_null.retain(|name| {
             outputs().all(|it| it.fields.get(name).is_some_and(|value| value != NULL))
         });
-        if reference.shape == Shape::Varying {
-            (reference.filtered, reference.silent_topics) = first.filtered(second);
-        }
         if matches!(reference.shape, Shape::Each(_) | Shape::Varying) {
             let needed = first.needed(second);
             reference.losses = first.losses(second, &needed)?;
             reference.losses.extend(second.losses(&first, &needed)?);
+            // An application that loses inputs at random can lose the same one twice.
+            if reference.shape == Shape::Varying && reference.losses.is_empty() {
+                (reference.filtered, reference.silent_topics) = first.filtered(second);
+            }
             first.borrow_outputs(second);
         }
     }
@@ -212,7 +213,7 @@ impl<'h> Sample<'h> {
     /// Returns the number of outputs that each id needs. An input needs one if it had one in either run,
     /// or if the application set it aside in another topic and took it up again.
     fn needed(&self, other: &Self) -> BTreeMap<i64, u32> {
-        let declared = self.declared_outputs();
+        let declared = self.declaration().and_then(OutputsPerInput::count);
         let counts = self.counts(other).into_iter();
         let pairs = counts.zip(other.counts(self).into_values());
         let needed = |((id, own), others): ((i64, u32), u32)| {
@@ -223,7 +224,7 @@ impl<'h> Sample<'h> {
         pairs.map(needed).collect()
     }
 
-    fn declared_outputs(&self) -> Option<u32> {
+    fn declaration(&self) -> Option<OutputsPerInput> {
         self.facts.header.app.as_ref()?.outputs_per_input
     }
 
@@ -313,11 +314,12 @@ fn compare(
     };
     let [all, other] = outputs_of(&is_in_both);
     let varying = varying_fields(&all, &other, |it| it.id);
-    if let Some(count) = first.declared_outputs().filter(|_| reference.has_ids) {
+    let declaration = first.declaration().filter(|_| reference.has_ids);
+    if let Some(OutputsPerInput::Each(count)) = declaration {
         return (Shape::Each(count), varying);
     }
     let [all, other] = outputs_of(&|id| counts.contains_key(id));
-    let is_sparse = 2 * all.len() < counts.len();
+    let is_sparse = 2 * all.len() < counts.len() || declaration == Some(OutputsPerInput::Latest);
     let unequal = varying_fields(&all, &other, |it| it.id);
     // A cache omits many outputs, or else shows in a total. Any other output that comes and goes is lost.
     let has_total = || first.has_total(&varying, 0);

@@ -7,7 +7,7 @@ use crate::diagnosis::Diagnosis;
 use crate::history::History;
 use crate::history::pipeline::{
     CommittedOffsets, Consuming, Diverted, Drain, GroupMember, GroupState, InstanceLog, Malformed,
-    Observation, Offsets, Output, Outputs, Reference, SideRole,
+    Observation, Offsets, Output, Outputs, OutputsPerInput, Reference, SideRole,
 };
 use crate::history::{OpType, Process, SendMop, Value};
 use crate::pipeline::test_run::TestRun;
@@ -600,7 +600,7 @@ fn inputs_that_only_one_run_without_faults_lost_are_a_finding_and_keep_the_check
 
 #[test]
 fn a_declared_number_of_outputs_turns_a_filter_into_a_loss() {
-    for (declared, losses) in [(None, 0), (Some(1), 2)] {
+    for (declared, losses) in [(None, 0), (Some(OutputsPerInput::Each(1)), 2)] {
         let mut run = run(
             "at-least-once",
             &Reference::default(),
@@ -611,6 +611,36 @@ fn a_declared_number_of_outputs_turns_a_filter_into_a_loss() {
         let reference = learn_reference(&history, Some(&history)).unwrap();
         assert_eq!(reference.losses.len(), losses);
     }
+}
+
+#[test]
+fn an_input_that_both_lossy_runs_lack_may_have_an_output() {
+    let lossy = without(&copies(), 2);
+    let reference = learn(&lossy, &without(&lossy, 4));
+    assert!(!reference.losses.is_empty());
+    assert_verdict(&run("at-least-once", &reference, &copies()), Valid, &[]);
+}
+
+#[test]
+fn a_cache_that_merges_few_outputs_loses_none_if_it_is_declared() {
+    let learn = |declared| {
+        let [first, second] = [3, 4].map(|merged| {
+            let records = without(&copies(), merged);
+            let mut run = run("at-least-once", &Reference::default(), &records);
+            run.header.app.as_mut().unwrap().outputs_per_input = declared;
+            History::new(Some(run.header), run.ops).unwrap()
+        });
+        learn_reference(&first, Some(&second)).unwrap()
+    };
+    assert!(!learn(None).losses.is_empty());
+    let reference = learn(Some(OutputsPerInput::Latest));
+    assert_eq!(
+        (&reference.shape, reference.losses.len()),
+        (&Shape::Latest, 0)
+    );
+    let run = |index| run("at-least-once", &reference, &without(&copies(), index));
+    assert_verdict(&run(5), Valid, &[]);
+    assert_verdict(&run(9), Invalid, &["wrong-output"]);
 }
 
 #[test]

@@ -11,6 +11,7 @@ use plimsoll_report::secret::hide_known;
 const TAIL_LINES: usize = 15;
 const TAIL_BYTES: u64 = 64 * 1024;
 const MAX_EXCERPT_CHARS: usize = 200;
+const END_CHARS: usize = 100;
 
 /// Substrings that identify an error in a log.
 const ERROR_MARKERS: [&str; 8] = [
@@ -69,22 +70,49 @@ pub(super) fn log_news(log: &Path, position: &mut u64) -> LogNews {
     *position = length.saturating_sub((text.len() - complete) as u64);
     text.truncate(complete);
     let text = strip_str(&String::from_utf8_lossy(&text)).to_string();
-    let lines = text.lines().filter(|it| !it.trim().is_empty());
+    let lines = text
+        .lines()
+        .filter(|it| !it.trim().is_empty() && !is_frame(it));
     let (errors, others): (Vec<_>, Vec<_>) = lines.partition(|it| reports_error(it));
     let last = &others[others.len().saturating_sub(ERROR_LINES)..];
     LogNews {
-        errors: errors.into_iter().take(ERROR_LINES).map(excerpt).collect(),
+        errors: errors
+            .into_iter()
+            .take(ERROR_LINES)
+            .map(both_ends)
+            .collect(),
         lines: last.iter().copied().map(excerpt).collect(),
     }
 }
 
-/// Applications log in any format. The frames of a stack trace are indented or have a path.
+/// Like [`excerpt`], but keeps the end too. A structured log has the cause of an error there.
+fn both_ends(line: &str) -> String {
+    let chars = Vec::from_iter(one_line(&hide_known(line.trim_end())).chars());
+    if chars.len() <= MAX_EXCERPT_CHARS + END_CHARS {
+        return String::from_iter(chars);
+    }
+    let (start, end) = (
+        &chars[..MAX_EXCERPT_CHARS],
+        &chars[chars.len() - END_CHARS..],
+    );
+    format!(
+        "{} ... {}",
+        String::from_iter(start),
+        String::from_iter(end)
+    )
+}
+
+/// The frames of a stack trace are indented, or are one word with a path.
+fn is_frame(line: &str) -> bool {
+    line.starts_with(char::is_whitespace)
+        || !line.contains(char::is_whitespace) && line.contains('/')
+}
+
+/// Applications log in any format.
 fn reports_error(line: &str) -> bool {
     let text = line.to_lowercase();
     let words = ["error", "exception", "fatal", "panic", "fail"];
-    let is_frame = line.starts_with(char::is_whitespace)
-        || !line.contains(char::is_whitespace) && line.contains('/');
-    !is_frame && words.iter().any(|it| text.contains(it))
+    words.iter().any(|it| text.contains(it))
 }
 
 fn is_error(line: &&str) -> bool {
@@ -142,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn news_has_each_complete_line_once_and_no_stack_frame_as_an_error() {
+    fn news_has_each_complete_line_once_and_no_stack_frame() {
         let log = tempfile::NamedTempFile::new().unwrap();
         let first = "started\nsend failed\n\tat ErrorHandler\nhalf";
         std::fs::write(&log, first).unwrap();
@@ -150,11 +178,20 @@ mod tests {
         let news = log_news(log.path(), &mut position);
         assert_eq!(
             (news.errors, news.lines.len()),
-            (vec!["send failed".to_owned()], 2)
+            (vec!["send failed".to_owned()], 1)
         );
         std::fs::write(&log, format!("{first} a line\n")).unwrap();
         assert_eq!(log_news(log.path(), &mut position).lines, ["half a line"]);
         assert_eq!(log_news(log.path(), &mut position), LogNews::default());
+    }
+
+    #[test]
+    fn a_long_error_keeps_its_end() {
+        let line = both_ends(&format!("error {} queue is full", "x".repeat(500)));
+        assert!(
+            line.len() < 400 && line.ends_with("x queue is full"),
+            "{line}"
+        );
     }
 
     #[test]

@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use plimsoll_checkers::guarantees::{Acks, Delivery, Flush};
 use plimsoll_checkers::history::member::{CommitMode, RebalanceProtocol};
+use plimsoll_checkers::history::pipeline::OutputsPerInput;
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::forward::Forwards;
 use plimsoll_engine::session::Placement;
@@ -186,8 +187,8 @@ declare_options! {
         Reference reference: PathBuf => "reference", parse::path, value("FILE").tuning();
         /// Fields of the output that may differ from the runs without faults, such as /cache_hit
         IgnoreFields ignore_fields: String => "ignore-fields", parse::fields, value("FIELD,...").list().tuning();
-        /// Number of outputs that each input must have. By default, the runs without faults show it
-        OutputsPerInput outputs_per_input: u32 => "outputs-per-input", number::<u32>(1..=1000), value("N").tuning();
+        /// Number of outputs that each input must have, or `latest` for the last one of each key. By default, it is learned
+        OutputsPerInput outputs_per_input: OutputsPerInput => "outputs-per-input", parse::outputs_per_input, value("N").tuning();
         /// Topics in which an input waits for another attempt, even if nothing reads them during the test
         RetryTopics retry_topics: String => "retry-topics", parse::topics, value("TOPIC,...").list().tuning();
         /// Topics in which an input has ended, even if something consumes them

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use plimsoll_broker::core::bugs::Bug;
+use plimsoll_checkers::history::pipeline::OutputsPerInput;
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::forward::Forwards;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
@@ -72,6 +73,15 @@ pub(super) fn fields(text: &str) -> Result<String, String> {
             Err("expected fields as a finding names them, such as /cache_hit,word 2".to_owned())
         }
         false => Ok(text.to_owned()),
+    }
+}
+
+pub(super) fn outputs_per_input(text: &str) -> Result<OutputsPerInput, String> {
+    match text {
+        "latest" => Ok(OutputsPerInput::Latest),
+        _ => number(1..=1000)(text)
+            .map(OutputsPerInput::Each)
+            .map_err(|error| format!("{error}, or latest")),
     }
 }
 

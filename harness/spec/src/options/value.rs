@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use plimsoll_checkers::history::member::{CommitMode, RebalanceProtocol};
+use plimsoll_checkers::history::pipeline::OutputsPerInput;
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
 use plimsoll_nemesis::faults::{Plane, TargetRole};
@@ -42,6 +43,7 @@ option_values! {
         ClientChoice::Exec(command) => format!("exec:{}", command.join(" ")),
         _ => it.to_string(),
     };
+    OutputsPerInput => |it| it.count().map_or("latest".to_owned(), |count| count.to_string());
     PathBuf => |it| it.display().to_string();
     BrokerConfig => BrokerConfig::to_pairs;
     super::client_config::ClientConfig => |it| it.source().to_owned();

@@ -27,7 +27,7 @@ impl Options {
             names.map(str::to_owned).collect()
         };
         Declared {
-            outputs_per_input: self.outputs_per_input,
+            outputs_per_input: self.outputs_per_input.and_then(|it| it.count()),
             retry_topics: names(&self.retry_topics),
             dead_letter_topics: names(&self.dead_letter_topics),
         }

@@ -154,7 +154,10 @@ async fn try_list(cx: &PipelineContext) -> Option<Vec<Topic>> {
         // The internal topics of Kafka Streams hold state and records in transit, not results.
         let is_internal =
             name.starts_with('_') || name.ends_with("-changelog") || name.ends_with("-repartition");
-        !is_internal
+        let declared = &cx.config.declared;
+        let is_declared =
+            declared.retry_topics.contains(name) || declared.dead_letter_topics.contains(name);
+        (is_declared || !is_internal)
             && cx.topics().all(|it| it.name != *name)
             && !cx.observed.borrow().foreign_topics.contains(name)
     };

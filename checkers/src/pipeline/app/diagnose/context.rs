@@ -17,8 +17,8 @@ pub(super) struct Context<'f> {
     pub facts: &'f Facts<'f>,
     pub requests: &'f Requests,
     pub lost: BTreeSet<i64>,
-    /// The processes that lost an input which was fetched only once.
-    pub losers_of_new_inputs: BTreeSet<usize>,
+    /// By process, when it received the first lost input that was fetched only once.
+    pub first_loss_ns: BTreeMap<usize, u64>,
     /// Whether any input was fetched by two processes.
     pub has_redelivery: bool,
     /// By process and then by key, when it first received the newest input that it finished.
@@ -38,7 +38,7 @@ impl<'f> Context<'f> {
             facts,
             requests,
             lost: losses.flat_map(|it| it.symptom.ids()).copied().collect(),
-            losers_of_new_inputs: BTreeSet::new(),
+            first_loss_ns: BTreeMap::new(),
             has_redelivery: false,
             newest_finished_ns: BTreeMap::new(),
             failed_sends: BTreeMap::new(),
@@ -46,7 +46,11 @@ impl<'f> Context<'f> {
         };
         for id in &context.lost {
             if let [only] = requests.fetches(*id)[..] {
-                context.losers_of_new_inputs.insert(only.process);
+                let first_ns = context
+                    .first_loss_ns
+                    .entry(only.process)
+                    .or_insert(u64::MAX);
+                *first_ns = only.ended_ns.min(*first_ns);
             }
         }
         for id in facts.output_log.ids() {

@@ -140,7 +140,7 @@ fn is_skipped_redelivery(context: &Context<'_>, input: &Input<'_>, holder: &Hold
         && holder.sends.iter().all(|it| it.sent_ns < again_ns)
         && context.has_lived_on(holder.process, holder.done_ns())
         // If it also lost inputs that were new, being old was not the reason.
-        && !context.losers_of_new_inputs.contains(&holder.process)
+        && !context.first_loss_ns.contains_key(&holder.process)
 }
 
 fn after_failed_send(
@@ -186,12 +186,19 @@ fn without_send(context: &Context<'_>, input: &Input<'_>, holder: &Holder<'_>) -
         diagnosis
     } else if context.has_rebalance(holder.process, &holder.period()) {
         Diagnosis::DroppedInRebalance
-    } else if context.has_moved_on(holder.process, holder.fetch.ended_ns) {
+    } else if drops_inputs(context, holder) {
         Diagnosis::Dropped
     } else {
         // It still held the input when the harness stopped it, as in a buffer that is never flushed.
         Diagnosis::CommittedBeforeWork
     }
+}
+
+/// Returns whether the process went on to later inputs after losing this one, or an earlier one.
+fn drops_inputs(context: &Context<'_>, holder: &Holder<'_>) -> bool {
+    let first_ns = context.first_loss_ns.get(&holder.process);
+    let since_ns = holder.fetch.ended_ns.min(*first_ns.unwrap_or(&u64::MAX));
+    context.has_moved_on(holder.process, since_ns)
 }
 
 /// The batch of an application can span several fetches, so it is the commit that bounds it.

@@ -81,6 +81,18 @@ fn a_crash_cuts_an_input_short_unless_a_later_one_of_its_key_was_finished() {
 }
 
 #[test]
+fn the_last_input_is_in_a_buffer_unless_the_process_has_dropped_another() {
+    for (sent, outputs, expected) in [
+        ("send 2 3", &[1, 2, 3][..], CommittedBeforeWork),
+        ("send 3", &[1, 3], Dropped),
+    ] {
+        let mut run = run("at-least-once", "fetch 1 2; send 1; fetch 3");
+        run.play(sent).play("commit 3; fetch 4; commit 4");
+        assert_eq!(diagnoses(&mut run, outputs), [expected]);
+    }
+}
+
+#[test]
 fn the_first_stage_is_not_blamed_for_an_input_that_it_handed_on() {
     let script = "fetch 1 4; forward 2; commit 4; fetch-forwarded; send 1 3 4";
     for (failure, expected) in [("", Unknown), ("reject 2", IgnoredDeliveryError)] {

@@ -99,9 +99,13 @@ fn describe(finding: &Finding) -> String {
 fn declarations(reference: &Reference) -> Vec<String> {
     let (outputs, name) = (Key::OutputsPerInput.name(), Key::IgnoreFields.name());
     let outputs = match reference.shape {
+        Shape::Each(1) if !reference.losses.is_empty() => {
+            format!("{outputs} = 1  # or \"latest\", if a cache may merge the outputs of a key")
+        }
         Shape::Each(count) => format!("{outputs} = {count}"),
+        Shape::Latest if reference.has_ids => format!("{outputs} = \"latest\""),
         _ if reference.has_ids => {
-            format!("# {outputs} = 1  # they varied, as in a filter or a cache")
+            format!("# {outputs} = 1  # they varied, as in a filter")
         }
         _ => format!("# {outputs} = 1  # needs --output-id"),
     };
