@@ -108,11 +108,15 @@ fn is_frame(line: &str) -> bool {
         || !line.contains(char::is_whitespace) && line.contains('/')
 }
 
-/// Applications log in any format.
+/// Applications log in any format. A level comes before the message, so the first such word decides.
 fn reports_error(line: &str) -> bool {
     let text = line.to_lowercase();
-    let words = ["error", "exception", "fatal", "panic", "fail"];
-    words.iter().any(|it| text.contains(it))
+    let markers = ["error", "exception", "fatal", "panic", "fail"];
+    let first = markers.iter().filter_map(|it| text.find(it)).min();
+    first.is_some_and(|at| {
+        let mut before = text[..at].split(|c: char| !c.is_alphabetic());
+        !before.any(|word| matches!(word, "info" | "debug"))
+    })
 }
 
 fn is_error(line: &&str) -> bool {
@@ -183,6 +187,12 @@ mod tests {
         std::fs::write(&log, format!("{first} a line\n")).unwrap();
         assert_eq!(log_news(log.path(), &mut position).lines, ["half a line"]);
         assert_eq!(log_news(log.path(), &mut position), LogNews::default());
+    }
+
+    #[test]
+    fn a_line_with_a_low_level_reports_no_error() {
+        assert!(!reports_error("12:00 [INFO] the request failed"));
+        assert!(reports_error("12:00 error cannot read the topic info"));
     }
 
     #[test]
