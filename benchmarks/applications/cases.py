@@ -163,7 +163,7 @@ def twins(name, diagnoses, options=list, environment=""):
 
 SLOW_HANDLERS = "-Dwork.ms=4000 -Dslow.from=2"
 COOPERATIVE = "--spring.kafka.consumer.properties.partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
-EARLY_COMMIT = "committed-before-work committed-before-ack"
+EARLY_COMMIT = "committed-before-work committed-before-ack committed-at-shutdown"
 # The name, the diagnoses that are true or None if the audit must pass, and the options.
 CASES = [
     *twins("delivery_errors", "ignored-delivery-error"),

@@ -14,6 +14,8 @@ pub enum Diagnosis {
     Skipped,
     /// It was fetched and committed before any attempt to send its output.
     CommittedBeforeWork,
+    /// The same, by an instance that then left its group in an orderly way.
+    CommittedAtShutdown,
     /// Its output was sent, and it was committed before any acknowledgment.
     CommittedBeforeAck,
     /// The application accepted it as a request before its output was acknowledged.
@@ -80,14 +82,16 @@ impl Diagnosis {
     /// Returns whether this bug also shows as `other`, depending on the moment of a fault.
     pub fn explains(self, other: Self) -> bool {
         use Diagnosis::{
-            AcceptedBeforeAck, CommittedBeforeAck, CommittedBeforeWork, Dropped,
-            DroppedInDependencyFault, DroppedInRebalance, DroppedWhileOutputStalled,
+            AcceptedBeforeAck, CommittedAtShutdown, CommittedBeforeAck, CommittedBeforeWork,
+            Dropped, DroppedInDependencyFault, DroppedInRebalance, DroppedWhileOutputStalled,
             IgnoredDeliveryError,
         };
         match (self, other) {
             // A record in the producer's buffer looks like one that has not been processed.
             (CommittedBeforeWork, CommittedBeforeAck)
             | (CommittedBeforeAck, CommittedBeforeWork) => true,
+            // One that always commits too early also does so when it stops.
+            (CommittedBeforeWork | CommittedBeforeAck, CommittedAtShutdown) => true,
             // An application that does not wait for a send does not see it fail.
             (
                 CommittedBeforeWork | CommittedBeforeAck | AcceptedBeforeAck,
@@ -160,6 +164,8 @@ pub enum Step {
     Committed(i64),
     /// The instance asked to join its group.
     Joined,
+    /// The instance left its group.
+    Left,
     /// The instance started.
     Started,
     /// The instance exited with this status.

@@ -96,6 +96,8 @@ pub struct Reference {
     pub has_members: bool,
     /// Whether it wrote to any topic besides its output, such as a changelog.
     pub writes_other_topics: bool,
+    /// Whether it sent outputs with `acks=0`, to which a broker never responds.
+    pub ignores_responses: bool,
     /// The outputs of the first run. A history has them in [`Outputs`](super::pipeline::Outputs).
     pub outputs: Vec<Output>,
 }

@@ -50,7 +50,9 @@ pub(super) fn consumer_ms(facts: &Facts<'_>) -> Option<u64> {
     // Startup probes are sparse, and so is the input after the faults.
     let mut fed = facts.inputs.iter();
     let start_ns = fed.find(|input| Some(input.id) >= facts.first_id)?.sent_ns;
-    let end_ns = facts.drain.as_ref().map_or(u64::MAX, |drain| {
+    // An application that never caught up was down until the end.
+    let drain = facts.drain.as_ref().filter(|it| it.drained);
+    let end_ns = drain.map_or(u64::MAX, |drain| {
         let waited_ns = drain.waited_ms.saturating_mul(1_000_000);
         drain.op.time.saturating_sub(waited_ns)
     });

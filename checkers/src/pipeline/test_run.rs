@@ -121,11 +121,15 @@ impl TestRun {
                 self.push(event("instance-exit", exit))
                     .fault("kill", "app-1");
             }
-            "outage" => {
-                for phase in ["installed", "healed"] {
-                    let value = json!({"id": id, "phase": phase, "targets": ["app-1"], "impaired": [["app-1", "db:5432"]]});
-                    self.push(event("dependency-refuses", value));
-                }
+            "outage" => _ = self.play("down; up"),
+            "down" | "up" => {
+                let phase = if verb == "down" {
+                    "installed"
+                } else {
+                    "healed"
+                };
+                let value = json!({"id": 0, "phase": phase, "targets": ["app-1"], "impaired": [["app-1", "db:5432"]]});
+                self.push(event("dependency-refuses", value));
             }
             _ => {
                 let (call, reply, outcome) = request(verb, ids);
@@ -230,6 +234,7 @@ fn request(verb: &str, ids: Vec<i64>) -> (Call, Reply, Outcome) {
         "commit-unanswered" => (commit, Reply::Missing, Outcome::Info),
         "commit-withheld" => (commit, Reply::Missing, Outcome::Ok),
         "join" => (Call::Join, Reply::Ok, Outcome::Ok),
+        "leave" => (Call::Leave, Reply::Ok, Outcome::Ok),
         "unreadable" => (Call::Unreadable, Reply::Missing, Outcome::Info),
         _ => panic!("unknown step {verb}"),
     }

@@ -54,6 +54,7 @@ pub fn learn_reference(first: &History, second: Option<&History>) -> Result<Refe
         has_members: (first.facts.group_states.iter()).any(|it| !it.members.is_empty()),
         has_namespaces: first.has_namespaces(),
         writes_other_topics: first.writes_other_topics(),
+        ignores_responses: first.ignores_responses(),
         diverted: first.facts.expected.diverted_count(),
         ..Reference::default()
     };
@@ -147,6 +148,17 @@ impl<'h> Sample<'h> {
         let mut requests = self.requests.iter().flat_map(|it| &it.all);
         requests.any(|it| match &it.call {
             Call::Produce { partition, .. } => Some(topic_of(partition)) != output,
+            _ => false,
+        })
+    }
+
+    fn ignores_responses(&self) -> bool {
+        let output = self.facts.info.output.as_deref();
+        let mut requests = self.requests.iter().flat_map(|it| &it.all);
+        requests.any(|it| match &it.call {
+            Call::Produce {
+                partition, acks, ..
+            } => *acks == 0 && Some(topic_of(partition)) == output,
             _ => false,
         })
     }

@@ -22,6 +22,8 @@ enum Needs {
     /// A group whose members keep state in a topic.
     State,
     OutputTopic,
+    /// An output topic, and a producer that waits for responses.
+    Responses,
     Dependency,
     /// The replication of what the application writes.
     Replicas,
@@ -44,8 +46,8 @@ pub const CATALOG: [Incident; 21] = [
     incident("stalled-output", Needs::OutputTopic),
     incident("output-outage", Needs::OutputTopic),
     incident(LONG_OUTAGE, Needs::OutputTopic),
-    incident("rejected-output", Needs::OutputTopic),
-    incident("idle-rejection", Needs::OutputTopic),
+    incident("rejected-output", Needs::Responses),
+    incident("idle-rejection", Needs::Responses),
     incident("pre-commit-crash", Needs::Commits),
     incident("shutdown", Needs::Nothing),
     incident("first-commit", Needs::Members),
@@ -85,7 +87,7 @@ impl Incident {
             Needs::Nothing | Needs::Replicas => true,
             Needs::OwnProgress => is_consumed && is_in_cluster,
             Needs::Commits | Needs::Members | Needs::State => is_consumed,
-            Needs::OutputTopic => is_in_cluster,
+            Needs::OutputTopic | Needs::Responses => is_in_cluster,
             Needs::Dependency => options.may_have_dependencies(),
         }
     }
@@ -110,7 +112,7 @@ impl Incident {
                 "the application does not commit its offsets"
             }
             Needs::OwnProgress if lacks(|it| it.commit_interval_ms.is_none()) => {
-                "the application commits its offsets"
+                "the application commits its offsets, so pre-commit-crash and post-commit-crash take its place"
             }
             Needs::Members if lacks(|it| it.has_members) => {
                 "the application is not in a consumer group"
@@ -118,7 +120,10 @@ impl Incident {
             Needs::State if lacks(|it| it.has_members && it.writes_other_topics) => {
                 "the application keeps no state in a topic"
             }
-            Needs::OutputTopic if lacks(|_| true) => "the output is not a topic",
+            Needs::OutputTopic | Needs::Responses if lacks(|_| true) => "the output is not a topic",
+            Needs::Responses if lacks(|it| !it.ignores_responses) => {
+                "the application produces with acks=0, so no error can reach it"
+            }
             Needs::Dependency if lacks(|_| true) => "it requires --app-forward or --app-service",
             _ => {
                 if !test.contains(Key::Rate) && self.name != LONG_OUTAGE {

@@ -26,6 +26,10 @@ fn texts(diagnosis: Diagnosis) -> (&'static str, &'static str) {
             "inputs are committed before the work is done",
             "Commit an input, or save its position, only after its output has been acknowledged. Switch off auto-commit if records pass through a queue, a buffer or another thread.",
         ),
+        Diagnosis::CommittedAtShutdown => (
+            "a graceful shutdown commits inputs that it does not finish",
+            "When the instance stops, finish the batch, or commit only the inputs that are done. Some libraries mark a whole batch as done when its handler returns.",
+        ),
         Diagnosis::CommittedBeforeAck => (
             "the commit does not wait for the send",
             "Wait for the acknowledgment of every output before you commit its input or save its position. Auto-commit does not wait for it.",
@@ -150,6 +154,7 @@ pub(super) fn step(step: &Step, id: i64) -> String {
         Step::Retried(count) => format!("made {}", counted(*count, "more attempt")),
         Step::Committed(offset) => format!("committed offset {offset}"),
         Step::Joined => "asked to join the group".to_owned(),
+        Step::Left => "left the group".to_owned(),
         Step::Started => "started".to_owned(),
         Step::Exited(status) => format!("exited ({status})"),
         Step::Fault(label) => format!("fault began: {label}"),

@@ -62,6 +62,8 @@ impl App {
 impl Subject for App {
     fn start(self: Rc<Self>, cx: &PipelineContext) -> Result<Launch> {
         let (command, bootstrap) = (self.config.command.clone(), cx.config.bootstrap.clone());
+        // The shell would die of SIGTERM at once, and hide the application's own exit status.
+        let command = format!("trap exit TERM; {command}");
         Ok(Launch::new(move |_| shell::command(&command, &bootstrap)))
     }
 

@@ -137,11 +137,11 @@ impl<'f> Context<'f> {
             .find(|it| self.facts.hits_dependency(it))
     }
 
-    /// Returns the first request of `process` to join its group that was open in `period`.
-    pub fn join(&self, process: usize, period: &Period) -> Option<&Request> {
+    /// Returns the first such `call` of `process` that was open in `period`.
+    pub fn find(&self, call: &Call, process: usize, period: &Period) -> Option<&Request> {
         self.requests.all.iter().find(|it| {
             it.process == process
-                && it.call == Call::Join
+                && it.call == *call
                 && overlap(&(it.sent_ns..=it.ended_ns), period)
         })
     }
@@ -149,7 +149,8 @@ impl<'f> Context<'f> {
     /// Returns whether the group changed in `period`. Members of a KIP-848 group send no JoinGroup.
     pub fn has_rebalance(&self, process: usize, period: &Period) -> bool {
         let mut changes = self.facts.group_states.iter();
-        changes.any(|it| period.contains(&it.op.time)) || self.join(process, period).is_some()
+        changes.any(|it| period.contains(&it.op.time))
+            || self.find(&Call::Join, process, period).is_some()
     }
 }
 

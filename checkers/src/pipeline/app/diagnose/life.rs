@@ -39,19 +39,23 @@ pub(super) fn of(
     if let Some(last) = last.filter(|it| !context.has_lived_on(it.process, it.ended_ns)) {
         end_ns = end_ns.max(requests.processes[last.process].end_ns());
     }
-    let period = input.sent_ns..=end_ns;
+    let is_stall = matches!(symptom, Symptom::Stalled(_) | Symptom::CrashLoop(_));
+    // A stall can begin before the first input that it holds up.
+    let cause = context
+        .faults(0..=input.sent_ns)
+        .last()
+        .filter(|_| is_stall);
+    let start_ns = cause.map_or(input.sent_ns, |it| it.from_ns);
+    let period = start_ns..=end_ns;
     story.add_processes(&sends.iter().map(|it| it.process).collect(), &period);
     story.add_faults(&period);
     story.events.sort_by_key(|it| it.time_ns);
     let instance = last.map(|it| requests.processes[it.process].instance.as_str());
-    let log_end_ns = match symptom {
-        Symptom::Stalled(_) | Symptom::CrashLoop(_) => u64::MAX,
-        _ => end_ns,
-    };
+    let log_end_ns = if is_stall { u64::MAX } else { end_ns };
     Some(Life {
         id,
         events: story.events,
-        log: logs.excerpt(instance, input.sent_ns..=log_end_ns),
+        log: logs.excerpt(instance, start_ns..=log_end_ns),
     })
 }
 
@@ -127,8 +131,10 @@ impl Story<'_> {
             if period.contains(&process.start_ns) {
                 self.add(process.start_ns, index, Step::Started);
             }
-            if let Some(join) = context.join(index, period) {
-                self.add(join.sent_ns, index, Step::Joined);
+            for (call, step) in [(Call::Join, Step::Joined), (Call::Leave, Step::Left)] {
+                if let Some(request) = context.find(&call, index, period) {
+                    self.add(request.sent_ns, index, step);
+                }
             }
             if let Some((time_ns, status)) =
                 process.exit.clone().filter(|it| period.contains(&it.0))

@@ -139,6 +139,8 @@ fn is_skipped_redelivery(context: &Context<'_>, input: &Input<'_>, holder: &Hold
     was_interrupted
         && holder.sends.iter().all(|it| it.sent_ns < again_ns)
         && context.has_lived_on(holder.process, holder.done_ns())
+        // A dependency that is down cannot tell it that the input is old.
+        && context.dependency_fault(holder.done_ns()..=holder.done_ns()).is_none()
         // If it also lost inputs that were new, being old was not the reason.
         && !context.first_loss_ns.contains_key(&holder.process)
 }
@@ -173,8 +175,11 @@ fn without_send(context: &Context<'_>, input: &Input<'_>, holder: &Holder<'_>) -
     if !context.has_outlived(holder.process, input.id, holder.done_ns()) {
         // An outage hides whether it was done with the input, unless a survivor did the same.
         let is_shared = |it: &FaultWindow| has_dropping_survivor(context, it.from_ns..=it.end_ns());
+        let rest = holder.done_ns()..=u64::MAX;
+        let has_left = context.find(&Call::Leave, holder.process, &rest).is_some();
         return match dependency_fault.is_some_and(is_shared) {
             true => Diagnosis::DroppedInDependencyFault,
+            false if has_left => Diagnosis::CommittedAtShutdown,
             false => Diagnosis::CommittedBeforeWork,
         };
     }

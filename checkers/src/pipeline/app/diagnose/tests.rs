@@ -31,6 +31,7 @@ fn each_way_to_lose_an_input_has_its_diagnosis() {
     for (script, expected) in [
         ("fetch 1 2; kill; start", Skipped),
         ("fetch 2; commit 2; kill; start", CommittedBeforeWork),
+        ("fetch 2; commit 2; leave; kill; start", CommittedAtShutdown),
         (
             "fetch 2; commit 2; reset 2; kill; start",
             CommittedBeforeWork,
@@ -51,6 +52,14 @@ fn each_way_to_lose_an_input_has_its_diagnosis() {
         ("fetch 2; fetch 2; commit 2", Dropped),
         ("fetch 2; join; commit 2", DroppedInRebalance),
         ("fetch 2; outage; commit 2", DroppedInDependencyFault),
+        (
+            "fetch 2; down; kill; start; fetch 2; commit 2; up",
+            DroppedInDependencyFault,
+        ),
+        (
+            "fetch 2; down; kill; start; fetch 2; up; commit 2",
+            SkippedRedelivery,
+        ),
         ("fetch 2; reset 1; commit 2", DroppedWhileOutputStalled),
         ("fetch 2; send-weak 2; commit 2", WeakAcks),
         ("fetch 2; send 2; commit 2", LostByCluster),
@@ -253,6 +262,21 @@ fn a_life_ends_with_the_exit_that_cut_it_short_and_quotes_errors_first() {
         [Step::Fetched(0, 2), Step::Committed(2), exit]
     );
     assert_eq!(life.log.unwrap().lines, ["send failed", "working"]);
+}
+
+#[test]
+fn the_life_of_a_stalled_input_begins_with_the_last_fault_before_it() {
+    let mut run = TestRun::new("app", json!({"expect": "at-least-once", "ordered": false}));
+    run.play("start; outage").feed(&INPUTS);
+    let restart = Restart {
+        missing: INPUTS.into(),
+        has_stopped: true,
+    };
+    run.push(restart.to_op())
+        .play("fetch 1 4; send 1 2 3 4; commit 4");
+    let verdict = run.finish(&INPUTS, &INPUTS).check();
+    let events = &verdict.diagnoses[0].life.as_ref().unwrap().events;
+    assert!(matches!(events[0].step, Step::Fault(_)), "{events:?}");
 }
 
 #[test]

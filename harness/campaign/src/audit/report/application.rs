@@ -1,5 +1,6 @@
 //! The parts of a report that are for the author of an application: its name, its bugs and its shape.
 
+use plimsoll_checkers::diagnosis::Diagnosis;
 use plimsoll_checkers::history::pipeline::{Reference, Shape, SideRole};
 use plimsoll_report::diagnosis::{evidence, title};
 use plimsoll_report::document::{Block, Cell, Fact, Item, Status};
@@ -61,7 +62,7 @@ impl Report<'_> {
     /// Proposes the shape of the runs without faults as declarations.
     pub(super) fn shape(&self) -> Vec<Block> {
         let lines = self.reference.map(declarations).unwrap_or_default();
-        let caption = "If this is wrong, correct it in plimsoll.toml";
+        let caption = "If this is wrong, correct it in ./plimsoll.toml";
         vec![Block::Listing(caption.to_owned(), lines.join("\n"))]
     }
 }
@@ -76,8 +77,10 @@ fn describe(finding: &Finding) -> String {
             format!("in {}", and_list(&incidents)),
         ),
     ];
+    // A stall names only the first input of each partition.
+    let is_stall = matches!(example.diagnosis, Diagnosis::Stalled | Diagnosis::CrashLoop);
     let inputs = text_if(
-        finding.inputs > 0,
+        finding.inputs > 0 && !is_stall,
         format!(" to {}", counted(finding.inputs, "input")),
     );
     let related = finding.related.iter().map(|it| title(*it));

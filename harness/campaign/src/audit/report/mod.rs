@@ -27,7 +27,7 @@ use crate::engine::{CampaignDir, Resumable};
 pub const OVERRIDE_FILE: &str = "recommended.override.yml";
 /// The recommended changes as properties.
 pub const PROPERTIES_FILE: &str = "recommended.properties";
-const EVICTION_NOTE: &str = "The members of dead and frozen instances were removed from the group at once. Real downtime also includes session.timeout.ms, which is 45 s by default.";
+const EVICTION_NOTE: &str = "The members of dead and frozen instances were removed from the group at once. Real downtime also includes session.timeout.ms, which is 45 s in most clients.";
 const LONG_OUTAGE_NOTE: &str = "No outage outlasted the default delivery timeouts of 120 to 300 s. To test that, run --incident long-output-outage, which takes six minutes.";
 const NOT_MEASURED: &str = "-";
 const COLUMNS: [&str; 8] = [
