@@ -43,6 +43,14 @@ impl Request {
         self.reply == Reply::Ok
     }
 
+    /// Returns the partition, if this is a fetch.
+    pub fn fetched(&self) -> Option<&str> {
+        match &self.call {
+            Call::Fetch { partition, .. } => Some(partition),
+            _ => None,
+        }
+    }
+
     /// Returns the offset that this request commits for `partition`.
     pub fn committed(&self, partition: &str) -> Option<i64> {
         match &self.call {
@@ -110,10 +118,7 @@ impl Requests {
     }
 
     fn index_sends(&mut self, facts: &Facts<'_>) {
-        let read = BTreeSet::from_iter(self.all.iter().filter_map(|it| match &it.call {
-            Call::Fetch { partition, .. } => Some(topic_of(partition)),
-            _ => None,
-        }));
+        let read = BTreeSet::from_iter(self.all.iter().filter_map(Request::fetched).map(topic_of));
         for (request, index) in self.all.iter().zip(0..) {
             let Call::Produce { partition, ids, .. } = &request.call else {
                 continue;

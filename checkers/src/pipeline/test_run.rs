@@ -229,6 +229,7 @@ fn request(verb: &str, ids: Vec<i64>) -> (Call, Reply, Outcome) {
         "send-weak" => (send(1), Reply::Ok, Outcome::Ok),
         "send-unanswered" => (send(-1), Reply::Missing, Outcome::Ok),
         "reset" => (send(-1), Reply::Missing, Outcome::Fail),
+        "cancel" => (send(-1), Reply::Missing, Outcome::Info),
         "reject" => (send(-1), rejection, Outcome::Fail),
         "commit" => (commit, Reply::Ok, Outcome::Ok),
         "commit-unanswered" => (commit, Reply::Missing, Outcome::Info),

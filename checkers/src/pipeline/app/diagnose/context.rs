@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use crate::facts::faults::FaultWindow;
-use crate::history::record_key;
-use crate::history::trace::Call;
+use crate::fault_description::FaultEffect;
+use crate::history::trace::{Call, Reply};
+use crate::history::{Outcome, record_key};
 use crate::pipeline::requests::{Request, Requests};
 use crate::pipeline::symptom::{Symptom, Violation};
 use crate::pipeline::{Facts, Input};
@@ -23,7 +24,7 @@ pub(super) struct Context<'f> {
     pub has_redelivery: bool,
     /// By process and then by key, when it first received the newest input that it finished.
     newest_finished_ns: BTreeMap<usize, BTreeMap<i64, u64>>,
-    /// By process, the sends that were not acknowledged.
+    /// By process, the sends that the cluster or a fault did not let succeed.
     failed_sends: BTreeMap<usize, Vec<&'f Request>>,
     /// The process that first fetched from each partition.
     first_readers: BTreeMap<&'f str, usize>,
@@ -62,7 +63,7 @@ impl<'f> Context<'f> {
                     let readers = &mut context.first_readers;
                     readers.entry(partition).or_insert(request.process);
                 }
-                Call::Produce { acks, .. } if *acks != 0 && !request.is_acknowledged() => {
+                Call::Produce { acks, .. } if *acks != 0 && context.has_failed(request) => {
                     let failed = context.failed_sends.entry(request.process);
                     failed.or_default().push(request);
                 }
@@ -70,6 +71,15 @@ impl<'f> Context<'f> {
             }
         }
         context
+    }
+
+    /// A client that closes a connection by itself, as when it cancels its work, also gets no response.
+    fn has_failed(&self, send: &Request) -> bool {
+        let mut faults = self.faults(send.sent_ns..=send.ended_ns);
+        let is_cancelled = send.reply == Reply::Missing
+            && send.outcome == Outcome::Info
+            && faults.all(|it| it.description.effect == FaultEffect::Other);
+        !send.is_acknowledged() && !is_cancelled
     }
 
     fn add_finished(&mut self, id: i64) {
@@ -146,11 +156,20 @@ impl<'f> Context<'f> {
         })
     }
 
-    /// Returns whether the group changed in `period`. Members of a KIP-848 group send no JoinGroup.
-    pub fn has_rebalance(&self, process: usize, period: &Period) -> bool {
+    /// Returns whether the group changed while a process held the records of `fetch`, until `done_ns`.
+    ///
+    /// The first fetch of a partition after a rebalance counts too: it can return before the application
+    /// has resumed. Members of a KIP-848 group send no JoinGroup.
+    pub fn has_rebalance(&self, fetch: &Request, done_ns: u64) -> bool {
+        let all = &self.requests.all;
+        let mut earlier = all[..all.partition_point(|it| it.sent_ns < fetch.sent_ns)].iter();
+        let previous =
+            earlier.rfind(|it| it.process == fetch.process && it.fetched() == fetch.fetched());
+        let start_ns = self.requests.processes[fetch.process].start_ns;
+        let period = previous.map_or(start_ns, |it| it.ended_ns)..=done_ns;
         let mut changes = self.facts.group_states.iter();
         changes.any(|it| period.contains(&it.op.time))
-            || self.find(&Call::Join, process, period).is_some()
+            || self.find(&Call::Join, fetch.process, &period).is_some()
     }
 }
 

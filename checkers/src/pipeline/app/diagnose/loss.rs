@@ -189,7 +189,7 @@ fn without_send(context: &Context<'_>, input: &Input<'_>, holder: &Holder<'_>) -
         Diagnosis::DroppedInDependencyFault
     } else if let Some(diagnosis) = while_sends_failed(context, holder) {
         diagnosis
-    } else if context.has_rebalance(holder.process, &holder.period()) {
+    } else if context.has_rebalance(holder.fetch, holder.done_ns()) {
         Diagnosis::DroppedInRebalance
     } else if drops_inputs(context, holder) {
         Diagnosis::Dropped

@@ -51,6 +51,9 @@ fn each_way_to_lose_an_input_has_its_diagnosis() {
         ("fetch 2; commit 2", Dropped),
         ("fetch 2; fetch 2; commit 2", Dropped),
         ("fetch 2; join; commit 2", DroppedInRebalance),
+        ("join; fetch 2; commit 2", DroppedInRebalance),
+        ("join; fetch 1; fetch 2; commit 2", Dropped),
+        ("fetch 2; cancel 1; join; commit 2", DroppedInRebalance),
         ("fetch 2; outage; commit 2", DroppedInDependencyFault),
         (
             "fetch 2; down; kill; start; fetch 2; commit 2; up",
