@@ -14,7 +14,7 @@ pub enum Diagnosis {
     Skipped,
     /// It was fetched and committed before any attempt to send its output.
     CommittedBeforeWork,
-    /// The same, by an instance that then left its group in an orderly way.
+    /// The same, by an instance that had been told to shut down.
     CommittedAtShutdown,
     /// Its output was sent, and it was committed before any acknowledgment.
     CommittedBeforeAck,
@@ -164,8 +164,8 @@ pub enum Step {
     Committed(i64),
     /// The instance asked to join its group.
     Joined,
-    /// The instance left its group.
-    Left,
+    /// The instance got SIGTERM.
+    Terminated,
     /// The instance started.
     Started,
     /// The instance exited with this status.

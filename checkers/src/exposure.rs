@@ -50,6 +50,8 @@ pub struct Exposure {
     deleted_after: BTreeSet<String>,
     /// The topics of the Produce requests that were sent to a target.
     sent_to_target: BTreeSet<String>,
+    /// The topics of the last Produce request to a target before the fault.
+    sent_last: BTreeSet<String>,
     /// The topics of the Produce requests from the start of the fault to the end of the history.
     sent_since_start: BTreeSet<String>,
 }
@@ -71,10 +73,11 @@ impl Exposure {
             fetches: BTreeMap::new(),
             requests: BTreeMap::new(),
             sent_to_target: BTreeSet::new(),
+            sent_last: BTreeSet::new(),
             sent_since_start: BTreeSet::new(),
         }));
         for (time_ns, request) in produce_requests(history) {
-            for fault in faults.iter_mut().filter(|it| it.window.from_ns <= time_ns) {
+            for fault in &mut faults {
                 fault.count(time_ns, &request);
             }
         }
@@ -91,8 +94,13 @@ impl Exposure {
         faults
     }
 
-    /// Counts a request that was sent during the fault or after it.
     fn count(&mut self, time_ns: u64, request: &ProduceSent) {
+        if time_ns < self.window.from_ns {
+            if self.window.has_target(&request.node) {
+                self.sent_last.clone_from(&request.topics);
+            }
+            return;
+        }
         if !self.sent_since_start.is_superset(&request.topics) {
             self.sent_since_start.extend(request.topics.clone());
         }
@@ -107,9 +115,10 @@ impl Exposure {
     /// Counts a request other than Produce and Fetch that was sent before the heal.
     fn count_other(&mut self, time_ns: u64, request: &RequestSent) {
         let is_to_target = self.window.has_target(&request.node);
-        self.has_used_target |= is_to_target && !request.is_discovery;
+        let is_during = self.window.contains(time_ns);
+        self.has_used_target |= is_to_target && (is_during || !request.is_discovery);
         self.has_waiting_client |=
-            self.window.contains(time_ns) && (is_to_target || self.window.description.stops_node());
+            is_during && (is_to_target || self.window.description.stops_node());
     }
 
     /// Returns the number of Produce requests that had records for a topic that `is_checked`.
@@ -167,13 +176,13 @@ impl Exposure {
     fn miss(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<Gap> {
         let (window, description) = (&self.window, &self.window.description);
         let fault = format!("the {} of {}", description.label, window.targets.join(", "));
-        // A request fault begins after its first hit, so only the retry shows the topic.
+        // A request fault begins after its first hit, so the last request before it or a retry shows the topic.
         if description.effect == FaultEffect::Other {
-            let written = &self.sent_since_start;
+            let written = &self.sent_since_start | &self.sent_last;
             let is_elsewhere = !written.is_empty() && !written.iter().any(|it| is_checked(it));
             return (is_elsewhere && self.fetches.is_empty()).then(|| {
                 Gap::new(
-                    format!("since {fault}, clients have written only to unchecked topics"),
+                    format!("from {fault} on, clients have written only to unchecked topics"),
                     "Keep other producers from using up the fault",
                 )
             });

@@ -15,6 +15,8 @@ pub(super) struct Process {
     pub start_ns: u64,
     /// The time and status of its exit, unless the harness stopped it at the end of the run.
     pub exit: Option<(u64, String)>,
+    /// When it got the SIGTERM that led to that exit.
+    pub shutdown_ns: Option<u64>,
 }
 
 impl Process {
@@ -231,7 +233,14 @@ fn processes(history: &History) -> Vec<Process> {
         let exit = later
             .find(|(_, exit)| exit.instance == start.instance)
             .filter(|(op, exit)| !exit.expected || op.time < settled_ns);
+        let since_ns = |(op, exit): &(&Op, InstanceExit)| {
+            Some(
+                op.time
+                    .saturating_sub(exit.shutdown_ms?.saturating_mul(1_000_000)),
+            )
+        };
         Process {
+            shutdown_ns: exit.and_then(since_ns),
             exit: exit.map(|(op, exit)| (op.time, exit.status.clone())),
             instance: start.instance,
             start_ns: op.time,

@@ -121,6 +121,13 @@ impl TestRun {
                 self.push(event("instance-exit", exit))
                     .fault("kill", "app-1");
             }
+            // The number says how many steps ago it got SIGTERM.
+            "exit" => {
+                let shutdown_ms = ids[0].unsigned_abs() * STEP_NS / 1_000_000;
+                let exit =
+                    json!({"instance": "app-1", "expected": true, "shutdown_ms": shutdown_ms});
+                self.push(event("instance-exit", exit));
+            }
             "outage" => _ = self.play("down; up"),
             "down" | "up" => {
                 let phase = if verb == "down" {
@@ -235,7 +242,6 @@ fn request(verb: &str, ids: Vec<i64>) -> (Call, Reply, Outcome) {
         "commit-unanswered" => (commit, Reply::Missing, Outcome::Info),
         "commit-withheld" => (commit, Reply::Missing, Outcome::Ok),
         "join" => (Call::Join, Reply::Ok, Outcome::Ok),
-        "leave" => (Call::Leave, Reply::Ok, Outcome::Ok),
         "unreadable" => (Call::Unreadable, Reply::Missing, Outcome::Info),
         _ => panic!("unknown step {verb}"),
     }

@@ -159,6 +159,9 @@ pub struct InstanceExit {
     pub status: String,
     /// Whether the harness caused the exit.
     pub expected: bool,
+    /// The milliseconds since it was sent SIGTERM, if it was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shutdown_ms: Option<u64>,
 }
 
 /// The result of waiting for the cluster to recover.

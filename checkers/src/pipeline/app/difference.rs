@@ -8,7 +8,8 @@ use crate::history::pipeline::{Output, Reference, Shape};
 
 /// The fields of an output that are equal in every run without faults.
 pub type Fields<'o> = BTreeMap<&'o str, &'o str>;
-/// The direction in which one more input moves each field. A field that never moves is not a total.
+/// The direction in which one more input moves each field. One that never moves, or moves both ways, is
+/// not a total.
 pub type Trends<'o> = BTreeMap<&'o str, Ordering>;
 
 pub fn trends(reference: &Reference) -> Trends<'_> {
@@ -17,6 +18,7 @@ pub fn trends(reference: &Reference) -> Trends<'_> {
         let steps = steps(&reference.outputs, name, true).into_iter().flatten();
         let steps = BTreeSet::from_iter(steps);
         match (steps.first(), steps.last()) {
+            (Some(Ordering::Less), Some(Ordering::Greater)) => Ordering::Equal,
             (_, Some(Ordering::Greater)) => Ordering::Greater,
             (Some(lowest), _) => *lowest,
             // A cache can hide every step of a total.

@@ -25,7 +25,7 @@ pub struct Expected {
     consumed: BTreeMap<String, BTreeSet<i64>>,
     /// The most advanced role of the records of each other topic.
     pub(super) side_topics: BTreeMap<String, SideRole>,
-    /// The other topics of which most inputs have an output.
+    /// The other topics of which most inputs have an output, or through which most outputs came.
     pub(super) passed_topics: BTreeSet<String>,
     /// The number of possible dead letters in which no input was recognized, by topic.
     unrecognized: BTreeMap<String, u64>,
@@ -57,12 +57,12 @@ impl Expected {
     fn add_topic(&mut self, name: String, topic: OtherTopic, delivered: &BTreeSet<i64>) {
         let ids = BTreeSet::from_iter(topic.ids.values().flatten().copied());
         let with_output = ids.intersection(delivered).count();
-        if 2 * with_output > ids.len() {
+        let is_stage = 2 * with_output > delivered.len();
+        if is_stage || 2 * with_output > ids.len() {
             self.passed_topics.insert(name.clone());
         }
         // An audit log or an earlier stage would hide every loss of the inputs that pass through it.
         let reference = self.reference.as_ref();
-        let is_stage = 2 * with_output > delivered.len();
         let was_passed = reference.map(|it| it.passed_topics.contains(&name));
         let is_passed = is_stage || was_passed == Some(true);
         let mut excused = BTreeSet::new();

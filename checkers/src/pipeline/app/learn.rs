@@ -229,7 +229,10 @@ impl<'h> Sample<'h> {
         let counts = self.counts(other).into_iter();
         let pairs = counts.zip(other.counts(self).into_values());
         let needed = |((id, own), others): ((i64, u32), u32)| {
-            let is_set_aside = self.facts.expected.consumed_from(id).is_some();
+            let expected = &self.facts.expected;
+            // A topic whose other inputs have outputs can also lead to a filter.
+            let is_set_aside =
+                (expected.consumed_from(id)).is_some_and(|it| !expected.passed_topics.contains(it));
             let seen = own.max(others).max(is_set_aside.into());
             (id, declared.unwrap_or(seen))
         };

@@ -67,6 +67,11 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
     facts.expected.report(facts, verdict);
     if let Some(requests) = &requests {
         untested::report_misses(facts, requests, verdict);
+        if facts.expected.shape() == Some(&Shape::Latest)
+            && settings.expect.permits_loss().is_none()
+        {
+            untested::report_hidden_losses(facts, requests, verdict);
+        }
     }
     if settings.expect.permits_loss().is_none() {
         untested::report_acks(facts, verdict);

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use super::contents::{is_reproduced, recorded_outputs};
 use crate::attribution::Component;
 use crate::checker::CheckError;
 use crate::history::pipeline::Restart;
@@ -22,17 +23,28 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
     let delivered = BTreeSet::from_iter(facts.output_log.ids());
     let mut ids = restart.missing.clone();
     ids.retain(|id| delivered.contains(id));
-    let Some(first) = ids.first().and_then(|id| facts.input(*id)) else {
-        return Ok(());
-    };
-    let problem = format!(
-        "{} inputs had no output until the application was restarted at {} (first id {})",
-        ids.len(),
-        seconds(restart.op.time),
-        first.id
+    let first = ids.first().and_then(|id| facts.input(*id));
+    let until = format!(
+        "until the application was restarted at {}",
+        seconds(restart.op.time)
     );
+    let problem = match (first, &facts.expected.reference) {
+        (Some(first), _) => format!(
+            "{} inputs had no output {until} (first id {})",
+            ids.len(),
+            first.id
+        ),
+        (None, Some(reference))
+            if restart.missing.is_empty()
+                && is_reproduced(reference, &recorded_outputs(facts.history)?) =>
+        {
+            format!("some outputs were missing {until}")
+        }
+        _ => return Ok(()),
+    };
     if restart.has_stopped {
-        let finding = Anomaly::from_events(STALLED, format!("{problem}."), [first.op, restart.op]);
+        let events = first.map(|it| it.op).into_iter().chain([restart.op]);
+        let finding = Anomaly::from_events(STALLED, format!("{problem}."), events);
         let finding = finding.attributed_to(Component::Application, EVIDENCE);
         verdict.add_with(Symptom::Stalled(ids), finding);
     } else {

@@ -7,7 +7,7 @@ use crate::diagnosis::Diagnosis;
 use crate::history::History;
 use crate::history::pipeline::{
     CommittedOffsets, Consuming, Diverted, Drain, GroupMember, GroupState, InstanceLog, Malformed,
-    Observation, Offsets, Output, Outputs, OutputsPerInput, Reference, SideRole,
+    Observation, Offsets, Output, Outputs, OutputsPerInput, Reference, Restart, SideRole,
 };
 use crate::history::{OpType, Process, SendMop, Value};
 use crate::pipeline::test_run::TestRun;
@@ -192,6 +192,22 @@ fn a_cached_count_is_compared_by_the_last_value_of_each_key() {
 }
 
 #[test]
+fn an_update_that_only_a_later_input_replaced_is_in_doubt() {
+    let records = each(|id| (id > 8).then(|| id.to_string()));
+    let reference = learn(&records, &records);
+    for (script, valid) in [
+        ("fetch 1 8; commit 8; fetch 9 10", Valid),
+        ("fetch 1 8; kill; start; fetch 1 10", Valid),
+        ("fetch 1 8; commit 8; kill; start; fetch 9 10", Unknown),
+        ("fetch 1 8; reject 8; commit 8; fetch 9 10", Unknown),
+    ] {
+        let mut run = run("at-least-once", &reference, &records);
+        run.play("start").play(script).play("send 9 10; commit 10");
+        assert_eq!(run.check().valid, valid, "{script}");
+    }
+}
+
+#[test]
 fn a_missing_total_is_unknown_if_the_runs_without_faults_were_too_slow_to_show_a_cache() {
     let counts = each(|id| Some(json!({"id": id, "count": (id + 1) / 2}).to_string()));
     let orders = each(|id| Some(json!({"id": id, "quantity": id % 3}).to_string()));
@@ -342,6 +358,72 @@ fn redelivery_excuses_only_a_total_that_moved_on_in_its_own_direction() {
         )
         .check();
         assert_eq!(verdict.valid == Valid, is_valid, "{step} {error}");
+    }
+}
+
+#[test]
+fn redelivery_does_not_excuse_a_price_that_is_too_high() {
+    let prices = |error: i64| each(|id| Some(json!({"cents": id % 3 + error}).to_string()));
+    let run = run("at-least-once", &learn(&prices(0), &prices(0)), &prices(1));
+    assert_verdict(&run, Invalid, &["wrong-output"]);
+}
+
+#[test]
+fn a_stage_before_a_strict_filter_does_not_excuse_the_inputs_that_wait_in_it() {
+    let alerts = each(|id| (id % 3 == 0).then(|| id.to_string()));
+    let stage = |role| Diverted {
+        topic: "enriched".into(),
+        ids: INPUTS.into(),
+        role,
+        unrecognized: 0,
+    };
+    let mut calm = run("at-least-once", &Reference::default(), &alerts);
+    calm.push(stage(SideRole::Consumed).to_op());
+    let calm = History::new(Some(calm.header), calm.ops).unwrap();
+    let reference = learn_reference(&calm, Some(&calm)).unwrap();
+    let mut run = run("at-least-once", &reference, &without(&alerts, 2));
+    run.push(stage(SideRole::Waiting).to_op());
+    assert_verdict(&run, Invalid, &["lost-input"]);
+}
+
+#[test]
+fn a_filter_may_follow_a_side_topic_whose_other_inputs_have_outputs() {
+    for (ids, is_lost) in [(vec![3, 6, 9], false), (vec![9], true)] {
+        let mut run = run(
+            "at-least-once",
+            &Reference::default(),
+            &without(&copies(), 8),
+        );
+        let lane = Diverted {
+            topic: "lane".into(),
+            ids,
+            role: SideRole::Consumed,
+            unrecognized: 0,
+        };
+        run.push(lane.to_op());
+        let history = History::new(Some(run.header), run.ops).unwrap();
+        let reference = learn_reference(&history, Some(&history)).unwrap();
+        assert_eq!(!reference.losses.is_empty(), is_lost);
+    }
+}
+
+#[test]
+fn outputs_without_ids_that_needed_a_restart_do_not_pass() {
+    let records = Vec::from_iter(copies().into_iter().map(|(_, value)| (None, value)));
+    for (has_stopped, valid, violations) in [
+        (false, Unknown, &[][..]),
+        (true, Invalid, &["stalled-input"]),
+    ] {
+        let mut run = run("at-least-once", &learn(&records, &records), &records);
+        let missing = Vec::new();
+        run.push(
+            Restart {
+                missing,
+                has_stopped,
+            }
+            .to_op(),
+        );
+        assert_verdict(&run, valid, violations);
     }
 }
 

@@ -1,11 +1,12 @@
 //! Finds what a run could not show about an application. An audit counts such a run as not tested.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use crate::facts::faults::FaultWindow;
-use crate::history::Outcome;
 use crate::history::events::topic_of;
 use crate::history::trace::{Call, Exchange, Reply, Trace};
+use crate::history::{Outcome, record_key};
 use crate::pipeline::requests::{Request, Requests, fetched_ids};
 use crate::pipeline::{Facts, Input, VerdictBuilder};
 
@@ -23,6 +24,53 @@ pub(super) fn report_misses(facts: &Facts<'_>, requests: &Requests, verdict: &mu
         verdict.count(MISSED_COUNT, results.len() as u64);
         verdict.note("no crash, pause or rebalance met an unfinished input that needs an output");
     }
+}
+
+/// Where only the last output of a key counts, a later input hides the loss of an update. An update is in
+/// doubt if it was committed before any output of it, or of a later input, had reached the topic.
+pub(super) fn report_hidden_losses(
+    facts: &Facts<'_>,
+    requests: &Requests,
+    verdict: &mut VerdictBuilder,
+) {
+    // An application with a changelog or several stages may hold the update there.
+    let reference = facts.expected.reference.as_ref();
+    let is_plain = reference.is_some_and(|it| it.has_ids && !it.writes_other_topics);
+    let Some(keys) = facts.info.keys.filter(|_| is_plain) else {
+        return;
+    };
+    let delivered = BTreeSet::from_iter(facts.output_log.ids());
+    let (mut successors, mut hidden) = (BTreeMap::new(), Vec::new());
+    for input in facts.inputs.iter().rev() {
+        let key = record_key(input.id, keys);
+        if delivered.contains(&input.id) {
+            successors.insert(key, input.id);
+        } else if successors
+            .get(&key)
+            .is_some_and(|next| is_given_up(requests, input, *next))
+        {
+            hidden.push(input.id);
+        }
+    }
+    if let Some(first) = hidden.last() {
+        verdict.unknown(format!(
+            "{} inputs were committed without an output (first id {first}), and only later inputs replaced them; a key that had stayed quiet would have lost its last update",
+            hidden.len()
+        ));
+    }
+}
+
+/// Returns whether a process committed `input` although the output of `next` did not include it.
+fn is_given_up(requests: &Requests, input: &Input<'_>, next: i64) -> bool {
+    let (sends, fetches) = (requests.sends(next), requests.fetches(input.id));
+    let Some((commit, first)) = requests.commit_past(input).zip(sends.first()) else {
+        return false;
+    };
+    let is_merged = requests.sends(input.id).is_empty()
+        && sends
+            .iter()
+            .any(|send| fetches.iter().any(|it| it.process == send.process));
+    commit.sent_ns < first.sent_ns && !is_merged
 }
 
 struct Work<'f> {

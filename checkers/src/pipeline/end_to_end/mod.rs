@@ -67,7 +67,7 @@ pub(super) fn check_traced(
         UNEXPECTED,
         "an output has an id that was never in the input",
     );
-    let tally = Tally::new(facts, output);
+    let tally = Tally::new(facts, output, requests);
     if let Some(reason) = misread_ids(facts, output, &tally).filter(|_| !facts.expected.has_ids()) {
         return verdict.unknown(reason);
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::history::Outcome;
+use crate::pipeline::requests::Requests;
 use crate::pipeline::{Facts, FinalRead, Input, input};
 
 /// Records of one input partition that have the same number of outputs.
@@ -82,7 +83,7 @@ pub(super) struct Tally<'f> {
 }
 
 impl<'f> Tally<'f> {
-    pub fn new(facts: &'f Facts<'_>, output: &FinalRead<'_>) -> Self {
+    pub fn new(facts: &'f Facts<'_>, output: &FinalRead<'_>, requests: Option<&Requests>) -> Self {
         let stored = facts.copies_in(&facts.input_log);
         let outputs = facts.copies_in(output);
         let offsets = input_offsets(facts);
@@ -99,7 +100,8 @@ impl<'f> Tally<'f> {
                 outputs: facts.expected.deliveries(input.id, outputs[index]),
                 count: 1,
             };
-            tally.add(facts, record, stored[index]);
+            let was_sent = requests.is_some_and(|it| !it.sends(input.id).is_empty());
+            tally.add(facts, record, stored[index], was_sent);
         }
         tally
     }
@@ -109,7 +111,8 @@ impl<'f> Tally<'f> {
     }
 
     /// Adds the next record in offset order, of which the input topic has `stored` copies.
-    fn add(&mut self, facts: &Facts<'_>, record: InputRange<'f>, stored: u32) {
+    /// `was_sent` is whether the subject tried to write an output of it.
+    fn add(&mut self, facts: &Facts<'_>, record: InputRange<'f>, stored: u32, was_sent: bool) {
         let input = record.first;
         let acked = u64::from(input.outcome == Outcome::Ok);
         let is_lost_by_broker = stored == 0 && input::must_be_stored(facts, input);
@@ -122,7 +125,7 @@ impl<'f> Tally<'f> {
             self.last_delivered
                 .insert(input.partition, record.last_offset);
         }
-        let has_started = self.last_delivered.contains_key(input.partition);
+        let has_started = was_sent || self.last_delivered.contains_key(input.partition);
         match record.outputs {
             0 if is_lost_by_broker => self.undelivered_by_broker += 1,
             0 if facts.expected.count(input.id) == 0 => {}

@@ -18,7 +18,11 @@ enum Needs {
     Commits,
     /// An output topic, and progress that is not kept in commits.
     OwnProgress,
+    /// The same progress, with an input topic and another kind of output.
+    OwnOffsets,
     Members,
+    /// A group that commits its offsets.
+    CommittingMembers,
     /// A group whose members keep state in a topic.
     State,
     OutputTopic,
@@ -40,9 +44,10 @@ const fn incident(name: &'static str, needs: Needs) -> Incident {
 }
 
 /// In execution order. The longest come early, so that they do not run alone at the end.
-pub const CATALOG: [Incident; 21] = [
+pub const CATALOG: [Incident; 22] = [
     incident("post-commit-crash", Needs::Commits),
     incident("post-output-crash", Needs::OwnProgress),
+    incident("post-fetch-crash", Needs::OwnOffsets),
     incident("stalled-output", Needs::OutputTopic),
     incident("output-outage", Needs::OutputTopic),
     incident(LONG_OUTAGE, Needs::OutputTopic),
@@ -50,7 +55,7 @@ pub const CATALOG: [Incident; 21] = [
     incident("idle-rejection", Needs::Responses),
     incident("pre-commit-crash", Needs::Commits),
     incident("shutdown", Needs::Nothing),
-    incident("first-commit", Needs::Members),
+    incident("first-commit", Needs::CommittingMembers),
     incident("rebalance", Needs::Members),
     incident("restore-rebalance", Needs::State),
     incident("zombie", Needs::Members),
@@ -85,9 +90,11 @@ impl Incident {
         let is_in_cluster = options.output_choice().properties().is_in_cluster;
         match self.needs {
             Needs::Nothing | Needs::Replicas => true,
-            Needs::OwnProgress => is_consumed && is_in_cluster,
-            Needs::Commits | Needs::Members | Needs::State => is_consumed,
-            Needs::OutputTopic | Needs::Responses => is_in_cluster,
+            Needs::OwnOffsets => is_consumed && !is_in_cluster,
+            Needs::Commits | Needs::Members | Needs::CommittingMembers | Needs::State => {
+                is_consumed
+            }
+            Needs::OwnProgress | Needs::OutputTopic | Needs::Responses => is_in_cluster,
             Needs::Dependency => options.may_have_dependencies(),
         }
     }
@@ -104,17 +111,19 @@ impl Incident {
         };
         let reason = match self.needs {
             _ if !is_subject(&options) => "it requires --app",
-            Needs::Commits
+            Needs::Commits | Needs::CommittingMembers
                 if lacks(|it| {
                     it.commit_interval_ms.is_some() || matches!(it.shape, Shape::Unreliable(_))
                 }) =>
             {
                 "the application does not commit its offsets"
             }
-            Needs::OwnProgress if lacks(|it| it.commit_interval_ms.is_none()) => {
+            Needs::OwnProgress | Needs::OwnOffsets
+                if lacks(|it| it.commit_interval_ms.is_none()) =>
+            {
                 "the application commits its offsets, so pre-commit-crash and post-commit-crash take its place"
             }
-            Needs::Members if lacks(|it| it.has_members) => {
+            Needs::Members | Needs::CommittingMembers if lacks(|it| it.has_members) => {
                 "the application is not in a consumer group"
             }
             Needs::State if lacks(|it| it.has_members && it.writes_other_topics) => {

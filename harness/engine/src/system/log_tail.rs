@@ -102,10 +102,10 @@ fn both_ends(line: &str) -> String {
     )
 }
 
-/// The frames of a stack trace are indented, or are one word with a path.
+/// The frames of a stack trace are indented, or are one word with a path. A padded level has one space.
 fn is_frame(line: &str) -> bool {
-    line.starts_with(char::is_whitespace)
-        || !line.contains(char::is_whitespace) && line.contains('/')
+    let is_path = line.contains('/') && !line.contains([' ', '\t', '{']);
+    line.starts_with('\t') || line.starts_with("  ") || is_path
 }
 
 /// Applications log in any format. A level comes before the message, so the first such word decides.
@@ -187,6 +187,12 @@ mod tests {
         std::fs::write(&log, format!("{first} a line\n")).unwrap();
         assert_eq!(log_news(log.path(), &mut position).lines, ["half a line"]);
         assert_eq!(log_news(log.path(), &mut position), LogNews::default());
+    }
+
+    #[test]
+    fn neither_json_nor_a_padded_level_is_a_frame() {
+        assert!(!is_frame(r#"{"caller":"kafka/c.go:12"}"#) && !is_frame(" WARN slow"));
+        assert!(is_frame("example.com/shop.(*Consumer).run") && is_frame("  File \"a.py\""));
     }
 
     #[test]

@@ -57,8 +57,8 @@ fn message(event: &LifeEvent, id: i64, actors: &[&str], row: usize) -> Markup {
     let (class, (from, to)) = match event.step {
         Step::Fetched(..) | Step::Replied(Reply::Ok) => ("arrow inward", arrow),
         Step::Replied(_) => ("arrow inward bad", arrow),
-        Step::Sent(..) | Step::Committed(_) | Step::Joined | Step::Left => ("arrow outward", arrow),
-        Step::Exited(_) => ("note bad", note),
+        Step::Sent(..) | Step::Committed(_) | Step::Joined => ("arrow outward", arrow),
+        Step::Terminated | Step::Exited(_) => ("note bad", note),
         Step::Written(..) | Step::Accepted | Step::Retried(_) | Step::Started => ("note", note),
         Step::Fault(_) | Step::Healed(_) => ("note fault", (2, lifeline(actors.len()) - 1)),
     };

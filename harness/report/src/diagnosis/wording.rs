@@ -154,7 +154,7 @@ pub(super) fn step(step: &Step, id: i64) -> String {
         Step::Retried(count) => format!("made {}", counted(*count, "more attempt")),
         Step::Committed(offset) => format!("committed offset {offset}"),
         Step::Joined => "asked to join the group".to_owned(),
-        Step::Left => "left the group".to_owned(),
+        Step::Terminated => "got SIGTERM".to_owned(),
         Step::Started => "started".to_owned(),
         Step::Exited(status) => format!("exited ({status})"),
         Step::Fault(label) => format!("fault began: {label}"),

@@ -100,6 +100,7 @@ pub const INCIDENTS: &[(&str, &str)] = &[
     incident!("post-commit-crash"),
     incident!("stalled-output"),
     incident!("post-output-crash"),
+    incident!("post-fetch-crash"),
     incident!("idle-rejection"),
     incident!("slow-output"),
     incident!("flaky-output"),

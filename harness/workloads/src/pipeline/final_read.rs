@@ -13,6 +13,8 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     let ids = |record: &Record| Vec::from_iter(feeder.id_of(record));
     let stored = cx.writer.read(cx, &ids).await;
     let input = stored.unwrap_or_else(|| feeder.accepted());
+    // In the other order, a retry that succeeds between the two reads would look consumed and lost.
+    let diverted = other_topics::read(cx).await?;
     let output = cx.output_reader.read(cx).await?;
     input.iter().chain(&output).for_each(|log| record(cx, log));
     if !cx.output_reader.properties.holds_lines {
@@ -20,10 +22,7 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     }
     let outputs = Vec::from_iter(output.into_iter().flat_map(|log| log.contents));
     reference::record_outputs(cx, outputs);
-    other_topics::read(cx)
-        .await?
-        .iter()
-        .for_each(|it| cx.tasks.record(it.to_op()));
+    diverted.iter().for_each(|it| cx.tasks.record(it.to_op()));
     Ok(())
 }
 

@@ -18,7 +18,8 @@ pub(super) async fn run(
     missing: &Missing,
 ) -> Result<Result<(), String>> {
     let mut missing = missing.clone();
-    if missing.has_newest {
+    // Without ids, it is unknown whether the newest outputs are among the missing ones.
+    if missing.has_newest || missing.ids.is_empty() {
         if !shut_down(cx).await {
             let reason = "the application may still hold output, and did not shut down";
             return Ok(Err(reason.to_owned()));

@@ -22,7 +22,7 @@ pub(super) fn spawn(cx: &PipelineContext) {
         let reference = cx.config.reference.as_ref();
         let report = ApplicationReport {
             ends: cx.input_ends(),
-            outputs: cx.output_count(),
+            outputs: progress(cx),
             commit_interval_ms: reference.and_then(|it| it.commit_interval_ms),
             slowest_commit_ms: reference.and_then(|it| it.slowest_commit_ms),
             awaits_backlog: cx.awaits_backlog(),
@@ -41,6 +41,15 @@ pub(super) fn spawn(cx: &PipelineContext) {
     cx.repeat(POLL_INTERVAL, async move |cx| {
         evict(cx, &mut incarnations).await
     });
+}
+
+/// Returns a number that grows with the output. A sink is too slow to poll, so fetches stand in for it
+/// where no commit does.
+fn progress(cx: &PipelineContext) -> u64 {
+    match cx.output.is_none() && cx.keeps_own_offsets() {
+        true => cx.position().into_values().map(i64::unsigned_abs).sum(),
+        false => cx.output_count(),
+    }
 }
 
 /// Records a few of the lines that each instance has logged since the last call.

@@ -147,11 +147,11 @@ impl<'f> Context<'f> {
             .find(|it| self.facts.hits_dependency(it))
     }
 
-    /// Returns the first such `call` of `process` that was open in `period`.
-    pub fn find(&self, call: &Call, process: usize, period: &Period) -> Option<&Request> {
+    /// Returns the first request of `process` to join its group that was open in `period`.
+    pub fn join(&self, process: usize, period: &Period) -> Option<&Request> {
         self.requests.all.iter().find(|it| {
             it.process == process
-                && it.call == *call
+                && it.call == Call::Join
                 && overlap(&(it.sent_ns..=it.ended_ns), period)
         })
     }
@@ -169,7 +169,7 @@ impl<'f> Context<'f> {
         let period = previous.map_or(start_ns, |it| it.ended_ns)..=done_ns;
         let mut changes = self.facts.group_states.iter();
         changes.any(|it| period.contains(&it.op.time))
-            || self.find(&Call::Join, fetch.process, &period).is_some()
+            || self.join(fetch.process, &period).is_some()
     }
 }
 

@@ -131,10 +131,11 @@ impl Story<'_> {
             if period.contains(&process.start_ns) {
                 self.add(process.start_ns, index, Step::Started);
             }
-            for (call, step) in [(Call::Join, Step::Joined), (Call::Leave, Step::Left)] {
-                if let Some(request) = context.find(&call, index, period) {
-                    self.add(request.sent_ns, index, step);
-                }
+            if let Some(join) = context.join(index, period) {
+                self.add(join.sent_ns, index, Step::Joined);
+            }
+            if let Some(time_ns) = process.shutdown_ns.filter(|it| period.contains(it)) {
+                self.add(time_ns, index, Step::Terminated);
             }
             if let Some((time_ns, status)) =
                 process.exit.clone().filter(|it| period.contains(&it.0))

@@ -175,11 +175,11 @@ fn without_send(context: &Context<'_>, input: &Input<'_>, holder: &Holder<'_>) -
     if !context.has_outlived(holder.process, input.id, holder.done_ns()) {
         // An outage hides whether it was done with the input, unless a survivor did the same.
         let is_shared = |it: &FaultWindow| has_dropping_survivor(context, it.from_ns..=it.end_ns());
-        let rest = holder.done_ns()..=u64::MAX;
-        let has_left = context.find(&Call::Leave, holder.process, &rest).is_some();
+        let shutdown_ns = context.requests.processes[holder.process].shutdown_ns;
+        let was_stopping = shutdown_ns.is_some_and(|it| Some(it) <= holder.commit_ns);
         return match dependency_fault.is_some_and(is_shared) {
             true => Diagnosis::DroppedInDependencyFault,
-            false if has_left => Diagnosis::CommittedAtShutdown,
+            false if was_stopping => Diagnosis::CommittedAtShutdown,
             false => Diagnosis::CommittedBeforeWork,
         };
     }

@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::diagnosis::Diagnosis::{self, *};
 use crate::diagnosis::Step;
 use crate::history::Observation;
-use crate::history::pipeline::{Diverted, InstanceLog, Malformed, Restart, SideRole};
+use crate::history::pipeline::{Consuming, Diverted, InstanceLog, Malformed, Restart, SideRole};
 use crate::pipeline::MISSED_COUNT;
 use crate::pipeline::test_run::TestRun;
 use crate::validity::Validity;
@@ -31,7 +31,8 @@ fn each_way_to_lose_an_input_has_its_diagnosis() {
     for (script, expected) in [
         ("fetch 1 2; kill; start", Skipped),
         ("fetch 2; commit 2; kill; start", CommittedBeforeWork),
-        ("fetch 2; commit 2; leave; kill; start", CommittedAtShutdown),
+        ("fetch 2; commit 2; exit 1; start", CommittedAtShutdown),
+        ("fetch 2; commit 2; exit 0; start", CommittedBeforeWork),
         (
             "fetch 2; commit 2; reset 2; kill; start",
             CommittedBeforeWork,
@@ -101,6 +102,19 @@ fn the_last_input_is_in_a_buffer_unless_the_process_has_dropped_another() {
         let mut run = run("at-least-once", "fetch 1 2; send 1; fetch 3");
         run.play(sent).play("commit 3; fetch 4; commit 4");
         assert_eq!(diagnoses(&mut run, outputs), [expected]);
+    }
+}
+
+#[test]
+fn a_probe_is_owed_an_output_once_the_application_has_tried_to_send_one() {
+    for (attempt, expected) in [
+        ("", &[][..]),
+        ("fetch 1; reject 1", &[IgnoredDeliveryError]),
+    ] {
+        let mut run = run("at-least-once", attempt);
+        run.ops[0] = Consuming { first_id: 2 }.to_op();
+        run.play("fetch 2 4; send 2 3 4; commit 4");
+        assert_eq!(diagnoses(&mut run, &[2, 3, 4]), expected);
     }
 }
 

@@ -71,6 +71,7 @@ struct Incarnation {
     is_stopping: bool,
     /// The first of SIGTERM and SIGKILL that it was sent.
     stop_signal: Option<Signal>,
+    terminated_at: Option<Instant>,
     kill_at: Option<Instant>,
 }
 
@@ -90,6 +91,7 @@ impl Control {
             current.stop_signal.get_or_insert(signal);
         }
         if signal == Signal::SIGTERM {
+            current.terminated_at.get_or_insert_with(Instant::now);
             current.kill_at.get_or_insert(Instant::now() + GRACE_PERIOD);
         }
         self.process.signal(signal)
@@ -247,6 +249,7 @@ impl Instance {
             started_at: Instant::now(),
             is_stopping: false,
             stop_signal: None,
+            terminated_at: None,
             kill_at: None,
         });
         let mut status = lock(&self.0.status);
@@ -263,6 +266,7 @@ impl Instance {
             started_at,
             is_stopping,
             stop_signal,
+            terminated_at,
             ..
         }) = control.incarnation
         else {
@@ -293,6 +297,7 @@ impl Instance {
                 incarnation: status.incarnation,
                 status: exit,
                 expected: is_stopping,
+                shutdown_ms: terminated_at.and_then(|it| it.elapsed().as_millis().try_into().ok()),
             }),
         );
         Ok(true)
