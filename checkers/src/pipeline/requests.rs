@@ -53,6 +53,14 @@ impl Request {
         }
     }
 
+    /// Returns the partition, if this is a send.
+    pub fn produced(&self) -> Option<&str> {
+        match &self.call {
+            Call::Produce { partition, .. } => Some(partition),
+            _ => None,
+        }
+    }
+
     /// Returns the offset that this request commits for `partition`.
     pub fn committed(&self, partition: &str) -> Option<i64> {
         match &self.call {

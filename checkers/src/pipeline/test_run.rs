@@ -128,6 +128,7 @@ impl TestRun {
                     json!({"instance": "app-1", "expected": true, "shutdown_ms": shutdown_ms});
                 self.push(event("instance-exit", exit));
             }
+            "failover" => _ = self.fault("kill", "n1"),
             "outage" => _ = self.play("down; up"),
             "down" | "up" => {
                 let phase = if verb == "down" {

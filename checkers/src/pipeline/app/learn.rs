@@ -146,10 +146,7 @@ impl<'h> Sample<'h> {
     fn writes_other_topics(&self) -> bool {
         let output = self.facts.info.output.as_deref();
         let mut requests = self.requests.iter().flat_map(|it| &it.all);
-        requests.any(|it| match &it.call {
-            Call::Produce { partition, .. } => Some(topic_of(partition)) != output,
-            _ => false,
-        })
+        requests.any(|it| it.produced().is_some_and(|it| Some(topic_of(it)) != output))
     }
 
     fn ignores_responses(&self) -> bool {

@@ -183,6 +183,14 @@ fn a_cached_count_is_compared_by_the_last_value_of_each_key() {
         Invalid,
         &["wrong-output"],
     );
+    for (again, expected) in [
+        ("", Diagnosis::Unknown),
+        ("fetch 1 10", Diagnosis::Redelivered),
+    ] {
+        let mut run = run("exactly-once", &reference, &counts(7, 1));
+        let verdict = run.play("start; fetch 1 10").play(again).check();
+        assert_eq!(verdict.diagnoses[0].diagnosis, expected);
+    }
     assert_verdict(&run("at-least-once", &reference, &counts(7, 1)), Valid, &[]);
     assert_verdict(
         &run("at-least-once", &reference, &counts(7, -1)),

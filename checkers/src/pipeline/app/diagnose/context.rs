@@ -20,7 +20,7 @@ pub(super) struct Context<'f> {
     pub lost: BTreeSet<i64>,
     /// By process, when it received the first lost input that was fetched only once.
     pub first_loss_ns: BTreeMap<usize, u64>,
-    /// Whether any input was fetched by two processes.
+    /// Whether any input was fetched twice.
     pub has_redelivery: bool,
     /// By process and then by key, when it first received the newest input that it finished.
     newest_finished_ns: BTreeMap<usize, BTreeMap<i64, u64>>,
@@ -40,7 +40,10 @@ impl<'f> Context<'f> {
             requests,
             lost: losses.flat_map(|it| it.symptom.ids()).copied().collect(),
             first_loss_ns: BTreeMap::new(),
-            has_redelivery: false,
+            has_redelivery: facts
+                .inputs
+                .iter()
+                .any(|it| requests.fetches(it.id).len() > 1),
             newest_finished_ns: BTreeMap::new(),
             failed_sends: BTreeMap::new(),
             first_readers: BTreeMap::new(),
@@ -92,8 +95,6 @@ impl<'f> Context<'f> {
             let by_key = self.newest_finished_ns.entry(first.process).or_default();
             let newest_ns = by_key.entry(key).or_default();
             *newest_ns = first.ended_ns.max(*newest_ns);
-        } else {
-            self.has_redelivery = true;
         }
     }
 
@@ -114,6 +115,15 @@ impl<'f> Context<'f> {
         let by_key = self.newest_finished_ns.get(&process);
         self.requests.processes[process].exit.is_none()
             || by_key.and_then(|it| it.get(&self.key(id))) > Some(&time_ns)
+    }
+
+    /// Returns whether `process` wrote an output for the next input with the key of `id`.
+    pub fn has_passed_over(&self, process: usize, id: i64) -> bool {
+        let keys = self.facts.info.keys.map_or(1, |it| it.get().into());
+        let sends = self.requests.sends(id.saturating_add(keys));
+        sends
+            .iter()
+            .any(|it| it.process == process && it.is_acknowledged())
     }
 
     /// Returns the key of the input `id`. Without keys, all inputs share one.

@@ -138,7 +138,7 @@ fn is_skipped_redelivery(context: &Context<'_>, input: &Input<'_>, holder: &Hold
         || holder.sends.iter().any(|it| it.ended_ns < again_ns);
     was_interrupted
         && holder.sends.iter().all(|it| it.sent_ns < again_ns)
-        && context.has_lived_on(holder.process, holder.done_ns())
+        && (context.has_lived_on(holder.process, holder.done_ns()) || context.has_passed_over(holder.process, input.id))
         // A dependency that is down cannot tell it that the input is old.
         && context.dependency_fault(holder.done_ns()..=holder.done_ns()).is_none()
         // If it also lost inputs that were new, being old was not the reason.

@@ -52,6 +52,7 @@ pub(super) fn reordering(context: &Context<'_>, input: &Input<'_>, by: i64) -> D
         }
         // A client library can also hold back a batch that it never got to send.
         Some(first) if has_failed_before(context, input, first) => Diagnosis::OvertakenRetry,
+        Some(first) if follows_broker_failure(context, first) => Diagnosis::OvertakenRetry,
         Some(_) => Diagnosis::SentOutOfOrder,
         None => Diagnosis::Unknown,
     }
@@ -64,6 +65,22 @@ fn has_failed_before(context: &Context<'_>, input: &Input<'_>, send: &Request) -
     fetch.is_some_and(|fetch| {
         let mut failed = context.failed_sends(send.process, fetch.ended_ns..=send.sent_ns);
         failed.next().is_some()
+    })
+}
+
+/// Returns whether a broker has stopped since the process last had a send to that partition acknowledged.
+/// An attempt on the dead connection never reaches the proxy.
+fn follows_broker_failure(context: &Context<'_>, send: &Request) -> bool {
+    let mut all = context.requests.all.iter();
+    let previous = all.rfind(|it| {
+        it.process == send.process
+            && it.produced() == send.produced()
+            && it.is_acknowledged()
+            && it.ended_ns < send.sent_ns
+    });
+    previous.is_some_and(|previous| {
+        let mut faults = context.faults(previous.ended_ns..=send.sent_ns);
+        faults.any(|it| it.description.stops_node() && !context.facts.hits_instance(it))
     })
 }
 

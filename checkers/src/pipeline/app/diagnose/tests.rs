@@ -83,6 +83,17 @@ fn a_redelivery_is_not_blamed_if_new_inputs_were_dropped_with_it() {
 }
 
 #[test]
+fn a_redelivery_is_skipped_by_a_process_that_soon_dies_if_it_sent_the_next_input_of_the_key() {
+    for (sent, rest, expected) in [(4, 3, SkippedRedelivery), (3, 4, CommittedBeforeWork)] {
+        let mut run = run("at-least-once", "fetch 1 2; send 1; kill; start");
+        run.play(&format!(
+            "fetch 2 4; send {sent}; commit 2; kill; start; fetch {rest}; send {rest}"
+        ));
+        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), [expected]);
+    }
+}
+
+#[test]
 fn a_crash_cuts_an_input_short_unless_a_later_one_of_its_key_was_finished() {
     for (finished, rest, expected) in [(3, 4, CommittedBeforeWork), (4, 3, Dropped)] {
         let mut run = run("at-least-once", "fetch 1 2; send 1; commit 2");
@@ -204,6 +215,16 @@ fn duplicates_and_reordering_have_their_diagnoses() {
         ),
         ("send 1 2 3 4; send 4", &[1, 2, 3, 4, 4], Unknown),
         ("reset 1; send 2 3 4; send 1", &[2, 3, 4, 1], OvertakenRetry),
+        (
+            "send 1; failover; send 3 4 2",
+            &[1, 3, 4, 2],
+            OvertakenRetry,
+        ),
+        (
+            "send 1; failover; send 3; send 4 2",
+            &[1, 3, 4, 2],
+            SentOutOfOrder,
+        ),
         ("send 2 3 4; send 1", &[2, 3, 4, 1], SentOutOfOrder),
     ] {
         let mut run = run("exactly-once", "fetch 1 2 3 4");
