@@ -7,7 +7,7 @@ use crate::facts::faults::FaultWindow;
 use crate::fault_description::FaultEffect;
 use crate::history::trace::{Call, Reply};
 use crate::history::{Outcome, record_key};
-use crate::pipeline::requests::{Request, Requests};
+use crate::pipeline::requests::{Request, Requests, fetched_ids};
 use crate::pipeline::symptom::{Symptom, Violation};
 use crate::pipeline::{Facts, Input};
 
@@ -117,13 +117,13 @@ impl<'f> Context<'f> {
             || by_key.and_then(|it| it.get(&self.key(id))) > Some(&time_ns)
     }
 
-    /// Returns whether `process` wrote an output for the next input with the key of `id`.
-    pub fn has_passed_over(&self, process: usize, id: i64) -> bool {
-        let keys = self.facts.info.keys.map_or(1, |it| it.get().into());
-        let sends = self.requests.sends(id.saturating_add(keys));
-        sends
-            .iter()
-            .any(|it| it.process == process && it.is_acknowledged())
+    /// Returns whether the process of `fetch` wrote an output for one of its inputs after `id`.
+    pub fn has_passed_over(&self, fetch: &Request, id: i64) -> bool {
+        let later = fetched_ids(self.facts, fetch)
+            .into_iter()
+            .filter(|it| *it > id);
+        let mut sends = later.flat_map(|it| self.requests.sends(it));
+        sends.any(|it| it.process == fetch.process && it.is_acknowledged())
     }
 
     /// Returns the key of the input `id`. Without keys, all inputs share one.

@@ -136,13 +136,16 @@ fn is_skipped_redelivery(context: &Context<'_>, input: &Input<'_>, holder: &Hold
     let has_died = |it: &&Request| requests.processes[it.process].end_ns() < again_ns;
     let was_interrupted = requests.fetches(input.id).iter().any(has_died)
         || holder.sends.iter().any(|it| it.ended_ns < again_ns);
+    let (process, done_ns) = (holder.process, holder.done_ns());
+    // A dependency that is down cannot tell it that the input is old.
+    let could_decide = context.has_passed_over(holder.fetch, input.id)
+        || context.has_lived_on(process, done_ns)
+            && context.dependency_fault(done_ns..=done_ns).is_none();
     was_interrupted
         && holder.sends.iter().all(|it| it.sent_ns < again_ns)
-        && (context.has_lived_on(holder.process, holder.done_ns()) || context.has_passed_over(holder.process, input.id))
-        // A dependency that is down cannot tell it that the input is old.
-        && context.dependency_fault(holder.done_ns()..=holder.done_ns()).is_none()
+        && could_decide
         // If it also lost inputs that were new, being old was not the reason.
-        && !context.first_loss_ns.contains_key(&holder.process)
+        && !context.first_loss_ns.contains_key(&process)
 }
 
 fn after_failed_send(

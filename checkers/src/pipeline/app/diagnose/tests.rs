@@ -83,12 +83,15 @@ fn a_redelivery_is_not_blamed_if_new_inputs_were_dropped_with_it() {
 }
 
 #[test]
-fn a_redelivery_is_skipped_by_a_process_that_soon_dies_if_it_sent_the_next_input_of_the_key() {
-    for (sent, rest, expected) in [(4, 3, SkippedRedelivery), (3, 4, CommittedBeforeWork)] {
-        let mut run = run("at-least-once", "fetch 1 2; send 1; kill; start");
-        run.play(&format!(
-            "fetch 2 4; send {sent}; commit 2; kill; start; fetch {rest}; send {rest}"
-        ));
+fn a_redelivery_is_skipped_by_a_process_that_soon_dies_if_it_wrote_a_later_input() {
+    for (sent, expected) in [
+        ("send 3", SkippedRedelivery),
+        ("down; send 3", SkippedRedelivery),
+        ("", CommittedBeforeWork),
+    ] {
+        let mut run = run("at-least-once", "fetch 1 2; send 1; kill; start; fetch 2 3");
+        run.play(sent)
+            .play("commit 2; kill; start; fetch 3 4; send 3 4");
         assert_eq!(diagnoses(&mut run, &[1, 3, 4]), [expected]);
     }
 }
