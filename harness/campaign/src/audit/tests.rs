@@ -127,6 +127,18 @@ fn the_catalog_lists_every_incident_scenario() {
 }
 
 #[test]
+fn an_application_without_commits_gets_a_crash_whatever_its_input_and_output() {
+    for (setup, crash) in [
+        ("app=x", "post-output-crash"),
+        ("app=x input-command=y output=z", "post-output-crash"),
+        ("app=x output-command=y", "post-fetch-crash"),
+    ] {
+        let incidents = catalog::defaults(&overrides(setup).options());
+        assert!(incidents.contains(&crash), "{setup}: {incidents:?}");
+    }
+}
+
+#[test]
 fn an_incident_without_a_conclusive_trial_never_counts_as_survived() {
     let manifest = manifest(&["broker-crash", "long-pause"]);
     for (outcome, valid) in [
