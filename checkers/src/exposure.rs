@@ -94,6 +94,7 @@ impl Exposure {
         faults
     }
 
+    /// Counts a Produce request.
     fn count(&mut self, time_ns: u64, request: &ProduceSent) {
         if time_ns < self.window.from_ns {
             if self.window.has_target(&request.node) {
@@ -496,8 +497,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_on_a_node_without_a_replica_tests_nothing_unless_it_is_a_coordinator_or_the_controller()
-     {
+    fn a_node_without_a_replica_matters_only_as_a_coordinator_or_the_controller() {
         let mut fault = on_follower("partition", &["a"]);
         assert_eq!(assess(&[fault.clone()]), (0, false));
         fault.hosted.clear();

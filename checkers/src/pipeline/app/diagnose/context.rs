@@ -79,10 +79,10 @@ impl<'f> Context<'f> {
     /// A client that closes a connection by itself, as when it cancels its work, also gets no response.
     fn has_failed(&self, send: &Request) -> bool {
         let mut faults = self.faults(send.sent_ns..=send.ended_ns);
-        let is_cancelled = send.reply == Reply::Missing
+        let is_canceled = send.reply == Reply::Missing
             && send.outcome == Outcome::Info
             && faults.all(|it| it.description.effect == FaultEffect::Other);
-        !send.is_acknowledged() && !is_cancelled
+        !send.is_acknowledged() && !is_canceled
     }
 
     fn add_finished(&mut self, id: i64) {
