@@ -21,6 +21,10 @@ pub struct Finding {
     pub incidents: Vec<String>,
     /// The affected inputs of all those trials.
     pub inputs: u64,
+    /// The trials of those incidents that showed it.
+    pub trials_with: usize,
+    /// Those that met their fault with work in flight, and did not show it.
+    pub trials_without: usize,
     /// The report of the example's trial, relative to the audit's directory.
     pub evidence: Option<String>,
 }
@@ -36,6 +40,18 @@ impl Finding {
         // Two anomalies without a diagnosis need not have the same cause.
         (own.explains(new) || new.explains(own))
             && (!new.is_unknown() || self.example.anomaly == found.anomaly)
+    }
+
+    fn count(&mut self, record: &TrialRecord) {
+        let is_own = self.incidents.contains(&record.trial.incident);
+        let Some(run) = record.measurements().filter(|_| is_own) else {
+            return;
+        };
+        if run.detail.diagnoses.iter().any(|it| self.includes(it)) {
+            self.trials_with += 1;
+        } else if run.detail.missed_count.is_none() {
+            self.trials_without += 1;
+        }
     }
 
     fn add(&mut self, incident: &str, found: &Diagnosed, evidence: Option<String>) {
@@ -64,7 +80,7 @@ impl Finding {
 /// Returns the findings: any without faults, then those with a diagnosis, by the number of their incidents.
 pub fn group<'a>(
     without_faults: &[Diagnosed],
-    records: impl Iterator<Item = &'a TrialRecord>,
+    records: impl Iterator<Item = &'a TrialRecord> + Clone,
 ) -> Vec<Finding> {
     let mut findings: Vec<Finding> = Vec::new();
     let mut add = |incident: &str, found: &Diagnosed, evidence: Option<String>| match findings
@@ -77,13 +93,15 @@ pub fn group<'a>(
             related: Vec::new(),
             incidents: vec![incident.to_owned()],
             inputs: found.inputs,
+            trials_with: 0,
+            trials_without: 0,
             evidence,
         }),
     };
     for found in without_faults {
         add(NO_FAULT, found, None);
     }
-    for record in records {
+    for record in records.clone() {
         for found in record
             .measurements()
             .iter()
@@ -91,6 +109,9 @@ pub fn group<'a>(
         {
             add(&record.trial.incident, found, record.report());
         }
+    }
+    for record in records {
+        findings.iter_mut().for_each(|it| it.count(record));
     }
     findings.sort_by_key(|it| {
         let is_unknown = it.example.diagnosis.is_unknown();

@@ -633,6 +633,31 @@ fn one_bug_is_one_finding_whichever_incidents_showed_it() {
 }
 
 #[test]
+fn a_finding_counts_the_trials_of_its_incident_that_failed_in_another_way() {
+    use Diagnosis::{IgnoredDeliveryError, Stalled};
+    let trials = [
+        ("rejected-output", Stalled),
+        ("rejected-output", IgnoredDeliveryError),
+        ("zombie", Stalled),
+    ];
+    let records = trials.map(|(incident, diagnosis)| TrialRecord {
+        trial: Trial {
+            incident: incident.to_owned(),
+            changes: Vec::new(),
+            number: 0,
+        },
+        run_dir: None,
+        wall_ms: 0,
+        outcome: run(|it| it.detail.diagnoses = vec![diagnosed(diagnosis, 1)]),
+    });
+    let findings = super::findings::group(&[], records.iter());
+    let counts = findings
+        .iter()
+        .map(|it| (it.trials_with, it.trials_without));
+    assert_eq!(Vec::from_iter(counts), [(2, 1), (1, 1)]);
+}
+
+#[test]
 fn a_loss_without_faults_fails_an_audit_whose_incidents_were_all_survived() {
     let manifest = manifest(&["shutdown"]);
     for (losses, valid) in [

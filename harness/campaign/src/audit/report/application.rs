@@ -89,9 +89,15 @@ fn describe(finding: &Finding) -> String {
         format!("It also showed as: {}.", join(related, "; ")),
     );
     let seen = format!("It happened{inputs} {}.", join(occasions, ", and "));
+    let (with, without) = (finding.trials_with, finding.trials_without);
+    let varied = format!(
+        "It showed in {with} of {} trials, so the result varied.",
+        with + without
+    );
     join(
         [
             seen,
+            text_if(without > 0, varied),
             related,
             format!("Example ({}): {}", example.anomaly, example.message),
         ],
