@@ -89,13 +89,12 @@ def test_a_fault_with_nothing_at_stake_is_inconclusive(kafka):
         kafka.assert_no_loss()
 
 
-def test_a_producer_that_waits_for_a_dead_leader_meets_the_fault(kafka):
+def test_a_producer_that_looks_for_a_dead_leader_meets_the_fault(kafka):
     kafka.create_topic("orders", replication_factor=1, config={"min.insync.replicas": 1})
     with kafka.kill(kafka.leader("orders")):
         service = new_producer(kafka)
-        service.produce("orders", b"tea")
         service.list_topics(timeout=60)
-    service.flush(60)
+    send(kafka, "orders", [b"tea"], service)
     assert kafka.assert_no_loss().timeline[0].endswith("Produce requests: 0")
 
 
