@@ -8,7 +8,7 @@
 //! a consumer in the background would hide that its records were sent too late.
 //!
 //! Any other fault can also test earlier records, or a client that waits for a leader and so sends only
-//! Metadata requests. While every broker is down, a waiting client cannot be told from none at all.
+//! Metadata requests. While every broker is down, the proxy sees no requests, even if a client is waiting.
 
 use std::collections::{BTreeMap, BTreeSet};
 
