@@ -127,7 +127,7 @@ impl LiveNodes {
 
 /// Returns whether the proxy should run only to explain the findings of a client library.
 ///
-/// It hides refused connections and adds latency. Runs that measure a library, with random faults or with
+/// It hides connection timeouts and adds latency. Runs that measure a library, with random faults or with
 /// its default timers, therefore do without it.
 fn wants_transcript(info: &ClusterInfo, effective: &Effective<'_>) -> bool {
     let (options, scenario) = (&effective.options, effective.spec.scenario());

@@ -282,16 +282,14 @@ impl ComposeCluster {
         rewrite_addresses: bool,
     ) -> anyhow::Result<u16> {
         let layout = self.layout();
-        let (port, listeners) = socket::bind(&layout, 0)
-            .await
-            .context("listening on loopback")?;
+        let (port, listeners) = socket::bind(&layout, 0).context("listening on loopback")?;
         let endpoints = rewrite_addresses.then(|| Endpoints::new(&layout, port));
         for ((member, container), listener) in
             self.topology.members().zip(&self.containers).zip(listeners)
         {
             if let Some(route) = route(member) {
                 let upstream = Upstream::new(container.clone(), self.helper.clone(), route).await;
-                tokio::spawn(upstream.serve(listener, endpoints.clone()));
+                tokio::spawn(upstream.serve(listener.try_into()?, endpoints.clone()));
             }
         }
         Ok(port)

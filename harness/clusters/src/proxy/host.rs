@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io;
-use std::net::{SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::os::fd::{AsRawFd, FromRawFd, RawFd};
 use std::sync::{Arc, Mutex, Once};
 
@@ -26,7 +26,7 @@ use super::recorder::Recorder;
 use super::rewrite::Endpoints;
 use super::rules::{Route, Rules};
 use super::tap::Tap;
-use super::{LOCAL_CLIENTS, port, serve, spawn};
+use super::{LOCAL_CLIENTS, serve, socket, spawn};
 
 /// Lists the descriptors of the inherited sockets.
 const VARIABLE: &str = "PLIMSOLL_LAB_LISTENERS";
@@ -42,7 +42,7 @@ impl HostPorts {
     /// # Errors
     /// If a socket cannot be bound.
     pub fn bind(count: usize) -> io::Result<Self> {
-        let listeners = (0..count).map(|_| port::bind());
+        let listeners = (0..count).map(|_| socket::listen((Ipv4Addr::LOCALHOST, 0).into()));
         listeners.collect::<Result<_, _>>().map(Self)
     }
 
@@ -138,12 +138,7 @@ impl HostProxy {
             };
             let (broker, endpoints) = (node.socket(port), endpoints.clone());
             let serve = move |it| serve(it, broker, endpoints.clone(), tap.clone());
-            let mirror = port::mirror(listener, broker, mirrors.add(), serve);
-            runtime.spawn(async move {
-                if let Err(error) = mirror.await {
-                    say!("plimsoll: clients can no longer reach the broker at {broker}: {error}");
-                }
-            });
+            runtime.spawn(mirrors.add(listener, broker, serve));
         }
         Ok(Self {
             addresses,

@@ -132,10 +132,12 @@ impl Proxy {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()?;
-        let (port, listeners) = runtime.block_on(socket::bind(&self.layout, self.port))?;
+        let (port, listeners) = socket::bind(&self.layout, self.port)?;
         self.port = port;
         let endpoints = Endpoints::new(&self.layout, port).advertised_as(brokers, broker_port);
-        for (node, listener) in brokers.nodes.iter().zip(listeners) {
+        let mut mirrors = PortMirrors::default();
+        let nodes = brokers.nodes.iter().zip(listeners);
+        for (node, listener) in nodes.filter(|(node, _)| node.is_broker) {
             let tap = Tap {
                 rules: self.rules.clone(),
                 leaders: self.leaders.clone(),
@@ -146,12 +148,9 @@ impl Proxy {
                     broker: node.name.clone(),
                 },
             };
-            runtime.spawn(serve(
-                listener,
-                node.socket(broker_port),
-                endpoints.clone(),
-                tap,
-            ));
+            let (broker, endpoints) = (node.socket(broker_port), endpoints.clone());
+            let serve = move |it| serve(it, broker, endpoints.clone(), tap.clone());
+            runtime.spawn(mirrors.add(listener, broker, serve));
         }
         self.threads.push(spawn(runtime)?);
         Ok(())

@@ -1,16 +1,15 @@
-//! Keeps a port of the host open only while its broker's is, so that clients see a refused connection.
+//! Keeps a proxy's port open only while its broker's is, so that clients see a refused connection.
 //!
 //! The lab cannot bind a port of the host again. On Linux, `shutdown` makes a socket stop listening, and
 //! it keeps its port if that was bound by number.
 
 use std::io::{self, ErrorKind};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{SocketAddr, TcpListener};
 use std::os::fd::AsRawFd;
 use std::time::Duration;
 
 use nix::sys::socket::{Backlog, Shutdown, listen, shutdown};
 use tokio::io::AsyncReadExt;
-use tokio::net::TcpSocket;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
@@ -21,14 +20,6 @@ use super::socket::connect;
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 /// The longest wait for one connection to open or close. A network fault can hide either.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// Binds a free port of 127.0.0.1.
-pub fn bind() -> io::Result<TcpListener> {
-    let reservation = TcpSocket::new_v4()?;
-    reservation.set_reuseaddr(true)?;
-    reservation.bind((Ipv4Addr::LOCALHOST, 0).into())?;
-    TcpListener::bind(reservation.local_addr()?)
-}
 
 /// A request for a new probe of the broker. It is dropped once the port reflects the result.
 type Refresh = oneshot::Sender<()>;
@@ -48,22 +39,30 @@ impl PortMirrors {
         }
     }
 
-    /// Adds a port, and returns the argument of its [`mirror`].
-    pub(super) fn add(&mut self) -> UnboundedReceiver<Refresh> {
+    /// Adds a port, and returns the task that runs `serve` on it whenever `broker` is up.
+    pub(super) fn add<F: Future<Output = ()>, S: Fn(tokio::net::TcpListener) -> F>(
+        &mut self,
+        port: TcpListener,
+        broker: SocketAddr,
+        serve: S,
+    ) -> impl Future<Output = ()> + use<F, S> {
         let (sender, requests) = unbounded_channel();
         self.0.push(sender);
-        requests
+        async move {
+            if let Err(error) = mirror(port, broker, requests, serve).await {
+                say!("plimsoll: clients can no longer reach the broker at {broker}: {error}");
+            }
+        }
     }
 }
 
 /// Runs `serve` on `port` whenever `broker` is up, and refuses connections in between.
-pub async fn mirror<F: Future<Output = ()>>(
+async fn mirror<F: Future<Output = ()>>(
     port: TcpListener,
     broker: SocketAddr,
     mut requests: UnboundedReceiver<Refresh>,
     serve: impl Fn(tokio::net::TcpListener) -> F,
 ) -> io::Result<()> {
-    port.set_nonblocking(true)?;
     loop {
         // Tokio would take the socket for closed forever, so it gets a copy that it drops first.
         let refresh = tokio::select! {

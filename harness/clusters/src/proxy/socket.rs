@@ -5,28 +5,39 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use plimsoll_engine::system::Layout;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 const BIND_ATTEMPTS: usize = 20;
 
+/// Listens on `addr` without blocking. A free port is bound by number too, so that the socket keeps it
+/// when it stops listening.
+pub fn listen(addr: SocketAddr) -> io::Result<std::net::TcpListener> {
+    let reservation = TcpSocket::new_v4()?;
+    reservation.set_reuseaddr(true)?;
+    reservation.bind(addr)?;
+    let listener = std::net::TcpListener::bind(reservation.local_addr()?)?;
+    listener.set_nonblocking(true)?;
+    Ok(listener)
+}
+
 /// Binds `port` on the address of every node. If it is 0, finds one that is free on all of them.
-pub async fn bind(layout: &Layout, port: u16) -> io::Result<(u16, Vec<TcpListener>)> {
-    let attempt = async || {
+pub fn bind(layout: &Layout, port: u16) -> io::Result<(u16, Vec<std::net::TcpListener>)> {
+    let attempt = || {
         let (mut port, mut listeners) = (port, Vec::new());
         for node in &layout.nodes {
-            let listener = TcpListener::bind(node.socket(port)).await?;
+            let listener = listen(node.socket(port))?;
             port = listener.local_addr()?.port();
             listeners.push(listener);
         }
         Ok((port, listeners))
     };
     for _ in 1..BIND_ATTEMPTS {
-        if let Ok(bound) = attempt().await {
+        if let Ok(bound) = attempt() {
             return Ok(bound);
         }
     }
-    attempt().await
+    attempt()
 }
 
 /// Waits for the next connection, and retries after errors.

@@ -147,6 +147,17 @@ impl Link {
     }
 }
 
+fn wait_for<T>(mut poll: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + Duration::from_secs(30);
+    loop {
+        if let Some(found) = poll() {
+            return found;
+        }
+        assert!(Instant::now() < deadline, "timed out");
+        std::thread::sleep(Duration::from_millis(1));
+    }
+}
+
 /// A proxy with one armed fault.
 struct Fixture {
     broker: TcpListener,
@@ -156,7 +167,7 @@ struct Fixture {
 
 impl Fixture {
     fn new(action: RequestAction, configure: impl FnOnce(&mut RequestFault)) -> Self {
-        let broker = TcpListener::bind("127.0.0.1:0").unwrap();
+        let broker = socket::listen((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
         let proxy =
             Proxy::start(&Layout::new(1, 0), broker.local_addr().unwrap().port(), &[]).unwrap();
         let mut fault = RequestFault::once(action, TargetSelector::default());
@@ -182,12 +193,23 @@ impl Fixture {
         }
     }
 
+    fn addr(&self) -> SocketAddr {
+        self.proxy.layout().nodes[0].socket(self.proxy.port())
+    }
+
+    /// The proxy also probes the broker, so a request of an unknown API marks the client's connection.
     fn connect(&self) -> Link {
-        let addr = self.proxy.layout().nodes[0].socket(self.proxy.port());
-        Link {
-            client: Peer(TcpStream::connect(addr).unwrap()),
-            broker: Peer(self.broker.accept().unwrap().0),
-        }
+        let client = Peer(TcpStream::connect(self.addr()).unwrap());
+        client.send(&[&Bytes::from_static(&[0, 250, 0, 0, 127, 0, 0, 0, 0, 0])]);
+        let mut accepted = Vec::new();
+        let index = wait_for(|| {
+            accepted.extend(self.broker.accept().map(|it| Peer(it.0)));
+            accepted
+                .iter()
+                .position(|it| it.has_input() && it.receive().is_some())
+        });
+        let broker = accepted.swap_remove(index);
+        Link { client, broker }
     }
 
     fn await_hit(&self) {
@@ -213,6 +235,26 @@ impl Fixture {
     fn heal(&self) -> String {
         self.heal_report().requests.join("\n")
     }
+}
+
+#[test]
+fn connections_are_refused_while_the_broker_is_down() {
+    use std::os::fd::AsRawFd;
+
+    use nix::sys::socket::{Backlog, Shutdown, listen, shutdown};
+
+    let fixture = Fixture::new(RequestAction::ErrorResponse, |_| {});
+    let connect = || TcpStream::connect(fixture.addr()).map_err(|it| it.kind());
+    shutdown(fixture.broker.as_raw_fd(), Shutdown::Read).unwrap();
+    wait_for(|| {
+        connect()
+            .err()
+            .filter(|it| *it == io::ErrorKind::ConnectionRefused)
+    });
+    listen(&fixture.broker, Backlog::MAXCONN).unwrap();
+    wait_for(|| connect().ok());
+    let link = fixture.connect();
+    link.forward(&produce(1, -1));
 }
 
 #[test]

@@ -69,7 +69,7 @@ fn has_failed_before(context: &Context<'_>, input: &Input<'_>, send: &Request) -
 }
 
 /// Returns whether a broker has stopped since the process last had a send to that partition acknowledged.
-/// An attempt on the dead connection never reaches the proxy.
+/// An attempt on a dead or refused connection never reaches the proxy.
 fn follows_broker_failure(context: &Context<'_>, send: &Request) -> bool {
     let mut all = context.requests.all.iter();
     let previous = all.rfind(|it| {
