@@ -9,9 +9,8 @@ use kafka_protocol::messages::metadata_response::{
 };
 use kafka_protocol::messages::{BrokerId, MetadataResponse, TopicName};
 use plimsoll_engine::mutex::lock;
-use plimsoll_nemesis::faults::Api;
 
-use super::frame::{decode, edit};
+use super::frame::edit;
 use super::request::Request;
 
 /// A partition's number, and its topic's name and id. A recreated topic has no past.
@@ -33,12 +32,7 @@ fn key(topic: &MetadataResponseTopic, index: i32) -> Key {
 }
 
 impl LeaderHistory {
-    /// Notes the leaders in `response`, if it is to a Metadata request.
-    pub fn observe(&self, request: &Request, response: &Bytes) {
-        let metadata = || decode::<MetadataResponse>(response, request.version);
-        let Some(response) = request.is(Api::Metadata).then(metadata).flatten() else {
-            return;
-        };
+    pub fn observe(&self, response: MetadataResponse) {
         let mut seen = lock(&self.0);
         let brokers = response.brokers.into_iter();
         seen.brokers.extend(brokers.map(|it| (it.node_id, it)));

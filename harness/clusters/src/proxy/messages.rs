@@ -1,4 +1,4 @@
-//! Reads the fields that a transcript keeps from requests and responses.
+//! Reads the fields that a transcript keeps from requests and responses. A trace uses some of them.
 
 use bytes::Bytes;
 use kafka_protocol::messages::{
@@ -35,10 +35,9 @@ impl Part {
         }
     }
 
-    /// A negative offset means that there is none.
     fn at(partition: String, code: i16, offset: i64) -> Self {
         let fields = Fields {
-            offset: (offset >= 0).then_some(offset),
+            offset: Some(offset),
             ..Fields::default()
         };
         Self {

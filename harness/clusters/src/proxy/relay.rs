@@ -6,12 +6,13 @@ use std::sync::Mutex;
 use std::time::Instant;
 
 use bytes::Bytes;
+use kafka_protocol::messages::MetadataResponse;
 use plimsoll_engine::mutex::lock;
 use plimsoll_nemesis::faults::Api;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
-use super::frame::{FrameReader, write_frame};
+use super::frame::{FrameReader, decode, write_frame};
 use super::recorder::OpenRequest;
 use super::rejection::RejectedWrite;
 use super::request::Request;
@@ -142,8 +143,14 @@ impl Connection<'_> {
             None => frame,
         };
         let frame = self.endpoints.rewrite(request, &frame).unwrap_or(frame);
-        if let Some(tap) = self.tap {
-            tap.leaders.observe(request, &frame);
+        if let Some(tap) = self.tap
+            && request.is(Api::Metadata)
+            && let Some(metadata) = decode::<MetadataResponse>(&frame, request.version)
+        {
+            if let Some(tracer) = &self.tracer {
+                tracer.topic_names.learn(&metadata);
+            }
+            tap.leaders.observe(metadata);
         }
         let mut traced = self.tracer.as_ref().zip(pending.traced);
         let was_forwarded = rejection.is_none_or(RejectedWrite::is_partial);

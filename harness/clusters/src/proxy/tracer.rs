@@ -9,18 +9,16 @@ use std::time::Instant;
 use bytes::Bytes;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::{
-    ApiKey, EndTxnRequest, FetchRequest, FetchResponse, OffsetCommitRequest, ProduceRequest,
-    ProduceResponse, TxnOffsetCommitRequest,
+    ApiKey, EndTxnRequest, FetchRequest, FetchResponse, ProduceRequest, ProduceResponse,
 };
-use plimsoll_checkers::explanation::Transcript;
+use plimsoll_checkers::explanation::{Api, Transcript};
 use plimsoll_checkers::history::Outcome;
 use plimsoll_checkers::history::trace::{Call, Reply};
 use plimsoll_engine::mutex::lock;
-use plimsoll_engine::session::key;
 use plimsoll_workloads::pipeline::{SeenRequest, SeenRequests};
 
 use super::frame::decode;
-use super::messages::offset_range;
+use super::messages::{offset_range, request_parts};
 use super::request::Request;
 use super::response;
 use super::rules::Route;
@@ -69,7 +67,7 @@ pub struct ConnectionTracer {
     route: Route,
     sender: Option<Sender<SeenRequest>>,
     transcriber: Option<Transcriber>,
-    topic_names: TopicNames,
+    pub topic_names: TopicNames,
     /// The last fetch offset of each partition. An incremental fetch does not repeat it (KIP-227).
     positions: Mutex<BTreeMap<String, i64>>,
 }
@@ -118,8 +116,8 @@ impl ConnectionTracer {
                 self.note_positions(&request.body(frame)?)?;
                 return Some(Vec::new());
             }
-            Some(ApiKey::OffsetCommit) => self.commit(&request.body(frame)?)?,
-            Some(ApiKey::TxnOffsetCommit) => transactional_commit(&request.body(frame)?),
+            Some(ApiKey::OffsetCommit) => self.commit(Api::OffsetCommit, request, frame)?,
+            Some(ApiKey::TxnOffsetCommit) => self.commit(Api::TxnOffsetCommit, request, frame)?,
             Some(ApiKey::EndTxn) => Call::EndTxn {
                 is_commit: request.body::<EndTxnRequest>(frame)?.committed,
             },
@@ -149,20 +147,12 @@ impl ConnectionTracer {
         Some(calls)
     }
 
-    fn commit(&self, request: &OffsetCommitRequest) -> Option<Call> {
-        let mut offsets = BTreeMap::new();
-        for topic in &request.topics {
-            for it in &topic.partitions {
-                let id = topic.topic_id.as_bytes();
-                let partition = self
-                    .topic_names
-                    .partition(&topic.name, id, it.partition_index)?;
-                offsets.insert(partition, it.committed_offset);
-            }
-        }
+    fn commit(&self, api: Api, request: &Request, frame: &Bytes) -> Option<Call> {
+        let parts = request_parts(api, request, frame, &self.topic_names)?.into_iter();
+        let offsets = parts.filter_map(|it| it.partition.zip(it.fields.offset));
         Some(Call::Commit {
-            offsets,
-            is_transactional: false,
+            offsets: offsets.collect(),
+            is_transactional: api == Api::TxnOffsetCommit,
         })
     }
 
@@ -210,18 +200,14 @@ impl ConnectionTracer {
                 is_retriable: it.is_retriable(),
             });
         }
-        match request.api() {
-            Some(ApiKey::Metadata) => self.topic_names.learn(request, response),
-            Some(ApiKey::Fetch) if self.sender.is_some() => {
-                let calls = self.fetches(request, response);
-                let calls = calls.unwrap_or_else(|| vec![Call::Unreadable]).into_iter();
-                open.parts.extend(calls.map(|call| SeenRequest {
-                    reply: Reply::Ok,
-                    outcome: Outcome::Ok,
-                    ..self.part(request, call, Bytes::new())
-                }));
-            }
-            _ => {}
+        if request.api() == Some(ApiKey::Fetch) && self.sender.is_some() {
+            let calls = self.fetches(request, response);
+            let calls = calls.unwrap_or_else(|| vec![Call::Unreadable]).into_iter();
+            open.parts.extend(calls.map(|call| SeenRequest {
+                reply: Reply::Ok,
+                outcome: Outcome::Ok,
+                ..self.part(request, call, Bytes::new())
+            }));
         }
     }
 
@@ -277,17 +263,6 @@ impl ConnectionTracer {
             }
         }
         Some(calls)
-    }
-}
-
-fn transactional_commit(request: &TxnOffsetCommitRequest) -> Call {
-    let offsets = request.topics.iter().flat_map(|topic| {
-        let partitions = topic.partitions.iter();
-        partitions.map(|it| (key(&topic.name, it.partition_index), it.committed_offset))
-    });
-    Call::Commit {
-        offsets: offsets.collect(),
-        is_transactional: true,
     }
 }
 

@@ -91,6 +91,7 @@ impl Transcriber {
             },
             numbers: Vec::new(),
             asked: Vec::new(),
+            last_response: None,
         };
         match READS.contains(&api) {
             true => open.asked = parts,
@@ -101,7 +102,12 @@ impl Transcriber {
 
     fn decoded(&self, parts: Option<Vec<Part>>) -> Vec<Part> {
         lock(&self.entries).has_undecoded |= parts.is_none();
-        parts.unwrap_or_default()
+        let mut parts = parts.unwrap_or_default();
+        for part in &mut parts {
+            // A negative offset means that there is none.
+            part.fields.offset = part.fields.offset.filter(|it| *it >= 0);
+        }
+        parts
     }
 
     fn time_ns(&self, time: Instant) -> u64 {
@@ -119,6 +125,8 @@ pub struct OpenEntries {
     numbers: Vec<(Option<String>, usize)>,
     /// The parts of a read.
     asked: Vec<Part>,
+    /// The client gets the broker's own response unless a fault replaces it, so its parts are kept.
+    last_response: Option<(Bytes, Vec<Part>)>,
 }
 
 impl OpenEntries {
@@ -144,10 +152,18 @@ impl OpenEntries {
         frame: &Bytes,
         field: fn(&mut Entry) -> &mut Option<Response>,
     ) {
-        let transcriber = &self.transcriber;
-        let parts = messages::response_parts(self.common.api, request, frame, &transcriber.names);
+        let (transcriber, api) = (&self.transcriber, self.common.api);
+        let parts = match self.last_response.take() {
+            Some((last, parts)) if last.as_ptr_range() == frame.as_ptr_range() => parts,
+            _ => transcriber.decoded(messages::response_parts(
+                api,
+                request,
+                frame,
+                &transcriber.names,
+            )),
+        };
         let time_ns = transcriber.time_ns(Instant::now());
-        for part in transcriber.decoded(parts) {
+        for part in &parts {
             let has_entry = |(it, _): &(Option<String>, usize)| {
                 part.partition.is_none() || *it == part.partition
             };
@@ -162,12 +178,13 @@ impl OpenEntries {
             let response = Response {
                 time_ns,
                 error: ResponseError::try_from_code(part.code).map(|it| (part.code, name(it))),
-                fields: part.fields,
+                fields: part.fields.clone(),
             };
             self.update(part.partition.as_ref(), |entry| {
                 *field(entry) = Some(response.clone())
             });
         }
+        self.last_response = Some((frame.clone(), parts));
     }
 
     fn add(&mut self, part: Part) {
