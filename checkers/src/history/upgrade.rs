@@ -13,6 +13,19 @@ pub(super) fn event_name(f: &str) -> &str {
     }
 }
 
+/// Returns the exit code and the signal in the `status` of an older instance exit.
+pub(super) fn code_and_signal(status: &str) -> (Option<i32>, Option<i32>) {
+    let number = |prefix: &str| {
+        status
+            .strip_prefix(prefix)?
+            .split(' ')
+            .next()?
+            .parse::<i32>()
+            .ok()
+    };
+    (number("exit status: "), number("signal: "))
+}
+
 /// Adds the fields that an older fault event lacks.
 pub(super) fn fault(fields: &mut Map<String, Json>) {
     let detail = fields.get("detail").and_then(Json::as_str).unwrap_or("");

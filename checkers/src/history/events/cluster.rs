@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value as Json;
 
+use crate::history::upgrade;
+
 /// A node was started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeStart {
@@ -154,14 +156,30 @@ pub struct InstanceExit {
     /// How many times it has been started.
     #[serde(default)]
     pub incarnation: u64,
-    /// The exit code or signal, such as `exit status: 1`.
+    /// The exit code or signal for display, such as `exit status: 1`.
     #[serde(default)]
     pub status: String,
+    /// The exit code, unless a signal ended the process. Read it with [`Self::code_and_signal`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub code: Option<i32>,
+    /// The number of that signal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signal: Option<i32>,
     /// Whether the harness caused the exit.
     pub expected: bool,
     /// The milliseconds since it was sent SIGTERM, if it was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shutdown_ms: Option<u64>,
+}
+
+impl InstanceExit {
+    /// Returns the exit code and the signal, which older histories have only as text.
+    pub fn code_and_signal(&self) -> (Option<i32>, Option<i32>) {
+        match (self.code, self.signal) {
+            (None, None) => upgrade::code_and_signal(&self.status),
+            recorded => recorded,
+        }
+    }
 }
 
 /// The result of waiting for the cluster to recover.

@@ -2,7 +2,9 @@
 
 use std::io;
 use std::net::Ipv4Addr;
+use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
+use std::process::ExitStatus;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
@@ -31,14 +33,13 @@ impl InstanceProcess for ContainerInstance {
         self.0.signal(signal as i32)
     }
 
-    fn poll_exit(&mut self, _: bool) -> io::Result<Option<String>> {
+    fn poll_exit(&mut self, _: bool) -> io::Result<Option<ExitStatus>> {
         if !self.0.wait_for_exit(Duration::ZERO)? {
             return Ok(None);
         }
-        Ok(Some(format!(
-            "exit status: {}",
-            self.0.inspect()?.exit_code
-        )))
+        // A wait status has the exit code in its second byte.
+        let code = u8::try_from(self.0.inspect()?.exit_code).unwrap_or(u8::MAX);
+        Ok(Some(ExitStatus::from_raw(i32::from(code) << 8)))
     }
 
     fn freeze(&mut self) -> io::Result<Option<String>> {

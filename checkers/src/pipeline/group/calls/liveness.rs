@@ -16,6 +16,7 @@ use crate::pipeline::group::{at, member, stuck_partition, unowned_partition};
 use crate::{Anomaly, Component, Mechanism};
 
 const IDLE_POLLS_MIN: usize = 20;
+const SIGKILL: i32 = 9;
 
 /// Reports the partitions that the member of `poll` has been waiting for too long.
 pub(super) fn stalls<'a>(
@@ -150,10 +151,11 @@ pub(super) fn crash(
     exit: &InstanceExit,
     op: &Op,
 ) -> Option<Anomaly> {
+    let (code, signal) = exit.code_and_signal();
     // No process sends itself SIGKILL, but a machine that is out of memory does.
-    let is_external = exit.expected || exit.status.starts_with("signal: 9");
+    let is_external = exit.expected || signal == Some(SIGKILL);
     let is_own = exit.incarnation == victim.connected.incarnation;
-    let has_closed = victim.last.f == CLOSE && exit.status == "exit status: 0";
+    let has_closed = victim.last.f == CLOSE && code == Some(0);
     if is_external || !is_own || has_closed || shared.has_ended(op) {
         return None;
     }

@@ -379,6 +379,16 @@ fn an_exit_is_a_crash_unless_someone_asked_for_it() {
     let closed = || start().ok("close", Value::None, Value::None);
     exit(closed(), "exit status: 0", false).expect(&[]);
     exit(closed(), "signal: 6 (SIGABRT)", false).expect(&["client-crash in-close"]);
+    // Those are the events of older histories. Newer ones have numbers.
+    for (field, number, expected) in [
+        ("code", 0, &[][..]),
+        ("signal", 9, &[][..]),
+        ("code", 9, &["client-crash in-close"][..]),
+    ] {
+        let exit = json!({"instance": A, "incarnation": 1, (field): number, "expected": false});
+        let exit = Op::new(Process::Nemesis, OpType::Info, "instance-exit", exit.into());
+        closed().push(exit).expect(expected);
+    }
 }
 
 #[test]

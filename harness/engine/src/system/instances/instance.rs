@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::Ipv4Addr;
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
@@ -288,14 +289,16 @@ impl Instance {
             };
             control.restart_at = Some(Instant::now() + control.backoff);
             status.unexpected_exits += 1;
-            status.last_exit = Some(exit.clone());
+            status.last_exit = Some(exit.to_string());
         }
         self.report(
             status.incarnation,
             Some(InstanceExit {
                 instance: self.name().to_owned(),
                 incarnation: status.incarnation,
-                status: exit,
+                status: exit.to_string(),
+                code: exit.code(),
+                signal: exit.signal(),
                 expected: is_stopping,
                 shutdown_ms: terminated_at.and_then(|it| it.elapsed().as_millis().try_into().ok()),
             }),

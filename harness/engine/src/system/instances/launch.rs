@@ -2,7 +2,7 @@
 
 use std::io;
 use std::net::Ipv4Addr;
-use std::process::{ChildStdin, ChildStdout, Command, Stdio};
+use std::process::{ChildStdin, ChildStdout, Command, ExitStatus, Stdio};
 use std::sync::Arc;
 
 use nix::sys::signal::Signal;
@@ -98,7 +98,7 @@ impl InstanceProcess for LocalProcess {
         Ok(())
     }
 
-    fn poll_exit(&mut self, is_stopping: bool) -> io::Result<Option<String>> {
+    fn poll_exit(&mut self, is_stopping: bool) -> io::Result<Option<ExitStatus>> {
         let Some(group) = &mut self.group else {
             return Ok(None);
         };
@@ -107,7 +107,7 @@ impl InstanceProcess for LocalProcess {
         }
         let status = group.exit_status()?;
         self.group.take_if(|_| status.is_some());
-        Ok(status.map(|status| status.to_string()))
+        Ok(status)
     }
 
     fn end(&mut self) {

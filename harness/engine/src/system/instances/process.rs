@@ -3,6 +3,7 @@
 use std::io;
 use std::net::Ipv4Addr;
 use std::path::Path;
+use std::process::ExitStatus;
 
 use nix::sys::signal::Signal;
 
@@ -22,7 +23,7 @@ pub trait InstanceProcess: Send {
     fn signal(&mut self, signal: Signal) -> io::Result<()>;
     /// Returns the exit status once all processes are gone. Unless the instance `is_stopping`, the
     /// exit of its main process kills the others.
-    fn poll_exit(&mut self, is_stopping: bool) -> io::Result<Option<String>>;
+    fn poll_exit(&mut self, is_stopping: bool) -> io::Result<Option<ExitStatus>>;
     /// Releases the processes at the end of the run.
     fn end(&mut self) {}
     /// See [`Target::freeze`](plimsoll_nemesis::inject::Target::freeze).
