@@ -12,6 +12,7 @@ use plimsoll_spec::options::{
 };
 use plimsoll_spec::scenario;
 use plimsoll_systems::{BrokerConfig, Description, Protocol, SystemChoice};
+use plimsoll_workloads::clients::is_cleanup_setting;
 use plimsoll_workloads::{DataType, PipelineKind, WorkloadChoice};
 
 use super::application;
@@ -164,10 +165,9 @@ fn with_consumer_group(log: Overrides) -> anyhow::Result<Overrides> {
     edit_pairs(&mut test, Key::ClientConfig, |it| {
         it.filter(|name| !is_producer_only(name))
     });
-    let removes_records = |name: &str| name.starts_with("retention.") || name == "cleanup.policy";
     // The group's offsets do not depend on cleanup, and its check needs every record.
     edit_pairs(&mut test, Key::TopicConfig, |it| {
-        it.filter(|name| !removes_records(name))
+        it.filter(|name| !is_cleanup_setting(name))
     });
     Ok(test)
 }

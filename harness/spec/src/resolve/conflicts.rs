@@ -4,6 +4,7 @@ use plimsoll_engine::duration::Duration;
 use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::Library;
 use plimsoll_workloads::DataType;
+use plimsoll_workloads::clients::is_cleanup_setting;
 use plimsoll_workloads::clients::registers::ReadLevel;
 
 use crate::options::Options;
@@ -81,12 +82,10 @@ impl Options {
                 "--client-config, `record-size` and `keys` apply only to --workload log".to_owned(),
             );
         }
-        let removes_records =
-            |name: &str| name.starts_with("retention.") || name == "cleanup.policy";
         if let Some((name, _)) = self
             .topic_config
             .iter()
-            .find(|(name, _)| removes_records(name))
+            .find(|(name, _)| is_cleanup_setting(name))
         {
             return Some(format!(
                 "--topic-config {name} would delete the store's data; it applies only to --workload log"

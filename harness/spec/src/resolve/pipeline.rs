@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use plimsoll_nemesis::faults::{FaultGroup, FaultKind, TargetRole};
 use plimsoll_workloads::PipelineKind::{self, App, Group, Txn};
 use plimsoll_workloads::WorkloadChoice;
+use plimsoll_workloads::clients::is_cleanup_setting;
 
 use crate::options::{Key, Options, Overrides};
 
@@ -164,8 +165,8 @@ impl Options {
     pub(super) fn pipeline_conflict(&self, kind: PipelineKind) -> Option<String> {
         let removes_records = |(name, value): (&str, &str)| {
             let is_checked = name == "retention.ms" && self.workload.properties().checks_retention;
-            name.starts_with("retention.") && !is_checked
-                || name == "cleanup.policy" && value != "delete"
+            let is_default = (name, value) == ("cleanup.policy", "delete");
+            is_cleanup_setting(name) && !is_checked && !is_default
         };
         let (inputs, output) = (self.input_topics(), self.output_topic());
         let others = Vec::from_iter(inputs.iter().skip(1).copied().chain(output.as_deref()));

@@ -44,6 +44,11 @@ pub struct NewTopic {
     pub configs: Vec<(String, String)>,
 }
 
+/// Returns whether the topic setting `name` decides which records retention or compaction removes.
+pub fn is_cleanup_setting(name: &str) -> bool {
+    name.starts_with("retention.") || name == "cleanup.policy"
+}
+
 /// A request to append one record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Produce {

@@ -13,7 +13,7 @@ use super::pacing::SLOW_INTERVAL;
 use super::topic::Topic;
 use super::{PipelineContext, Record};
 use crate::clients::records::ProduceBatch;
-use crate::clients::{Compression, NewTopic, Request, Response, outcome};
+use crate::clients::{Compression, NewTopic, Request, Response, is_cleanup_setting, outcome};
 
 const ADMIN_TIMEOUT: Duration = Duration::from_secs(6);
 const REPLICATION_TIMEOUT_MS: i32 = 2000;
@@ -97,7 +97,7 @@ impl ExtraTopic {
             ..self.cx.config.input.clone()
         };
         // Its offsets must count its records.
-        (new.configs).retain(|(name, _)| !name.contains("retention") && name != "cleanup.policy");
+        new.configs.retain(|(name, _)| !is_cleanup_setting(name));
         Request::CreateTopic(new)
     }
 

@@ -25,7 +25,7 @@ use self::admin::{Barrier, TopicAdmin};
 use self::writer::Writer;
 use super::KafkaClient;
 use super::producers::Queue;
-use crate::clients::{NewTopic, RecordFormat};
+use crate::clients::{NewTopic, RecordFormat, is_cleanup_setting};
 use crate::log::Companion;
 
 const PARTITIONS: RangeInclusive<i32> = 1..=3;
@@ -53,9 +53,7 @@ impl ChangingTopics {
         adds_partitions: bool,
         seed: u64,
     ) -> (Self, Box<dyn Companion>) {
-        let removes_records =
-            |name: &str| name.starts_with("retention.") || name == "cleanup.policy";
-        topic.configs.retain(|(name, _)| !removes_records(name));
+        topic.configs.retain(|(name, _)| !is_cleanup_setting(name));
         let ((phases, phase), (ops, recorded)) = (watch::channel(Phase::Setup), channel());
         let plan = Self {
             template: topic,
