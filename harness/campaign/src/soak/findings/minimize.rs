@@ -15,16 +15,20 @@ pub struct Effort {
     attempts: u64,
     /// The most runs that measure a hit rate.
     trials: u64,
+    /// Whether a seed repeats its run exactly, so that a rare hit is enough for shrinking.
+    is_deterministic: bool,
 }
 
 impl Effort {
     pub const REAL: Self = Self {
         attempts: 1,
         trials: 3,
+        is_deterministic: false,
     };
     pub const SIMULATED: Self = Self {
         attempts: 4,
         trials: 20,
+        is_deterministic: true,
     };
 }
 
@@ -72,8 +76,7 @@ impl Reproducer {
             self.try_candidate(&steps, effort.attempts + 1, runs)?;
         }
         self.measure(effort, runs, |it| it.is_decided(effort))?;
-        // A simulation repeats its seed exactly, so a rare hit is enough.
-        if effort.attempts > 1 || self.is_reliable(effort) {
+        if self.is_reliable(effort) {
             reduce_steps(self.steps.clone(), &mut |steps| {
                 self.try_candidate(steps, effort.attempts, runs)
             })?;
@@ -84,13 +87,11 @@ impl Reproducer {
 
     /// The run that found the scenario counts as a hit here, because a further run costs a minute.
     fn is_reliable(&self, effort: Effort) -> bool {
-        2 * (self.hits + 1) > effort.trials
+        effort.is_deterministic || 2 * (self.hits + 1) > effort.trials
     }
 
     fn is_decided(&self, effort: Effort) -> bool {
-        effort.attempts > 1
-            || self.is_reliable(effort)
-            || 2 * (self.trials - self.hits) > effort.trials
+        self.is_reliable(effort) || 2 * (self.trials - self.hits) > effort.trials
     }
 
     fn try_candidate(
