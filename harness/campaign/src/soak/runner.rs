@@ -114,8 +114,10 @@ impl<'a> Runner<'a> {
 
 /// Returns the step during which the first violation of `run` occurred.
 fn suspect_step(run: &Finished) -> Option<usize> {
-    let anomalies = run.verdict["anomalies"].as_array()?;
-    let violations = anomalies.iter().filter(|it| it["permitted"] != true);
-    let time_ns = violations.filter_map(|it| it["time_ns"].as_u64()).min()?;
+    let time_ns = run
+        .explanations
+        .iter()
+        .map(|it| it.violation.time_ns)
+        .min()?;
     run.scenario.as_ref()?.step_at(time_ns)
 }

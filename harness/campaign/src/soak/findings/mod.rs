@@ -37,11 +37,11 @@ pub struct Finding {
 
 impl Finding {
     pub fn kind(&self) -> &'static str {
-        match self.first.status {
-            RunStatus::Invalid => "violation",
-            RunStatus::Known => "known violation",
-            _ if self.signature.starts_with("permitted-loss") => "permitted loss",
-            _ if self.signature.starts_with("no-progress") => "no progress",
+        match (self.first.status, signature::anomaly(&self.signature)) {
+            (RunStatus::Invalid, _) => "violation",
+            (RunStatus::Known, _) => "known violation",
+            (_, signature::ONE_NODE_LOSS | signature::SEVERAL_NODES_LOSS) => "permitted loss",
+            (_, signature::NO_PROGRESS) => "no progress",
             _ => "no recovery",
         }
     }

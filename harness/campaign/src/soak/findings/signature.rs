@@ -18,12 +18,16 @@ const UNCLASSIFIED: &str = "unclassified";
 pub(super) const OTHER_LIBRARY: &str = "exec";
 /// The anomaly, the workload and the mechanism.
 const REQUIRED_PARTS: usize = 3;
+/// The anomalies that the soak derives itself, from runs without a violation.
+pub(super) const NO_PROGRESS: &str = "no-progress";
+pub(super) const ONE_NODE_LOSS: &str = "permitted-loss-one-node";
+pub(super) const SEVERAL_NODES_LOSS: &str = "permitted-loss-several-nodes";
 /// The anomalies that make a run inconclusive, but are the system's own doing.
 pub(super) const NO_RECOVERY: [&str; 4] = [
     "failed-restart",
     "not-recovered",
     "stalled-consumers",
-    "no-progress",
+    NO_PROGRESS,
 ];
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,7 +7,9 @@ use plimsoll_spec::options::{Acks, Options};
 use plimsoll_systems::client_library::Library;
 use serde::Deserialize;
 
-use super::signature::{NO_RECOVERY, OTHER_LIBRARY, Signature};
+use super::signature::{
+    NO_PROGRESS, NO_RECOVERY, ONE_NODE_LOSS, OTHER_LIBRARY, SEVERAL_NODES_LOSS, Signature,
+};
 use super::track_record::{KnownBug, Software};
 use crate::soak::record::{Record, RunStatus};
 
@@ -130,7 +132,7 @@ impl Symptoms {
             false => ("not-recovered", Component::Broker),
         };
         match record.faults {
-            Some(0) => ("no-progress", component),
+            Some(0) => (NO_PROGRESS, component),
             _ => (anomaly, component),
         }
     }
@@ -169,9 +171,9 @@ impl Symptoms {
         let mut signatures = match (record.status, self.stall) {
             (RunStatus::Invalid, _) => observed.collect(),
             _ if loss.is_some() && reached(Situation::SeveralNodesLostData) => {
-                of_cluster("permitted-loss-several-nodes", loss)
+                of_cluster(SEVERAL_NODES_LOSS, loss)
             }
-            _ if loss.is_some() => of_cluster("permitted-loss-one-node", loss),
+            _ if loss.is_some() => of_cluster(ONE_NODE_LOSS, loss),
             (RunStatus::Unknown, Some(stall)) => of_cluster(stall, None),
             (RunStatus::Unknown, None) if is_blocked => observed.collect(),
             (RunStatus::Unknown, None) if self.is_unrecovered => {
