@@ -38,6 +38,8 @@ pub struct Experience {
     /// How many entries of the corpus reached each pair. A situation also forms a pair with itself.
     pairs: BTreeMap<(Situation, Situation), u32>,
     runs: BTreeMap<String, u64>,
+    /// By theme, the total duration in milliseconds of the runs that have ended, and their number.
+    durations: BTreeMap<String, (u64, u64)>,
     /// The runs by theme, and then by episode label, setting or fault kind.
     tries: BTreeMap<String, BTreeMap<String, u64>>,
     /// The features that a run with a verdict had.
@@ -68,6 +70,14 @@ impl Experience {
 
     pub fn total_runs(&self) -> u64 {
         self.runs.values().sum()
+    }
+
+    /// Estimates the time that the runs of `theme` take, including those in progress.
+    pub fn spent_ms(&self, theme: &str) -> u64 {
+        let add = |sum: (u64, u64), it: &(u64, u64)| (sum.0 + it.0, sum.1 + it.1);
+        let of_all = self.durations.values().fold((0, 0), add);
+        let (ms, count) = self.durations.get(theme).copied().unwrap_or(of_all);
+        self.runs(theme) * (ms / count.max(1)).max(1)
     }
 
     pub fn tries(&self, theme: &str, name: &str) -> u64 {
@@ -147,6 +157,8 @@ impl Experience {
             RunStatus::HarnessFailure => return self.blame(record, BLAME_MAX / 2),
             _ => {}
         }
+        let (ms, count) = self.durations.entry(record.cell.clone()).or_default();
+        (*ms, *count) = (*ms + record.wall_ms, *count + 1);
         for need in record
             .needs
             .iter()

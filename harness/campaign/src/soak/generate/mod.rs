@@ -77,8 +77,10 @@ impl Generator {
         })
     }
 
-    /// Returns the theme that is furthest behind its share of the runs, so that each comes once before any
-    /// comes twice.
+    /// Returns the theme that is furthest behind its share, so that each comes once before any comes twice.
+    ///
+    /// The themes of a library share the time, and others the runs. A library's runs differ tenfold in
+    /// length, and one that stalls in every run of a theme would leave no time for the rest.
     fn theme(&self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<&'static Theme> {
         let mut themes = Vec::from_iter(&self.themes);
         themes.retain(|it| it.theme.refusal(experience).is_none());
@@ -88,10 +90,13 @@ impl Generator {
         }
         themes.shuffle(rng);
         let lag = |it: &&Candidate| {
-            let runs = experience.runs(it.theme.name);
+            let spent = match self.subject.names_client() {
+                true => experience.spent_ms(it.theme.name),
+                false => experience.runs(it.theme.name),
+            };
             let is_own = self.own_themes.contains(&it.theme.name);
             (
-                1000 * runs / u64::from(it.weight),
+                1000 * spent / u64::from(it.weight),
                 !is_own,
                 Reverse(it.weight),
             )

@@ -84,7 +84,7 @@ impl Subject {
         self.options.workload.data_type().is_some()
     }
 
-    fn names_client(&self) -> bool {
+    pub fn names_client(&self) -> bool {
         self.given.contains(Key::Client) && self.options.client.is_library()
     }
 

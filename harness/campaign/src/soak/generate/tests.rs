@@ -219,6 +219,28 @@ fn the_runs_of_a_library_draw_every_dimension_with_the_steps_that_it_needs() {
 }
 
 #[test]
+fn a_slow_theme_gets_fewer_runs_only_if_the_subject_is_a_library() {
+    let count = |given, wall_ms| {
+        let mut experience = Experience::default();
+        for (theme, wall_ms) in [("replication", 1000), ("producer", wall_ms)] {
+            experience.learn(&Record {
+                cell: theme.to_owned(),
+                status: RunStatus::Valid,
+                wall_ms,
+                ..Record::default()
+            });
+        }
+        let plans = plans(given, &experience);
+        plans.iter().filter(|it| it.theme == "producer").count()
+    };
+    assert!(count("client=sarama", 10_000) < count("client=sarama", 1000));
+    assert_eq!(
+        count("system=builtin", 10_000),
+        count("system=builtin", 1000)
+    );
+}
+
+#[test]
 fn a_refused_fault_is_not_tried_again() {
     let mut experience = Experience::default();
     let all = plans("simulate", &experience);

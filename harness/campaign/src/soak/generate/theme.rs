@@ -37,7 +37,7 @@ pub struct Theme {
     pub opening: Option<Mechanism>,
     /// The episodes per run on a system that starts quickly, in the first runs on a slow one, and in its later runs.
     episodes: [usize; 3],
-    /// The relative frequency in a soak of a system, and in one of a client library.
+    /// The relative share of the runs in a soak of a system, and of the time in one of a client library.
     pub weights: [u32; 2],
 }
 
@@ -164,7 +164,7 @@ const TRANSACTIONS: Theme = Theme {
     ],
     opening: None,
     episodes: [5, 6, 12],
-    weights: [3, 3],
+    weights: [3, 4],
 };
 
 pub static THEMES: [Theme; 15] = [
@@ -253,6 +253,7 @@ pub static THEMES: [Theme; 15] = [
                 "acks=all idempotent=true",
                 "acks=all idempotent=true",
                 "acks=all idempotent=true",
+                "acks=all idempotent=true",
                 "acks=all retries=5",
             ],
             &[
@@ -263,7 +264,10 @@ pub static THEMES: [Theme; 15] = [
             ],
         ],
         own_kinds: || vec![FaultKind::Request(RequestAction::DropResponse)],
+        // A lost response has more variants than all the others together.
         mechanisms: &[
+            clients::lost_response,
+            clients::lost_response,
             clients::lost_response,
             clients::lost_response,
             clients::lost_response,
@@ -273,7 +277,7 @@ pub static THEMES: [Theme; 15] = [
             clients::rejected_requests,
             clients::disturbed_recovery,
         ],
-        weights: [1, 3],
+        weights: [1, 5],
         ..TRANSACTIONS
     },
     Theme {
@@ -452,7 +456,7 @@ impl Theme {
 /// A theme that the options allow.
 pub struct Candidate {
     pub theme: &'static Theme,
-    /// Its relative frequency.
+    /// Its relative share.
     pub weight: u32,
 }
 
