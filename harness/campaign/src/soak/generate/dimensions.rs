@@ -61,7 +61,7 @@ const EXPIRY: Dimension = Dimension {
     ..ANY
 };
 
-static DIMENSIONS: [Dimension; 17] = [
+static DIMENSIONS: [Dimension; 18] = [
     // Older brokers. The Java client has the version of its brokers unless it names one.
     Dimension {
         share: 0.06,
@@ -72,17 +72,24 @@ static DIMENSIONS: [Dimension; 17] = [
         choices: &["system=kafka:3.9.2 nodes=3 replication-factor=3"],
         ..ANY
     },
-    // The guarantees without idempotence: order with one request in flight, and no duplicates without retries.
+    // The guarantees without idempotence: order with one request in flight, and no duplicates without
+    // retries. Only under a backlog is there a record that could overtake a failed one.
     Dimension {
         share: 0.8,
         applies: |it| sends_with_library(it) && !it.idempotent,
         choices: &[
             "acks=all idempotent=false retries=5 client-config=max.in.flight.requests.per.connection=1",
-            "acks=all idempotent=false retries=5 client-config=max.in.flight.requests.per.connection=1 concurrency=24 rate=200",
-            "acks=all idempotent=false retries=50 client-config=max.in.flight.requests.per.connection=1 concurrency=24 rate=200",
-            "acks=1 idempotent=false retries=5 client-config=max.in.flight.requests.per.connection=1 concurrency=24 rate=200",
+            "acks=all idempotent=false retries=5 client-config=max.in.flight.requests.per.connection=1 concurrency=64 rate=600",
+            "acks=all idempotent=false retries=50 client-config=max.in.flight.requests.per.connection=1 concurrency=64 rate=600",
+            "acks=1 idempotent=false retries=5 client-config=max.in.flight.requests.per.connection=1 concurrency=64 rate=600",
             "acks=all idempotent=false retries=0",
         ],
+        ..ANY
+    },
+    // A backlog for any other producer with few open sends, so that batches queue up and requests overlap.
+    Dimension {
+        applies: |it| sends_with_library(it) && it.concurrency <= 24,
+        choices: &["concurrency=64 rate=600"],
         ..ANY
     },
     // Records of every shape.
@@ -104,10 +111,10 @@ static DIMENSIONS: [Dimension; 17] = [
         choices: &["record-size=up-to-96KiB"],
         ..ANY
     },
-    // Batches that are split or refused, at the broker's limit or the library's.
+    // Batches that are split or refused, at the broker's limit or the library's. The raw consumers
+    // could not read a backlog of them.
     Dimension {
-        share: 0.25,
-        applies: |it| it.record_size.is_none() && sends_with_library(it),
+        applies: |it| it.record_size.is_none() && sends_with_library(it) && it.rate <= 500.0,
         choices: &[
             "record-size=up-to-24KiB topic-config=max.message.bytes=20000",
             "record-size=up-to-24KiB client-config=max.request.size=20000",

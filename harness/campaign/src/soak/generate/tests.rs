@@ -15,6 +15,15 @@ fn plans(given: &str, experience: &Experience) -> Vec<Plan> {
 }
 
 fn shard_plans(given: &str, experience: &Experience, shard: Shard) -> Vec<Plan> {
+    draw_plans(given, experience, shard, 40)
+}
+
+/// Returns enough plans that rare choices are among them.
+fn many_plans(given: &str) -> Vec<Plan> {
+    draw_plans(given, &Experience::default(), Shard::WHOLE, 150)
+}
+
+fn draw_plans(given: &str, experience: &Experience, shard: Shard, count: usize) -> Vec<Plan> {
     let mut generator = Generator::new(&given.parse().unwrap(), shard).unwrap();
     let (mut experience, mut rng) = (experience.clone(), ChaCha8Rng::seed_from_u64(1));
     let plan = |_| {
@@ -22,7 +31,7 @@ fn shard_plans(given: &str, experience: &Experience, shard: Shard) -> Vec<Plan> 
         experience.count_run(&plan.theme, []);
         plan
     };
-    (0..40).map(plan).collect()
+    (0..count).map(plan).collect()
 }
 
 fn themes(plans: &[Plan]) -> String {
@@ -215,6 +224,16 @@ fn the_runs_of_a_library_draw_every_dimension_with_the_steps_that_it_needs() {
     for word in drawn.split(' ') {
         let count = all.iter().filter(|it| it.contains(word)).count();
         assert!((1..100).contains(&count), "{word}: {count}");
+    }
+}
+
+#[test]
+fn both_guarantees_of_order_are_tested_under_a_backlog() {
+    let mut plans = many_plans("client=sarama workload=log");
+    plans.retain(|it| it.settings.options().rate > 500.0);
+    for guarantee in ["idempotent=true", "max.in.flight"] {
+        let mut needs = plans.iter().flat_map(Plan::needs);
+        assert!(needs.any(|it| it.contains(guarantee)), "{guarantee}");
     }
 }
 
