@@ -51,28 +51,31 @@ pub enum ErrorCode {
     RebalanceInProgress = 27,
     TopicAuthorizationFailed = 29,
     GroupAuthorizationFailed = 30,
+    OutOfOrderSequenceNumber = 45,
+    InvalidProducerEpoch = 47,
     ConcurrentTransactions = 51,
     TransactionalIdAuthorizationFailed = 53,
     KafkaStorageError = 56,
+    UnknownProducerId = 59,
     FetchSessionIdNotFound = 70,
+    FencedLeaderEpoch = 74,
     UnknownLeaderEpoch = 75,
     OffsetNotAvailable = 78,
     UnstableOffsetCommit = 88,
     UnknownTopicId = 100,
 }
 
-/// The errors that a broker can return for one API, whatever the state of its logs.
+/// The errors that a broker can return for one API.
 ///
-/// An error that states a fact about a log, a producer or a leader epoch is not here, because a client
-/// may act on it: `OFFSET_OUT_OF_RANGE` permits a reset, and `FENCED_LEADER_EPOCH` a wait for the next
-/// epoch. The exception is `UNKNOWN_MEMBER_ID`, which the proxy makes true by removing the member.
+/// `OFFSET_OUT_OF_RANGE` is not here, because it misstates a log and permits a reset. The proxy makes
+/// `UNKNOWN_MEMBER_ID` true by removing the member.
 #[derive(Clone, Copy, Debug)]
 pub struct ApiErrors {
     /// Returned although the request takes effect. For Produce, they require `acks=all`.
     pub after_applying: &'static [ErrorCode],
     /// Returned instead of applying the request. A client must work again once they stop.
     pub recoverable: &'static [ErrorCode],
-    /// The same, but a client may give up, duplicate or wait for minutes, so a search does not choose them.
+    /// The same, but a client may give up, duplicate or wait for minutes, unless the scenario rules that out.
     pub fatal: &'static [ErrorCode],
 }
 
@@ -128,7 +131,8 @@ impl Api {
         const MOVED: &[ErrorCode] = &[CoordinatorNotAvailable, NotCoordinator];
         const UNAVAILABLE: &[ErrorCode] = &[CoordinatorNotAvailable, NotCoordinator, CoordinatorLoadInProgress];
         const BUSY: &[ErrorCode] = &[CoordinatorNotAvailable, NotCoordinator, CoordinatorLoadInProgress, ConcurrentTransactions];
-        const TOPIC: &[ErrorCode] = &[TopicAuthorizationFailed];
+        // A client may wait until its metadata has a newer epoch (KIP-320).
+        const PARTITION: &[ErrorCode] = &[TopicAuthorizationFailed, FencedLeaderEpoch];
         const GROUP: &[ErrorCode] = &[GroupAuthorizationFailed];
         const TRANSACTION: &[ErrorCode] = &[TransactionalIdAuthorizationFailed];
         let row = |after_applying, recoverable, fatal| ApiErrors { after_applying, recoverable, fatal };
@@ -139,8 +143,12 @@ impl Api {
                     NotLeaderOrFollower, NotEnoughReplicas, RequestTimedOut, UnknownTopicOrPartition,
                     KafkaStorageError, CorruptMessage,
                 ],
-                // A client takes the second as proof that no earlier attempt was appended either.
-                &[TopicAuthorizationFailed, MessageTooLarge],
+                // After all but the first, a client may send the records in a batch with a new identity,
+                // which duplicates them if an earlier attempt was appended (KIP-360).
+                &[
+                    TopicAuthorizationFailed, MessageTooLarge, UnknownProducerId, OutOfOrderSequenceNumber,
+                    InvalidProducerEpoch,
+                ],
             ),
             Self::Fetch => row(
                 &[NotLeaderOrFollower],
@@ -148,17 +156,17 @@ impl Api {
                     NotLeaderOrFollower, UnknownLeaderEpoch, UnknownTopicOrPartition, UnknownTopicId,
                     KafkaStorageError, FetchSessionIdNotFound,
                 ],
-                TOPIC,
+                PARTITION,
             ),
             Self::ListOffsets => row(
                 &[],
                 &[NotLeaderOrFollower, UnknownLeaderEpoch, UnknownTopicOrPartition, KafkaStorageError, OffsetNotAvailable],
-                TOPIC,
+                PARTITION,
             ),
             Self::OffsetForLeaderEpoch => row(
                 &[],
                 &[NotLeaderOrFollower, UnknownLeaderEpoch, UnknownTopicOrPartition, KafkaStorageError],
-                TOPIC,
+                PARTITION,
             ),
             // A group does not assign an unknown topic until its leader's next periodic refresh.
             Self::Metadata => row(&[], &[LeaderNotAvailable], &[UnknownTopicOrPartition, TopicAuthorizationFailed]),
@@ -211,6 +219,7 @@ impl ErrorCode {
             | Self::MessageTooLarge
             | Self::NotEnoughReplicas
             | Self::KafkaStorageError
+            | Self::FencedLeaderEpoch
             | Self::UnknownLeaderEpoch
             | Self::OffsetNotAvailable
             | Self::UnstableOffsetCommit => true,

@@ -1,13 +1,14 @@
 //! The mechanisms by which requests, group members and their dependencies fail.
 
 use plimsoll_nemesis::faults::Api::{
-    AddOffsetsToTxn, EndTxn, Heartbeat, OffsetCommit, Produce, SyncGroup, TxnOffsetCommit,
+    AddOffsetsToTxn, EndTxn, Fetch, Heartbeat, ListOffsets, OffsetCommit, OffsetForLeaderEpoch,
+    Produce, SyncGroup, TxnOffsetCommit,
 };
 use plimsoll_nemesis::faults::RequestAction::{
     DropResponse, ErrorResponse, HoldRequest, RejectRequest, ResetConnection,
 };
 use plimsoll_nemesis::faults::{
-    Api, Fault, FaultGroup, FaultKind, Percent, RequestAction, RequestFault, TargetRole,
+    Api, ErrorCode, Fault, FaultGroup, FaultKind, Percent, RequestAction, RequestFault, TargetRole,
     TargetSelector,
 };
 use plimsoll_nemesis::schedule::script::Span::Millis;
@@ -174,22 +175,84 @@ pub fn rejected_requests(b: &mut Builder<'_>) {
     b.sleep(lasts);
 }
 
+/// A batch gets an error that a plain retry cannot fix, so the producer must split it, fail it or bump
+/// its epoch (KIP-360).
+///
+/// Nothing else fails meanwhile. Otherwise the batch could be a retry, which a correct client would duplicate.
+pub fn refused_batch(b: &mut Builder<'_>) {
+    if !has_requests(b) {
+        return member_fails(b);
+    }
+    let options = &b.stage.options;
+    let has_transactions = Roles::of(options).has_transactions;
+    // The last two may end a producer for good, and only a transactional one is then replaced.
+    let errors = [
+        (ErrorCode::MessageTooLarge, true),
+        (
+            ErrorCode::UnknownProducerId,
+            has_transactions || options.idempotent && options.client.is_library(),
+        ),
+        (ErrorCode::OutOfOrderSequenceNumber, has_transactions),
+        (ErrorCode::InvalidProducerEpoch, has_transactions),
+    ];
+    let error = b.pick(&Vec::from_iter(
+        errors.iter().filter(|it| it.1).map(|it| it.0),
+    ));
+    b.label(&format!("refused {error}"));
+    for _ in 0..2 {
+        let fault = RequestFault {
+            error: Some(error),
+            ..once(RejectRequest, Produce)
+        };
+        intercept(b, fault, None);
+        b.sleep(Millis(2000));
+        b.step(Action::Heal(None));
+        b.fill(50);
+    }
+}
+
+/// Brokers know of a leader epoch that the metadata does not show yet (KIP-320).
+///
+/// A client may wait for that epoch, so an outage then gives every partition a new one.
+pub fn fenced_epoch(b: &mut Builder<'_>) {
+    if !has_requests(b) {
+        return member_fails(b);
+    }
+    b.label("fenced");
+    let (target, _) = choose_restart(b);
+    for api in [Fetch, ListOffsets, OffsetForLeaderEpoch] {
+        requests::fence(b, api);
+    }
+    restart(b, target);
+    b.step(Action::Heal(None));
+    super::nodes::outage(b);
+}
+
 /// A broker or a member restarts, and the rare requests that this causes fail.
 pub fn disturbed_recovery(b: &mut Builder<'_>) {
     if !has_requests(b) {
         return member_fails(b);
     }
     b.label("recovery");
+    let (target, occasion) = choose_restart(b);
+    // Which of these a client sends depends on its library.
+    for _ in 0..3 {
+        requests::disturb(b, occasion);
+    }
+    restart(b, target);
+}
+
+fn choose_restart(b: &mut Builder<'_>) -> (Target, Occasion) {
     let causes = [
         (1, "of a leader", (A, Occasion::Failover)),
         (2, "of a member", (Target::App, Occasion::Restart)),
     ];
     let has_members = b.stage.options.workload.is_pipeline();
-    let (target, occasion) = b.choose(&causes[..1 + usize::from(has_members)]);
-    // Which of these a client sends depends on its library.
-    for _ in 0..3 {
-        requests::disturb(b, occasion);
-    }
+    b.choose(&causes[..1 + usize::from(has_members)])
+}
+
+/// Restarts a leader or a member, and gives the clients time to react.
+fn restart(b: &mut Builder<'_>, target: Target) {
     let kind = b.pick(&[Failure::KILL, Failure::Shutdown]);
     let fault = b.inject(kind, target);
     if target == A && b.replicas().len() > 1 {
@@ -199,7 +262,7 @@ pub fn disturbed_recovery(b: &mut Builder<'_>) {
     b.heal(&fault);
     // Until the member's process is seen to run, the group counts as complete without it.
     b.sleep(Millis(1000));
-    if has_members {
+    if b.stage.options.workload.is_pipeline() {
         b.allow(
             Condition::Application(ApplicationState::Rebalanced),
             Some(Millis(12_000)),

@@ -5,8 +5,8 @@
 
 use plimsoll_nemesis::faults::GrudgeShape::{IsolateEach, IsolateOne, OneWay, OneWayDeaf};
 use plimsoll_nemesis::faults::{
-    Fault, FaultKind, Impairment, ImpairmentFault, Kill, KillMode, Partition, Plane, TargetRole,
-    TargetSelector,
+    Api, Fault, FaultKind, Impairment, ImpairmentFault, Kill, KillMode, Partition, Plane,
+    TargetRole, TargetSelector,
 };
 use plimsoll_nemesis::schedule::script::Span::{Millis, PercentOfLag, PercentOfSession};
 use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Span, Step, Wait};
@@ -50,6 +50,19 @@ pub struct Injected {
     kind: Failure,
 }
 
+/// Returns whether `action` injects an error after which a client may duplicate a batch that it has sent before.
+fn needs_calm(action: &Action) -> bool {
+    let Action::Inject {
+        fault: Fault::Request(fault),
+        ..
+    } = action
+    else {
+        return false;
+    };
+    let fatal = Api::Produce.errors().fatal;
+    fault.error.is_some_and(|it| fatal.contains(&it))
+}
+
 pub struct Builder<'a> {
     pub stage: &'a Stage,
     pub experience: &'a Experience,
@@ -86,7 +99,7 @@ impl<'a> Builder<'a> {
         episode
     }
 
-    /// Returns `episode` with a short fault at a random point.
+    /// Returns `episode` with a short fault at a random point, unless its steps must be undisturbed.
     pub fn mutate(&mut self, episode: &Episode) -> Episode {
         self.ready();
         self.episode.steps.extend_from_slice(&episode.steps);
@@ -95,7 +108,8 @@ impl<'a> Builder<'a> {
         let actions = || self.episode.steps.iter().map(|it| &it.action);
         let first = actions().position(|it| matches!(it, Action::Inject { .. }));
         let last = actions().rposition(|it| matches!(it, Action::Heal(_)));
-        if let Some((first, last)) = first.zip(last).filter(|(first, last)| first < last) {
+        let span = first.zip(last).filter(|_| !actions().any(needs_calm));
+        if let Some((first, last)) = span.filter(|(first, last)| first < last) {
             let (target, kind) = (self.any_replica(), self.ordinary_kind());
             let lasts = PercentOfSession(self.pick(&[30, 150]));
             self.inject_for(Failure::Of(kind.kind()), target, lasts);

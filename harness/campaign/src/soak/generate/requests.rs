@@ -162,6 +162,19 @@ pub fn reject(b: &mut Builder<'_>, api: Api) {
     arm(b, fault);
 }
 
+/// Returns `FENCED_LEADER_EPOCH` for the next requests of `api`. A newer epoch must follow.
+pub fn fence(b: &mut Builder<'_>, api: Api) {
+    let fault = RequestFault {
+        apis: vec![api],
+        error: Some(ErrorCode::FencedLeaderEpoch),
+        count: NonZeroU32::new(b.pick(&[1, 3, 10])),
+        timeout_ms: TIMEOUT_MS,
+        in_background: true,
+        ..RequestFault::once(RejectRequest, TargetSelector::default())
+    };
+    arm(b, fault);
+}
+
 /// Arms any fault on a few of the requests of `occasion`.
 pub fn disturb(b: &mut Builder<'_>, occasion: Occasion) {
     let api = choose_api(b, occasion);

@@ -3,12 +3,23 @@
 use std::collections::BTreeSet;
 
 use plimsoll_clusters::resolve;
+use plimsoll_nemesis::faults::{Api, ErrorCode, Fault, RequestAction};
+use plimsoll_nemesis::schedule::script::Action;
 use plimsoll_run::Situation;
 use plimsoll_spec::options::{Key, Setting};
 use rand::SeedableRng;
 
 use super::*;
 use crate::soak::record::{Record, RunStatus};
+
+/// The errors that a correct client survives only in some episodes.
+const STATE_ERRORS: [ErrorCode; 5] = [
+    ErrorCode::FencedLeaderEpoch,
+    ErrorCode::MessageTooLarge,
+    ErrorCode::UnknownProducerId,
+    ErrorCode::OutOfOrderSequenceNumber,
+    ErrorCode::InvalidProducerEpoch,
+];
 
 fn plans(given: &str, experience: &Experience) -> Vec<Plan> {
     shard_plans(given, experience, Shard::WHOLE)
@@ -121,9 +132,6 @@ fn every_scenario_is_valid_for_its_system() {
 
 #[test]
 fn request_faults_reach_every_api_and_leave_clients_able_to_recover() {
-    use plimsoll_nemesis::faults::{Api, ErrorCode, Fault, RequestAction};
-    use plimsoll_nemesis::schedule::script::Action;
-
     let plans = [
         "workload=txn",
         "workload=group",
@@ -145,14 +153,52 @@ fn request_faults_reach_every_api_and_leave_clients_able_to_recover() {
             fault.validate().unwrap();
             missing.retain(|it| !fault.apis.contains(it));
             let is_fatal = |api: &Api| {
-                fault
+                let error = fault
                     .error_for(*api)
-                    .is_some_and(|it| api.errors().fatal.contains(&it))
+                    .filter(|it| !STATE_ERRORS.contains(it));
+                error.is_some_and(|it| api.errors().fatal.contains(&it))
             };
             assert!(!fault.apis.iter().any(is_fatal), "{fault:?}");
-            assert_ne!(fault.error, Some(ErrorCode::MessageTooLarge));
             let is_read = fault.apis.iter().any(|it| it.is_read());
             assert!(!is_read || fault.action != RequestAction::DropResponse);
+        }
+    }
+    assert_eq!(missing, []);
+}
+
+/// Returns the error of each fault that `episode` injects, if it has one.
+fn injected_errors(episode: &Episode) -> Vec<Option<ErrorCode>> {
+    let errors = episode.steps.iter().filter_map(|it| match &it.action {
+        Action::Inject {
+            fault: Fault::Request(fault),
+            ..
+        } => Some(fault.error),
+        Action::Inject { .. } => Some(None),
+        _ => None,
+    });
+    errors.collect()
+}
+
+#[test]
+fn a_refused_batch_is_the_only_fault_and_a_fenced_epoch_precedes_an_outage() {
+    let (given, experience) = ("system=kafka client=java", Experience::default());
+    let mut subject = Subject::new(&given.parse().unwrap()).unwrap();
+    let stage = subject
+        .stage(&Overrides::default(), [Vec::new(), Vec::new()])
+        .unwrap();
+    let (mut missing, mut rng) = (Vec::from(STATE_ERRORS), ChaCha8Rng::seed_from_u64(1));
+    for episode in many_plans(given).iter().flat_map(|it| &it.episodes) {
+        let errors = injected_errors(episode);
+        let mut named = errors.iter().flatten().copied();
+        let Some(error) = named.find(|it| STATE_ERRORS.contains(it)) else {
+            continue;
+        };
+        missing.retain(|it| *it != error);
+        if error == ErrorCode::FencedLeaderEpoch {
+            assert!(episode.label.ends_with("outage"), "{}", episode.label);
+        } else {
+            let mutated = Builder::new(&stage, &experience, &mut rng).mutate(episode);
+            assert_eq!(injected_errors(&mutated), [Some(error); 2]);
         }
     }
     assert_eq!(missing, []);

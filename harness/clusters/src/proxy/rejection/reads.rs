@@ -106,13 +106,16 @@ fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<boo
         (Api::Fetch, ErrorCode::FetchSessionIdNotFound) => {
             request.body::<FetchRequest>(frame)?.session_epoch > 0
         }
-        (Api::Fetch, ErrorCode::UnknownLeaderEpoch) => {
+        (Api::Fetch, ErrorCode::UnknownLeaderEpoch | ErrorCode::FencedLeaderEpoch) => {
             all_partitions!(FetchRequest, |it| it.current_leader_epoch >= 0)
         }
-        (Api::ListOffsets, ErrorCode::UnknownLeaderEpoch) => {
+        (Api::ListOffsets, ErrorCode::UnknownLeaderEpoch | ErrorCode::FencedLeaderEpoch) => {
             all_partitions!(ListOffsetsRequest, |it| it.current_leader_epoch >= 0)
         }
-        (Api::OffsetForLeaderEpoch, ErrorCode::UnknownLeaderEpoch) => {
+        (
+            Api::OffsetForLeaderEpoch,
+            ErrorCode::UnknownLeaderEpoch | ErrorCode::FencedLeaderEpoch,
+        ) => {
             all_partitions!(OffsetForLeaderEpochRequest, |it| it.current_leader_epoch
                 >= 0)
         }

@@ -4,6 +4,8 @@ use bytes::Bytes;
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::{self, Message, StrBytes};
 use plimsoll_nemesis::faults::{Api, ErrorCode, RequestAction, RequestFault, TargetSelector};
+use plimsoll_workloads::clients::kafka::encode_batch;
+use plimsoll_workloads::clients::{RecordFormat, Sequence};
 
 use super::*;
 use crate::proxy::frame::{decode, encode};
@@ -83,9 +85,23 @@ fn produce(partitions: &[i32]) -> ProduceRequest {
     request
 }
 
+/// Returns a request of an idempotent producer.
+fn numbered(sequence: i32) -> ProduceRequest {
+    let sequence = Sequence {
+        producer_id: 7,
+        producer_epoch: 0,
+        sequence,
+    };
+    let batch = encode_batch(1, 0, Some(sequence), RecordFormat::default());
+    let mut request = produce(&[0]);
+    request.topic_data[0].partition_data[0].records = Some(batch);
+    request
+}
+
 #[test]
 fn every_write_can_get_every_error_of_its_row() {
-    assert_write_is_rejectable(&produce(&[0]));
+    let id = Some(TransactionalId(StrBytes::from_static_str("id")));
+    assert_write_is_rejectable(&numbered(1).with_transactional_id(id.clone()));
     let mut commit = OffsetCommitRequest::default().with_topics(one(|_| {}));
     commit.topics[0].partitions = one(|_| {});
     assert_write_is_rejectable(&commit.with_generation_id_or_member_epoch(1));
@@ -100,7 +116,6 @@ fn every_write_can_get_every_error_of_its_row() {
     assert_write_is_rejectable(&HeartbeatRequest::default().with_generation_id(1));
     assert_write_is_rejectable(&LeaveGroupRequest::default());
     assert_write_is_rejectable(&ConsumerGroupHeartbeatRequest::default().with_member_epoch(1));
-    let id = Some(StrBytes::from_static_str("id").into());
     assert_write_is_rejectable(&InitProducerIdRequest::default().with_transactional_id(id));
     assert_write_is_rejectable(&AddOffsetsToTxnRequest::default());
     assert_write_is_rejectable(&EndTxnRequest::default());
@@ -208,6 +223,16 @@ fn an_error_that_the_request_rules_out_is_not_injected() {
     };
     let unreplicated = sent(9, &produce(&[0]).with_acks(1));
     assert!(!is_rejected(unreplicated, ErrorCode::NotEnoughReplicas));
+    for (body, error) in [
+        (produce(&[0]), ErrorCode::UnknownProducerId),
+        (numbered(0), ErrorCode::OutOfOrderSequenceNumber),
+        (
+            numbered(1).with_transactional_id(None),
+            ErrorCode::InvalidProducerEpoch,
+        ),
+    ] {
+        assert!(!is_rejected(sent(9, &body), error), "{error}");
+    }
     let idempotent = sent(
         4,
         &InitProducerIdRequest::default().with_transactional_id(None),

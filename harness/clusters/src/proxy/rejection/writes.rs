@@ -24,6 +24,7 @@ use kafka_protocol::messages::{
     SyncGroupRequest, SyncGroupResponse, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
 use kafka_protocol::protocol::StrBytes;
+use plimsoll_broker::record::batch::batches;
 use plimsoll_nemesis::faults::{Api, ErrorCode, RequestFault};
 
 use crate::proxy::frame::{decode, edit, encode};
@@ -100,12 +101,32 @@ fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<boo
             request.acks == Some(-1)
         }
         (Api::Produce, ErrorCode::KafkaStorageError) => request.version >= 4,
+        (Api::Produce, ErrorCode::UnknownProducerId | ErrorCode::OutOfOrderSequenceNumber) => {
+            continues_sequences(&request.body(frame)?)
+        }
+        // Only a coordinator raises an epoch without the producer's knowledge.
+        (Api::Produce, ErrorCode::InvalidProducerEpoch) => {
+            let body = request.body::<ProduceRequest>(frame)?;
+            body.transactional_id.is_some()
+        }
         // A producer without transactions has no coordinator, but can wait for a block of ids.
         (Api::InitProducerId, _) if error != ErrorCode::CoordinatorLoadInProgress => {
             let body = request.body::<InitProducerIdRequest>(frame)?;
             body.transactional_id.is_some()
         }
         _ => true,
+    })
+}
+
+/// Returns whether every batch follows an earlier one of its producer, which a broker could have forgotten.
+fn continues_sequences(request: &ProduceRequest) -> bool {
+    let mut partitions = request.topic_data.iter().flat_map(|it| &it.partition_data);
+    partitions.all(|data| {
+        let first = data
+            .records
+            .as_ref()
+            .and_then(|it| batches(it).next()?.ok());
+        first.is_some_and(|(header, _)| header.producer_id >= 0 && header.base_sequence > 0)
     })
 }
 
@@ -182,6 +203,12 @@ fn failed_produce(
     code: i16,
     is_rejected: &dyn Fn(i32) -> bool,
 ) -> Option<ProduceResponse> {
+    // It tells a producer that its state expired although its records remain (KIP-360).
+    let log_start = if code == ErrorCode::UnknownProducerId as i16 {
+        0
+    } else {
+        -1
+    };
     let topics = request.topic_data.into_iter().map(|topic| {
         let indexes = topic.partition_data.iter().map(|it| it.index);
         let partitions = indexes.filter(|it| is_rejected(*it)).map(|index| {
@@ -189,6 +216,7 @@ fn failed_produce(
                 .with_index(index)
                 .with_error_code(code)
                 .with_base_offset(-1)
+                .with_log_start_offset(log_start)
         });
         TopicProduceResponse::default()
             .with_partition_responses(partitions.collect())
