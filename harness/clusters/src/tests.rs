@@ -226,6 +226,24 @@ fn an_existing_cluster_gets_no_faults_and_refuses_what_needs_control() {
 }
 
 #[test]
+fn an_upgrade_to_the_newest_kafka_starts_on_an_older_one() {
+    for (line, version) in [
+        (
+            "scenario=rolling-upgrade system=kafka",
+            plimsoll_systems::PREVIOUS_VERSION,
+        ),
+        ("scenario=rolling-upgrade system=kafka:4.1.0", "4.1.0"),
+        (
+            "scenario=replace-disk system=kafka",
+            plimsoll_systems::DEFAULT_VERSION,
+        ),
+    ] {
+        let spec = parse(line).unwrap();
+        assert_eq!(spec.options().system.kafka_version(), version, "{line}");
+    }
+}
+
+#[test]
 fn a_fault_that_could_not_work_is_refused_with_the_reason() {
     assert_refused(
         "",

@@ -2,6 +2,8 @@
 
 /// The default version in KRaft mode.
 pub const DEFAULT_VERSION: &str = "4.4.0";
+/// The last version of the major release before [`DEFAULT_VERSION`], from which upgrades start.
+pub const PREVIOUS_VERSION: &str = "3.9.2";
 /// The default version in ZooKeeper mode, from the last release line that supports it.
 pub const DEFAULT_WITH_ZOOKEEPER: &str = "3.9.2";
 

@@ -35,6 +35,8 @@ pub use dependencies::{Dependencies, ProgramSource};
 pub use description::{Description, Protocol, State, Template};
 pub use go_module::GoModule;
 pub use kafka::{Kafka, Maintenance, MaintenanceTool, kafka_tools};
-pub use kafka_version::{DEFAULT_VERSION, check_version, has_kraft, has_zookeeper, minor_version};
+pub use kafka_version::{
+    DEFAULT_VERSION, PREVIOUS_VERSION, check_version, has_kraft, has_zookeeper, minor_version,
+};
 
 pub use toml_system::{ClusterSettings, TomlSystem, admin_token};

@@ -49,6 +49,9 @@ pub fn resolve(
 ) -> anyhow::Result<RunSpec> {
     let mut layers = Layers::new(given);
     let mut scenario = layers.add_scenario(&capabilities(&layers.options))?;
+    if let Some(scenario) = &scenario {
+        faults::start_before_upgrade(&mut layers.options, &scenario.steps);
+    }
     layers.add_defaults(&capabilities(&layers.options).defaults);
     layers.add_defaults(&layers.options.timer_defaults());
     let description =

@@ -29,7 +29,7 @@ const EXPIRY_SETTINGS: [(&str, u64); 3] = [
 ];
 /// Covers the interval at which a broker looks for expired state.
 const EXPIRY_MARGIN_MS: u64 = 3000;
-/// The share of the runs on an older Kafka in which one node is upgraded.
+/// The share of the later runs on Kafka in which one node is upgraded, if one can be.
 const UPGRADE_SHARE: f64 = 0.15;
 
 struct Dimension {
@@ -265,6 +265,11 @@ fn kafka_is_at_least(options: &Options, minor: (u32, u32)) -> bool {
     check_version(options.system.kafka_version()).is_ok_and(|it| it >= minor)
 }
 
+fn harms_machines(theme: &Theme) -> bool {
+    let harms = |kind: &FaultKind| kind.affects_storage() || kind.affects_clock();
+    (theme.own_kinds)().iter().any(harms)
+}
+
 /// Iterates over the settings of all dimensions.
 pub fn texts() -> impl Iterator<Item = &'static str> {
     DIMENSIONS.iter().flat_map(|it| it.choices).copied()
@@ -278,8 +283,7 @@ pub fn draw(
     mut settings: Overrides,
     rng: &mut ChaCha8Rng,
 ) -> Overrides {
-    let harms_machines = |kind: &FaultKind| kind.affects_storage() || kind.affects_clock();
-    let may_expire = !(theme.own_kinds)().iter().any(harms_machines);
+    let may_expire = !harms_machines(theme);
     let vary = |subject: &mut Subject, settings: &Overrides, text: &str| {
         let is_refused = parts(text).iter().any(|it| experience.is_refused(it));
         subject.vary(settings, text).filter(|_| !is_refused)
@@ -303,16 +307,35 @@ pub fn draw(
 }
 
 /// Returns the mechanisms without which some dimensions of a run with `settings` would have no effect.
-pub fn mechanisms(b: &mut Builder<'_>, settings: &Overrides) -> Vec<Mechanism> {
-    let options = &b.stage.options;
-    let can_mix = options.nodes >= 3
-        && (options.system.properties.kafka).is_some_and(|it| !it.uses_zookeeper)
-        && !kafka_is_at_least(options, check_version(DEFAULT_VERSION).unwrap_or_default())
-        && !b.experience.is_refused(OperationKind::Upgrade.spec().name);
-    let mixes = can_mix && (settings.contains(Key::System) || b.chance(UPGRADE_SHARE));
+pub fn mechanisms(b: &mut Builder<'_>, theme: &Theme, settings: &Overrides) -> Vec<Mechanism> {
+    let mixes = mixes_versions(b, theme, settings);
     let idles = expiry_ms(&settings.options()).is_some();
     let all: [(bool, Mechanism); 2] = [(mixes, upgrade), (idles, idle)];
     Vec::from_iter(all.into_iter().filter(|it| it.0).map(|it| it.1))
+}
+
+/// Decides whether one node of the run is upgraded.
+fn mixes_versions(b: &mut Builder<'_>, theme: &Theme, settings: &Overrides) -> bool {
+    let options = &b.stage.options;
+    let can_upgrade = options.nodes >= 3
+        && options.system.properties.has_operations()
+        && !b.experience.is_refused(OperationKind::Upgrade.spec().name);
+    let is_older = !kafka_is_at_least(options, check_version(DEFAULT_VERSION).unwrap_or_default());
+    if settings.contains(Key::System) {
+        return can_upgrade && is_older;
+    }
+    // The newest Kafka then starts on the previous release, whose transactions and elections after a
+    // power loss have published bugs.
+    let may_start_older = options.system.kafka_version() == DEFAULT_VERSION
+        && options.workload.properties().only_produces()
+        && !harms_machines(theme)
+        && options.client != ClientChoice::Library(Library::Java, None)
+        && options.elr.is_none()
+        && options.kafka_home.is_none();
+    can_upgrade
+        && (is_older || may_start_older)
+        && b.experience.runs(theme.name) > 0
+        && b.chance(UPGRADE_SHARE)
 }
 
 /// Returns the longest of the limits that were set on how long the brokers keep unused state.

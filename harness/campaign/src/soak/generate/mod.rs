@@ -135,8 +135,11 @@ impl Generator {
         }
         let mut count =
             theme.episodes(self.subject.is_slow_to_start(), experience.runs(theme.name));
-        let mut needed =
-            dimensions::mechanisms(&mut Builder::new(&stage, experience, rng), &plan.settings);
+        let mut needed = dimensions::mechanisms(
+            &mut Builder::new(&stage, experience, rng),
+            theme,
+            &plan.settings,
+        );
         while plan.episodes.len() < count {
             let episode = next_episode(theme, &plan, Builder::new(&stage, experience, rng));
             plan.episodes.push(episode?);

@@ -284,6 +284,18 @@ fn both_guarantees_of_order_are_tested_under_a_backlog() {
 }
 
 #[test]
+fn some_runs_of_the_newest_kafka_mix_versions() {
+    let mut plans = many_plans("system=kafka");
+    plans.retain(|plan| plan.episodes.iter().any(|it| it.label == "upgrade"));
+    let themes = themes(&plans);
+    assert!(!themes.is_empty());
+    assert!(
+        !themes.contains("power") && !themes.contains("transactions"),
+        "{themes}"
+    );
+}
+
+#[test]
 fn a_slow_theme_gets_fewer_runs_only_if_the_subject_is_a_library() {
     let count = |given, wall_ms| {
         let mut experience = Experience::default();
