@@ -61,6 +61,9 @@ impl Effective<'_> {
         RecordFormat {
             size: size.map(|it| it.bytes),
             variation: size.and_then(|it| it.is_varied.then_some(u16::from_le_bytes([low, high]))),
+            // The user's own programs may not expect a null value.
+            has_tombstones: self.options.client.bundled().is_some()
+                && !self.options.workload.properties().has_user_clients,
             keys: self.options.keys.and_then(NonZeroU32::new),
             compression: self.options.client_config.compression(),
         }

@@ -101,7 +101,8 @@ pub fn read_batches(segment: &Bytes, records: &mut Vec<DiskRecord>) -> Result<()
             .ok_or_else(|| format!("the batch at {} cannot be read", header.base_offset))?;
         let read = opened.iter().map(|record| DiskRecord {
             offset: record.offset,
-            value: number(record.value.as_deref()),
+            // A tombstone has its number in its key.
+            value: number(record.value.as_deref().or(record.key.as_deref())),
             leader_epoch: header.leader_epoch,
         });
         records.extend(read);

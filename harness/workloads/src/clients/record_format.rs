@@ -33,6 +33,8 @@ pub struct RecordFormat {
     pub size: Option<u32>,
     /// If set, the records differ in size, key and headers, in a way that depends on this seed.
     pub variation: Option<u16>,
+    /// Whether some varied records have a null value.
+    pub has_tombstones: bool,
     /// Number of distinct keys.
     pub keys: Option<NonZeroU32>,
     /// The codec applied to each batch.
@@ -47,8 +49,10 @@ impl RecordFormat {
 
     /// Returns the contents of record `number`.
     pub fn record(self, number: i64) -> Record {
-        match self.variation {
-            Some(seed) => Label::new(number, self.size.unwrap_or(0), seed, self.keys).record(),
+        let label = |seed| Label::new(number, self.size.unwrap_or(0), seed, self.keys);
+        match self.variation.map(label) {
+            Some(label) if self.has_tombstones && label.suits_tombstone() => label.tombstone(),
+            Some(label) => label.record(),
             None => Record {
                 key: self.key(number).map(String::into_bytes),
                 value: Some(self.payload(number).into_bytes()),
@@ -69,7 +73,10 @@ impl RecordFormat {
 /// Returns the number of a record, or `None` if the workload cannot have written it. Only a varied
 /// record determines its key and its headers.
 pub(crate) fn identify(record: &Record) -> Option<i64> {
-    let value = record.value.as_deref()?;
+    let Some(value) = record.value.as_deref() else {
+        let label = Label::parse(record.key.as_deref()?)?;
+        return (label.tombstone() == *record).then_some(label.number());
+    };
     match Label::parse(value) {
         Some(label) => (label.record() == *record).then_some(label.number()),
         None => parse_number(value),
@@ -146,6 +153,24 @@ mod tests {
         ];
         let records = varied_records();
         assert_eq!(shapes.map(|it| records.iter().any(it)), [true; 7]);
+    }
+
+    #[test]
+    fn a_tombstone_is_identified_only_while_its_value_is_null() {
+        let format = RecordFormat {
+            size: Some(20),
+            variation: Some(7),
+            has_tombstones: true,
+            ..RecordFormat::default()
+        };
+        let mut record = format.record(8);
+        assert_eq!((&record.value, identify(&record)), (&None, Some(8)));
+        let batch = crate::clients::kafka::encode_batch(8, 0, None, format);
+        let read = crate::clients::kafka::read_batches(&batch, 0).unwrap();
+        assert_eq!(read.records, [(0, 8)]);
+        record.value = Some(Vec::new());
+        assert_eq!(identify(&record), None);
+        assert!(varied_records().iter().all(|it| it.value.is_some()));
     }
 
     #[test]

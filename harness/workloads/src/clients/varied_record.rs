@@ -1,7 +1,8 @@
 //! Records that differ in size, key, headers and compressibility.
 //!
 //! A value begins with a label, `NUMBER/LENGTH/SEED/KEYS`, from which every other byte of the record
-//! follows. A reader therefore verifies the whole record without knowing the run's settings.
+//! follows. A reader therefore verifies the whole record without knowing the run's settings. A tombstone
+//! has these bytes in its key instead.
 
 use std::num::NonZeroU32;
 
@@ -59,6 +60,21 @@ impl Label {
 
     pub fn number(self) -> i64 {
         self.number
+    }
+
+    /// Returns whether the record is one of the few short ones that lose their value. Compaction would
+    /// remove a key's other records too, so a run with keys has none.
+    pub fn suits_tombstone(self) -> bool {
+        self.keys.is_none() && self.length < 64 && self.number % 8 == 0
+    }
+
+    pub fn tombstone(self) -> Record {
+        let record = self.record();
+        Record {
+            key: record.value,
+            value: None,
+            headers: record.headers,
+        }
     }
 
     pub fn record(self) -> Record {

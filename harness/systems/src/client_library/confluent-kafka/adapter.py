@@ -124,6 +124,7 @@ class Adapter:
             emit({"id": request["id"], **(failure(error) if error else {"ok": {"offset": message.offset()}})})
 
         topic, payload = request.get("topic", self.topic), request.get("payload", str(request["value"]))
+        payload = None if "tombstone" in request else payload
         headers = [(name, raw(value)) for name, value in request.get("headers", [])]
         try:
             self.producer.produce(topic, raw(payload), raw(request.get("key")), request["partition"],

@@ -41,6 +41,7 @@ type request struct {
 	Partition           int32
 	Value               int64
 	Key, Payload        *string
+	Tombstone           bool
 	Headers             []header
 	CancelAfterMs       *int `json:"cancel_after_ms"`
 	TimeoutMs           int  `json:"timeout_ms"`
@@ -122,6 +123,9 @@ func (r request) respond(ok object, err error) {
 }
 
 func (r request) payload() []byte {
+	if r.Tombstone {
+		return nil
+	}
 	if r.Payload != nil {
 		return raw(*r.Payload)
 	}

@@ -168,7 +168,7 @@ public final class Adapter implements ConsumerRebalanceListener {
                 request.path("topic").asText(topic),
                 request.get("partition").asInt(),
                 request.has("key") ? bytes(request.get("key")) : null,
-                bytes(request.get(request.has("payload") ? "payload" : "value")));
+                request.has("tombstone") ? null : bytes(request.get(request.has("payload") ? "payload" : "value")));
         request.path("headers").forEach(header -> record.headers().add(header.get(0).asText(), bytes(header.get(1))));
         producer.send(record, (metadata, error) ->
                 respond(request, error == null ? object().put("offset", metadata.offset()) : null, error));

@@ -100,11 +100,12 @@ class Producer {
     }))
   }
 
-  async send({ topic = this.topic, partition, key, value, payload = String(value), headers = [] }) {
+  async send({ topic = this.topic, partition, key, value, payload = String(value), tombstone, headers = [] }) {
     await this.connect()
     const batch = this.openBatch(topic, partition)
     batch.bytes += payload.length
     const message = { partition, key: key === undefined ? null : raw(key), value: raw(payload), headers: {} }
+    if (tombstone) message.value = null
     for (const [name, characters] of headers) (message.headers[name] ??= []).push(raw(characters))
     const index = batch.messages.push(message) - 1
     const [metadata] = await batch.sent

@@ -67,10 +67,10 @@ fn read_batch(
     while let Some(stored) = records.next() {
         let number = match stored.value.as_deref() {
             _ if stored.offset < from => continue,
-            Some(value) if record_format::is_varied(value) => {
+            value if value.is_none_or(record_format::is_varied) => {
                 let record = records.headers().map(|headers| Record {
                     key: stored.key.as_deref().map(Vec::from),
-                    value: Some(value.to_vec()),
+                    value: value.map(Vec::from),
                     headers,
                 });
                 let number = record.as_ref().and_then(record_format::identify);

@@ -55,7 +55,10 @@ impl ConsumedRecord {
                 Some(key) => Some(to_bytes(key)?),
                 None => None,
             },
-            value: to_bytes(self.payload.as_ref()?),
+            value: match &self.payload {
+                Some(payload) => Some(to_bytes(payload)?),
+                None => None,
+            },
             headers: headers.collect::<Option<_>>()?,
         })
     }
@@ -85,6 +88,9 @@ pub struct NewRecord {
     /// The record's value; `value` in decimal if absent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub payload: Option<String>,
+    /// Whether the value is null instead.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub tombstone: bool,
     /// The names and values of the headers, in order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub headers: Vec<(String, String)>,
@@ -102,6 +108,7 @@ impl NewRecord {
             partition,
             value,
             key: record.key.map(to_text),
+            tombstone: record.value.is_none(),
             payload: record.value.filter(|_| format.size.is_some()).map(to_text),
             headers: headers.map(|(name, it)| (name, to_text(it))).collect(),
             ..Self::default()
