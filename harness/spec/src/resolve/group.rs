@@ -62,10 +62,13 @@ impl Options {
     /// The checker relies on these settings, so they must agree with the options.
     fn group_setting_conflict(&self, name: &str, value: &str) -> Option<&'static str> {
         let is_cooperative = self.rebalance == RebalanceProtocol::Cooperative;
+        let can_reset = self.churn.makes_calls()
+            && self.client.bundled().is_some_and(Library::has_manual_reset);
         Some(match name {
             "enable.auto.commit" => "use `commit`",
             "group.protocol" => "use `rebalance`",
             "auto.offset.reset" if value == "latest" && self.churn.makes_calls() => return None,
+            "auto.offset.reset" if value == "none" && can_reset => return None,
             "auto.offset.reset" if value != "earliest" => "members must read every record",
             "session.timeout.ms" | "heartbeat.interval.ms" | "partition.assignment.strategy"
                 if self.rebalance == RebalanceProtocol::Consumer =>

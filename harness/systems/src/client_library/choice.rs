@@ -43,6 +43,11 @@ impl Library {
         matches!(self, Self::Java | Self::ConfluentKafka | Self::FranzGo)
     }
 
+    /// Returns whether its adapter seeks to the beginning by itself with `auto.offset.reset=none`.
+    pub fn has_manual_reset(self) -> bool {
+        self == Self::Java
+    }
+
     /// Accepts only exact versions, because they name cache entries and appear in reports.
     fn parse_version(self, text: &str) -> Result<String, String> {
         let version = text.strip_prefix('v').unwrap_or(text);

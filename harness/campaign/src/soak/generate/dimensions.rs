@@ -61,7 +61,7 @@ const EXPIRY: Dimension = Dimension {
     ..ANY
 };
 
-static DIMENSIONS: [Dimension; 18] = [
+static DIMENSIONS: [Dimension; 19] = [
     // Older brokers. The Java client has the version of its brokers unless it names one.
     Dimension {
         share: 0.06,
@@ -163,6 +163,12 @@ static DIMENSIONS: [Dimension; 18] = [
             "client-config=max.poll.records=40",
             "client-config=fetch.min.bytes=4096,fetch.max.wait.ms=200",
         ],
+        ..ANY
+    },
+    // Resets by the application. The run's seed chooses between the other policies.
+    Dimension {
+        applies: |it| it.churn.makes_calls(),
+        choices: &["client-config=auto.offset.reset=none"],
         ..ANY
     },
     // Transactions without records or offsets.

@@ -296,6 +296,18 @@ fn some_runs_of_the_newest_kafka_mix_versions() {
 }
 
 #[test]
+fn only_an_adapter_that_resets_by_itself_runs_without_a_reset_policy() {
+    for (given, expected) in [("client=java", true), ("client=franz-go", false)] {
+        let mut needs = many_plans(given).into_iter().flat_map(|it| it.needs());
+        assert_eq!(
+            needs.any(|it| it.contains("reset=none")),
+            expected,
+            "{given}"
+        );
+    }
+}
+
+#[test]
 fn a_slow_theme_gets_fewer_runs_only_if_the_subject_is_a_library() {
     let count = |given, wall_ms| {
         let mut experience = Experience::default();

@@ -246,7 +246,7 @@ public final class Adapter implements ConsumerRebalanceListener {
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(timeoutMs));
             return;
         }
-        for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(timeoutMs))) {
+        for (ConsumerRecord<byte[], byte[]> record : pollOrReset(Duration.ofMillis(timeoutMs))) {
             ArrayNode headers = add(records, new TopicPartition(record.topic(), record.partition()))
                     .put("offset", record.offset()).put("key", text(record.key())).put("payload", text(record.value()))
                     .putArray("headers");
@@ -254,6 +254,18 @@ public final class Adapter implements ConsumerRebalanceListener {
                     headers.addArray().add(header.key()).add(Objects.toString(text(header.value()), "")));
         }
         groupMetadata = consumer.groupMetadata();
+    }
+
+    /** With auto.offset.reset=none, the application chooses where a partition without a valid offset starts. */
+    private ConsumerRecords<byte[], byte[]> pollOrReset(Duration timeout) {
+        try {
+            return consumer.poll(timeout);
+        } catch (org.apache.kafka.clients.consumer.InvalidOffsetException error) {
+            // An empty list would stand for all partitions.
+            error.partitions().stream().filter(consumer.assignment()::contains)
+                    .forEach(partition -> consumer.seekToBeginning(List.of(partition)));
+            return ConsumerRecords.empty();
+        }
     }
 
     private void committed(JsonNode partitions, ArrayNode offsets) {
