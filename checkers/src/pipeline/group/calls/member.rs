@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use super::anomalies::{PAUSED_DELIVERY, UNASSIGNED_DELIVERY, UNSUBSCRIBED_DELIVERY, WRONG_RECORD};
+use super::auto_commits::UNKNOWN;
 use super::position::Position;
 use super::shared::{Shared, Start};
-use crate::history::calls::{Ability, ConsumerCall, END};
+use crate::history::calls::{Ability, ConsumerCall};
 use crate::history::events::topic_of;
 use crate::history::member::{ASSIGNED, AssignmentChange, Connected, EVENTS, LOST, REVOKED};
 use crate::history::pipeline::Offsets;
@@ -146,7 +147,11 @@ impl<'a> Member<'a> {
         }
         // Auto-commit may cover the records of a response that was lost.
         if poll.kind == OpType::Info {
-            self.owned.keys().for_each(|key| shared.reach(key, END));
+            for key in self.owned.keys() {
+                shared
+                    .auto_commits
+                    .reach(key, UNKNOWN, poll, self.is_manual());
+            }
         }
     }
 
@@ -167,7 +172,11 @@ impl<'a> Member<'a> {
             let offsets = records.iter().map(|it| it.0);
             findings.extend(offsets.filter_map(|it| position.deliver(shared, key, it, poll)));
         }
-        shared.reach(key, last.saturating_add(1));
+        // A library may commit a part of a poll.
+        let offsets = first..=last.saturating_add(1);
+        shared
+            .auto_commits
+            .reach(key, offsets, poll, self.is_manual());
         self.paused.remove(key);
         self.waiting.remove(key);
         findings
@@ -217,8 +226,15 @@ impl<'a> Member<'a> {
                 self.subscribe(Interest::Topics { names, is_pattern }, op);
             }
             ConsumerCall::Unsubscribe => self.subscribe(Interest::Nothing, op),
-            ConsumerCall::Assign { offsets } | ConsumerCall::Seek { offsets } => {
-                offsets.iter().for_each(|(key, it)| shared.reach(key, *it));
+            ConsumerCall::Assign { offsets } => {
+                offsets
+                    .iter()
+                    .for_each(|(key, it)| shared.reach(key, *it, op, true));
+            }
+            ConsumerCall::Seek { offsets } => {
+                for (key, offset) in offsets {
+                    shared.reach(&key, offset, op, self.is_manual());
+                }
             }
             _ => {}
         }
@@ -334,6 +350,10 @@ impl<'a> Member<'a> {
                 position.has_delivered &= !is_reset;
             }
         }
+    }
+
+    fn is_manual(&self) -> bool {
+        self.interest == Interest::Partitions
     }
 
     fn has(&self, ability: Ability) -> bool {

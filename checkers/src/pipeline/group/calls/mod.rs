@@ -4,6 +4,7 @@
 //! correct libraries differ, the model holds every possible state, or the adapter declares an [`Ability`].
 
 mod anomalies;
+mod auto_commits;
 mod commits;
 mod liveness;
 mod member;

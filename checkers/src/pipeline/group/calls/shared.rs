@@ -1,8 +1,9 @@
 //! What the members share: the topics, the committed offsets and the faults.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::anomalies::WRONG_COMMITTED;
+use super::auto_commits::{AutoCommits, UNKNOWN};
 use super::commits::Commits;
 use super::sends::Sends;
 use crate::history::Op;
@@ -47,8 +48,7 @@ pub(super) struct Shared<'a> {
     disturbances: Disturbances<'a>,
     /// The topics that have been deleted so far.
     deleted: BTreeSet<String>,
-    /// The highest position that any member may have had so far, which bounds automatic commits.
-    reached: BTreeMap<String, i64>,
+    pub auto_commits: AutoCommits,
 }
 
 impl<'a> Shared<'a> {
@@ -69,7 +69,7 @@ impl<'a> Shared<'a> {
             commits: Commits::new(facts.history, &disturbances),
             disturbances,
             deleted: BTreeSet::new(),
-            reached: BTreeMap::new(),
+            auto_commits: AutoCommits::default(),
         })
     }
 
@@ -95,10 +95,38 @@ impl<'a> Shared<'a> {
             && read.is_none_or(|it| it.log_start == 0)
     }
 
-    /// Notes that a member may have the position `offset`, which can also be [`END`] for any.
-    pub fn reach(&mut self, key: &str, offset: i64) {
-        let reached = self.reached.entry(key.to_owned()).or_default();
-        *reached = (*reached).max(if offset == END { i64::MAX } else { offset });
+    /// Notes the positions that a member may have after it asked for `offset` at `call`.
+    pub fn reach(&mut self, key: &str, offset: i64, call: &Op, is_manual: bool) {
+        let offsets = match self.starts(key, offset, call, true)[..] {
+            [Start::At(only)] => only..=only,
+            _ => UNKNOWN,
+        };
+        self.auto_commits.reach(key, offsets, call, is_manual);
+    }
+
+    /// Returns the time and the offset of the harness's last reading before `time_ns`, if it found a commit.
+    fn reading(&self, key: &str, time_ns: u64) -> Option<(u64, i64)> {
+        let mut earlier = self
+            .facts
+            .commits
+            .iter()
+            .rev()
+            .skip_while(|it| it.op.time >= time_ns);
+        let last = earlier.find_map(|it| Some((it.op.time, *it.offsets.get(key)?)));
+        last.filter(|(_, offset)| *offset >= 0)
+    }
+
+    /// Like [`Self::allows`], for the offset that auto-commit had written at `since_ns` or later.
+    fn allows_automatic(&self, key: &str, since_ns: u64, offset: i64, read: &Op) -> bool {
+        let reading = self.reading(key, self.stale(since_ns, read));
+        let end = self.sends.end_at(key, read.time);
+        // After a reset to the end, an earlier owner can have committed a position that it never showed.
+        let is_start = match reading {
+            Some((_, committed)) if committed <= end => offset == committed,
+            Some(_) => true,
+            None => self.calls.resets_to_end || offset == 0,
+        };
+        is_start || self.auto_commits.may_follow(key, offset, reading)
     }
 
     /// Returns where a member can be after it asked for `offset` at `call`. There are several
@@ -126,8 +154,8 @@ impl<'a> Shared<'a> {
         match start {
             Start::At(expected) => offset == expected,
             Start::End(since_ns) => offset >= self.sends.end_at(key, self.stale(since_ns, read)),
-            Start::Committed(_) if self.settings.commit == CommitMode::Auto => {
-                self.calls.resets_to_end || offset <= self.reached.get(key).copied().unwrap_or(0)
+            Start::Committed(since_ns) if self.settings.commit == CommitMode::Auto => {
+                self.allows_automatic(key, since_ns, offset, read)
             }
             Start::Committed(since_ns) => {
                 let stale_ns = self.stale(since_ns, read);
@@ -143,9 +171,12 @@ impl<'a> Shared<'a> {
         let (offset, words) = match start {
             Start::At(offset) => (offset, "offset"),
             Start::End(since_ns) => (self.sends.end_at(key, since_ns), "an offset of at least"),
-            Start::Committed(_) if self.settings.commit == CommitMode::Auto => {
-                let reached = self.reached.get(key).copied().unwrap_or(0);
-                (reached, "an offset of at most")
+            Start::Committed(since_ns) if self.settings.commit == CommitMode::Auto => {
+                let committed = self.reading(key, since_ns).map_or(0, |it| it.1);
+                (
+                    committed,
+                    "a position that its group had been at since offset",
+                )
             }
             Start::Committed(since_ns) => match self.commits.last_acked(key, since_ns) {
                 Some(commit) => (commit.offset, "the committed offset"),

@@ -257,6 +257,30 @@ fn auto_commit_cannot_pass_every_position_that_was_reached() {
 }
 
 #[test]
+fn auto_commit_cannot_return_to_a_position_before_an_observed_commit() {
+    let observed = |resets_to_end| {
+        let mut run = subscribed(Ability::NAMES).event("assigned");
+        let group = run.run.header.group.as_mut().unwrap();
+        group.commit = CommitMode::Auto;
+        group.calls.as_mut().unwrap().resets_to_end = resets_to_end;
+        let mut run = run.poll(0..2).poll(2..4).poll(4..6);
+        run.run.commit(6);
+        run.poll(6..7)
+    };
+    let finish = |run: Run, from| run.rebalance().poll(from..from + 1);
+    for resets_to_end in [false, true] {
+        let run = || observed(resets_to_end);
+        finish(run(), 6).expect(&[]);
+        finish(run(), 7).expect(&[]);
+        finish(run(), 0).expect(&["position-rewind after-assignment"]);
+        finish(run(), 8).expect(&["position-skip after-assignment"]);
+        finish(run().seek(1), 1).expect(&[]);
+        finish(run().seek(FAR), 0).expect(&[]);
+        finish(run().fault("hold-request"), 2).expect(&[]);
+    }
+}
+
+#[test]
 fn only_assigned_partitions_deliver_and_only_what_was_written() {
     let revoked = start().event("revoked");
     revoked.poll(3..4).expect(&["unassigned-delivery"]);
