@@ -176,7 +176,12 @@ func (m *member) committed(partitions []position) ([]position, error) {
 	if err != nil {
 		return nil, err
 	}
-	response, err := coordinator.FetchOffset(sarama.NewOffsetFetchRequest(m.Version, m.groupID, byTopic(partitions)))
+	// Older releases have no constructor that chooses the version.
+	fetch := &sarama.OffsetFetchRequest{Version: 5, ConsumerGroup: m.groupID}
+	for _, p := range partitions {
+		fetch.AddPartition(p.Topic, p.Partition)
+	}
+	response, err := coordinator.FetchOffset(fetch)
 	if err != nil {
 		return nil, err
 	}
