@@ -102,7 +102,7 @@ fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<boo
         }
         (Api::Produce, ErrorCode::KafkaStorageError) => request.version >= 4,
         (Api::Produce, ErrorCode::UnknownProducerId | ErrorCode::OutOfOrderSequenceNumber) => {
-            continues_sequences(&request.body(frame)?)
+            continues_sequences(&request.body::<ProduceRequest>(frame)?)
         }
         // Only a coordinator raises an epoch without the producer's knowledge.
         (Api::Produce, ErrorCode::InvalidProducerEpoch) => {
