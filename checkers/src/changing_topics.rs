@@ -11,7 +11,7 @@ use crate::history::events::{FOLLOW_LIMIT_NS, TopicRead, TopicWrite, topic_of};
 use crate::history::words::display;
 use crate::history::{History, Op, Outcome};
 
-const LOSS: &str = "changed-topic-loss";
+pub(crate) const LOSS: &str = "changed-topic-loss";
 const DUPLICATE: &str = "changed-topic-duplicate";
 const MISPLACED: &str = "misplaced-record";
 const STUCK: &str = "stuck-producer";

@@ -105,9 +105,24 @@ mechanisms! {
     FetchError = "fetch-error",
     /// No Fetch response gave the client the next records.
     NeverFetched = "never-fetched",
+    /// The client's last OffsetFetch response was an error, and it fetched nothing from the partition afterward.
+    OffsetFetchError = "offset-fetch-error",
+    /// A broker had responded to the member's Fetch request with OFFSET_OUT_OF_RANGE.
+    OutOfRange = "out-of-range",
+
+    /// The coordinator had assigned the partition to one of several members that it listed for one instance. Only one of them can be alive.
+    StaleMember = "stale-member",
+    /// The coordinator had assigned the partition to a member that did not consume it.
+    UnclaimedAssignment = "unclaimed-assignment",
+    /// The group was stable, and its assignment lacked the partition.
+    OmittedFromAssignment = "omitted-from-assignment",
+    /// The coordinator last described the group as empty or rebalancing.
+    UnstableGroup = "unstable-group",
 
     /// The last event for the partition was its assignment to the member.
     AfterAssignment = "after-assignment",
+    /// The last event for the partition was its revocation, or its removal from a manual assignment.
+    AfterRevocation = "after-revocation",
     /// The last event for the partition was a poll that returned its records.
     AfterPoll = "after-poll",
     /// The last event for the partition was a pause or a resume.
@@ -118,7 +133,7 @@ mechanisms! {
     AfterReset = "after-reset",
     /// The partition's topic had been deleted and created again.
     AfterRecreation = "after-recreation",
-    /// A seek took effect although a later one had replaced it.
+    /// A seek took effect although a later seek or assignment had replaced it.
     StaleSeek = "stale-seek",
     /// The member subscribed with a regular expression.
     PatternSubscription = "pattern-subscription",

@@ -1,10 +1,12 @@
-//! Compares what the members of a group saw with their OffsetCommit and Fetch requests.
+//! Compares what the members of a group saw with their requests for records and offsets.
 
-use super::transcript::{Api, Request, Transcript};
+use super::transcript::{Api, Request, Response, Transcript};
 use super::violation::{Inference, Violation};
 use crate::attribution::Component::Client;
 use crate::attribution::Mechanism;
 use crate::history::History;
+
+const OFFSET_OUT_OF_RANGE: i16 = 1;
 
 /// Returns `None` unless the requests explain `violation`.
 pub(super) fn infer(
@@ -15,7 +17,9 @@ pub(super) fn infer(
     match violation.anomaly.as_str() {
         _ if transcript.has_gaps => None,
         "commit-regression" | "lost-commit" => stale_commit(history, transcript, violation),
-        "stuck-partition" => last_fetch(history, transcript, violation),
+        "stuck-partition" => failed_offset_fetch(history, transcript, violation)
+            .or_else(|| last_fetch(history, transcript, violation)),
+        "position-reset" => out_of_range(history, transcript, violation),
         _ => None,
     }
 }
@@ -63,6 +67,50 @@ fn was_misled(transcript: &Transcript, newer: &Request, stale: &Request) -> bool
         .any(|it| it.error.is_none() && it.fields.offset < newer.fields.offset)
 }
 
+/// Looks for the error that makes a member reset its position, between the two polls that show the jump.
+fn out_of_range(
+    history: &History,
+    transcript: &Transcript,
+    violation: &Violation,
+) -> Option<Inference> {
+    let events = || violation.events(history);
+    let (previous, poll) = events().next().zip(events().last())?;
+    let is_cause = |response: &Response| {
+        (previous.time..=poll.time).contains(&response.time_ns)
+            && matches!(response.error, Some((OFFSET_OUT_OF_RANGE, _)))
+    };
+    let (position, _) = requests(transcript, Api::Fetch, &violation.key)
+        .filter(|(_, it)| Some(&it.client) == poll.client.as_ref())
+        .rfind(|(_, it)| it.received.as_ref().is_some_and(is_cause))?;
+    Some(Inference::new(
+        Some((None, Mechanism::OutOfRange)),
+        [position],
+    ))
+}
+
+/// Looks for a new owner that did not learn where to start.
+fn failed_offset_fetch(
+    history: &History,
+    transcript: &Transcript,
+    violation: &Violation,
+) -> Option<Inference> {
+    let known = violation.attribution.mechanism;
+    matches!(known, None | Some(Mechanism::AfterAssignment)).then_some(())?;
+    let poll = violation.events(history).last()?;
+    let is_relevant = |it: &Request| match it.api {
+        // An error of the whole request has no partition.
+        Api::OffsetFetch => it.partition.is_none() || it.is_about(&violation.key),
+        Api::Fetch => it.is_about(&violation.key),
+        _ => false,
+    };
+    let position = transcript.requests.iter().rposition(|it| {
+        Some(&it.client) == poll.client.as_ref() && it.sent_ns <= poll.time && is_relevant(it)
+    })?;
+    let last = &transcript.requests[position];
+    let has_failed = last.api == Api::OffsetFetch && last.received.as_ref()?.error.is_some();
+    has_failed.then(|| Inference::new(Some((None, Mechanism::OffsetFetchError)), [position]))
+}
+
 /// Compares the owner's last Fetch response with the last record that any member received.
 fn last_fetch(
     history: &History,
@@ -77,15 +125,22 @@ fn last_fetch(
         .filter(|op| op.f == poll.f)
         .filter_map(|op| Some(op.value.polled()?.get(violation.key.as_str())?.last()?.0))
         .max();
+    // A library may discard what it fetched before a rebalance, a pause or a seek.
+    let first = violation.events(history).next();
+    let from_ns = first.filter(|op| op.f != poll.f).map_or(0, |op| op.time);
     let last = requests(transcript, Api::Fetch, &violation.key)
-        .filter(|(_, it)| is_owner(it) && it.sent_ns <= poll.time)
+        .filter(|(_, it)| is_owner(it) && (from_ns..=poll.time).contains(&it.sent_ns))
         .filter_map(|(position, it)| Some((position, it.received.as_ref()?)))
         .next_back();
     let is_new = |end: i64| Some(end.saturating_sub(1)) > delivered;
     let mechanism = match last {
         Some((_, it)) if it.error.is_some() => Mechanism::FetchError,
         Some((_, it)) if it.fields.end_offset.is_some_and(is_new) => Mechanism::FetchedNotDelivered,
-        _ => Mechanism::NeverFetched,
+        // The member's last event says more than an absence.
+        _ => violation
+            .attribution
+            .mechanism
+            .unwrap_or(Mechanism::NeverFetched),
     };
     Some(Inference::new(Some((None, mechanism)), last.map(|it| it.0)))
 }

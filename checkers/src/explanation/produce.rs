@@ -7,6 +7,7 @@ use super::violation::{Inference, Violation};
 use crate::anomalies::producer_order;
 use crate::attribution::Component::{Broker, Client};
 use crate::attribution::Mechanism;
+use crate::changing_topics;
 use crate::history::txn::TXN;
 use crate::history::{History, OpType};
 
@@ -49,6 +50,15 @@ impl<'a> Attempt<'a> {
     fn offset(&self) -> Option<i64> {
         let base = self.request.response.as_ref()?.fields.offset?;
         Some(base.saturating_add(self.delta))
+    }
+}
+
+/// Returns why a client must not report success after these attempts, unless it may.
+fn unearned_success(attempts: &[Attempt<'_>]) -> Option<Mechanism> {
+    match attempts {
+        [] => Some(Mechanism::NeverSent),
+        _ if attempts.iter().any(Attempt::is_acknowledged) => None,
+        _ => Some(Mechanism::NeverAcknowledged),
     }
 }
 
@@ -136,6 +146,8 @@ impl<'a> Records<'a> {
             (producer_order::NAME, &[earlier, later]) => {
                 self.reordering((key, earlier), (key, later))
             }
+            // Sequence numbers and offsets start again in a recreated topic, so they prove nothing.
+            (changing_topics::LOSS, &[value]) => unearned_success(self.attempts((key, value))),
             _ => ids().find_map(|id| self.false_report(id, is_loss)),
         };
         let rivals = attempts().filter_map(|it| self.rival(it));
@@ -185,8 +197,7 @@ impl<'a> Records<'a> {
             !is_loss && offsets.is_some_and(|(reported, actual)| reported != actual)
         };
         match attempts.iter().rfind(|it| it.is_acknowledged()) {
-            None if attempts.is_empty() => Some(Mechanism::NeverSent),
-            None => Some(Mechanism::NeverAcknowledged),
+            None => unearned_success(attempts),
             Some(last) if self.rival(last).is_some() => {
                 let producer = last.request.fields.producer?;
                 (!self.reissued.contains(&producer)).then_some(Mechanism::ReusedSequence)

@@ -162,6 +162,19 @@ fn a_loss_is_due_to_the_broker_only_if_it_acknowledged_a_new_sequence_number() {
 }
 
 #[test]
+fn a_loss_in_a_changed_topic_is_due_to_the_client_only_without_an_acknowledgment() {
+    for (value, code, expected) in [
+        (1, 0, (Client, Some(Mechanism::NeverSent))),
+        (2, TIMED_OUT, (Client, Some(Mechanism::NeverAcknowledged))),
+        (2, 0, (Unknown, None)),
+    ] {
+        let mut run = Run::default();
+        run.produce(value, 0, Some(code));
+        assert_eq!(run.attribute("changed-topic-loss", &[2]), expected);
+    }
+}
+
+#[test]
 fn a_client_did_not_reuse_a_sequence_number_if_the_broker_reused_its_producer_id() {
     let mut run = loss();
     run.produce(2, 0, Some(0));
@@ -297,6 +310,60 @@ fn a_client_may_commit_a_lower_offset_after_the_coordinator_has_lost_the_higher_
         .request(Api::OffsetFetch, Fields::default(), Some(0))
         .commit(4, 2);
     assert_eq!(run.attribute("commit-regression", &[]), (Unknown, None));
+}
+
+#[test]
+fn a_stall_follows_a_failed_offset_fetch_only_if_the_client_went_no_further() {
+    const NOT_COORDINATOR: i16 = 16;
+    for (next, mechanism) in [
+        (Api::Heartbeat, Mechanism::OffsetFetchError),
+        (Api::OffsetFetch, Mechanism::NeverFetched),
+        (Api::Fetch, Mechanism::NeverFetched),
+    ] {
+        let mut run = Run::default();
+        run.request(Api::OffsetFetch, Fields::default(), Some(NOT_COORDINATOR));
+        run.transcript.requests[0].partition = None;
+        run.request(next, Fields::default(), Some(0)).read(&[]);
+        assert_eq!(run.attribute("stuck-partition", &[]).1, Some(mechanism));
+    }
+}
+
+#[test]
+fn a_stall_keeps_its_mechanism_unless_a_fetch_response_explains_it() {
+    for (code, mechanism) in [(0, Mechanism::AfterPause), (6, Mechanism::FetchError)] {
+        let mut run = Run::default();
+        run.request(Api::Fetch, Fields::default(), Some(code))
+            .read(&[]);
+        let history = run.history();
+        let found = run.cite(violation(
+            "stuck-partition",
+            &[],
+            Some(Mechanism::AfterPause),
+        ));
+        let attribution = Analysis::new(&history, &run.transcript).attribute(found);
+        assert_eq!(attribution.mechanism, Some(mechanism));
+    }
+}
+
+#[test]
+fn a_fetch_from_before_the_assignment_does_not_explain_a_stall() {
+    let mut run = Run::default();
+    run.request(Api::Fetch, Fields::default(), Some(6));
+    run.event(OpType::Invoke, "assigned", Value::None);
+    run.event(OpType::Ok, "assigned", Value::None);
+    let (_, mechanism) = run.read(&[]).attribute("stuck-partition", &[]);
+    assert_eq!(mechanism, Some(Mechanism::NeverFetched));
+}
+
+#[test]
+fn a_reset_is_explained_only_by_an_offset_out_of_range() {
+    for (code, mechanism) in [(1, Some(Mechanism::OutOfRange)), (6, None)] {
+        let mut run = Run::default();
+        run.read(&[(5, 6)])
+            .request(Api::Fetch, Fields::default(), Some(code));
+        run.read(&[(0, 1)]);
+        assert_eq!(run.attribute("position-reset", &[]), (Unknown, mechanism));
+    }
 }
 
 #[test]

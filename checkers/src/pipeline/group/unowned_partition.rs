@@ -3,7 +3,9 @@
 use super::partition::Partition;
 use super::replay::Group;
 use super::{Context, at, member};
-use crate::{Anomaly, Component};
+use crate::history::Op;
+use crate::pipeline::Facts;
+use crate::{Anomaly, Component, Mechanism};
 
 pub(super) const NAME: &str = "unowned-partition";
 pub(super) const DEFINITION: &str = "a partition had no owner long after all faults were healed";
@@ -28,8 +30,29 @@ pub(super) fn check(
     );
     let last_owner = partition.assignments.last().and_then(|it| it.end);
     let finding = Anomaly::from_events(NAME, message, last_owner.into_iter().chain([poll]));
-    Some(finding.attributed_to(
+    let finding = finding.attributed_to(
         Component::Unknown,
         "A rebalance depends on the coordinator and on the library of every member.",
-    ))
+    );
+    Some(finding.through(mechanism(cx.facts, partition.key, poll)))
+}
+
+/// Returns what the coordinator's last description before `now` says about a partition that no member
+/// consumes. Returns `None` if there is no description.
+pub(super) fn mechanism(facts: &Facts<'_>, key: &str, now: &Op) -> Option<Mechanism> {
+    let mut descriptions = facts.group_states.iter();
+    let group = descriptions.rfind(|it| it.op.index < now.index)?;
+    let members = || group.members.iter();
+    let Some(holder) = members().find(|it| it.partitions.iter().any(|name| name == key)) else {
+        return Some(match group.state.as_str() {
+            "Stable" => Mechanism::OmittedFromAssignment,
+            _ => Mechanism::UnstableGroup,
+        });
+    };
+    let has_twin = holder.instance.is_some()
+        && members().any(|it| it.instance == holder.instance && it.id != holder.id);
+    Some(match has_twin {
+        true => Mechanism::StaleMember,
+        false => Mechanism::UnclaimedAssignment,
+    })
 }

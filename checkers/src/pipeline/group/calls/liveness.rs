@@ -91,12 +91,14 @@ fn stall(
                 "subscribed to the topic of {key} at {}, but no subscriber was assigned that partition",
                 at(waiter.interested)
             );
-            let mechanism = match waiter.interest {
+            let is_pattern =
+                matches!(waiter.interest, Interest::Topics { is_pattern, .. } if is_pattern);
+            // The subscriptions matter only if the coordinator gave the partition to nobody.
+            let mechanism = match shared.unowned_mechanism(key, poll) {
+                held @ Some(Mechanism::StaleMember | Mechanism::UnclaimedAssignment) => held,
                 _ if is_mixed => Some(Mechanism::MixedSubscriptions),
-                Interest::Topics { is_pattern, .. } if is_pattern => {
-                    Some(Mechanism::PatternSubscription)
-                }
-                _ => None,
+                _ if is_pattern => Some(Mechanism::PatternSubscription),
+                described => described,
             };
             (
                 unowned_partition::NAME,
@@ -106,7 +108,11 @@ fn stall(
             )
         }
     };
-    let is_recreated = shared.was_deleted(key) && mechanism != Some(Mechanism::MixedSubscriptions);
+    let is_due_to_group = matches!(
+        mechanism,
+        Some(Mechanism::MixedSubscriptions | Mechanism::StaleMember)
+    );
+    let is_recreated = shared.was_deleted(key) && !is_due_to_group;
     let (mechanism, history) = match is_recreated {
         true => (
             Some(Mechanism::AfterRecreation),

@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::anomalies::{PAUSED_DELIVERY, UNASSIGNED_DELIVERY, UNSUBSCRIBED_DELIVERY, WRONG_RECORD};
 use super::auto_commits::UNKNOWN;
-use super::position::Position;
+use super::position::{Position, Seek};
 use super::shared::{Shared, Start};
 use crate::history::calls::{Ability, ConsumerCall};
 use crate::history::events::topic_of;
@@ -43,6 +43,8 @@ pub(super) struct Member<'a> {
     /// The call that set `interest`.
     pub interested: &'a Op,
     pub owned: BTreeMap<String, Position<'a>>,
+    /// The partitions that it no longer owns, each with its last seeks.
+    former: BTreeMap<String, Vec<Seek<'a>>>,
     pub paused: BTreeMap<String, Pause<'a>>,
     /// Since when each partition has had to deliver a record, in nanoseconds.
     pub waiting: BTreeMap<String, u64>,
@@ -59,6 +61,7 @@ impl<'a> Member<'a> {
             interest: Interest::Nothing,
             interested: connect,
             owned: BTreeMap::new(),
+            former: BTreeMap::new(),
             paused: BTreeMap::new(),
             waiting: BTreeMap::new(),
             idle_polls: Vec::new(),
@@ -109,14 +112,13 @@ impl<'a> Member<'a> {
         let change = AssignmentChange::deserialize(op.value.to_json().as_ref()).ok()?;
         for key in change.partitions {
             if op.f != ASSIGNED {
-                self.disown(&key);
+                self.revoke(&key, op);
                 continue;
             }
             // The library may have fetched the offset before the harness read the event.
             let starts = vec![Start::Committed(self.last.time)];
             let is_loose = !self.wants(&key);
-            let new = Position::new(Vec::new(), op);
-            let position = self.owned.entry(key).or_insert(new);
+            let position = self.own(key, Vec::new(), op);
             position.move_to(starts, false);
             position.blame(Mechanism::AfterAssignment, op);
             position.is_loose |= is_loose;
@@ -124,8 +126,26 @@ impl<'a> Member<'a> {
         Some(())
     }
 
+    /// Returns the position in `key`, which is at one of `starts` unless the member already owns it.
+    fn own(&mut self, key: String, starts: Vec<Start>, op: &'a Op) -> &mut Position<'a> {
+        let replaced = self.former.remove(&key).unwrap_or_default();
+        let new = Position::new(starts, replaced, op);
+        self.owned.entry(key).or_insert(new)
+    }
+
+    /// A group cannot take away a manual assignment, so such a partition must go on delivering.
+    fn revoke(&mut self, key: &str, op: &'a Op) {
+        if self.interest != Interest::Partitions {
+            self.disown(key);
+        } else if let Some(position) = self.owned.get_mut(key) {
+            position.blame(Mechanism::AfterRevocation, op);
+        }
+    }
+
     fn disown(&mut self, key: &str) {
-        self.owned.remove(key);
+        if let Some((key, position)) = self.owned.remove_entry(key) {
+            self.former.insert(key, position.into_seeks());
+        }
         self.doubt_pause(key);
     }
 
@@ -215,7 +235,8 @@ impl<'a> Member<'a> {
             Component::Client,
             "The library decides what a poll returns.",
         );
-        Some(finding.through(self.owned.get(key).map(|it| it.cause)))
+        let revoked = self.former.get(key).map(|_| Mechanism::AfterRevocation);
+        Some(finding.through(self.owned.get(key).map(|it| it.cause).or(revoked)))
     }
 
     /// Applies what can take effect before a call returns.
@@ -299,7 +320,7 @@ impl<'a> Member<'a> {
         }
         for (key, offset) in offsets {
             let starts = shared.starts(&key, offset, invocation, self.has(Ability::StrictReset));
-            self.owned.entry(key).or_insert(Position::new(starts, op));
+            self.own(key, starts, op);
         }
         (self.interest, self.interested) = (Interest::Partitions, op);
         self.waiting.clear();

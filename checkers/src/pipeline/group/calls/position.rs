@@ -11,11 +11,16 @@ const SEEK_MEMORY_NS: u64 = 5 * SECOND_NS;
 const STALE_EVIDENCE: &str = "The library decides which seek applies.";
 const JUMP_EVIDENCE: &str = "The library tracks the position, but it also follows the offsets and errors that brokers return.";
 
+/// A seek, and its possible targets.
+pub(super) type Seek<'a> = (&'a Op, Vec<Start>);
+
 pub(super) struct Position<'a> {
     /// Never empty. The first is the most likely.
     starts: Vec<Start>,
-    /// The recent seeks, each with its targets.
-    seeks: Vec<(&'a Op, Vec<Start>)>,
+    /// The last seek since the partition was assigned.
+    last_seek: Option<Seek<'a>>,
+    /// The recent seeks that a later one, or a new assignment, has replaced.
+    replaced: Vec<Seek<'a>>,
     /// The last thing that affected the position.
     pub cause: Mechanism,
     /// The event of `cause`.
@@ -30,10 +35,12 @@ pub(super) struct Position<'a> {
 }
 
 impl<'a> Position<'a> {
-    pub fn new(starts: Vec<Start>, op: &'a Op) -> Self {
+    /// `replaced` are the seeks from before the assignment `op`.
+    pub fn new(starts: Vec<Start>, replaced: Vec<Seek<'a>>, op: &'a Op) -> Self {
         let mut position = Self {
             starts: Vec::new(),
-            seeks: Vec::new(),
+            last_seek: None,
+            replaced,
             cause: Mechanism::AfterAssignment,
             op,
             has_delivered: false,
@@ -61,21 +68,27 @@ impl<'a> Position<'a> {
 
     /// Like [`Self::move_to`], for the seek `op`.
     pub fn seek(&mut self, starts: Vec<Start>, is_certain: bool, op: &'a Op) {
-        self.seeks.retain(|it| op.time - it.0.time < SEEK_MEMORY_NS);
-        self.seeks.push((op, starts.clone()));
+        let previous = self.last_seek.replace((op, starts.clone()));
+        self.replaced.extend(previous);
+        self.replaced
+            .retain(|it| op.time - it.0.time < SEEK_MEMORY_NS);
         self.move_to(starts, is_certain);
     }
 
-    /// Returns the seek before the last one that explains a jump to `offset`, if one does.
+    /// Returns the recent seeks, none of which may affect the partition's next assignment.
+    pub fn into_seeks(self) -> Vec<Seek<'a>> {
+        self.replaced.into_iter().chain(self.last_seek).collect()
+    }
+
+    /// Returns the replaced seek that explains a jump to `offset`, if one does.
     fn stale_seek(&self, shared: &Shared<'_>, key: &str, offset: i64, poll: &Op) -> Option<&'a Op> {
-        let (_, earlier) = self.seeks.split_last()?;
         let explains = |(op, starts): &&(&Op, Vec<Start>)| {
             poll.time - op.time < SEEK_MEMORY_NS
                 && starts
                     .iter()
                     .any(|it| shared.allows(key, *it, offset, poll))
         };
-        earlier.iter().rfind(explains).map(|it| it.0)
+        self.replaced.iter().rfind(explains).map(|it| it.0)
     }
 
     pub fn blame(&mut self, cause: Mechanism, op: &'a Op) {
@@ -141,6 +154,7 @@ impl<'a> Position<'a> {
     pub fn since(&self) -> String {
         let event = match self.cause {
             Mechanism::AfterAssignment => "assignment",
+            Mechanism::AfterRevocation => "revocation",
             Mechanism::AfterReset => "seek beyond the end",
             _ => &self.op.f,
         };

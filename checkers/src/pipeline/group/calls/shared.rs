@@ -13,7 +13,7 @@ use crate::history::member::{CommitMode, GroupSettings};
 use crate::pipeline::Facts;
 use crate::pipeline::group::disturbances::{Disturbances, Effect};
 use crate::pipeline::group::replay::SLOW_NS;
-use crate::pipeline::group::{MILLISECOND_NS, SECOND_NS, at, member};
+use crate::pipeline::group::{MILLISECOND_NS, SECOND_NS, at, member, unowned_partition};
 use crate::pipeline::input::is_compacted;
 use crate::{Anomaly, CheckError, Component, Mechanism};
 
@@ -241,6 +241,11 @@ impl<'a> Shared<'a> {
             })
         };
         self.facts.header.topics.keys().filter_map(first).collect()
+    }
+
+    /// Returns what the coordinator said before `now` about a partition that no member consumes.
+    pub fn unowned_mechanism(&self, key: &str, now: &Op) -> Option<Mechanism> {
+        unowned_partition::mechanism(self.facts, key, now)
     }
 
     /// Returns whether `op` follows the drain, after which the harness stops the members.

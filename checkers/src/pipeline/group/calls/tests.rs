@@ -8,6 +8,7 @@ use serde_json::{Value as Json, json};
 use crate::Validity;
 use crate::history::calls::{Ability, BEGINNING, END, ProgramsEnded, TopicResize};
 use crate::history::member::{CommitMode, commit_value};
+use crate::history::pipeline::{GroupMember, GroupState};
 use crate::history::{Observation, Op, OpType, Process, Value};
 use crate::models::ModelVerdict;
 use crate::pipeline::test_run::TestRun;
@@ -283,7 +284,10 @@ fn auto_commit_cannot_return_to_a_position_before_an_observed_commit() {
 #[test]
 fn only_assigned_partitions_deliver_and_only_what_was_written() {
     let revoked = start().event("revoked");
-    revoked.poll(3..4).expect(&["unassigned-delivery"]);
+    revoked
+        .poll(3..4)
+        .expect(&["unassigned-delivery after-revocation"]);
+    subscribed(&[]).poll(0..1).expect(&["unassigned-delivery"]);
     start().receive(vec![(3, 7)]).expect(&["wrong-record"]);
 }
 
@@ -295,7 +299,30 @@ fn a_manual_assignment_keeps_the_positions_of_the_previous_one() {
     again().poll(6..7).expect(&[]);
     again().poll(1..2).expect(&["position-rewind after-poll"]);
     let left = again().call(json!({"op": "unsubscribe"}));
-    left.poll(6..7).expect(&["unassigned-delivery"]);
+    left.poll(6..7)
+        .expect(&["unassigned-delivery after-revocation"]);
+}
+
+#[test]
+fn a_manual_assignment_must_deliver_even_if_the_library_revokes_it() {
+    let assigned = || start().call(json!({"op": "assign", "offsets": {KEY: 5}}));
+    let revoked = || assigned().poll(5..6).event("revoked");
+    revoked().poll(6..7).expect(&[]);
+    revoked()
+        .starve()
+        .expect(&["stuck-partition after-revocation"]);
+}
+
+#[test]
+fn a_seek_must_not_outlive_its_assignment() {
+    let reassigned = || start().commit(3).seek(BEGINNING).rebalance().poll(3..4);
+    reassigned().poll(4..5).expect(&[]);
+    reassigned()
+        .poll(0..1)
+        .expect(&["position-rewind stale-seek"]);
+    reassigned()
+        .poll(1..2)
+        .expect(&["position-rewind after-poll"]);
 }
 
 #[test]
@@ -360,6 +387,35 @@ fn a_subscription_needs_an_owner_for_each_partition() {
     mixed.expect(&["unowned-partition mixed-subscriptions"]);
     let other = revoked().call(pattern).by_other();
     other.event("assigned").by_other().starve().expect(&[]);
+}
+
+#[test]
+fn the_description_of_the_group_explains_an_unowned_partition() {
+    for (state, owners, mechanism) in [
+        ("Stable", &[(A, None)][..], "omitted-from-assignment"),
+        ("PreparingRebalance", &[(A, None)], "unstable-group"),
+        (
+            "Stable",
+            &[(A, Some(KEY)), (B, None)],
+            "unclaimed-assignment",
+        ),
+        ("Reconciling", &[(A, Some(KEY)), (A, None)], "stale-member"),
+    ] {
+        let members = owners.iter().enumerate();
+        let members = members.map(|(id, &(instance, key))| GroupMember {
+            id: id.to_string(),
+            instance: Some(instance.to_owned()),
+            partitions: Vec::from_iter(key.map(str::to_owned)),
+        });
+        let description = GroupState {
+            state: state.to_owned(),
+            members: members.collect(),
+            ..GroupState::default()
+        };
+        let run = start().event("revoked").push(description.to_op());
+        let expected = format!("unowned-partition {mechanism}");
+        run.starve().expect(&[expected.as_str()]);
+    }
 }
 
 #[test]
