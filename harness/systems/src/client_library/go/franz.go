@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log"
 	"math"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,6 +25,8 @@ type adapter struct {
 
 	// A purge resets sequence numbers, so it is not safe for a topic that still exists.
 	mayPurge func(topic string) bool
+	// The next purge of each topic, as a *sync.Once.
+	purges sync.Map
 
 	client *kgo.Client
 	// Set if the client both consumes and uses transactions.
@@ -159,6 +162,8 @@ func (a *adapter) send(r request) error {
 	if r.CancelAfterMs != nil {
 		ctx, cancel = context.WithTimeout(ctx, millis(*r.CancelAfterMs))
 	}
+	// All sends to the old topic share one purge. A second one would hit the new topic.
+	purge, _ := a.purges.LoadOrStore(r.Topic, new(sync.Once))
 	a.client.Produce(ctx, record, func(record *kgo.Record, err error) {
 		defer cancel()
 		if a.client.OptValue(kgo.RequiredAcks) == kgo.NoAck() {
@@ -167,7 +172,10 @@ func (a *adapter) send(r request) error {
 		// The library follows a name to a new topic only after a purge, which waits for callbacks.
 		if errors.Is(err, kerr.UnknownTopicID) && a.mayPurge(r.Topic) {
 			go func() {
-				a.client.PurgeTopicsFromProducing(r.Topic)
+				purge.(*sync.Once).Do(func() {
+					a.client.PurgeTopicsFromProducing(r.Topic)
+					a.purges.Delete(r.Topic)
+				})
 				r.respond(nil, err)
 			}()
 			return
