@@ -3,6 +3,7 @@
 //! A run would do that by itself, but in silence, within the soak's time, and once in each parallel job.
 
 use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
 
 use plimsoll_clusters::{ResolvedSystem, resolve};
 use plimsoll_spec::options::Overrides;
@@ -14,14 +15,19 @@ pub struct Installer {
 }
 
 impl Installer {
-    /// Fills the cache for a run with `options`. An error is left to that run, which reports it.
-    pub fn install(&mut self, options: &Overrides) {
-        let Ok(spec) = resolve(options) else { return };
+    /// Fills the cache for a run with `options`, and returns how long that took. An error is left to that
+    /// run, which reports it.
+    pub fn install(&mut self, options: &Overrides) -> Duration {
+        let start = Instant::now();
+        let Ok(spec) = resolve(options) else {
+            return Duration::ZERO;
+        };
         // A scenario file can choose these too.
         let (system, client) = (&spec.options().system, &spec.options().client);
         if self.seen.insert(format!("{system} {client}")) {
             drop(ResolvedSystem::find(spec.options(), None));
         }
+        start.elapsed()
     }
 }
 

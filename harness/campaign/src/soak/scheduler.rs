@@ -179,9 +179,7 @@ impl<'a> SoakScheduler<'a> {
     /// Installs what `job` needs, and stops the soak's clock meanwhile.
     fn install(&mut self, job: &Job<'_>) {
         if !self.dir.manifest.is_simulated_search() {
-            let before = Instant::now();
-            self.installer.install(&job.options());
-            self.start += before.elapsed();
+            self.start += self.installer.install(&job.options());
         }
     }
 
@@ -329,6 +327,7 @@ impl<'a> Scheduler for SoakScheduler<'a> {
             }
             Task::Triage(job) => {
                 self.search.iter_mut().for_each(|it| it.is_triaging = false);
+                self.start += job.install_time();
                 if let Some(mut violation) = job.into_violation() {
                     (violation.nth, record.nth) = (record.nth, record.nth + 1);
                     self.classify(&mut violation);

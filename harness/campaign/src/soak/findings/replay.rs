@@ -13,7 +13,6 @@ use plimsoll_systems::client_library::ClientChoice;
 use super::signature::is_same_bug;
 use super::track_record::parse_version;
 use crate::soak::evidence::{Replay, ReplayResult, ReplayTarget, Triage};
-use crate::soak::install::Installer;
 use crate::soak::record::Record;
 use crate::soak::retention::{self, RUNNING};
 use crate::soak::runner::Runner;
@@ -21,12 +20,14 @@ use crate::soak::runner::Runner;
 /// A replay ends with its first hit, or after this many runs.
 const TRIALS_MAX: u64 = 2;
 
-/// Replays the smallest scenario of `triage`. No run starts unless `may_run` returns true.
+/// Replays the smallest scenario of `triage`. No run starts unless `may_run` returns true, and `install`
+/// prepares each.
 pub(super) fn replay(
     triage: &Triage,
     given: &Overrides,
     runner: &Runner<'_>,
     may_run: &dyn Fn() -> bool,
+    mut install: impl FnMut(&Overrides),
 ) -> anyhow::Result<Vec<Replay>> {
     let scratch = runner.dir.path().join(RUNNING).join("replay");
     let file = scratch.with_extension("toml");
@@ -37,13 +38,13 @@ pub(super) fn replay(
     };
     std::fs::write(&file, scenario.to_toml())?;
     let given = given.clone().with(Setting::Scenario(file.clone()));
-    let (mut replays, mut installer) = (Vec::new(), Installer::default());
+    let mut replays = Vec::new();
     for (target, subject, changes) in targets(plimsoll_clusters::resolve(&given)?.options()) {
         let Some(changes) = changes else { continue };
         let overrides = given.clone().with_all(&changes);
         let result = run_trials(triage, may_run, |seed| {
             say!("soak: replaying {} with {subject}", triage.signature);
-            installer.install(&overrides);
+            install(&overrides);
             retention::remove(&scratch);
             runner.run(&overrides, seed, &scratch)
         });

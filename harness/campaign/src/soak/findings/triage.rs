@@ -2,7 +2,7 @@
 
 use std::path::Path;
 use std::sync::OnceLock;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use plimsoll_nemesis::schedule::script::Step;
@@ -15,6 +15,7 @@ use super::replay::replay;
 use super::signature::{NO_RECOVERY, anomaly, is_same_bug};
 use crate::engine::millis;
 use crate::soak::evidence::Triage;
+use crate::soak::install::Installer;
 use crate::soak::plan::Plan;
 use crate::soak::record::{Record, RunStatus};
 use crate::soak::retention::{self, RUNNING, SCENARIOS};
@@ -31,6 +32,8 @@ pub struct TriageJob<'a> {
     given: &'a Overrides,
     /// When the last candidate, and the last trial, may start.
     deadlines: (Instant, Instant),
+    /// The time that its replays spent on downloads and compilation, which no budget includes.
+    install_ms: AtomicU64,
     /// The index of the finding's first run.
     run: u64,
     /// The first new violation among this job's runs. Absent if the soak has already failed.
@@ -55,9 +58,23 @@ impl<'a> TriageJob<'a> {
             suspects_client: finding.suspects_client(),
             given,
             deadlines: (now + budget.min(remaining / 2), now + remaining),
+            install_ms: AtomicU64::new(0),
             run: finding.first.run,
             violation: (!has_soak_failed).then(OnceLock::new),
         })
+    }
+
+    /// Returns the time by which the soak's clock must be set back.
+    pub fn install_time(&self) -> Duration {
+        Duration::from_millis(self.install_ms.load(Ordering::Relaxed))
+    }
+
+    fn exclude(&self, time: Duration) {
+        self.install_ms.fetch_add(millis(time), Ordering::Relaxed);
+    }
+
+    fn has_time_left(&self) -> bool {
+        Instant::now() < self.deadlines.1 + self.install_time()
     }
 
     /// Returns a run that the soak must count, because it would otherwise pass despite a violation.
@@ -113,7 +130,7 @@ impl<'a> TriageJob<'a> {
         Record {
             triage: Some(triage),
             finding: error.map_or_else(String::new, |it| format!("{it:#}")),
-            wall_ms: millis(start.elapsed()),
+            wall_ms: millis(start.elapsed().saturating_sub(self.install_time())),
             ..Record::default()
         }
     }
@@ -142,7 +159,9 @@ impl<'a> TriageJob<'a> {
         (triage.seed, triage.trials, triage.hits) = (found.seed, found.trials, found.hits);
         result?;
         if self.suspects_client {
-            triage.replays = replay(triage, self.given, runner, &|| trials.may_run())?;
+            let mut installer = Installer::default();
+            let install = |options: &Overrides| self.exclude(installer.install(options));
+            triage.replays = replay(triage, self.given, runner, &|| trials.may_run(), install)?;
         }
         Ok(())
     }
@@ -190,7 +209,7 @@ impl Trials for JobTrials<'_> {
     }
 
     fn may_run(&self) -> bool {
-        Instant::now() < self.job.deadlines.1 && !self.runner.interrupted.load(Ordering::Relaxed)
+        self.job.has_time_left() && !self.runner.interrupted.load(Ordering::Relaxed)
     }
 
     fn report(&self, steps: usize) {
@@ -199,4 +218,29 @@ impl Trials for JobTrials<'_> {
             say!("soak: {signature} still occurs with {steps} of {all} steps");
         }
     }
+}
+
+#[cfg(test)]
+#[test]
+fn an_installation_postpones_the_last_trial() {
+    let plan = Plan {
+        theme: String::new(),
+        settings: Overrides::default(),
+        episodes: Vec::new(),
+    };
+    let finding = Finding {
+        signature: String::new(),
+        signatures: [].into(),
+        runs: 1,
+        first: Record {
+            plan: Some(plan),
+            ..Record::default()
+        },
+        triage: None,
+    };
+    let given = Overrides::default();
+    let job = TriageJob::new(&finding, &given, Duration::ZERO, Duration::ZERO, false).unwrap();
+    assert!(!job.has_time_left());
+    job.exclude(Duration::from_secs(200));
+    assert!(job.has_time_left());
 }
