@@ -60,7 +60,27 @@ const fn library(library: Library) -> KnownBug {
     }
 }
 
-static BUGS: [KnownBug; 15] = [
+/// A client that lacks the transaction protocol of KIP-890 has this bug with any broker.
+const LATE_END_TXN: KnownBug = KnownBug {
+    name: "KAFKA-17754",
+    link: "https://issues.apache.org/jira/browse/KAFKA-17754",
+    workload: "txn",
+    anomalies: &[
+        "torn-transaction",
+        "precommitted-read",
+        "lost-commit",
+        "G1a",
+    ],
+    mechanisms: &[LateEndTxn],
+    ..KAFKA
+};
+const LIBRDKAFKA_GROUP: KnownBug = KnownBug {
+    versions: ([2, 3, 0], [2, 16, 2]),
+    workload: "group",
+    ..library(ConfluentKafka)
+};
+
+static BUGS: [KnownBug; 22] = [
     KnownBug {
         name: "KAFKA-6361",
         link: "https://issues.apache.org/jira/browse/KAFKA-6361",
@@ -70,18 +90,13 @@ static BUGS: [KnownBug; 15] = [
         ..KAFKA
     },
     KnownBug {
-        name: "KAFKA-17754",
-        link: "https://issues.apache.org/jira/browse/KAFKA-17754",
         versions: (ANY, [3, 9, 2]),
-        workload: "txn",
-        anomalies: &[
-            "torn-transaction",
-            "precommitted-read",
-            "lost-commit",
-            "G1a",
-        ],
-        mechanisms: &[LateEndTxn],
-        ..KAFKA
+        ..LATE_END_TXN
+    },
+    KnownBug {
+        software: Software::Client(ConfluentKafka),
+        versions: (ANY, [2, 16, 2]),
+        ..LATE_END_TXN
     },
     KnownBug {
         name: "KIP-890",
@@ -105,6 +120,22 @@ static BUGS: [KnownBug; 15] = [
         ],
         mechanisms: &[SomeReplicas],
         ..KAFKA
+    },
+    KnownBug {
+        name: "Kafka's stale coordinator load",
+        versions: ([4, 4, 0], [4, 4, 0]),
+        workload: "group",
+        anomalies: &["unowned-partition"],
+        mechanisms: &[StaleMember],
+        ..KAFKA
+    },
+    KnownBug {
+        name: "The Java client's revoked manual assignment",
+        versions: ([4, 4, 0], [4, 4, 0]),
+        workload: "group",
+        anomalies: &["stuck-partition"],
+        mechanisms: &[AfterRevocation],
+        ..library(Java)
     },
     KnownBug {
         name: "KAFKA-14196",
@@ -141,6 +172,26 @@ static BUGS: [KnownBug; 15] = [
         ..library(ConfluentKafka)
     },
     KnownBug {
+        name: "librdkafka #4533",
+        link: "https://github.com/confluentinc/librdkafka/issues/4533",
+        anomalies: &["unowned-partition"],
+        mechanisms: &[MixedSubscriptions],
+        ..LIBRDKAFKA_GROUP
+    },
+    KnownBug {
+        name: "librdkafka #5586",
+        link: "https://github.com/confluentinc/librdkafka/issues/5586",
+        anomalies: &["stuck-partition"],
+        mechanisms: &[OffsetFetchError],
+        ..LIBRDKAFKA_GROUP
+    },
+    KnownBug {
+        name: "librdkafka's stale seek",
+        anomalies: &["position-skip", "position-rewind"],
+        mechanisms: &[StaleSeek],
+        ..LIBRDKAFKA_GROUP
+    },
+    KnownBug {
         name: "Sarama's reused sequence number",
         versions: ([1, 45, 2], [1, 45, 2]),
         anomalies: MISPLACED,
@@ -152,6 +203,13 @@ static BUGS: [KnownBug; 15] = [
         versions: ([2, 2, 4], [2, 2, 4]),
         anomalies: MISPLACED,
         mechanisms: &[ReusedSequence],
+        ..library(KafkaJs)
+    },
+    KnownBug {
+        name: "KafkaJS's unsent records",
+        versions: ([2, 2, 4], [2, 2, 4]),
+        anomalies: &["changed-topic-loss"],
+        mechanisms: &[NeverSent],
         ..library(KafkaJs)
     },
     KnownBug {
@@ -267,6 +325,29 @@ mod tests {
             recognize(Component::Broker, reused, FranzGo, "1.20.6"),
         ] {
             assert_eq!(other, None);
+        }
+    }
+
+    #[test]
+    fn a_late_end_txn_is_known_on_a_new_broker_only_with_an_old_protocol() {
+        let signature = Signature {
+            anomaly: "torn-transaction".to_owned(),
+            workload: "txn".to_owned(),
+            mechanism: Some(LateEndTxn),
+            component: Component::Unknown,
+            library: None,
+            damage: None,
+        };
+        for (library, version, expected) in [
+            (ConfluentKafka, "2.16.2", Some("KAFKA-17754")),
+            (Java, "4.4.0", None),
+        ] {
+            let tested = [
+                (Software::Kafka, "4.4.0".to_owned()),
+                (Software::Client(library), version.to_owned()),
+            ];
+            let bug = KnownBug::recognize(&signature, &tested);
+            assert_eq!(bug.map(|it| it.name), expected);
         }
     }
 
