@@ -167,6 +167,12 @@ struct Fixture {
 
 impl Fixture {
     fn new(action: RequestAction, configure: impl FnOnce(&mut RequestFault)) -> Self {
+        let fixture = Self::unarmed(action, configure);
+        fixture.arm();
+        fixture
+    }
+
+    fn unarmed(action: RequestAction, configure: impl FnOnce(&mut RequestFault)) -> Self {
         let broker = socket::listen((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
         let proxy =
             Proxy::start(&Layout::new(1, 0), broker.local_addr().unwrap().port(), &[]).unwrap();
@@ -178,19 +184,22 @@ impl Fixture {
             lasts_ms: 0,
             fault: Fault::Request(fault.into()),
         };
-        let view = ClusterView {
-            brokers: proxy.layout().names(),
-            ..ClusterView::default()
-        };
-        proxy
-            .nemesis()
-            .start(&planned, &view, &mut Targets::new())
-            .unwrap();
         Self {
             broker,
             proxy,
             planned,
         }
+    }
+
+    fn arm(&self) {
+        let view = ClusterView {
+            brokers: self.proxy.layout().names(),
+            ..ClusterView::default()
+        };
+        self.proxy
+            .nemesis()
+            .start(&self.planned, &view, &mut Targets::new())
+            .unwrap();
     }
 
     fn addr(&self) -> SocketAddr {
@@ -420,8 +429,9 @@ fn a_rejected_write_never_reaches_the_broker_and_its_response_keeps_its_place() 
 
 #[test]
 fn a_black_hole_discards_requests_until_the_heal_resets_the_connection() {
-    let fixture = Fixture::new(RequestAction::BlackHole, |_| {});
+    let fixture = Fixture::unarmed(RequestAction::BlackHole, |_| {});
     let link = fixture.connect();
+    fixture.arm();
     link.client.send(&[&produce(1, -1)]);
     fixture.await_hit();
     assert!(!link.client.has_input() && !link.broker.has_input());
