@@ -150,7 +150,7 @@ mechanisms! {
     /// The member's last call paused, resumed or moved partitions, or asked for their offsets.
     InPartitionCall = "in-partition-call",
 
-    /// The EndTxn request of the producer's previous transaction got no response, so it may have ended this one.
+    /// The EndTxn request of an earlier transaction of the producer got no response, so it may have ended this one.
     LateEndTxn = "late-end-txn",
     /// A Produce request got no response, and the transaction then ended. A late write starts a transaction that the coordinator does not know (KIP-890).
     WriteAfterEnd = "write-after-end",

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::*;
 use crate::attribution::Component::{Broker, Client, Unknown};
-use crate::history::txn::TXN;
+use crate::history::txn::{EMPTY_TXN, TXN};
 use crate::history::{Op, OpType, Process, SendMop, Value};
 
 const KEY: &str = "log-0";
@@ -255,6 +255,24 @@ fn only_an_unanswered_end_with_the_other_outcome_can_tear_the_next_transaction()
         run.end_txn(true, Some(0))
             .report(TXN, 2, OpType::Ok, Some(0));
         assert_eq!(run.attribute("torn-transaction", &[2]).1, Some(mechanism));
+    }
+}
+
+#[test]
+fn a_late_end_outlasts_only_transactions_without_records() {
+    for (between, mechanism) in [(EMPTY_TXN, Some(Mechanism::LateEndTxn)), (TXN, None)] {
+        let mut run = Run::default();
+        run.report(TXN, 1, OpType::Invoke, None);
+        run.end_txn(true, None).end_txn(true, Some(0));
+        run.report(TXN, 1, OpType::Ok, Some(0));
+        run.report(between, 3, OpType::Invoke, None);
+        run.end_txn(true, Some(0));
+        run.report(between, 3, OpType::Ok, Some(1));
+        run.report(TXN, 2, OpType::Invoke, None)
+            .produce(2, 0, Some(0));
+        run.end_txn(true, Some(0))
+            .report(TXN, 2, OpType::Ok, Some(2));
+        assert_eq!(run.attribute("precommitted-read", &[2]).1, mechanism);
     }
 }
 

@@ -22,7 +22,7 @@ type Requests<'a> = Vec<(usize, &'a Request)>;
 struct Span<'a> {
     /// From its start until that of the member's next one, because an abort follows its completion.
     own: Requests<'a>,
-    /// The EndTxn requests of the member's previous transaction that got no response.
+    /// The EndTxn requests that got no response, since the member's previous transaction with records began.
     abandoned: Requests<'a>,
     completed_ns: u64,
 }
@@ -82,7 +82,9 @@ impl<'a> Transactions<'a> {
         let start_ns = |txn: &Operation<'_>| {
             (txn.invocation.client == invocation.client).then_some(txn.invocation.time)
         };
-        let previous_ns = self.all[..index].iter().rev().find_map(start_ns);
+        // A transaction without records is so short that a late request can outlast it.
+        let mut earlier = self.all[..index].iter().rev().filter(|it| it.f() == TXN);
+        let previous_ns = earlier.find_map(start_ns);
         let next_ns = self.all[index + 1..].iter().find_map(start_ns);
         let member = invocation.client.as_deref().unwrap_or_default();
         let mut abandoned = self.sent(member, previous_ns.unwrap_or(0), invocation.time);
