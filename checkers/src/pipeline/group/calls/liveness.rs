@@ -96,7 +96,10 @@ fn stall(
             // The subscriptions matter only if the coordinator gave the partition to nobody.
             let mechanism = match shared.unowned_mechanism(key, poll) {
                 held @ Some(Mechanism::StaleMember | Mechanism::UnclaimedAssignment) => held,
-                _ if is_mixed => Some(Mechanism::MixedSubscriptions),
+                // A rebalance that does not end is another bug than an assignment with a gap.
+                Some(Mechanism::OmittedFromAssignment) | None if is_mixed => {
+                    Some(Mechanism::MixedSubscriptions)
+                }
                 _ if is_pattern => Some(Mechanism::PatternSubscription),
                 described => described,
             };

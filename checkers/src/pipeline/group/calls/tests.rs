@@ -419,6 +419,22 @@ fn the_description_of_the_group_explains_an_unowned_partition() {
 }
 
 #[test]
+fn mixed_subscriptions_do_not_explain_a_rebalance_that_never_ends() {
+    for (state, expected) in [
+        ("Stable", "unowned-partition mixed-subscriptions"),
+        ("PreparingRebalance", "unowned-partition unstable-group"),
+    ] {
+        let description = GroupState {
+            state: state.to_owned(),
+            ..GroupState::default()
+        };
+        let run = start().event("revoked").push(description.to_op());
+        let mixed = run.call(json!({"op": "subscribe", "topics": ["other"]}));
+        mixed.by_other().starve().expect(&[expected]);
+    }
+}
+
+#[test]
 fn a_recreated_topic_has_any_position_but_must_deliver() {
     let deletion = TopicResize {
         topic: "input".to_owned(),
