@@ -232,7 +232,7 @@ fn an_upgrade_to_the_newest_kafka_starts_on_an_older_one() {
             "scenario=rolling-upgrade system=kafka",
             plimsoll_systems::PREVIOUS_VERSION,
         ),
-        ("scenario=rolling-upgrade system=kafka:4.1.0", "4.1.0"),
+        ("scenario=rolling-upgrade system=kafka:4.4.0", "4.4.0"),
         (
             "scenario=replace-disk system=kafka",
             plimsoll_systems::DEFAULT_VERSION,

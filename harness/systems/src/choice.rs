@@ -77,6 +77,11 @@ impl SystemChoice {
         }
     }
 
+    /// Returns whether the choice has a version, as `kafka:4.1.0` does.
+    pub fn names_version(&self) -> bool {
+        matches!(self.argument, Argument::Version(_))
+    }
+
     /// Returns the compose file whose containers are the nodes, if there is one.
     pub fn compose_file(&self) -> Option<&Path> {
         match &self.argument {

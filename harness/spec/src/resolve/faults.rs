@@ -7,7 +7,7 @@ use plimsoll_engine::system::Layout;
 use plimsoll_engine::usage::{not_applicable, unsupported};
 use plimsoll_nemesis::faults::{FaultKind, Need, OperationKind, Plane, TargetRole, instance_name};
 use plimsoll_nemesis::schedule::script::{Action, Step, flatten};
-use plimsoll_systems::{DEFAULT_VERSION, PREVIOUS_VERSION};
+use plimsoll_systems::PREVIOUS_VERSION;
 
 use crate::capabilities::Capabilities;
 use crate::options::{Key, Options};
@@ -18,13 +18,13 @@ use crate::scenario::{INCIDENTS, RunBounds, Scenario, selectors};
 /// The smallest controller quorum that survives the loss of a voter.
 const TOLERANT_QUORUM: usize = 3;
 
-/// Starts the cluster on the previous major release if `steps` upgrade it to the version that it would start on.
+/// Starts the cluster on the previous major release if `steps` upgrade it and no option names a version.
 pub(super) fn start_before_upgrade(options: &mut Options, steps: &[Step]) {
     let upgrades = flatten(steps).iter().any(|it| {
         matches!(&it.action, Action::Operate { operation, .. } if operation.kind == OperationKind::Upgrade)
     });
     let is_newest = options.system.properties.has_operations()
-        && options.system.kafka_version() == DEFAULT_VERSION
+        && !options.system.names_version()
         && options.kafka_home.is_none();
     if upgrades
         && is_newest

@@ -339,7 +339,7 @@ fn mixes_versions(b: &mut Builder<'_>, theme: &Theme, settings: &Overrides) -> b
         && options.elr.is_none()
         && options.kafka_home.is_none();
     can_upgrade
-        && (is_older || may_start_older)
+        && (is_older || may_start_older && !options.system.names_version())
         && b.experience.runs(theme.name) > 0
         && b.chance(UPGRADE_SHARE)
 }

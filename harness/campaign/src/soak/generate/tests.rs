@@ -296,6 +296,13 @@ fn some_runs_of_the_newest_kafka_mix_versions() {
 }
 
 #[test]
+fn no_run_starts_on_an_older_kafka_than_the_user_named() {
+    let given = format!("system=kafka:{}", plimsoll_systems::DEFAULT_VERSION);
+    let mut episodes = many_plans(&given).into_iter().flat_map(|it| it.episodes);
+    assert!(episodes.all(|it| it.label != "upgrade"));
+}
+
+#[test]
 fn only_an_adapter_that_resets_by_itself_runs_without_a_reset_policy() {
     for (given, expected) in [("client=java", true), ("client=franz-go", false)] {
         let mut needs = many_plans(given).into_iter().flat_map(|it| it.needs());
