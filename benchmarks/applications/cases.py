@@ -206,5 +206,5 @@ CASES = [
     ("tool javascript", None, javascript),
     ("tool flink 3.2.0", "ignored-delivery-error", lambda: flink("3.2.0")),
     ("tool flink 3.3.0", None, lambda: flink("3.3.0")),
-    ("tool debezium", "stalled ignored-delivery-error", debezium),
+    ("tool debezium", "stalled ignored-delivery-error skipped-at-restart", debezium),
 ]

@@ -12,6 +12,8 @@ use crate::history::trace::Reply;
 pub enum Diagnosis {
     /// The instance that went past a lost input never fetched it.
     Skipped,
+    /// It came from a database or a file, no output was sent, and a restarted instance went on with newer ones.
+    SkippedAtRestart,
     /// It was fetched and committed before any attempt to send its output.
     CommittedBeforeWork,
     /// The same, by an instance that had been told to shut down.

@@ -22,6 +22,10 @@ fn texts(diagnosis: Diagnosis) -> (&'static str, &'static str) {
             "inputs are skipped by an offset reset or a seek",
             "Set auto.offset.reset=earliest; the default is latest. If the application seeks, never go past an unfinished input.",
         ),
+        Diagnosis::SkippedAtRestart => (
+            "a restart resumes beyond inputs whose outputs were never sent",
+            "Save a position in the source only after the outputs of all inputs up to it have been acknowledged, and resume there. If inputs can share a position, as the rows of one statement do, read them again.",
+        ),
         Diagnosis::CommittedBeforeWork => (
             "inputs are committed before the work is done",
             "Commit an input, or save its position, only after its output has been acknowledged. Switch off auto-commit if records pass through a queue, a buffer or another thread.",

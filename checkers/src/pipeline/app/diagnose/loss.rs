@@ -80,17 +80,37 @@ fn after_acknowledgment(context: &Context<'_>, input: &Input<'_>) -> Option<Diag
 /// Diagnoses an input of which only the sends are visible, because it did not come straight from the input topic.
 fn without_fetch(context: &Context<'_>, input: &Input<'_>) -> Diagnosis {
     let settings = context.facts.header.app.as_ref();
-    let description = settings.and_then(|it| it.input.as_ref());
-    let is_request = description.is_some_and(|it| !it.is_stored_first)
-        && !context.requests.forwarded.contains(&input.id);
+    let description = settings
+        .and_then(|it| it.input.as_ref())
+        .filter(|_| !context.requests.forwarded.contains(&input.id));
+    let is_request = description.is_some_and(|it| !it.is_stored_first);
+    let is_stored = description.is_some_and(|it| it.is_stored_first);
     let sends = context.requests.sends(input.id);
     match sends.last() {
         // The sender of a request may have heard of the failure too late.
         Some(last) if is_request && last.ended_ns > input.op.time => Diagnosis::AcceptedBeforeAck,
         Some(last) if is_given_up(context, last) => Diagnosis::IgnoredDeliveryError,
         None if is_request && context.facts.info.output.is_some() => Diagnosis::AcceptedBeforeAck,
+        None if is_stored && is_passed_after_restart(context, input) => Diagnosis::SkippedAtRestart,
         _ => Diagnosis::Unknown,
     }
+}
+
+/// Returns whether the first process to send the output of a newer input was started again after `input`.
+/// Inputs that were written at the same time have no known order.
+fn is_passed_after_restart(context: &Context<'_>, input: &Input<'_>) -> bool {
+    let (all, processes) = (&context.requests.all, &context.requests.processes);
+    let is_newer = |id: &i64| {
+        let other = context.facts.input(*id);
+        other.is_some_and(|it| it.sent_ns > input.op.time)
+    };
+    let mut later = all[all.partition_point(|it| it.sent_ns < input.op.time)..].iter();
+    let passing =
+        later.find(|it| matches!(&it.call, Call::Produce { ids, .. } if ids.iter().any(is_newer)));
+    passing.is_some_and(|send| {
+        let start_ns = processes[send.process].start_ns;
+        start_ns > input.sent_ns && processes.iter().any(|it| it.end_ns() <= start_ns)
+    })
 }
 
 /// The error is the diagnosis of an input that no responsible process has fetched.

@@ -170,6 +170,23 @@ fn an_application_without_commits_is_diagnosed_from_its_fetches() {
 }
 
 #[test]
+fn a_stored_input_was_skipped_at_a_restart_only_if_no_process_had_passed_it() {
+    for (before, after, expected) in [
+        ("send 1", "kill; start; send 3 4", SkippedAtRestart),
+        ("send 1; kill; start", "send 3 4", SkippedAtRestart),
+        ("send 1", "send 3; kill; start; send 4", Unknown),
+        ("send 1", "send 3 4", Unknown),
+    ] {
+        let input = json!({"unit": "row", "acceptance": "", "is_stored_first": true});
+        let settings = json!({"expect": "at-least-once", "ordered": false, "input": input});
+        let mut run = TestRun::new("app", settings);
+        run.play("start").feed(&[1, 2]).play(before);
+        run.feed(&[3, 4]).play(after);
+        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), [expected], "{after}");
+    }
+}
+
+#[test]
 fn an_input_that_failed_unsent_shares_the_fate_of_one_that_was_sent() {
     for failure in ["fetch 2 3; reset 2", "fetch 2; reject 2; fetch 3"] {
         let mut run = run("at-least-once", "fetch 1; send 1");
