@@ -135,13 +135,13 @@ fn startup_failure_names_the_node_and_quotes_its_log() {
     // Make the broker listen on the wrong port.
     let description = dir.path().join("old.toml");
     let text = std::fs::read_to_string(&description).unwrap();
-    let text = text.replace("{client_port}", "9999") + "\n[limits]\nstart = \"2s\"\n";
+    let text = text.replace("{client_port}", "9999") + "\n[limits]\nstart = \"15s\"\n";
     std::fs::write(description, text).unwrap();
     let output = plimsoll(dir.path(), OLD);
     let message = stderr(&output);
     assert_eq!(output.status.code(), Some(3), "{message}");
     for hint in [
-        "did not start within 2 s",
+        "did not start within 15 s",
         "n1",
         "refused",
         "broker.log",
