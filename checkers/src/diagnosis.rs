@@ -58,7 +58,7 @@ pub enum Diagnosis {
     OvertakenRetry,
     /// One instance made its first attempts in the wrong order.
     SentOutOfOrder,
-    /// A wrong output came from an instance that had taken over the partition.
+    /// A wrong output came from an instance that had taken over the partition, or got it again in a rebalance.
     WrongAfterTakeover,
     /// An output is wrong whose input was held while a dependency had a fault.
     WrongInDependencyFault,

@@ -745,13 +745,20 @@ fn an_output_without_an_id_that_is_wrong_is_neither_lost_nor_duplicated() {
 }
 
 #[test]
-fn a_wrong_output_is_blamed_on_a_restart_only_if_it_came_after_one() {
+fn a_wrong_output_is_blamed_on_a_takeover_only_if_it_came_after_one() {
     let priced =
         |wrong: i64| each(|id| Some(format!("{id} {}", if id == wrong { "none" } else { "ten" })));
     let reference = learn(&priced(0), &priced(0));
-    for (wrong, expected) in [(7, Diagnosis::WrongAfterTakeover), (2, Diagnosis::Unknown)] {
+    for (between, wrong, expected) in [
+        ("kill; start", 7, Diagnosis::WrongAfterTakeover),
+        ("kill; start", 2, Diagnosis::Unknown),
+        ("join", 7, Diagnosis::WrongAfterTakeover),
+        ("join", 2, Diagnosis::Unknown),
+        ("", 7, Diagnosis::Unknown),
+    ] {
         let mut run = run("at-least-once", &reference, &priced(wrong));
-        run.play("start; fetch 1 5; send 2; commit 5; kill; start; fetch 6 10; send 7");
+        run.play("start; join; fetch 1 5; send 2; commit 5");
+        run.play(between).play("fetch 6 10; send 7");
         assert_eq!(run.check().diagnoses[0].diagnosis, expected);
     }
 }

@@ -28,8 +28,8 @@ pub(super) struct Context<'f> {
     newest_finished_ns: BTreeMap<usize, BTreeMap<i64, u64>>,
     /// By process, the sends that the cluster or a fault did not let succeed.
     failed_sends: BTreeMap<usize, Vec<&'f Request>>,
-    /// The process that first fetched from each partition.
-    first_readers: BTreeMap<&'f str, usize>,
+    /// The first fetch from each partition.
+    first_fetches: BTreeMap<&'f str, &'f Request>,
 }
 
 impl<'f> Context<'f> {
@@ -49,7 +49,7 @@ impl<'f> Context<'f> {
             commits_after_sending: false,
             newest_finished_ns: BTreeMap::new(),
             failed_sends: BTreeMap::new(),
-            first_readers: BTreeMap::new(),
+            first_fetches: BTreeMap::new(),
         };
         for id in &context.lost {
             if let [only] = requests.fetches(*id)[..] {
@@ -68,8 +68,7 @@ impl<'f> Context<'f> {
         for request in &requests.all {
             match &request.call {
                 Call::Fetch { partition, .. } => {
-                    let readers = &mut context.first_readers;
-                    readers.entry(partition).or_insert(request.process);
+                    context.first_fetches.entry(partition).or_insert(request);
                 }
                 Call::Produce { acks, .. } if *acks != 0 && context.has_failed(request) => {
                     let failed = context.failed_sends.entry(request.process);
@@ -136,10 +135,15 @@ impl<'f> Context<'f> {
         self.facts.info.keys.map_or(0, |keys| record_key(id, keys))
     }
 
-    /// Returns whether `process` received the partition of `input` after another one had read it.
-    pub fn has_taken_over(&self, process: usize, input: &Input<'_>) -> bool {
-        let first = self.first_readers.get(input.partition);
-        first.is_some_and(|first| *first != process)
+    /// Returns whether the partition of `input` had been read before the process of `request` last got it:
+    /// by another process, or by that one before it joined its group again.
+    pub fn has_taken_over(&self, request: &Request, input: &Input<'_>) -> bool {
+        self.first_fetches
+            .get(input.partition)
+            .is_some_and(|first| {
+                let since = first.ended_ns..=request.sent_ns;
+                first.process != request.process || self.join(request.process, &since).is_some()
+            })
     }
 
     /// Iterates over the sends of `process` that failed in `period`.

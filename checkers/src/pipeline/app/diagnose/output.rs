@@ -95,7 +95,7 @@ pub(super) fn wrong(context: &Context<'_>, input: &Input<'_>) -> Diagnosis {
     if authors.is_empty() {
         authors = context.requests.fetches(input.id);
     }
-    let has_taken_over = |it: &&Request| context.has_taken_over(it.process, input);
+    let has_taken_over = |it: &&Request| context.has_taken_over(it, input);
     if was_held_in_dependency_fault(context, input) {
         Diagnosis::WrongInDependencyFault
     } else if authors.iter().any(has_taken_over) {
