@@ -84,8 +84,7 @@ fn missing_commit(
     transcript: &Transcript,
     violation: &Violation,
 ) -> Option<Inference> {
-    let events = || violation.events(history);
-    let (ack, read) = events().next().zip(events().last())?;
+    let (ack, read) = violation.first_and_last(history)?;
     let mut commits = history.ok_operations(COMMIT);
     let commit = commits.find(|it| it.completion.is_some_and(|op| op.index == ack.index))?;
     let mut offsets = commit_offsets(&commit.invocation.value)?.into_iter();
@@ -114,8 +113,7 @@ fn stale_lookup(
     transcript: &Transcript,
     violation: &Violation,
 ) -> Option<Inference> {
-    let events = || violation.events(history);
-    let (seek, poll) = events().next().zip(events().last())?;
+    let (seek, poll) = violation.first_and_last(history)?;
     let records = poll.value.polled()?.get(violation.key.as_str())?;
     // A member that merely reads past the result has ignored it.
     let is_target = |response: &Response| {
@@ -136,11 +134,10 @@ fn out_of_range(
     transcript: &Transcript,
     violation: &Violation,
 ) -> Option<Inference> {
-    let events = || violation.events(history);
-    let (previous, poll) = events().next().zip(events().last())?;
+    let (previous, poll) = violation.first_and_last(history)?;
     let is_cause = |response: &Response| {
         (previous.time..=poll.time).contains(&response.time_ns)
-            && matches!(response.error, Some((OFFSET_OUT_OF_RANGE, _)))
+            && response.error_code() == Some(OFFSET_OUT_OF_RANGE)
     };
     let (position, _) = requests(transcript, Api::Fetch, &violation.key)
         .filter(|(_, it)| Some(&it.client) == poll.client.as_ref())
@@ -180,7 +177,7 @@ fn last_fetch(
     transcript: &Transcript,
     violation: &Violation,
 ) -> Option<Inference> {
-    let poll = violation.events(history).last()?;
+    let (first, poll) = violation.first_and_last(history)?;
     let is_owner = |it: &Request| Some(&it.client) == poll.client.as_ref();
     transcript.requests.iter().any(is_owner).then_some(())?;
     let polls = history.ops().iter().take_while(|op| op.index <= poll.index);
@@ -189,8 +186,7 @@ fn last_fetch(
         .filter_map(|op| Some(op.value.polled()?.get(violation.key.as_str())?.last()?.0))
         .max();
     // A library may discard what it fetched before a rebalance, a pause or a seek.
-    let first = violation.events(history).next();
-    let from_ns = first.filter(|op| op.f != poll.f).map_or(0, |op| op.time);
+    let from_ns = if first.f == poll.f { 0 } else { first.time };
     let last = requests(transcript, Api::Fetch, &violation.key)
         .filter(|(_, it)| is_owner(it) && (from_ns..=poll.time).contains(&it.sent_ns))
         .filter_map(|(position, it)| Some((position, it.received.as_ref()?)))

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use serde::Deserialize;
 
-use super::transcript::{Api, Request, Transcript};
+use super::transcript::{Api, Request, Response, Transcript};
 use super::violation::Inference;
 use crate::attribution::Mechanism;
 use crate::history::Op;
@@ -43,8 +43,8 @@ pub(super) fn eviction(transcript: &Transcript, events: &[&Op]) -> Option<Infere
 pub(super) fn storm(transcript: &Transcript, events: &[&Op]) -> Option<Inference> {
     let all = requests(transcript, events.first()?.time..=events.last()?.time);
     let is_fenced = |it: &Request| {
-        let error = it.received.as_ref().and_then(|it| it.error.as_ref());
-        error.is_some_and(|(code, _)| FENCING_ERRORS.contains(code))
+        let code = it.received.as_ref().and_then(Response::error_code);
+        code.is_some_and(|it| FENCING_ERRORS.contains(&it))
     };
     find(&all, Mechanism::LeftGroup, is_leave)
         .or_else(|| find(&all, Mechanism::FencedMember, is_fenced))

@@ -41,8 +41,10 @@ impl<'a> Attempt<'a> {
     /// Returns whether the client got a response that it may report as a success.
     fn is_acknowledged(&self) -> bool {
         let is_success = |response: &Response| {
-            let code = response.error.as_ref().map(|(code, _)| *code);
-            matches!(code, None | Some(DUPLICATE_SEQUENCE_NUMBER))
+            matches!(
+                response.error_code(),
+                None | Some(DUPLICATE_SEQUENCE_NUMBER)
+            )
         };
         self.request.received.as_ref().is_some_and(is_success)
     }

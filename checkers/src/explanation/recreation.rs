@@ -39,7 +39,7 @@ fn answered<'a>(
 }
 
 fn error_code(request: &Request) -> Option<i16> {
-    Some(request.response.as_ref()?.error.as_ref()?.0)
+    request.response.as_ref()?.error_code()
 }
 
 /// Compares the attempts of the last send with the last write that the deleted topic accepted.
@@ -68,8 +68,7 @@ fn unknown_epoch(
     transcript: &Transcript,
     violation: &Violation,
 ) -> Option<Inference> {
-    let events = || violation.events(history);
-    let (first, poll) = events().next().zip(events().last())?;
+    let (first, poll) = violation.first_and_last(history)?;
     let period = first.time.midpoint(poll.time)..=poll.time;
     let is_read = |it: &Request| {
         [Api::Fetch, Api::ListOffsets, Api::OffsetForLeaderEpoch].contains(&it.api)

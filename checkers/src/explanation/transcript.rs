@@ -104,6 +104,13 @@ pub struct Fields {
     pub acks: Option<i16>,
 }
 
+impl Response {
+    /// Returns Kafka's error code, unless it reports success.
+    pub(super) fn error_code(&self) -> Option<i16> {
+        self.error.as_ref().map(|(code, _)| *code)
+    }
+}
+
 impl Request {
     /// Returns whether the broker responded without an error.
     pub(super) fn is_accepted(&self) -> bool {

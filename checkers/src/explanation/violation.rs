@@ -33,6 +33,11 @@ impl Violation {
         let find = |index: &u64| ops.get(ops.binary_search_by_key(index, |op| op.index).ok()?);
         self.ops.iter().filter_map(find)
     }
+
+    /// Returns the first and the last of its events, which may be the same one.
+    pub(super) fn first_and_last<'h>(&self, history: &'h History) -> Option<(&'h Op, &'h Op)> {
+        self.events(history).next().zip(self.events(history).last())
+    }
 }
 
 impl From<&EvaluatedFinding> for Violation {
