@@ -19,7 +19,7 @@ pub(super) fn find(history: &History) -> Option<Violation> {
         values: Vec::new(),
         ops: vec![end.index],
         time_ns: end.time,
-        message: format!("No fault was left and writes succeeded, but {reason}."),
+        message: format!("The scenario gave up on the consumers: {reason}."),
         attribution: Component::Unknown
             .because("A library and a coordinator can both stall consumers.")
             .through(mechanism(history, end)),
