@@ -209,8 +209,11 @@ impl<'a> Shared<'a> {
         since_ns: u64,
         read: &Op,
     ) -> Option<Anomaly> {
-        let is_known = self.settings.commit != CommitMode::Auto && !self.was_deleted(key);
-        if !is_known || (self.commits).may_hold(key, offset, self.stale(since_ns, read), read) {
+        if self.settings.commit == CommitMode::Auto {
+            return self.check_automatic(key, offset, since_ns, read);
+        }
+        let stale_ns = self.stale(since_ns, read);
+        if self.was_deleted(key) || self.commits.may_hold(key, offset, stale_ns, read) {
             return None;
         }
         let last = self.commits.last_acked(key, since_ns);
@@ -220,12 +223,7 @@ impl<'a> Shared<'a> {
             let (name, time) = (member(it.invocation), at(it.invocation));
             format!("{name} had committed {} at {time}", it.offset)
         });
-        let message = format!(
-            "At {}, {} found the committed offset of {key} to be {}, although {expected}.",
-            at(read),
-            read.client.as_deref().unwrap_or("the harness"),
-            offset.map_or("absent".to_owned(), |it| it.to_string())
-        );
+        let message = describe_committed(key, offset, read, &expected);
         let events = last.and_then(|it| it.ack).into_iter().chain([read]);
         let finding = Anomaly::from_events(WRONG_COMMITTED, message, events).with_key(key);
         Some(match is_reordered {
@@ -236,8 +234,7 @@ impl<'a> Shared<'a> {
         })
     }
 
-    /// Like [`Self::check_committed`] for auto-commit, once the positions of all members are known. A
-    /// seek can lower the offset, but it must neither vanish nor pass every position.
+    /// A seek can lower the offset that auto-commit wrote, but it must neither vanish nor pass every position.
     fn check_automatic(
         &self,
         key: &str,
@@ -245,23 +242,21 @@ impl<'a> Shared<'a> {
         since_ns: u64,
         read: &Op,
     ) -> Option<Anomaly> {
+        // Only the harness's readings are checked once the positions of all members are known.
+        if read.client.is_some() || !self.has_stable_offsets(key) {
+            return None;
+        }
         let earlier = self.reading(key, self.stale(since_ns, read)).map(|it| it.1);
-        let (problem, evidence, mechanism) = match offset {
-            None => {
-                let problem = format!("absent, although it had been {}", earlier?);
-                (problem, LOST_EVIDENCE, None)
-            }
+        let (expected, evidence, mechanism) = match offset {
+            None => (format!("it had been {}", earlier?), LOST_EVIDENCE, None),
             Some(_) if offset <= earlier => return None,
             Some(offset) if self.allows_automatic(key, since_ns, offset, read) => return None,
-            Some(offset) => {
-                let problem = format!("{offset}, although no member had reached that position");
-                (problem, AHEAD_EVIDENCE, Some(Mechanism::NeverDelivered))
+            Some(_) => {
+                let expected = "no member had reached that position".to_owned();
+                (expected, AHEAD_EVIDENCE, Some(Mechanism::NeverDelivered))
             }
         };
-        let message = format!(
-            "At {}, the harness found the committed offset of {key} to be {problem}.",
-            at(read)
-        );
+        let message = describe_committed(key, offset, read, &expected);
         let finding = Anomaly::from_events(WRONG_COMMITTED, message, [read])
             .with_key(key)
             .attributed_to(Component::Unknown, evidence);
@@ -273,10 +268,7 @@ impl<'a> Shared<'a> {
         let first = |key: &String| {
             self.facts.commits.iter().find_map(|read| {
                 let offset = Some(*read.offsets.get(key)?).filter(|it| *it >= 0);
-                match self.settings.commit == CommitMode::Auto && self.has_stable_offsets(key) {
-                    true => self.check_automatic(key, offset, read.start_ns, read.op),
-                    false => self.check_committed(key, offset, read.start_ns, read.op),
-                }
+                self.check_committed(key, offset, read.start_ns, read.op)
             })
         };
         self.facts.header.topics.keys().filter_map(first).collect()
@@ -316,4 +308,14 @@ impl<'a> Shared<'a> {
         let is_overdue = span_ns / MILLISECOND_NS >= self.settings.assignment_limit_ms;
         (is_overdue && acks.len() >= ACKS_MIN).then_some(span_ns / SECOND_NS)
     }
+}
+
+/// Describes a `read` of the committed offset that contradicts what was `expected`.
+fn describe_committed(key: &str, offset: Option<i64>, read: &Op, expected: &str) -> String {
+    format!(
+        "At {}, {} found the committed offset of {key} to be {}, although {expected}.",
+        at(read),
+        read.client.as_deref().unwrap_or("the harness"),
+        offset.map_or("absent".to_owned(), |it| it.to_string())
+    )
 }
