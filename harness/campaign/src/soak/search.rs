@@ -59,15 +59,13 @@ pub fn run_options(dir: &SoakDir, interrupted: &AtomicBool) -> anyhow::Result<Ov
 impl<'a> Search<'a> {
     pub fn new(dir: &'a SoakDir, given: &'a Overrides) -> anyhow::Result<Self> {
         std::fs::create_dir_all(dir.path().join(super::retention::SCENARIOS))?;
-        let spec = plimsoll_clusters::resolve(given)?;
-        // A client that the user did not name can change from run to run.
-        let named = given.contains(Key::Client).then(|| spec.options());
         let generator = Generator::new(given, dir.manifest.header.shard)?;
+        let library = generator.library_options().and_then(consumer_features);
         Ok(Self {
             dir,
             given,
             order: RunOrder::new(dir.manifest.seed, std::iter::empty()),
-            generator: generator.for_library(named.and_then(consumer_features)),
+            generator: generator.for_library(library),
             triaged: BTreeSet::new(),
             is_triaging: false,
         })

@@ -22,7 +22,7 @@ mod theme;
 
 use std::cmp::Reverse;
 
-use plimsoll_spec::options::Overrides;
+use plimsoll_spec::options::{Options, Overrides};
 use plimsoll_workloads::clients::library::Ready;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
@@ -76,6 +76,11 @@ impl Generator {
             themes,
             own_themes,
         })
+    }
+
+    /// Returns the resolved options if the user named a library. Any other client can change from run to run.
+    pub fn library_options(&self) -> Option<&Options> {
+        self.subject.names_client().then_some(&self.subject.options)
     }
 
     /// Leaves out the settings that need a feature which `library` lacks.

@@ -54,7 +54,7 @@ const KIND_SHARE: f64 = 0.6;
 /// The system under test, with the options that the user gave.
 pub struct Subject {
     given: Overrides,
-    options: Options,
+    pub options: Options,
     is_discovered: bool,
     has_leaders: bool,
     /// What the user's library says that it supports, if it was asked.
