@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers::Component;
 use plimsoll_checkers::explanation::Explanation;
+use plimsoll_run::Situation;
 
 pub use self::page::write_pages;
 pub use self::replay::already_tested;
@@ -51,9 +52,12 @@ impl Finding {
         self.known_bug().is_some()
     }
 
-    /// Returns whether it is what replication without fsync risks by design, which is not worth minutes of shrinking.
+    /// Returns whether the settings permit its loss and several nodes were seen to lose data. Replication
+    /// without fsync risks that by design, so it is not worth minutes of shrinking.
     pub fn is_by_design(&self) -> bool {
-        signature::anomaly(&self.signature) == signature::SEVERAL_NODES_LOSS
+        let situations = &self.first.situations;
+        self.first.status == RunStatus::PermittedLoss
+            && situations.contains(&Situation::SeveralNodesLostData)
     }
 
     pub fn known_bug(&self) -> Option<&'static KnownBug> {
@@ -218,14 +222,20 @@ mod tests {
 
     #[test]
     fn only_a_permitted_loss_on_several_nodes_is_by_design() {
-        for (signature, expected) in [
-            ("permitted-loss-several-nodes.log.power-loss", true),
-            ("permitted-loss-one-node.log.power-loss", false),
-            ("lost-write.log.unclassified.power-loss", false),
+        use Situation::{PowerLoss, SeveralNodesLostData};
+        for (status, situation, expected) in [
+            (RunStatus::PermittedLoss, SeveralNodesLostData, true),
+            (RunStatus::PermittedLoss, PowerLoss, false),
+            (RunStatus::Invalid, SeveralNodesLostData, false),
+            (RunStatus::Unknown, SeveralNodesLostData, false),
         ] {
             let mut findings = Findings::default();
-            findings.add(&run(&[signature]));
-            assert_eq!(findings.0[0].is_by_design(), expected, "{signature}");
+            findings.add(&Record {
+                status,
+                situations: [situation].into(),
+                ..run(&["any.log.power-loss"])
+            });
+            assert_eq!(findings.0[0].is_by_design(), expected, "{status:?}");
         }
     }
 
