@@ -1,6 +1,6 @@
 //! Keeps the latest requests of a client library and their responses in memory.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
@@ -39,20 +39,52 @@ struct Entries {
     latest: VecDeque<Entry>,
     dropped: usize,
     has_undecoded: bool,
+    /// By partition, the records of the latest entries that may have reached a broker.
+    forwarded: BTreeMap<Option<String>, BTreeSet<i64>>,
 }
 
 impl Entries {
     fn push(&mut self, entry: Entry) -> usize {
         if self.latest.len() == ENTRIES_MAX {
-            self.latest.pop_front();
-            self.dropped += 1;
+            self.drop_oldest();
         }
         self.latest.push_back(entry);
         self.dropped + self.latest.len() - 1
     }
 
+    fn drop_oldest(&mut self) {
+        self.dropped += 1;
+        if let Some(oldest) = self.latest.pop_front()
+            && let Some(forwarded) = self.forwarded.get_mut(&oldest.partition)
+        {
+            for value in &oldest.fields.values {
+                forwarded.remove(value);
+            }
+        }
+    }
+
     fn get(&mut self, number: usize) -> Option<&mut Entry> {
         self.latest.get_mut(number.checked_sub(self.dropped)?)
+    }
+
+    fn forward(&mut self, number: usize) {
+        let Some(entry) = self.get(number) else {
+            return;
+        };
+        entry.is_forwarded = true;
+        let (partition, values) = (entry.partition.clone(), entry.fields.values.clone());
+        self.forwarded.entry(partition).or_default().extend(values);
+    }
+
+    /// Returns whether one of the entry's records has been forwarded.
+    fn has_forwarded_record(&self, number: usize) -> bool {
+        let position = number.checked_sub(self.dropped);
+        let Some(entry) = position.and_then(|it| self.latest.get(it)) else {
+            return false;
+        };
+        let mut values = entry.fields.values.iter();
+        let forwarded = self.forwarded.get(&entry.partition);
+        forwarded.is_some_and(|all| values.any(|it| all.contains(it)))
     }
 }
 
@@ -133,20 +165,17 @@ impl OpenEntries {
     /// Notes that the request may reach the broker.
     pub fn forwarded(&mut self) {
         self.common.is_forwarded = true;
-        self.update(None, |entry| entry.is_forwarded = true);
+        let mut entries = lock(&self.transcriber.entries);
+        for (_, number) in &self.numbers {
+            entries.forward(*number);
+        }
     }
 
     /// Returns whether a broker may have received one of its records in an earlier request.
     pub fn is_retry(&self) -> bool {
         let entries = lock(&self.transcriber.entries);
-        let entry = |number: usize| entries.latest.get(number.checked_sub(entries.dropped)?);
-        let mut parts = self.numbers.iter().filter_map(|it| entry(it.1));
-        parts.any(|own| {
-            let all = entries.latest.iter();
-            let earlier = all.filter(|it| it.is_forwarded && it.partition == own.partition);
-            let mut values = earlier.flat_map(|it| &it.fields.values);
-            values.any(|it| own.fields.values.contains(it))
-        })
+        let mut numbers = self.numbers.iter();
+        numbers.any(|(_, number)| entries.has_forwarded_record(*number))
     }
 
     /// Notes the response of the broker.
