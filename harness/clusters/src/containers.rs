@@ -241,7 +241,7 @@ impl Cluster for Containers {
         _: &Effective<'_>,
         execution: Execution<'_>,
     ) -> anyhow::Result<RunOutcome> {
-        self.live.execute(&self.info.layout, None, execution)
+        self.live.execute(&self.info, None, execution)
     }
 
     fn save_evidence(&mut self, _: &Effective<'_>, dir: &RunDir) -> anyhow::Result<()> {

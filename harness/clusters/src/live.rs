@@ -3,10 +3,11 @@
 use std::sync::mpsc::Receiver;
 
 use anyhow::Context;
-use plimsoll_checkers::history::Op;
+use plimsoll_checkers::history::events::HarnessFailed;
+use plimsoll_checkers::history::{Observation, Op};
 use plimsoll_engine::exit::{StartFailure, error_chain};
-use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::runner::real::{self, ClientNetwork};
+use plimsoll_engine::runner::{HarnessError, RunOutcome};
 use plimsoll_engine::session::{Driver, Side};
 use plimsoll_engine::system::{Layout, NodeSet, RunningNodes};
 use plimsoll_engine::usage::UsageError;
@@ -19,7 +20,7 @@ use crate::cluster::Execution;
 use crate::effective::Effective;
 use crate::info::ClusterInfo;
 use crate::preflight::preflight;
-use crate::proxy::{HostProxy, Proxy};
+use crate::proxy::{HostProxy, PortMirrors, Proxy};
 
 /// Real nodes, and the nemeses of the current test. Dropping it stops the nodes that it started.
 #[derive(Default)]
@@ -98,7 +99,7 @@ impl LiveNodes {
 
     pub fn execute(
         &mut self,
-        layout: &Layout,
+        info: &ClusterInfo,
         lab: Option<&Lab>,
         execution: Execution<'_>,
     ) -> anyhow::Result<RunOutcome> {
@@ -108,8 +109,8 @@ impl LiveNodes {
             ..
         } = execution;
         nemeses.append(&mut self.nemeses);
-        let network = lab.map(|lab| client_network(workload.session.as_ref(), layout, lab));
-        Ok(real::run(real::Run {
+        let network = lab.map(|lab| client_network(workload.session.as_ref(), &info.layout, lab));
+        let mut outcome = real::run(real::Run {
             session: workload.session,
             nodes: self.nodes()?,
             nemesis: Box::new(CompositeNemesis::new(nemeses)),
@@ -121,7 +122,25 @@ impl LiveNodes {
             live: execution.live,
             start: execution.start,
             watcher: execution.watcher,
-        })?)
+        })?;
+        check_proxies(info, &mut outcome);
+        Ok(outcome)
+    }
+}
+
+/// Records the loss of a proxy's port as a harness failure, because it looks like a broker's outage.
+fn check_proxies(info: &ClusterInfo, outcome: &mut RunOutcome) {
+    let ports = info.proxy.iter().map(|it| &it.ports);
+    let mut ports = ports.chain(info.host_proxy.iter().map(|it| &it.ports));
+    if let Some(reason) = ports.find_map(PortMirrors::failure)
+        && outcome.failure.is_none()
+    {
+        let failed = HarnessFailed {
+            reason: reason.to_owned(),
+        };
+        // The recorder raises the time to that of the last operation.
+        outcome.recorder.record(&mut failed.to_op(), 0);
+        outcome.failure = Some(HarnessError(failed.reason));
     }
 }
 

@@ -220,7 +220,7 @@ impl Cluster for Existing {
         let (sender, observations) = channel();
         self.live.observations = Some(observations);
         let monitor = monitor.spawn(start, sender, warn)?;
-        let mut outcome = self.live.execute(&self.info.layout, None, execution)?;
+        let mut outcome = self.live.execute(&self.info, None, execution)?;
         if outcome.is_complete() {
             monitor.finish()?;
         }

@@ -177,7 +177,7 @@ impl Cluster for Processes {
     ) -> anyhow::Result<RunOutcome> {
         let mut outcome = self
             .live
-            .execute(&self.info.layout, self.lab.as_ref(), execution)?;
+            .execute(&self.info, self.lab.as_ref(), execution)?;
         if let Some(lab) = &self.lab {
             lab::check_switch(lab, &mut outcome);
         }

@@ -61,6 +61,8 @@ pub struct Proxy {
     rules: Rules,
     leaders: LeaderHistory,
     tracer: Tracer,
+    /// The ports of all namespaces.
+    pub(crate) ports: PortMirrors,
     /// A thread ends when its sender is dropped.
     threads: Vec<oneshot::Sender<()>>,
 }
@@ -84,6 +86,7 @@ impl Proxy {
             rules: Rules::default(),
             leaders: LeaderHistory::default(),
             tracer: Tracer::default(),
+            ports: PortMirrors::default(),
             threads: Vec::new(),
         };
         if namespaces.is_empty() {
@@ -135,7 +138,6 @@ impl Proxy {
         let (port, listeners) = socket::bind(&self.layout, self.port)?;
         self.port = port;
         let endpoints = Endpoints::new(&self.layout, port).advertised_as(brokers, broker_port);
-        let mut mirrors = PortMirrors::default();
         let nodes = brokers.nodes.iter().zip(listeners);
         for (node, listener) in nodes.filter(|(node, _)| node.is_broker) {
             let tap = Tap {
@@ -150,7 +152,7 @@ impl Proxy {
             };
             let (broker, endpoints) = (node.socket(broker_port), endpoints.clone());
             let serve = move |it| serve(it, broker, endpoints.clone(), tap.clone());
-            runtime.spawn(mirrors.add(listener, broker, serve));
+            runtime.spawn(self.ports.add(listener, broker, serve));
         }
         self.threads.push(spawn(runtime)?);
         Ok(())

@@ -6,6 +6,7 @@
 use std::io::{self, ErrorKind};
 use std::net::{SocketAddr, TcpListener};
 use std::os::fd::AsRawFd;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use nix::sys::socket::{Backlog, Shutdown, listen, shutdown};
@@ -26,12 +27,20 @@ type Refresh = oneshot::Sender<()>;
 
 /// Controls the ports of a proxy.
 #[derive(Clone, Default)]
-pub struct PortMirrors(Vec<UnboundedSender<Refresh>>);
+pub struct PortMirrors {
+    ports: Vec<UnboundedSender<Refresh>>,
+    failure: Arc<OnceLock<String>>,
+}
 
 impl PortMirrors {
+    /// Describes the first port that was lost for good. Its clients then fail through no fault of theirs.
+    pub(crate) fn failure(&self) -> Option<&str> {
+        self.failure.get().map(String::as_str)
+    }
+
     /// Waits until the port of every broker that has already died refuses connections.
     pub async fn refresh(&self) {
-        for port in &self.0 {
+        for port in &self.ports {
             let (refresh, done) = oneshot::channel();
             // Both calls fail when the request is dropped, which is the response.
             let _ = port.send(refresh);
@@ -47,10 +56,13 @@ impl PortMirrors {
         serve: S,
     ) -> impl Future<Output = ()> + use<F, S> {
         let (sender, requests) = unbounded_channel();
-        self.0.push(sender);
+        self.ports.push(sender);
+        let failure = Arc::clone(&self.failure);
         async move {
             if let Err(error) = mirror(port, broker, requests, serve).await {
-                say!("plimsoll: clients can no longer reach the broker at {broker}: {error}");
+                failure.get_or_init(|| {
+                    format!("the proxy lost its port for the broker at {broker}: {error}")
+                });
             }
         }
     }

@@ -278,6 +278,20 @@ fn connections_are_refused_while_the_broker_is_down() {
     wait_for(|| connect().ok());
     let link = fixture.connect();
     link.forward(&produce(1, -1));
+    assert_eq!(fixture.proxy.ports.failure(), None);
+}
+
+#[test]
+fn a_port_that_cannot_be_reopened_is_a_failure() {
+    use std::os::fd::AsRawFd;
+
+    use nix::sys::socket::{Backlog, Shutdown, listen, shutdown};
+
+    let fixture = Fixture::new(RequestAction::ErrorResponse, |_| {});
+    shutdown(fixture.broker.as_raw_fd(), Shutdown::Read).unwrap();
+    let _rival = wait_for(|| TcpListener::bind(fixture.addr()).ok());
+    listen(&fixture.broker, Backlog::MAXCONN).unwrap();
+    wait_for(|| fixture.proxy.ports.failure());
 }
 
 #[test]
