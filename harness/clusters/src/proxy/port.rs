@@ -9,18 +9,21 @@ use std::os::fd::AsRawFd;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use nix::sys::socket::{Backlog, Shutdown, listen, shutdown};
+use nix::sys::socket::{Backlog, Shutdown, listen, setsockopt, shutdown, sockopt};
 use tokio::io::AsyncReadExt;
+use tokio::net::TcpStream;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
-use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
+use tokio::time::{MissedTickBehavior, interval, sleep};
 
 use super::socket::connect;
 
 /// The shortest time between two connections to a broker.
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
-/// The longest wait for one connection to open or close. A network fault can hide either.
+/// The longest wait for one connection to open.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The time between two keepalive packets on an idle connection.
+const KEEPALIVE_SECONDS: u32 = 1;
 
 /// A request for a new probe of the broker. It is dropped once the port reflects the result.
 type Refresh = oneshot::Sender<()>;
@@ -79,7 +82,7 @@ async fn mirror<F: Future<Output = ()>>(
         // Tokio would take the socket for closed forever, so it gets a copy that it drops first.
         let refresh = tokio::select! {
             () = serve(port.try_clone()?.try_into()?) => return Ok(()),
-            refresh = until_down(broker, &mut requests) => refresh,
+            refresh = until_down(broker, &mut requests) => refresh?,
         };
         shutdown(port.as_raw_fd(), Shutdown::Read)?;
         drop(refresh);
@@ -96,7 +99,7 @@ async fn mirror<F: Future<Output = ()>>(
 async fn until_down(
     broker: SocketAddr,
     requests: &mut UnboundedReceiver<Refresh>,
-) -> Option<Refresh> {
+) -> io::Result<Option<Refresh>> {
     let mut probes = interval(PROBE_INTERVAL);
     probes.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut refresh = None;
@@ -105,15 +108,27 @@ async fn until_down(
         let probe = connect(broker, PROBE_TIMEOUT).await.map_err(|it| it.kind());
         // The address of a killed container is gone.
         if let Err(ErrorKind::ConnectionRefused | ErrorKind::HostUnreachable) = probe {
-            return refresh;
+            return Ok(refresh);
         }
         drop(refresh);
         refresh = match probe {
-            Ok(mut idle) => tokio::select! {
-                _ = timeout(PROBE_TIMEOUT, idle.read_u8()) => None,
-                Some(request) = requests.recv() => Some(request),
-            },
+            Ok(mut idle) => {
+                keep_alive(&idle)?;
+                tokio::select! {
+                    _ = idle.read_u8() => None,
+                    Some(request) = requests.recv() => Some(request),
+                }
+            }
             Err(_) => requests.try_recv().ok(),
         };
     }
+}
+
+/// Makes `idle` fail if a network fault hides its end. Connecting again and again would show that too,
+/// but would fill the listen backlog of a paused broker.
+fn keep_alive(idle: &TcpStream) -> nix::Result<()> {
+    setsockopt(idle, sockopt::TcpKeepIdle, &KEEPALIVE_SECONDS)?;
+    setsockopt(idle, sockopt::TcpKeepInterval, &KEEPALIVE_SECONDS)?;
+    setsockopt(idle, sockopt::TcpKeepCount, &1)?;
+    setsockopt(idle, sockopt::KeepAlive, &true)
 }
