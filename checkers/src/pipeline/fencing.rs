@@ -3,11 +3,9 @@
 //! `FENCED_LEADER_EPOCH` says that the partition has a newer epoch, and a correct client may wait until
 //! its metadata shows it (KIP-320). If a fault made the error up, only a later election ends that wait.
 
-use serde::Deserialize;
-
 use super::facts::Facts;
 use crate::history::events::{
-    FaultPlan, NodePoll, NodeStart, ScenarioIncomplete, StepDone, StepOutcome,
+    FaultEvent, FaultPhase, NodePoll, NodeStart, Rejection, ScenarioIncomplete,
 };
 use crate::models::Anomaly;
 
@@ -15,18 +13,13 @@ use crate::models::Anomaly;
 pub(crate) const FENCED_COUNT: &str = "fenced_count";
 const ERROR: &str = "FENCED_LEADER_EPOCH";
 
-/// The part of a planned fault that says which error it returns.
-#[derive(Deserialize)]
-struct Rejection {
-    error: String,
-    /// Empty for all partitions.
-    #[serde(default)]
-    partitions: Vec<i32>,
-}
-
-/// Leaves a finding about a `stall` undecided if its client may have been waiting for an epoch.
+/// Leaves a finding about a `stall` undecided if its member may have been waiting for an epoch. The first
+/// event of the finding must be one of that member.
 pub(super) fn excuse(facts: &Facts<'_>, stall: Anomaly) -> Anomaly {
-    match reason(facts, stall.key.as_deref(), stall.time_ns) {
+    let mut ops = facts.history.ops().iter();
+    let first = ops.find(|op| stall.ops.first() == Some(&op.index));
+    let member = first.and_then(|op| op.client.as_deref());
+    match reason(facts, member, stall.key.as_deref(), stall.time_ns) {
         Some(reason) => Anomaly {
             permitted_because: Some(reason),
             is_permission_unproven: true,
@@ -41,38 +34,48 @@ pub(super) fn explain_timeout(facts: &Facts<'_>) -> Option<String> {
     let mut ends = facts.history.observations::<ScenarioIncomplete>();
     let is_undrained = facts.drain.is_some() && !facts.drained;
     (is_undrained || ends.any(|(_, it)| it.is_consumer_stall)).then_some(())?;
-    reason(facts, None, u64::MAX)
+    reason(facts, None, None, u64::MAX)
 }
 
-/// Says that the partition `key`, or else any input, is fenced at `now_ns`, if it is.
-fn reason(facts: &Facts<'_>, key: Option<&str>, now_ns: u64) -> Option<String> {
+/// Says that `member` is fenced from the partition `key` at `now_ns`, if it is. `None` stands for any
+/// member or any input.
+fn reason(
+    facts: &Facts<'_>,
+    member: Option<&str>,
+    key: Option<&str>,
+    now_ns: u64,
+) -> Option<String> {
     let keys = facts.header.topics.keys().map(String::as_str);
     let inputs = keys.filter(|it| key.is_none() && facts.info.is_input(it));
-    let fenced = inputs.chain(key).find(|it| is_fenced(facts, it, now_ns))?;
+    let fenced = inputs
+        .chain(key)
+        .find(|it| is_fenced(facts, member, it, now_ns))?;
     Some(format!(
         "a fault returned {ERROR}, and no newer epoch of {fenced} was observed after its heal, so a correct client may still be waiting for one (KIP-320)"
     ))
 }
 
-fn is_fenced(facts: &Facts<'_>, key: &str, now_ns: u64) -> bool {
-    let mut steps = facts.history.observations::<StepDone>();
-    steps.any(|(_, step)| match step.outcome {
-        StepOutcome::Injected { inject } if fences(&inject, key) => {
-            let hit = facts.faults.iter().find(|it| it.id == inject.id);
-            // Only the first hit has a time, so the last may be as late as the heal.
-            hit.is_some_and(|it| {
-                it.from_ns <= now_ns && !has_new_epoch(facts, key, it.end_ns(), now_ns)
-            })
+fn is_fenced(facts: &Facts<'_>, member: Option<&str>, key: &str, now_ns: u64) -> bool {
+    let events = facts.history.ops().iter().filter_map(FaultEvent::from_op);
+    let has_fenced = |event: &FaultEvent| match &event.phase {
+        FaultPhase::Healed { rejections, .. } => {
+            rejections.iter().any(|it| fences(it, member, key))
         }
         _ => false,
-    })
+    };
+    events
+        .filter(has_fenced)
+        .filter_map(|event| facts.faults.iter().find(|it| it.id == event.id))
+        // Only the first hit has a time, so the last may be as late as the heal.
+        .any(|it| it.from_ns <= now_ns && !has_new_epoch(facts, key, it.end_ns(), now_ns))
 }
 
-fn fences(plan: &FaultPlan, key: &str) -> bool {
+fn fences(rejection: &Rejection, member: Option<&str>, key: &str) -> bool {
+    let clients = rejection.client.as_deref().zip(member);
     let is_selected = |number: &i32| key.ends_with(&format!("-{number}"));
-    Rejection::deserialize(&plan.fault).is_ok_and(|it| {
-        it.error == ERROR && (it.partitions.is_empty() || it.partitions.iter().any(is_selected))
-    })
+    rejection.error == ERROR
+        && clients.is_none_or(|(rejected, stalled)| rejected == stalled)
+        && (rejection.partitions.is_empty() || rejection.partitions.iter().any(is_selected))
 }
 
 fn has_new_epoch(facts: &Facts<'_>, key: &str, since_ns: u64, now_ns: u64) -> bool {

@@ -95,12 +95,22 @@ impl TestRun {
         self
     }
 
-    /// Records a step that returns `error` for the partition with this number, and its heal.
-    pub fn reject(&mut self, error: &str, partition: i32) -> &mut Self {
-        let fault = json!({"error": error, "partitions": [partition]});
-        let step = json!({"step": "1", "inject": {"id": self.ops.len() + 1, "fault": fault}});
-        self.push(Op::new(Process::Nemesis, OpType::Info, "step", step.into()))
-            .fault("reject-request", "app-1")
+    /// Records a fault that returns `error` to `client` for the partition with this number, and its heal.
+    pub fn reject(&mut self, client: Option<&str>, error: &str, partition: i32) -> &mut Self {
+        let id = self.ops.len();
+        let rejection = json!({"client": client, "error": error, "partitions": [partition]});
+        for value in [
+            json!({"id": id, "phase": "installed", "targets": ["app-1"]}),
+            json!({"id": id, "phase": "healed", "targets": ["app-1"], "rejections": [rejection]}),
+        ] {
+            self.push(Op::new(
+                Process::Nemesis,
+                OpType::Info,
+                "reject-request",
+                value.into(),
+            ));
+        }
+        self
     }
 
     /// Records that the input has this leader epoch.

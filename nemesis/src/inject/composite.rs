@@ -72,6 +72,7 @@ impl Nemesis for CompositeNemesis {
             healed.links.extend(report.links);
             healed.requests.extend(report.requests);
             healed.applied_late += report.applied_late;
+            healed.rejections.extend(report.rejections);
         }
         Ok(healed)
     }
@@ -80,6 +81,8 @@ impl Nemesis for CompositeNemesis {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::faults::ErrorCode;
+    use crate::inject::Rejection;
 
     struct Reporting(HealReport);
 
@@ -108,6 +111,11 @@ mod tests {
             links: Vec::new(),
             requests: vec!["Produce".to_owned()],
             applied_late: 2,
+            rejections: vec![Rejection {
+                client: None,
+                error: ErrorCode::FencedLeaderEpoch,
+                partitions: Vec::new(),
+            }],
         };
         let mut nemesis = CompositeNemesis::new(vec![
             Box::new(Reporting(report.clone())),

@@ -35,7 +35,7 @@ pub use fabric::usable_fabric;
 pub use impairment::ImpairmentNemesis;
 pub use kill::KillNemesis;
 pub use link_map::LinkMap;
-pub use nemesis::{HealReport, ImpairedLink, Injection, Nemesis, VerifiedFault};
+pub use nemesis::{HealReport, ImpairedLink, Injection, Nemesis, Rejection, VerifiedFault};
 pub use nftables::Nftables;
 pub use overlay::OverlayFaults;
 pub use partition::PartitionNemesis;

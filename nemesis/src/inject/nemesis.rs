@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::error::InjectError;
 use super::target::Targets;
-use crate::faults::{ClusterView, Fault, FaultKind, NodePair};
+use crate::faults::{ClusterView, ErrorCode, Fault, FaultKind, NodePair};
 use crate::schedule::PlannedFault;
 use crate::switch::PacketCounts;
 
@@ -89,6 +89,19 @@ pub struct HealReport {
     pub requests: Vec<String>,
     /// The number of held requests that a broker accepted after their planned release.
     pub applied_late: u64,
+    /// The distinct errors with which it rejected requests.
+    pub rejections: Vec<Rejection>,
+}
+
+/// An error that a fault returned to one client instead of applying its requests.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rejection {
+    /// The client's network namespace. `None` outside a lab, where clients cannot be told apart.
+    pub client: Option<String>,
+    /// The error.
+    pub error: ErrorCode,
+    /// The numbers of the partitions that the fault selects. Empty for all.
+    pub partitions: Vec<i32>,
 }
 
 /// Statistics for one impaired link.

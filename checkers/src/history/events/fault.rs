@@ -54,7 +54,21 @@ pub enum FaultPhase {
         requests: Vec<String>,
         /// The number of held requests that a broker accepted after their planned release.
         applied_late: u64,
+        /// The distinct errors with which it rejected requests.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        rejections: Vec<Rejection>,
     },
+}
+
+/// An error that a fault returned to one client instead of applying its requests.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rejection {
+    /// The client, such as `app-1`. `None` if clients could not be told apart.
+    pub client: Option<String>,
+    /// Kafka's name of the error, such as `FENCED_LEADER_EPOCH`.
+    pub error: String,
+    /// The numbers of the partitions that the fault selects. Empty for all.
+    pub partitions: Vec<i32>,
 }
 
 /// How a fault was aimed, and what its verification found.

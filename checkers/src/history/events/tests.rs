@@ -73,6 +73,7 @@ fn text_never_overrides_a_recorded_fact() {
             links: Vec::new(),
             requests: vec!["released as planned; the broker accepted it".to_owned()],
             applied_late: 0,
+            rejections: Vec::new(),
         },
     ];
     for phase in phases {

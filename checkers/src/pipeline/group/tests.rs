@@ -441,7 +441,10 @@ fn a_fenced_owner_may_wait_until_a_newer_epoch_is_observed() {
         ("UNKNOWN_LEADER_EPOCH", 0, 3, Validity::Invalid),
     ] {
         let mut run = start("after");
-        run.0.epoch(3).reject(error, partition).epoch(epoch);
+        run.0
+            .epoch(3)
+            .reject(Some(A), error, partition)
+            .epoch(epoch);
         let mut run = run.wait(6).poll(A, 0..0).0;
         let verdict = run.drain(false).read(KEY, &IDS).check();
         assert_eq!(verdict.valid, expected, "{error} {partition} {epoch}");
@@ -450,6 +453,21 @@ fn a_fenced_owner_may_wait_until_a_newer_epoch_is_observed() {
         assert_eq!(reason.contains(FENCED), is_excused, "{reason}");
         let is_counted = verdict.counts.contains_key(crate::pipeline::FENCED_COUNT);
         assert_eq!(is_counted, is_excused);
+    }
+}
+
+#[test]
+fn only_a_member_that_may_have_been_fenced_may_wait() {
+    for (client, expected) in [
+        (Some(A), Validity::Unknown),
+        (None, Validity::Unknown),
+        (Some(B), Validity::Invalid),
+    ] {
+        let mut run = start("after");
+        run.0.epoch(3).reject(client, "FENCED_LEADER_EPOCH", 0);
+        let mut run = run.wait(6).poll(A, 0..0).0;
+        let verdict = run.drain(false).read(KEY, &IDS).check();
+        assert_eq!(verdict.valid, expected, "{client:?}");
     }
 }
 

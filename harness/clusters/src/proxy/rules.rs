@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use plimsoll_nemesis::faults::{Api, RequestAction, RequestFault};
+use plimsoll_nemesis::faults::{Api, ErrorCode, RequestAction, RequestFault};
+use plimsoll_nemesis::inject::Rejection;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::{oneshot, watch};
 
+use super::LOCAL_CLIENTS;
 use super::request::Request;
 
 /// The most hits of one fault that the history describes.
@@ -50,6 +52,8 @@ pub struct Rule {
     pub first_hit: Option<Route>,
     /// The number of held requests that the broker accepted after their planned release.
     pub applied_late: u64,
+    /// Each error that a client got, once.
+    pub rejections: Vec<Rejection>,
     apis: Vec<Api>,
     /// The brokers or clients to select.
     targets: Vec<String>,
@@ -67,6 +71,7 @@ impl Rule {
         Self {
             first_hit: None,
             applied_late: 0,
+            rejections: Vec::new(),
             apis: fault.selected_apis(),
             targets,
             armed: Instant::now(),
@@ -132,6 +137,23 @@ impl Rule {
         }
         self.hits += 1;
         self.hits - 1
+    }
+
+    /// Records a hit that rejected `request` with `error`.
+    pub fn reject(&mut self, route: &Route, request: &Request, error: ErrorCode) {
+        let effect = match self.fault.partitions.as_slice() {
+            [] => format!("rejected with {error}"),
+            some => format!("rejected with {error} for the partitions {some:?}"),
+        };
+        self.hit(route, request, &effect);
+        let rejection = Rejection {
+            client: (route.client != LOCAL_CLIENTS).then(|| route.client.clone()),
+            error,
+            partitions: self.fault.partitions.clone(),
+        };
+        if !self.rejections.contains(&rejection) {
+            self.rejections.push(rejection);
+        }
     }
 
     /// Describes the hits.

@@ -92,11 +92,7 @@ impl Tap {
         self.first_rule(RequestAction::RejectRequest, request, |rule, api| {
             let error = rule.fault.error_for(api)?;
             let rejection = apply(&rule.fault, error)?;
-            let effect = match rule.fault.partitions.as_slice() {
-                [] => format!("rejected with {error}"),
-                some => format!("rejected with {error} for the partitions {some:?}"),
-            };
-            rule.hit(&self.route, request, &effect);
+            rule.reject(&self.route, request, error);
             Some(rejection)
         })
     }

@@ -15,7 +15,7 @@ use kafka_protocol::protocol::{Encodable, HeaderVersion, Request};
 use plimsoll_nemesis::faults::{
     Api, ClusterView, ErrorCode, Fault, RequestAction, RequestFault, TargetSelector,
 };
-use plimsoll_nemesis::inject::{HealReport, Injection, Targets};
+use plimsoll_nemesis::inject::{HealReport, Injection, Rejection, Targets};
 use plimsoll_nemesis::schedule::PlannedFault;
 use plimsoll_workloads::clients::kafka::encode_batch;
 use plimsoll_workloads::clients::{RecordFormat, Sequence};
@@ -443,6 +443,12 @@ fn a_rejected_write_never_reaches_the_broker_and_its_response_keeps_its_place() 
     );
     link.assert_unaffected(&produce(3, -1), &produced(3, 0));
     assert!(fixture.is_installed());
+    let rejection = Rejection {
+        client: None,
+        error: ErrorCode::TopicAuthorizationFailed,
+        partitions: Vec::new(),
+    };
+    assert_eq!(fixture.heal_report().rejections, [rejection]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Describes what the nemesis did in the terms of the history.
 
-use plimsoll_checkers::history::events::{FaultEvent, FaultPhase, Injection};
+use plimsoll_checkers::history::events::{FaultEvent, FaultPhase, Injection, Rejection};
 use plimsoll_checkers::{DataLoss, FaultDescription, FaultEffect};
 use plimsoll_nemesis::faults::{self, Effect, Fault, FaultSpec, GrudgeShape, Plane};
 use plimsoll_nemesis::inject::{HealReport, VerifiedFault};
@@ -70,10 +70,16 @@ pub(super) fn description(spec: FaultSpec) -> FaultDescription {
 }
 
 pub(super) fn healed(report: HealReport) -> FaultPhase {
+    let rejections = report.rejections.into_iter().map(|it| Rejection {
+        client: it.client,
+        error: it.error.to_string(),
+        partitions: it.partitions,
+    });
     FaultPhase::Healed {
         links: report.links.iter().map(|link| json!(link)).collect(),
         requests: report.requests,
         applied_late: report.applied_late,
+        rejections: rejections.collect(),
     }
 }
 

@@ -430,7 +430,7 @@ fn a_fenced_partition_whose_epochs_are_not_observed_must_deliver_once_every_node
     let fenced = || {
         let mut run = start().seek(3);
         run.run.header.nodes = vec!["n1".to_owned(), "n2".to_owned()];
-        run.run.reject("FENCED_LEADER_EPOCH", 0);
+        run.run.reject(Some(A), "FENCED_LEADER_EPOCH", 0);
         run.restart("n1")
     };
     assert_eq!(fenced().poll(3..4).expect(&[]).valid, Validity::Valid);
