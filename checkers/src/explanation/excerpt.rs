@@ -71,11 +71,16 @@ fn ends(positions: &BTreeSet<usize>) -> impl Iterator<Item = &usize> {
 }
 
 fn is_relevant(request: &Request, key: &str) -> bool {
-    let is_heartbeat = matches!(request.api, Api::Heartbeat | Api::ConsumerGroupHeartbeat);
-    let is_routine = is_heartbeat
+    let is_periodic = match request.api {
+        Api::Heartbeat | Api::ConsumerGroupHeartbeat => true,
+        Api::Metadata => request.partition.is_none(),
+        _ => false,
+    };
+    let is_routine = is_periodic
         && request
             .received
             .as_ref()
             .is_some_and(|it| it.error.is_none());
-    !is_routine && (key.is_empty() || request.partition.is_none() || request.is_about(key))
+    let is_about_key = request.is_about(key) || request.describes(key);
+    !is_routine && (key.is_empty() || request.partition.is_none() || is_about_key)
 }

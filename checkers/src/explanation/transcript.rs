@@ -4,6 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::history::events::topic_of;
+
 /// The requests of all clients of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Transcript {
@@ -21,6 +23,7 @@ pub enum Api {
     Produce,
     Fetch,
     ListOffsets,
+    Metadata,
     OffsetForLeaderEpoch,
     OffsetCommit,
     OffsetFetch,
@@ -37,6 +40,9 @@ pub enum Api {
 }
 
 /// A request, or its part for one partition.
+///
+/// Metadata is abridged. A client's requests appear at most once a second, without a partition. A
+/// partition appears only when the client is told something new about it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Request {
@@ -48,7 +54,7 @@ pub struct Request {
     pub node: String,
     /// The API.
     pub api: Api,
-    /// The partition, such as `log-0`.
+    /// The partition, such as `log-0`, or the topic for which Metadata had an error.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub partition: Option<String>,
     /// Its other contents.
@@ -102,6 +108,15 @@ pub struct Fields {
     /// The `acks` of a Produce request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub acks: Option<i16>,
+    /// The topic's id in a Metadata response (KIP-516).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub topic_id: Option<String>,
+    /// The node that a Metadata response names as the leader.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader: Option<String>,
+    /// The leader epoch in a Metadata response, or the one that a read takes to be current (KIP-320).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader_epoch: Option<i32>,
 }
 
 impl Response {
@@ -125,5 +140,10 @@ impl Request {
     /// Returns whether it concerns the partition `key`.
     pub(super) fn is_about(&self, key: &str) -> bool {
         self.partition.as_deref() == Some(key)
+    }
+
+    /// Returns whether it is the Metadata of the partition `key`, or the error of its topic.
+    pub(super) fn describes(&self, key: &str) -> bool {
+        self.api == Api::Metadata && (self.is_about(key) || self.is_about(topic_of(key)))
     }
 }

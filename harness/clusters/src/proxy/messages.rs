@@ -3,9 +3,10 @@
 use bytes::Bytes;
 use kafka_protocol::messages::{
     ApiKey, ConsumerGroupHeartbeatResponse, EndTxnRequest, FetchRequest, FetchResponse,
-    InitProducerIdResponse, JoinGroupResponse, LeaveGroupResponse, ListOffsetsResponse,
-    OffsetCommitRequest, OffsetFetchResponse, OffsetForLeaderEpochResponse, ProduceRequest,
-    ProduceResponse, SyncGroupResponse, TxnOffsetCommitRequest,
+    InitProducerIdResponse, JoinGroupResponse, LeaveGroupResponse, ListOffsetsRequest,
+    ListOffsetsResponse, MetadataResponse, OffsetCommitRequest, OffsetFetchResponse,
+    OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, ProduceRequest, ProduceResponse,
+    SyncGroupResponse, TxnOffsetCommitRequest,
 };
 use plimsoll_broker::record::batch::batches;
 use plimsoll_checkers::explanation::{Api, Fields};
@@ -18,7 +19,7 @@ use super::response::Outcome;
 use super::topic_names::TopicNames;
 
 /// A message, or its part for one partition.
-#[derive(Default)]
+#[derive(Clone, Default, PartialEq)]
 pub struct Part {
     pub partition: Option<String>,
     /// The error code of a response.
@@ -46,6 +47,19 @@ impl Part {
             fields,
         }
     }
+
+    /// A negative `leader_epoch` means that there is none.
+    pub fn in_epoch(partition: String, leader_epoch: i32) -> Self {
+        let fields = Fields {
+            leader_epoch: (leader_epoch >= 0).then_some(leader_epoch),
+            ..Fields::default()
+        };
+        Self {
+            partition: Some(partition),
+            code: 0,
+            fields,
+        }
+    }
 }
 
 /// Returns the API of `request`, if a transcript has it.
@@ -54,6 +68,7 @@ pub fn api(request: &Request) -> Option<Api> {
         ApiKey::Produce => Api::Produce,
         ApiKey::Fetch => Api::Fetch,
         ApiKey::ListOffsets => Api::ListOffsets,
+        ApiKey::Metadata => Api::Metadata,
         ApiKey::OffsetForLeaderEpoch => Api::OffsetForLeaderEpoch,
         ApiKey::OffsetCommit => Api::OffsetCommit,
         ApiKey::OffsetFetch => Api::OffsetFetch,
@@ -86,7 +101,25 @@ pub fn request_parts(
                 for it in &topic.partitions {
                     let name =
                         names.partition(&topic.topic, topic.topic_id.as_bytes(), it.partition)?;
-                    parts.push(Part::at(name, 0, it.fetch_offset));
+                    let mut part = Part::in_epoch(name, it.current_leader_epoch);
+                    part.fields.offset = Some(it.fetch_offset);
+                    parts.push(part);
+                }
+            }
+        }
+        Api::ListOffsets => {
+            for topic in request.body::<ListOffsetsRequest>(frame)?.topics {
+                for it in &topic.partitions {
+                    let name = key(&topic.name, it.partition_index);
+                    parts.push(Part::in_epoch(name, it.current_leader_epoch));
+                }
+            }
+        }
+        Api::OffsetForLeaderEpoch => {
+            for topic in request.body::<OffsetForLeaderEpochRequest>(frame)?.topics {
+                for it in &topic.partitions {
+                    let name = key(&topic.topic, it.partition);
+                    parts.push(Part::in_epoch(name, it.current_leader_epoch));
                 }
             }
         }
@@ -213,6 +246,7 @@ fn whole_response(api: Api, request: &Request, frame: &Bytes) -> Option<Part> {
             fields.generation = Some(body.member_epoch);
             body.error_code
         }
+        Api::Metadata => decode::<MetadataResponse>(frame, version)?.error_code,
         Api::SyncGroup => decode::<SyncGroupResponse>(frame, version)?.error_code,
         Api::LeaveGroup => decode::<LeaveGroupResponse>(frame, version)?.error_code,
         _ => match Outcome::read(request, frame) {

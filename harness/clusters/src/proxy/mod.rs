@@ -8,6 +8,7 @@ pub(crate) mod frame;
 mod host;
 mod leaders;
 mod messages;
+mod metadata_filter;
 mod nemesis;
 mod port;
 mod recorder;
@@ -122,7 +123,7 @@ impl Proxy {
     ///
     /// Without `has_consumers` it omits reads, which are then those of the harness.
     pub fn transcribe(&self, origin: Instant, has_consumers: bool) {
-        self.tracer.transcribe(origin, has_consumers);
+        self.tracer.transcribe(origin, has_consumers, &self.layout);
     }
 
     /// Returns the transcript so far, if one was started.

@@ -363,6 +363,39 @@ fn a_transcript_has_the_sequence_number_and_both_responses() {
 }
 
 #[test]
+fn a_transcript_has_only_the_metadata_that_is_new_to_the_client() {
+    use kafka_protocol::messages::metadata_response::{
+        MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
+    };
+    use kafka_protocol::messages::{BrokerId, MetadataRequest, MetadataResponse};
+
+    let described = |code: i16| {
+        let partition = MetadataResponsePartition::default().with_leader_id(BrokerId(1));
+        let topic = MetadataResponseTopic::default()
+            .with_name(Some(StrBytes::from_static_str("log").into()))
+            .with_error_code(code)
+            .with_partitions(Vec::from_iter((code == 0).then_some(partition)));
+        let broker = MetadataResponseBroker::default().with_node_id(BrokerId(1));
+        let body = MetadataResponse::default().with_brokers(vec![broker]);
+        response(1, VERSION, &body.with_topics(vec![topic]))
+    };
+    let fixture = Fixture::unarmed(RequestAction::StaleMetadata, |_| {});
+    fixture.proxy.transcribe(Instant::now(), false);
+    let (link, lookup) = (fixture.connect(), request(1, &MetadataRequest::default()));
+    for code in [0, 0, 3, 3, 0] {
+        link.call(&lookup, &described(code));
+    }
+    let transcript = fixture.proxy.transcript().unwrap();
+    let changes = transcript.requests.iter().filter_map(|it| {
+        let leader = it.received.as_ref()?.fields.leader.as_deref();
+        Some((it.partition.as_deref()?, leader))
+    });
+    let led = ("log-0", Some("n1"));
+    assert_eq!(Vec::from_iter(changes), [led, ("log", None), led]);
+    assert!(transcript.requests[0].partition.is_none() && !transcript.has_gaps);
+}
+
+#[test]
 fn an_error_replaces_only_a_successful_response_with_acks_all() {
     let fixture = Fixture::new(RequestAction::ErrorResponse, |_| {});
     let link = fixture.connect();

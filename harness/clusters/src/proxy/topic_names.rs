@@ -19,6 +19,11 @@ impl TopicNames {
         lock(&self.0).extend(named);
     }
 
+    /// Returns the name of the topic that has or had this id.
+    pub fn topic(&self, id: &[u8; 16]) -> Option<String> {
+        lock(&self.0).get(id).cloned()
+    }
+
     /// Returns the name of a partition whose topic is given by `name`, or else by `id`.
     pub fn partition(&self, name: &str, id: &[u8; 16], index: i32) -> Option<String> {
         match name {

@@ -15,6 +15,7 @@ use plimsoll_checkers::explanation::{Api, Transcript};
 use plimsoll_checkers::history::Outcome;
 use plimsoll_checkers::history::trace::{Call, Reply};
 use plimsoll_engine::mutex::lock;
+use plimsoll_engine::system::Layout;
 use plimsoll_workloads::pipeline::{SeenRequest, SeenRequests};
 
 use super::frame::decode;
@@ -40,10 +41,10 @@ impl Tracer {
         self.sender.set(sender).ok().map(|()| requests)
     }
 
-    pub fn transcribe(&self, origin: Instant, has_consumers: bool) {
+    pub fn transcribe(&self, origin: Instant, has_consumers: bool, layout: &Layout) {
         let names = self.topic_names.clone();
         self.transcriber
-            .get_or_init(|| Transcriber::new(origin, has_consumers, names));
+            .get_or_init(|| Transcriber::new(origin, has_consumers, layout, names));
     }
 
     pub fn transcript(&self) -> Option<Transcript> {

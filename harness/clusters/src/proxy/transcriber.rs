@@ -8,13 +8,16 @@ use bytes::Bytes;
 use kafka_protocol::ResponseError;
 use plimsoll_checkers::explanation::{Api, Request as Entry, Response, Transcript};
 use plimsoll_engine::mutex::lock;
+use plimsoll_engine::system::Layout;
 
+use super::frame::decode;
 use super::messages::{self, Part};
+use super::metadata_filter::MetadataFilter;
 use super::request::Request;
 use super::rules::Route;
 use super::topic_names::TopicNames;
 
-/// About 60 MB, and several times what a generated scenario sends.
+/// About 80 MB, and several times what a generated scenario sends.
 const ENTRIES_MAX: usize = 100_000;
 /// These change nothing, so they get entries only for the partitions in their responses.
 const READS: [Api; 4] = [
@@ -30,6 +33,7 @@ pub struct Transcriber {
     origin: Instant,
     has_consumers: bool,
     names: TopicNames,
+    metadata: Arc<Mutex<MetadataFilter>>,
     entries: Arc<Mutex<Entries>>,
 }
 
@@ -89,10 +93,11 @@ impl Entries {
 }
 
 impl Transcriber {
-    pub fn new(origin: Instant, has_consumers: bool, names: TopicNames) -> Self {
+    pub fn new(origin: Instant, has_consumers: bool, layout: &Layout, names: TopicNames) -> Self {
         Self {
             origin,
             has_consumers,
+            metadata: Arc::new(Mutex::new(MetadataFilter::new(layout, names.clone()))),
             names,
             entries: Arc::default(),
         }
@@ -125,9 +130,12 @@ impl Transcriber {
             asked: Vec::new(),
             last_response: None,
         };
-        match READS.contains(&api) {
-            true => open.asked = parts,
-            false => parts.into_iter().for_each(|it| open.add(it)),
+        if READS.contains(&api) {
+            open.asked = parts;
+        } else if api != Api::Metadata
+            || lock(&self.metadata).admit_request(&route.client, request.received)
+        {
+            parts.into_iter().for_each(|it| open.add(it));
         }
         Some(open)
     }
@@ -185,7 +193,35 @@ impl OpenEntries {
 
     /// Notes the response that the client is about to get.
     pub fn received(&mut self, request: &Request, frame: &Bytes) {
+        if self.common.api == Api::Metadata {
+            self.add_changes(request, frame);
+        }
         self.note(request, frame, |entry| &mut entry.received);
+    }
+
+    /// Adds what the Metadata response in `frame` tells the client for the first time.
+    fn add_changes(&self, request: &Request, frame: &Bytes) {
+        let original = self.last_response.as_ref().map_or(frame, |it| &it.0);
+        let (Some(original), Some(received)) = (
+            decode(original, request.version),
+            decode(frame, request.version),
+        ) else {
+            return;
+        };
+        let time_ns = self.transcriber.time_ns(Instant::now());
+        let mut filter = lock(&self.transcriber.metadata);
+        let originals = Vec::from_iter(filter.topics(&original).into_values().flatten());
+        // A topic has no part of its own unless it has an error.
+        let success = Part::default();
+        for part in filter.changes(&self.common.client, &received) {
+            let original = originals.iter().find(|it| it.partition == part.partition);
+            lock(&self.transcriber.entries).push(Entry {
+                response: Some(response(original.unwrap_or(&success), time_ns)),
+                received: Some(response(&part, time_ns)),
+                partition: part.partition,
+                ..self.common.clone()
+            });
+        }
     }
 
     fn note(
@@ -209,7 +245,8 @@ impl OpenEntries {
             let has_entry = |(it, _): &(Option<String>, usize)| {
                 part.partition.is_none() || *it == part.partition
             };
-            if !self.numbers.iter().any(has_entry) {
+            // A Metadata request without an entry was left out on purpose.
+            if api != Api::Metadata && !self.numbers.iter().any(has_entry) {
                 let asked = self.asked.iter().find(|it| it.partition == part.partition);
                 self.add(Part {
                     partition: part.partition.clone(),
@@ -217,13 +254,8 @@ impl OpenEntries {
                     code: 0,
                 });
             }
-            let response = Response {
-                time_ns,
-                error: ResponseError::try_from_code(part.code).map(|it| (part.code, name(it))),
-                fields: part.fields.clone(),
-            };
             self.update(part.partition.as_ref(), |entry| {
-                *field(entry) = Some(response.clone())
+                *field(entry) = Some(response(part, time_ns))
             });
         }
         self.last_response = Some((frame.clone(), parts));
@@ -248,6 +280,14 @@ impl OpenEntries {
                 change(entry);
             }
         }
+    }
+}
+
+fn response(part: &Part, time_ns: u64) -> Response {
+    Response {
+        time_ns,
+        error: ResponseError::try_from_code(part.code).map(|it| (part.code, name(it))),
+        fields: part.fields.clone(),
     }
 }
 

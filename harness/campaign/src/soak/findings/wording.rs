@@ -181,6 +181,9 @@ fn fields(api: Api, fields: &Fields, offset_label: &str) -> String {
         fields.sequence.map(|it| format!("sequence {it}")),
         offset,
         fields.generation.map(|it| format!("{generation} {it}")),
+        fields.topic_id.as_ref().map(|it| format!("topic id {it}")),
+        fields.leader.as_ref().map(|it| format!("leader {it}")),
+        fields.leader_epoch.map(|it| format!("leader epoch {it}")),
         Some(records(&fields.values)),
     ];
     join(parts.into_iter().flatten(), ", ")

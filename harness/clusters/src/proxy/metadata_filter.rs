@@ -1,0 +1,108 @@
+//! Chooses the Metadata that a transcript keeps. Most responses only repeat the previous one.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
+use kafka_protocol::messages::{BrokerId, MetadataResponse};
+use plimsoll_engine::session::key;
+use plimsoll_engine::system::Layout;
+
+use super::messages::Part;
+use super::topic_names::TopicNames;
+
+/// The shortest time between two kept requests of a client, which may be asking in a tight loop.
+const REQUEST_INTERVAL: Duration = Duration::from_secs(1);
+
+pub struct MetadataFilter {
+    /// The names of the nodes, by the host at which clients reach them.
+    nodes: BTreeMap<String, String>,
+    names: TopicNames,
+    /// The last kept request of each client.
+    requested: BTreeMap<String, Instant>,
+    /// The last description of a topic, by client and topic.
+    described: BTreeMap<(String, String), Vec<Part>>,
+}
+
+impl MetadataFilter {
+    pub fn new(layout: &Layout, names: TopicNames) -> Self {
+        let nodes = layout.nodes.iter();
+        Self {
+            nodes: nodes
+                .map(|it| (it.addr.to_string(), it.name.clone()))
+                .collect(),
+            names,
+            requested: BTreeMap::new(),
+            described: BTreeMap::new(),
+        }
+    }
+
+    /// Returns whether to keep a request that `client` sent at `time`.
+    pub fn admit_request(&mut self, client: &str, time: Instant) -> bool {
+        let last = self.requested.get(client);
+        let is_due = last.is_none_or(|it| time >= *it + REQUEST_INTERVAL);
+        if is_due {
+            self.requested.insert(client.to_owned(), time);
+        }
+        is_due
+    }
+
+    /// Returns the parts of `response` that differ from what `client` was last told about their topics.
+    pub fn changes(&mut self, client: &str, response: &MetadataResponse) -> Vec<Part> {
+        let mut changes = Vec::new();
+        for (topic, parts) in self.topics(response) {
+            let last = self
+                .described
+                .entry((client.to_owned(), topic))
+                .or_default();
+            changes.extend(parts.iter().filter(|it| !last.contains(it)).cloned());
+            *last = parts;
+        }
+        changes
+    }
+
+    /// Returns the parts of each topic: one per partition, or one for the topic's error.
+    pub fn topics(&self, response: &MetadataResponse) -> BTreeMap<String, Vec<Part>> {
+        let describe = |topic: &MetadataResponseTopic| {
+            // A deleted topic that was requested by its id has no name.
+            let name = match topic.name.as_ref().filter(|it| !it.is_empty()) {
+                Some(name) => name.to_string(),
+                None => self.names.topic(topic.topic_id.as_bytes())?,
+            };
+            let parts = self.parts(response, topic, &name);
+            Some((name, parts))
+        };
+        let topics = response.topics.iter().filter(|it| !it.is_internal);
+        topics.filter_map(describe).collect()
+    }
+
+    fn parts(
+        &self,
+        response: &MetadataResponse,
+        topic: &MetadataResponseTopic,
+        name: &str,
+    ) -> Vec<Part> {
+        if topic.partitions.is_empty() {
+            return vec![Part {
+                partition: Some(name.to_owned()),
+                code: topic.error_code,
+                ..Part::default()
+            }];
+        }
+        let mut parts = Vec::new();
+        for it in &topic.partitions {
+            let mut part = Part::in_epoch(key(name, it.partition_index), it.leader_epoch);
+            part.code = it.error_code;
+            part.fields.leader = self.node(response, it.leader_id);
+            part.fields.topic_id = (!topic.topic_id.is_nil()).then(|| topic.topic_id.to_string());
+            parts.push(part);
+        }
+        parts
+    }
+
+    /// Goes by the address, because a broker may ignore its configured id.
+    fn node(&self, response: &MetadataResponse, id: BrokerId) -> Option<String> {
+        let broker = response.brokers.iter().find(|it| it.node_id == id)?;
+        self.nodes.get(broker.host.as_str()).cloned()
+    }
+}
