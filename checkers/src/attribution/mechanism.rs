@@ -42,8 +42,13 @@ mechanisms! {
     MisreportedOffset = "misreported-offset",
     /// The client reported that a record was not appended, although a broker did not reject it.
     MisreportedFailure = "misreported-failure",
-    /// The producer kept sending to the deleted topic's leader, which responded with NOT_LEADER_OR_FOLLOWER.
-    FormerLeader = "former-leader",
+
+    /// The client needed new metadata for the partition, but had stopped sending Metadata requests.
+    NoMetadataRefresh = "no-metadata-refresh",
+    /// A Metadata response had given the client the id and leader of the recreated topic. It kept using another leader or leader epoch, which the brokers rejected.
+    IgnoredTopicId = "ignored-topic-id",
+    /// A Metadata response had given the client the partition's leader. It kept using another leader or leader epoch, which the brokers rejected.
+    IgnoredLeader = "ignored-leader",
 
     /// A replica that did not have the records became leader.
     LeaderChange = "leader-change",
@@ -122,8 +127,6 @@ mechanisms! {
     ReloadedMember = "reloaded-member",
     /// The coordinator had assigned the partition to a member that did not consume it.
     UnclaimedAssignment = "unclaimed-assignment",
-    /// The coordinator had assigned the partition to a KIP-848 member that did not consume it. Earlier, a topic that matched this member's regular expression had been deleted.
-    UnclaimedAfterDeletion = "unclaimed-after-deletion",
     /// The group was stable, and its assignment lacked the partition.
     OmittedFromAssignment = "omitted-from-assignment",
     /// The coordinator last described the group as empty or rebalancing.
@@ -151,8 +154,6 @@ mechanisms! {
     AfterReset = "after-reset",
     /// The partition's topic had been deleted and created again.
     AfterRecreation = "after-recreation",
-    /// The partition's topic had been deleted and created again, and the member still used a higher leader epoch than the broker knew (KIP-320).
-    UnknownLeaderEpoch = "unknown-leader-epoch",
     /// A seek took effect although a later seek or assignment had replaced it.
     StaleSeek = "stale-seek",
     /// The client sent a ListOffsets request after a seek had returned, and moved to its result although a later seek or assignment had replaced that seek.

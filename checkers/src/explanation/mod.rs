@@ -7,8 +7,8 @@
 mod consumers;
 mod excerpt;
 mod membership;
+mod metadata;
 mod produce;
-mod recreation;
 mod stall;
 #[cfg(test)]
 mod tests;
@@ -78,7 +78,7 @@ impl<'a> Analysis<'a> {
     fn infer(&self, violation: &Violation) -> Inference {
         self.transactions
             .infer(violation)
-            .or_else(|| recreation::infer(self.history, self.transcript, violation))
+            .or_else(|| metadata::infer(self.history, self.transcript, violation))
             .or_else(|| consumers::infer(self.history, self.transcript, violation))
             .unwrap_or_else(|| self.records.infer(violation))
     }

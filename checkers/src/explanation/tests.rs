@@ -4,9 +4,11 @@ use serde_json::json;
 
 use super::*;
 use crate::attribution::Component::{Broker, Client, Unknown};
-use crate::history::events::{ScenarioIncomplete, StepDone, StepOutcome, TopicRead};
-use crate::history::member::{COMMIT, CONNECT, commit_value};
-use crate::history::pipeline::GroupState;
+use crate::history::events::{ScenarioIncomplete, StepDone, StepOutcome};
+use crate::history::member::{
+    COMMIT, CONNECT, CommitMode, GroupSettings, RebalanceProtocol, commit_value,
+};
+use crate::history::pipeline::{GroupMember, GroupState};
 use crate::history::txn::{EMPTY_TXN, TXN};
 use crate::history::{Observation, Op, OpType, Process, SendMop, Value};
 
@@ -14,6 +16,9 @@ const KEY: &str = "log-0";
 const CLIENT: &str = "app-1";
 const TIMED_OUT: i16 = 7;
 const UNKNOWN_MEMBER_ID: i16 = 25;
+const UNKNOWN_LEADER_EPOCH: i16 = 75;
+/// How long a member must stall.
+const LIMIT_MS: u64 = 1;
 
 /// A history and its transcript. Events are 10 ns apart.
 #[derive(Default)]
@@ -90,6 +95,7 @@ impl Run {
         self.transcript.requests.push(Request {
             sent_ns: self.now_ns,
             client: CLIENT.to_owned(),
+            node: "n1".to_owned(),
             api,
             partition: Some(KEY.to_owned()),
             fields,
@@ -98,6 +104,19 @@ impl Run {
             response,
             ..Request::default()
         });
+        self
+    }
+
+    /// Records a Metadata response that describes the partition.
+    fn tell(&mut self, topic_id: &str, leader: &str, leader_epoch: i32) -> &mut Self {
+        self.request(Api::Metadata, Fields::default(), Some(0));
+        let request = self.transcript.requests.last_mut().unwrap();
+        request.received.as_mut().unwrap().fields = Fields {
+            topic_id: Some(topic_id.to_owned()),
+            leader: Some(leader.to_owned()),
+            leader_epoch: Some(leader_epoch),
+            ..Fields::default()
+        };
         self
     }
 
@@ -129,7 +148,16 @@ impl Run {
     }
 
     fn history(&self) -> History {
-        let header = json!({"plimsoll": 1, "clients": {CLIENT: {"producer": CLIENT}}});
+        let group = GroupSettings {
+            commit: CommitMode::Auto,
+            rebalance: RebalanceProtocol::Consumer,
+            static_membership: false,
+            max_poll_records: 1,
+            assignment_limit_ms: LIMIT_MS,
+            calls: None,
+        };
+        let header =
+            json!({"plimsoll": 1, "clients": {CLIENT: {"producer": CLIENT}}, "group": group});
         let header = serde_json::from_value(header).unwrap();
         History::new(Some(header), self.ops.clone()).unwrap()
     }
@@ -421,54 +449,102 @@ fn a_fetch_from_before_the_assignment_does_not_explain_a_stall() {
 }
 
 #[test]
-fn a_stall_is_due_to_an_old_epoch_only_if_a_broker_still_rejects_it_in_a_recreated_topic() {
-    use Mechanism::{AfterAssignment, AfterRecreation, UnknownLeaderEpoch};
-    const UNKNOWN_LEADER_EPOCH: i16 = 75;
-    for (known, is_injected, silence_ns, expected) in [
-        (AfterRecreation, false, 0, UnknownLeaderEpoch),
-        (UnknownLeaderEpoch, false, 0, UnknownLeaderEpoch),
-        (AfterRecreation, true, 0, AfterRecreation),
-        (AfterRecreation, false, 1000, AfterRecreation),
-        (AfterAssignment, false, 0, AfterAssignment),
+fn an_owner_ignored_its_metadata_only_if_a_broker_rejects_another_epoch() {
+    use Mechanism::{FetchError, IgnoredLeader, IgnoredTopicId};
+    for ((topic_id, told), used, is_injected, expected) in [
+        (("new", 0), 3, false, (Client, IgnoredTopicId)),
+        (("old", 4), 3, false, (Client, IgnoredLeader)),
+        // The response is stale, or the client may know more.
+        (("old", 2), 3, false, (Unknown, IgnoredLeader)),
+        (("old", 4), 5, false, (Unknown, IgnoredLeader)),
+        (("new", 0), 0, false, (Unknown, FetchError)),
+        (("new", 0), 3, true, (Unknown, FetchError)),
     ] {
         let mut run = Run::default();
-        run.read(&[]).now_ns += 100;
-        let code = Some(UNKNOWN_LEADER_EPOCH);
-        run.request(Api::ListOffsets, Fields::default(), code);
-        if is_injected {
-            run.transcript.requests[0].response = Some(Response::default());
+        run.tell("old", "n1", 3).tell(topic_id, "n1", told);
+        let fields = Fields {
+            leader_epoch: Some(used),
+            ..Fields::default()
+        };
+        for _ in 0..2 {
+            run.request(Api::Fetch, fields.clone(), Some(UNKNOWN_LEADER_EPOCH));
         }
-        run.now_ns += silence_ns;
-        let history = run.read(&[]).history();
-        let found = run.cite(violation("stuck-partition", &[], Some(known)));
-        let inference = Analysis::new(&history, &run.transcript).infer(&found);
-        assert_eq!(inference.mechanism, Some(expected));
-        assert_eq!(
-            inference.requests.len(),
-            usize::from(expected == UnknownLeaderEpoch)
-        );
+        if is_injected {
+            run.transcript.requests[3].response = Some(Response::default());
+        }
+        let found = run.read(&[]).attribute("stuck-partition", &[]);
+        assert_eq!(found, (expected.0, Some(expected.1)));
     }
 }
 
 #[test]
-fn a_producer_is_stuck_on_a_former_leader_only_if_that_of_the_deleted_topic_rejects_it() {
+fn a_producer_ignored_a_new_topic_only_if_it_was_told_another_leader() {
     const NOT_LEADER: i16 = 6;
-    for (is_recreated, node, value, code, expected) in [
-        (true, "n1", 2, NOT_LEADER, Some(Mechanism::FormerLeader)),
-        (false, "n1", 2, NOT_LEADER, None),
-        (true, "n2", 2, NOT_LEADER, None),
-        (true, "n1", 3, NOT_LEADER, None),
-        (true, "n1", 2, TIMED_OUT, None),
+    for (leader, code, expected) in [
+        ("n2", NOT_LEADER, (Client, Some(Mechanism::IgnoredTopicId))),
+        ("n1", NOT_LEADER, (Unknown, None)),
+        ("n2", TIMED_OUT, (Unknown, None)),
     ] {
         let mut run = Run::default();
-        run.produce(1, 0, Some(0)).produce(value, 1, Some(code));
-        run.transcript.requests[0].node = "n1".to_owned();
-        run.transcript.requests[1].node = node.to_owned();
-        run.observe(&TopicRead {
-            is_recreated,
-            ..TopicRead::default()
+        run.tell("old", "n1", 3).tell("new", leader, 0);
+        run.produce(2, 1, Some(code)).produce(2, 1, Some(code));
+        assert_eq!(run.attribute("stuck-producer", &[2]), expected);
+    }
+}
+
+#[test]
+fn an_owner_needs_a_refresh_only_if_its_metadata_was_rejected() {
+    for (code, mechanism) in [
+        (UNKNOWN_LEADER_EPOCH, Mechanism::NoMetadataRefresh),
+        (0, Mechanism::NeverFetched),
+    ] {
+        let mut run = Run::default();
+        run.tell("old", "n1", 3).now_ns += LIMIT_MS * 1_000_000;
+        run.request(Api::Fetch, Fields::default(), Some(code));
+        let found = run.read(&[]).attribute("stuck-partition", &[]);
+        assert_eq!(found, (Unknown, Some(mechanism)));
+    }
+}
+
+#[test]
+fn an_assignee_stopped_refreshing_only_if_it_still_sends_other_requests() {
+    use Mechanism::{NoMetadataRefresh, StaleMember, UnclaimedAssignment};
+    const BEAT: Api = Api::ConsumerGroupHeartbeat;
+    for (known, assignee, late, expected) in [
+        (UnclaimedAssignment, CLIENT, Some(BEAT), NoMetadataRefresh),
+        (NoMetadataRefresh, CLIENT, Some(BEAT), NoMetadataRefresh),
+        (
+            UnclaimedAssignment,
+            CLIENT,
+            Some(Api::Metadata),
+            UnclaimedAssignment,
+        ),
+        (UnclaimedAssignment, CLIENT, None, UnclaimedAssignment),
+        (
+            UnclaimedAssignment,
+            "app-2",
+            Some(BEAT),
+            UnclaimedAssignment,
+        ),
+        (StaleMember, CLIENT, Some(BEAT), StaleMember),
+    ] {
+        let mut run = Run::default();
+        run.tell("old", "n1", 3).observe(&GroupState {
+            members: vec![GroupMember {
+                id: "1".to_owned(),
+                instance: Some(assignee.to_owned()),
+                partitions: vec![KEY.to_owned()],
+            }],
+            ..GroupState::default()
         });
-        assert_eq!(run.attribute("stuck-producer", &[2]), (Unknown, expected));
+        run.now_ns += LIMIT_MS * 1_000_000;
+        if let Some(api) = late {
+            run.request(api, Fields::default(), Some(0));
+        }
+        let history = run.read(&[]).history();
+        let found = run.cite(violation("unowned-partition", &[], Some(known)));
+        let attribution = Analysis::new(&history, &run.transcript).attribute(found);
+        assert_eq!(attribution.mechanism, Some(expected));
     }
 }
 

@@ -111,6 +111,14 @@ pub struct GroupState {
     pub members: Vec<GroupMember>,
 }
 
+impl GroupState {
+    /// Returns the member to which the partition `key` is assigned.
+    pub(crate) fn holder(&self, key: &str) -> Option<&GroupMember> {
+        let mut members = self.members.iter();
+        members.find(|it| it.partitions.iter().any(|name| name == key))
+    }
+}
+
 /// One member of a [`GroupState`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupMember {

@@ -45,7 +45,7 @@ pub(super) fn mechanism(facts: &Facts<'_>, key: &str, now: &Op) -> Option<Mechan
     let mut descriptions = facts.group_states.iter();
     let group = descriptions.rfind(|it| it.op.index < now.index)?;
     let members = || group.members.iter();
-    let Some(holder) = holder(facts, key, now) else {
+    let Some(holder) = group.holder(key) else {
         return Some(match group.state.as_str() {
             "Stable" => Mechanism::OmittedFromAssignment,
             _ => Mechanism::UnstableGroup,
@@ -60,14 +60,6 @@ pub(super) fn mechanism(facts: &Facts<'_>, key: &str, now: &Op) -> Option<Mechan
         true => Mechanism::StaleMember,
         false => Mechanism::UnclaimedAssignment,
     })
-}
-
-/// Returns the member that has `key` in the coordinator's last description before `now`.
-pub(super) fn holder<'a>(facts: &'a Facts<'_>, key: &str, now: &Op) -> Option<&'a GroupMember> {
-    let mut descriptions = facts.group_states.iter();
-    let group = descriptions.rfind(|it| it.op.index < now.index)?;
-    let mut members = group.members.iter();
-    members.find(|it| it.partitions.iter().any(|name| name == key))
 }
 
 /// Returns whether the coordinator at `now` has read `member` from its log, and did not see it join.

@@ -100,8 +100,7 @@ fn stall(
                 held @ Some(
                     Mechanism::StaleMember
                     | Mechanism::ReloadedMember
-                    | Mechanism::UnclaimedAssignment
-                    | Mechanism::UnclaimedAfterDeletion,
+                    | Mechanism::UnclaimedAssignment,
                 ) => held,
                 // A rebalance that does not end is another bug than an assignment with a gap.
                 Some(Mechanism::OmittedFromAssignment) | None if is_mixed => {
@@ -120,12 +119,7 @@ fn stall(
     };
     let is_due_to_group = matches!(
         mechanism,
-        Some(
-            Mechanism::MixedSubscriptions
-                | Mechanism::StaleMember
-                | Mechanism::ReloadedMember
-                | Mechanism::UnclaimedAfterDeletion
-        )
+        Some(Mechanism::MixedSubscriptions | Mechanism::StaleMember | Mechanism::ReloadedMember)
     );
     let is_recreated = shared.was_deleted(key) && !is_due_to_group;
     let (mechanism, history) = match is_recreated {

@@ -77,16 +77,6 @@ impl<'a> Member<'a> {
         }
     }
 
-    /// Returns whether it subscribes to `topic` with a regular expression.
-    pub fn matches(&self, topic: &str) -> bool {
-        match &self.interest {
-            Interest::Topics { names, is_pattern } => {
-                *is_pattern && names.iter().any(|it| it == topic)
-            }
-            Interest::Partitions | Interest::Nothing => false,
-        }
-    }
-
     pub fn leave(&mut self) {
         self.interest = Interest::Nothing;
     }

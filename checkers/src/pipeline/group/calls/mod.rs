@@ -80,10 +80,6 @@ impl<'a> Replay<'a> {
     fn apply(&mut self, op: &'a Op, partner: &'a Op) -> Option<()> {
         let (name, shared) = (super::member(op), &mut self.shared);
         if let Some(resize) = TopicResize::from_op(op) {
-            let members = self.members.iter();
-            let affected =
-                members.filter(|it| resize.partitions == 0 && it.1.matches(&resize.topic));
-            shared.saw_deletion.extend(affected.map(|it| *it.0));
             shared.resize(resize);
         } else if let Some(exit) = InstanceExit::from_op(op) {
             let member = self.members.get(exit.instance.as_str());
@@ -95,7 +91,6 @@ impl<'a> Replay<'a> {
             self.findings.extend(blocked);
         } else if (op.f.as_str(), op.kind) == (CONNECT, OpType::Ok) {
             let connected = Connected::deserialize(op.value.to_json().as_ref()).ok()?;
-            shared.saw_deletion.remove(name);
             self.members.insert(name, Member::new(op, connected));
         } else if let Some(member) = self.members.get_mut(name) {
             member.apply(shared, op, partner, &mut self.findings)?;

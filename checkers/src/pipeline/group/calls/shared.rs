@@ -9,7 +9,7 @@ use super::sends::Sends;
 use crate::history::Op;
 use crate::history::calls::{BEGINNING, CallSettings, END, TopicResize};
 use crate::history::events::topic_of;
-use crate::history::member::{CommitMode, GroupSettings, RebalanceProtocol};
+use crate::history::member::{CommitMode, GroupSettings};
 use crate::pipeline::Facts;
 use crate::pipeline::group::disturbances::{Disturbances, Effect};
 use crate::pipeline::group::replay::SLOW_NS;
@@ -49,8 +49,6 @@ pub(super) struct Shared<'a> {
     disturbances: Disturbances<'a>,
     /// The topics that have been deleted so far.
     deleted: BTreeSet<String>,
-    /// The instances whose regular expression matched a topic when it was deleted, until they restart.
-    pub saw_deletion: BTreeSet<&'a str>,
     pub auto_commits: AutoCommits,
 }
 
@@ -72,7 +70,6 @@ impl<'a> Shared<'a> {
             commits: Commits::new(facts.history, &disturbances),
             disturbances,
             deleted: BTreeSet::new(),
-            saw_deletion: BTreeSet::new(),
             auto_commits: AutoCommits::default(),
         })
     }
@@ -276,16 +273,7 @@ impl<'a> Shared<'a> {
 
     /// Returns what the coordinator said before `now` about a partition that no member consumes.
     pub fn unowned_mechanism(&self, key: &str, now: &Op) -> Option<Mechanism> {
-        let holder = unowned_partition::holder(self.facts, key, now);
-        let instance = holder.and_then(|it| it.instance.as_deref());
-        let is_after_deletion = self.settings.rebalance == RebalanceProtocol::Consumer
-            && instance.is_some_and(|it| self.saw_deletion.contains(it));
-        match unowned_partition::mechanism(self.facts, key, now) {
-            Some(Mechanism::UnclaimedAssignment) if is_after_deletion => {
-                Some(Mechanism::UnclaimedAfterDeletion)
-            }
-            described => described,
-        }
+        unowned_partition::mechanism(self.facts, key, now)
     }
 
     /// Returns whether `op` follows the drain, after which the harness stops the members.

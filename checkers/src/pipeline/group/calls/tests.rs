@@ -519,48 +519,6 @@ fn a_stale_member_was_reloaded_only_if_it_joined_before_its_coordinator_began() 
 }
 
 #[test]
-fn an_unclaimed_assignment_follows_a_deletion_only_if_the_pattern_of_its_holder_matched() {
-    use RebalanceProtocol::{Consumer, Eager};
-    let subscribe = |run: Run, pattern: Option<&str>| {
-        run.call(json!({"op": "subscribe", "topics": ["input", "other"], "pattern": pattern}))
-    };
-    let resized = |rebalance, pattern, topic: &str, partitions| {
-        let mut run = subscribe(start().event("revoked"), pattern);
-        run.run.header.group.as_mut().unwrap().rebalance = rebalance;
-        let topic = topic.to_owned();
-        run.push(TopicResize { topic, partitions }.to_op())
-    };
-    let restarted = |run: Run| {
-        let connected = json!({"supports": Ability::NAMES, "incarnation": 2});
-        subscribe(run.ok("connect", Value::None, connected.into()), Some(".*"))
-    };
-    let (after_deletion, other) = ("unclaimed-after-deletion", "unclaimed-assignment");
-    let all = Some(".*");
-    for (run, holder, mechanism) in [
-        (resized(Consumer, all, "input", 0), A, after_deletion),
-        (resized(Consumer, all, "other", 0), A, after_deletion),
-        (resized(Consumer, all, "other", 0), B, other),
-        (resized(Consumer, all, "other", 2), A, other),
-        (resized(Consumer, all, "unmatched", 0), A, other),
-        (resized(Consumer, None, "other", 0), A, other),
-        (resized(Eager, all, "other", 0), A, other),
-        (restarted(resized(Consumer, all, "other", 0)), A, other),
-    ] {
-        let description = GroupState {
-            members: vec![GroupMember {
-                id: "1".to_owned(),
-                instance: Some(holder.to_owned()),
-                partitions: vec![KEY.to_owned()],
-            }],
-            ..GroupState::default()
-        };
-        let expected = format!("unowned-partition {mechanism}");
-        let run = run.push(description.to_op()).starve();
-        run.expect(&[expected.as_str()]);
-    }
-}
-
-#[test]
 fn mixed_subscriptions_do_not_explain_a_rebalance_that_never_ends() {
     for (state, expected) in [
         ("Stable", "unowned-partition mixed-subscriptions"),

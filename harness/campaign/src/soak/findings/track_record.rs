@@ -84,7 +84,7 @@ const KEPT_LEADER_EPOCH: KnownBug = KnownBug {
     name: "librdkafka #4898",
     link: "https://github.com/confluentinc/librdkafka/issues/4898",
     anomalies: &["stuck-partition"],
-    mechanisms: &[UnknownLeaderEpoch],
+    mechanisms: &[IgnoredTopicId],
     ..LIBRDKAFKA_GROUP
 };
 
@@ -154,8 +154,8 @@ static BUGS: &[KnownBug] = &[
         name: "The Java client's stopped metadata refresh",
         versions: ([4, 4, 0], [4, 4, 0]),
         workload: "group",
-        anomalies: &["unowned-partition"],
-        mechanisms: &[UnclaimedAfterDeletion],
+        anomalies: &["unowned-partition", "stuck-partition"],
+        mechanisms: &[NoMetadataRefresh],
         ..library(Java)
     },
     KnownBug {
@@ -210,7 +210,6 @@ static BUGS: &[KnownBug] = &[
     KnownBug {
         workload: "log",
         anomalies: &["stuck-producer"],
-        mechanisms: &[FormerLeader],
         ..KEPT_LEADER_EPOCH
     },
     KnownBug {
@@ -384,9 +383,10 @@ mod tests {
     fn a_stall_on_a_recreated_topic_is_recognized_only_with_its_cause() {
         let known = Some("librdkafka #4898");
         for (anomaly, workload, mechanism, expected) in [
-            ("stuck-partition", "group", Some(UnknownLeaderEpoch), known),
+            ("stuck-partition", "group", Some(IgnoredTopicId), known),
+            ("stuck-partition", "group", Some(IgnoredLeader), None),
             ("stuck-partition", "group", Some(AfterRecreation), None),
-            ("stuck-producer", "log", Some(FormerLeader), known),
+            ("stuck-producer", "log", Some(IgnoredTopicId), known),
             ("stuck-producer", "log", None, None),
         ] {
             let signature = Signature {
