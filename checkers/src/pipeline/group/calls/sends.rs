@@ -13,6 +13,9 @@ struct Sent {
     offsets: BTreeMap<i64, Option<i64>>,
     /// The time in nanoseconds and the end offset of each acknowledgment, in order.
     acks: Vec<(u64, i64)>,
+    /// The offsets that are not the first of their batch, each with the time of its acknowledgment in
+    /// nanoseconds.
+    inner: BTreeMap<i64, u64>,
 }
 
 impl<'a> Sends<'a> {
@@ -22,11 +25,14 @@ impl<'a> Sends<'a> {
         for send in sends.filter(|it| it.outcome() != Outcome::Fail) {
             let acked = send.completion.filter(|_| send.is_ok());
             let op = acked.unwrap_or(send.invocation);
-            for record in op.value.sends() {
+            for (index, record) in op.value.sends().iter().enumerate() {
                 let sent = partitions.entry(&record.key).or_default();
                 sent.offsets.insert(record.value, record.offset);
                 let end = record.offset.map(|it| it.saturating_add(1));
                 sent.acks.extend(end.map(|end| (op.time, end)));
+                if let Some(offset) = record.offset.filter(|_| index > 0) {
+                    sent.inner.entry(offset).or_insert(op.time);
+                }
             }
         }
         Self(partitions)
@@ -40,6 +46,14 @@ impl<'a> Sends<'a> {
     pub fn may_hold(&self, key: &str, (offset, id): (i64, i64)) -> bool {
         let stored = self.0.get(key).and_then(|it| it.offsets.get(&id));
         stored.is_some_and(|at| at.is_none_or(|at| at == offset))
+    }
+
+    /// Returns whether `offset` was known by `time_ns` to follow another record of its batch. Each send is
+    /// one batch, which brokers append and replicate as a whole, so the log never ends there.
+    pub fn is_inside_batch(&self, key: &str, offset: i64, time_ns: u64) -> bool {
+        let acked_ns = self.0.get(key).and_then(|it| it.inner.get(&offset));
+        // A later batch can belong to a recreated topic.
+        acked_ns.is_some_and(|ns| *ns <= time_ns)
     }
 
     /// Returns an offset that the end of the log had reached by `time_ns`.

@@ -154,7 +154,10 @@ impl<'a> Shared<'a> {
     pub fn allows(&self, key: &str, start: Start, offset: i64, read: &Op) -> bool {
         match start {
             Start::At(expected) => offset == expected,
-            Start::End(since_ns) => offset >= self.sends.end_at(key, self.stale(since_ns, read)),
+            Start::End(since_ns) => {
+                offset >= self.sends.end_at(key, self.stale(since_ns, read))
+                    && !self.sends.is_inside_batch(key, offset, read.time)
+            }
             Start::Committed(since_ns) if self.settings.commit == CommitMode::Auto => {
                 self.allows_automatic(key, since_ns, offset, read)
             }
@@ -171,7 +174,10 @@ impl<'a> Shared<'a> {
     pub fn expected(&self, key: &str, start: Start) -> (i64, String) {
         let (offset, words) = match start {
             Start::At(offset) => (offset, "offset"),
-            Start::End(since_ns) => (self.sends.end_at(key, since_ns), "an offset of at least"),
+            Start::End(since_ns) => (
+                self.sends.end_at(key, since_ns),
+                "the start of a batch at or after offset",
+            ),
             Start::Committed(since_ns) if self.settings.commit == CommitMode::Auto => {
                 let committed = self.reading(key, since_ns).map_or(0, |it| it.1);
                 (

@@ -195,12 +195,23 @@ fn a_jump_has_a_direction_and_names_the_last_call() {
 
 #[test]
 fn a_seek_to_the_end_skips_what_was_acknowledged_unless_a_broker_failed() {
-    start().seek(END).feed(2).poll(10..11).expect(&[]);
+    start().seek(END).feed(1).feed(1).poll(10..11).expect(&[]);
     start()
         .seek(END)
         .poll(8..9)
         .expect(&["position-rewind after-seek"]);
-    start().fault("kill").seek(END).poll(8..9).expect(&[]);
+    let failed = start().feed(1).fault("kill");
+    failed.seek(END).poll(9..10).expect(&[]);
+}
+
+#[test]
+fn a_seek_to_the_end_cannot_lead_into_a_batch() {
+    let moved = || start().seek(END).feed(3).feed(2);
+    moved().poll(9..11).expect(&[]);
+    moved().poll(12..14).expect(&[]);
+    moved().poll(10..12).expect(&["position-skip after-seek"]);
+    let reported = moved().ask("position", 13);
+    reported.expect(&["wrong-position after-seek"]);
 }
 
 #[test]
