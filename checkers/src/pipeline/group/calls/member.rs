@@ -7,10 +7,12 @@ use serde::Deserialize;
 use super::anomalies::{PAUSED_DELIVERY, UNASSIGNED_DELIVERY, UNSUBSCRIBED_DELIVERY, WRONG_RECORD};
 use super::auto_commits::UNKNOWN;
 use super::position::{Position, Seek};
-use super::shared::{Shared, Start};
+use super::shared::{ReportedCommit, Shared, Start};
 use crate::history::calls::{Ability, ConsumerCall};
 use crate::history::events::topic_of;
-use crate::history::member::{ASSIGNED, AssignmentChange, Connected, EVENTS, LOST, REVOKED};
+use crate::history::member::{
+    ASSIGNED, AssignmentChange, CommitMode, Connected, EVENTS, LOST, REVOKED,
+};
 use crate::history::pipeline::Offsets;
 use crate::history::{Op, OpType};
 use crate::pipeline::group::{at, member};
@@ -287,12 +289,13 @@ impl<'a> Member<'a> {
     /// Applies a call that succeeded, or may have.
     fn complete(
         &mut self,
-        shared: &Shared<'a>,
+        shared: &mut Shared<'a>,
         call: ConsumerCall,
         invocation: &'a Op,
         op: &'a Op,
     ) -> Option<Vec<Anomaly>> {
         let is_ok = op.kind == OpType::Ok;
+        let is_automatic = shared.settings.commit == CommitMode::Auto;
         let result = || Offsets::deserialize(op.value.to_json().as_ref()).ok();
         match call {
             // A member restarts after a failed change of its subscription.
@@ -307,6 +310,17 @@ impl<'a> Member<'a> {
                     Some(finding.with_key(key))
                 };
                 return Some(result()?.into_iter().filter_map(check).collect());
+            }
+            ConsumerCall::Committed { partitions } if is_ok && is_automatic => {
+                let offsets = result()?;
+                for key in partitions {
+                    shared.reported_commits.push(ReportedCommit {
+                        offset: offsets.get(&key).copied(),
+                        key,
+                        since_ns: invocation.time,
+                        read: op,
+                    });
+                }
             }
             ConsumerCall::Committed { partitions } if is_ok => {
                 let offsets = result()?;

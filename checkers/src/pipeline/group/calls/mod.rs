@@ -51,6 +51,9 @@ pub(super) fn check(
     replay
         .findings
         .extend(replay.shared.check_observed_commits());
+    replay
+        .findings
+        .extend(replay.shared.check_reported_commits());
     for (name, definition) in anomalies::DEFINITIONS {
         verdict.checked(name, definition);
     }

@@ -50,6 +50,17 @@ pub(super) struct Shared<'a> {
     /// The topics that have been deleted so far.
     deleted: BTreeSet<String>,
     pub auto_commits: AutoCommits,
+    /// What `committed` calls returned under auto-commit. A poll that is still running can explain a result.
+    pub reported_commits: Vec<ReportedCommit<'a>>,
+}
+
+/// The result of a member's `committed` call for one partition.
+pub(super) struct ReportedCommit<'a> {
+    pub key: String,
+    pub offset: Option<i64>,
+    /// When the call began, in nanoseconds.
+    pub since_ns: u64,
+    pub read: &'a Op,
 }
 
 impl<'a> Shared<'a> {
@@ -71,6 +82,7 @@ impl<'a> Shared<'a> {
             disturbances,
             deleted: BTreeSet::new(),
             auto_commits: AutoCommits::default(),
+            reported_commits: Vec::new(),
         })
     }
 
@@ -245,8 +257,7 @@ impl<'a> Shared<'a> {
         since_ns: u64,
         read: &Op,
     ) -> Option<Anomaly> {
-        // Only the harness's readings are checked once the positions of all members are known.
-        if read.client.is_some() || !self.has_stable_offsets(key) {
+        if !self.has_stable_offsets(key) {
             return None;
         }
         let earlier = self.reading(key, self.stale(since_ns, read)).map(|it| it.1);
@@ -275,6 +286,13 @@ impl<'a> Shared<'a> {
             })
         };
         self.facts.header.topics.keys().filter_map(first).collect()
+    }
+
+    /// Checks [`Self::reported_commits`], once the positions of all members are known.
+    pub fn check_reported_commits(&self) -> Vec<Anomaly> {
+        let all = self.reported_commits.iter();
+        all.filter_map(|it| self.check_automatic(&it.key, it.offset, it.since_ns, it.read))
+            .collect()
     }
 
     /// Returns what the coordinator said before `now` about a partition that no member consumes.

@@ -324,6 +324,34 @@ fn auto_commit_must_neither_vanish_nor_cover_records_before_their_poll() {
 }
 
 #[test]
+fn a_member_is_told_neither_that_auto_commit_vanished_nor_that_it_is_ahead() {
+    let automatic = || {
+        let mut run = start();
+        run.run.header.group.as_mut().unwrap().commit = CommitMode::Auto;
+        run
+    };
+    let committed = || {
+        let mut run = automatic();
+        run.run.commit(3);
+        run
+    };
+    let ask_in_vain = |run: Run| {
+        let call = json!({"op": "committed", "partitions": [KEY]});
+        run.ok("committed", call.into(), json!({}).into())
+    };
+    ask_in_vain(automatic()).expect(&[]);
+    ask_in_vain(committed()).expect(&["wrong-committed-offset"]);
+    committed().ask("committed", 3).expect(&[]);
+    committed().seek(1).ask("committed", 1).expect(&[]);
+    let ahead = committed().ask("committed", 6);
+    ahead.expect(&["wrong-committed-offset never-delivered"]);
+    let mut polling = committed().poll(3..6);
+    let result = polling.run.ops.pop().unwrap();
+    let asked = polling.ask("committed", 6).by_other();
+    asked.push(result).expect(&[]);
+}
+
+#[test]
 fn only_assigned_partitions_deliver_and_only_what_was_written() {
     let revoked = start().event("revoked");
     revoked
