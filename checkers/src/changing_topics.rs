@@ -1,18 +1,19 @@
 //! Checks a producer's records for topics that were created, extended and deleted while it ran.
 //!
 //! A send that overlaps a deletion can end in either topic, so only the sends within the period of a
-//! [`TopicRead`] must be in it. Losses and duplicates are checked only if the settings forbid them.
+//! [`TopicRead`] must be in it. Losses, duplicates and reorderings are checked only if the settings forbid them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::finding::{Finding, FindingSink};
-use crate::guarantees::{Acks, Guarantees, Scope};
+use crate::guarantees::{Acks, Guarantees, PRODUCER_ORDER, Scope};
 use crate::history::events::{FOLLOW_LIMIT_NS, TopicRead, TopicWrite, topic_of};
 use crate::history::words::display;
 use crate::history::{History, Op, Outcome};
 
 pub(crate) const LOSS: &str = "changed-topic-loss";
 const DUPLICATE: &str = "changed-topic-duplicate";
+const ORDER: &str = "changed-topic-order";
 const MISPLACED: &str = "misplaced-record";
 pub(crate) const STUCK: &str = "stuck-producer";
 
@@ -20,9 +21,10 @@ pub(crate) const STUCK: &str = "stuck-producer";
 const TOLERANCE_MS: u64 = 1000;
 
 /// The name and definition of each anomaly.
-pub(crate) const ANOMALIES: [(&str, &str); 4] = [
+pub(crate) const ANOMALIES: [(&str, &str); 5] = [
     (LOSS, "an acknowledged record is not in its new topic"),
     (DUPLICATE, "a record appears twice in a new topic"),
+    (ORDER, "a new topic has a producer's records out of order"),
     (
         MISPLACED,
         "a new topic has a record that was not sent to it",
@@ -51,6 +53,7 @@ pub(crate) fn check(history: &History, sink: &mut FindingSink) -> Option<Vec<Str
         };
         check.records(guarantees);
         check.losses(guarantees);
+        check.order(guarantees);
         if read.is_probed {
             is_probed = true;
             gaps.extend(check.progress());
@@ -147,6 +150,43 @@ impl<'a> ReadCheck<'a> {
         }
     }
 
+    /// Returns the sends that were acknowledged within the topic's life, in the order of their first copies.
+    fn stored_sends(&self) -> Vec<&'a TopicWrite> {
+        let acked = self
+            .sends()
+            .filter(|it| it.outcome == Outcome::Ok && it.to_ns <= self.read.to_ns);
+        let mut acked = BTreeMap::from_iter(acked.map(|it| (it.value, it)));
+        let records = self.read.records.iter();
+        records
+            .filter_map(|(_, value)| acked.remove(value))
+            .collect()
+    }
+
+    /// Records are numbered in the order in which the producer received them.
+    fn order(&mut self, guarantees: &Guarantees) {
+        // The read does not show whether a first copy is the acknowledged one.
+        if guarantees
+            .permits(PRODUCER_ORDER, Scope::Unconfirmed)
+            .is_some()
+        {
+            return;
+        }
+        let stored = self.stored_sends();
+        for (index, pair) in stored.windows(2).enumerate() {
+            let (later, earlier) = (pair[0], pair[1]);
+            // A partition accepts any sequence number until it has a record of the producer.
+            let gave_state =
+                |it: &&TopicWrite| it.to_ns <= earlier.from_ns && !self.may_lack_state(it.value);
+            if earlier.value < later.value && stored[..index].iter().any(gave_state) {
+                let sentence = format!(
+                    "Record {} was handed to the producer before record {}, but {} stores it later.",
+                    earlier.value, later.value, self.read.key
+                );
+                self.report(ORDER, earlier.value, sentence);
+            }
+        }
+    }
+
     /// A later write to another topic shows that the producer and the cluster were working.
     fn progress(&mut self) -> Option<String> {
         if self.sends().any(|it| it.outcome == Outcome::Ok) {
@@ -186,8 +226,9 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::history::Observation;
+    use crate::guarantees::Settings;
     use crate::history::Outcome::{Fail, Info, Ok};
+    use crate::history::{Header, Observation};
 
     const SECOND_NS: u64 = 1_000_000_000;
     const DAY_MS: u64 = 86_400_000;
@@ -197,6 +238,15 @@ mod tests {
         writes: &[(&str, u32, Outcome)],
         stored: &[i64],
         expiration_ms: u64,
+    ) -> (Vec<&'static str>, usize) {
+        check_with_settings(writes, stored, expiration_ms, None)
+    }
+
+    fn check_with_settings(
+        writes: &[(&str, u32, Outcome)],
+        stored: &[i64],
+        expiration_ms: u64,
+        settings: Option<Settings>,
     ) -> (Vec<&'static str>, usize) {
         let write = |&(key, second, outcome): &(&str, u32, Outcome)| TopicWrite {
             key: key.to_owned(),
@@ -220,7 +270,9 @@ mod tests {
             .chain([read.to_op()]);
         let ops = ops.zip(0..).map(|(op, index)| Op { index, ..op });
         let topics = json!({"log-0": {"cleanup": {"producer_expiration_ms": expiration_ms}}});
-        let header = serde_json::from_value(json!({"plimsoll": 1, "topics": topics})).unwrap();
+        let mut header: Header =
+            serde_json::from_value(json!({"plimsoll": 1, "topics": topics})).unwrap();
+        header.guarantees.settings = settings;
         let history = History::new(Some(header), ops.collect()).unwrap();
         let mut sink = FindingSink::default();
         let gaps = check(&history, &mut sink).unwrap().len();
@@ -247,6 +299,29 @@ mod tests {
             assert_eq!(check_read(&writes, stored, DAY_MS), (anomalies.to_vec(), 0));
         }
         assert_eq!(check_read(&writes, &[20, 20], 1500), (vec![], 0));
+    }
+
+    #[test]
+    fn acknowledged_records_keep_their_order_once_the_partition_knows_their_producer() {
+        let found = |stored: &[i64], second, expiration_ms, idempotent| {
+            let writes = [("a-0", 20, Ok), ("a-0", 21, second), ("a-0", 22, Ok)];
+            let settings = Settings {
+                idempotent,
+                ..Settings::assumed()
+            };
+            check_with_settings(&writes, stored, expiration_ms, Some(settings)).0
+        };
+        assert_eq!(found(&[20, 22, 21], Ok, DAY_MS, true), [ORDER]);
+        assert_eq!(found(&[20, 21, 22, 21], Ok, DAY_MS, true), [DUPLICATE]);
+        for permitted in [
+            found(&[20, 21, 22], Ok, DAY_MS, true),
+            found(&[21, 20, 22], Ok, DAY_MS, true),
+            found(&[20, 22, 21], Info, DAY_MS, true),
+            found(&[20, 22, 21], Ok, 1500, true),
+            found(&[20, 22, 21], Ok, DAY_MS, false),
+        ] {
+            assert!(permitted.is_empty(), "{permitted:?}");
+        }
     }
 
     #[test]
