@@ -11,7 +11,7 @@ use super::{Facts, VerdictBuilder, seconds};
 use crate::history::calls::{ConsumerCall, TopicResize};
 use crate::history::events::{InstanceExit, InstanceStart};
 use crate::history::member::{
-    ASSIGNED, AssignmentChange, CLOSE, CONNECT, Connected, DISCONNECT, LOST,
+    ASSIGNED, AssignmentChange, CLOSE, CONNECT, Connected, DISCONNECT, LOST, REVOKED,
 };
 use crate::history::pipeline::{CommittedOffsets, Coordinator, FEEDER, GroupMember};
 use crate::history::txn::{EMPTY_TXN, TXN};
@@ -89,6 +89,7 @@ impl<'a> Excuses<'a> {
                 excuses.add(op.time, op.time, (!is_global).then(|| client(op)));
             }
         }
+        excuses.add_rewinds(ops);
         excuses.add_gaps(facts, patience_ns);
         excuses
     }
@@ -99,6 +100,26 @@ impl<'a> Excuses<'a> {
             to_ns,
             instance,
         });
+    }
+
+    /// Adds the periods from an abort until its member gave up partitions, unless it committed in between.
+    /// Some libraries rejoin in order to rewind. With the others, an abort does not affect the group.
+    fn add_rewinds(&mut self, ops: &'a [Op]) {
+        let mut aborted_ns = BTreeMap::new();
+        for op in ops {
+            match (op.f.as_str(), op.kind) {
+                (TXN | EMPTY_TXN, OpType::Fail | OpType::Info) => {
+                    aborted_ns.entry(client(op)).or_insert(op.time);
+                }
+                (TXN | EMPTY_TXN, OpType::Ok) => _ = aborted_ns.remove(client(op)),
+                (REVOKED, OpType::Ok) => {
+                    if let Some(from_ns) = aborted_ns.remove(client(op)) {
+                        self.add(from_ns, op.time, Some(client(op)));
+                    }
+                }
+                _ => {}
+            }
+        }
     }
 
     /// Adds the periods in which a member, the coordinator or a leader did not respond.
@@ -156,10 +177,7 @@ fn client(op: &Op) -> &str {
 
 fn changes_membership(op: &Op) -> bool {
     let f = op.f.as_str();
-    // Some libraries rejoin in order to rewind after an abort.
-    let is_abort = [TXN, EMPTY_TXN].contains(&f) && matches!(op.kind, OpType::Fail | OpType::Info);
-    is_abort
-        || [CONNECT, CLOSE, DISCONNECT].contains(&f)
+    [CONNECT, CLOSE, DISCONNECT].contains(&f)
         || ConsumerCall::MEMBERSHIP.contains(&f)
         || InstanceStart::is(op)
         || InstanceExit::is(op)
@@ -246,7 +264,7 @@ fn is_connected(facts: &Facts<'_>, instance: &str, now: &Op) -> bool {
         .take_while(|op| op.index < now.index);
     let changes = earlier.filter(|op| client(op) == instance && changes_membership(op));
     let last = changes.last().map(|op| op.f.as_str());
-    matches!(last, Some(CONNECT | TXN | EMPTY_TXN | "subscribe"))
+    matches!(last, Some(CONNECT | "subscribe"))
 }
 
 /// Finds the first member that completed many rebalances in a period without an excuse.
@@ -364,6 +382,25 @@ mod tests {
         for cause in causes {
             assert!(lose(cause).is_empty());
         }
+    }
+
+    #[test]
+    fn an_abort_explains_an_eviction_only_if_the_member_rejoins_to_rewind() {
+        let evict = |outcomes: &[OpType], event: &str| {
+            violations(|run| {
+                for outcome in outcomes {
+                    let value = || Value::from(json!({"dropped": []}));
+                    run.ok(A, EMPTY_TXN, value(), value());
+                    run.ops.last_mut().unwrap().kind = *outcome;
+                }
+                let change = json!({"partitions": ["input-0"]});
+                run.ok(A, event, Value::None, change.into());
+                describe(run, &["m2"]);
+            })
+        };
+        assert!(evict(&[OpType::Fail], REVOKED).is_empty());
+        assert_eq!(evict(&[OpType::Fail], LOST), [EVICTION]);
+        assert_eq!(evict(&[OpType::Fail, OpType::Ok], REVOKED), [EVICTION]);
     }
 
     #[test]
