@@ -158,6 +158,8 @@ mechanisms! {
     StaleSeek = "stale-seek",
     /// The client sent a ListOffsets request after a seek had returned, and moved to its result although a later seek or assignment had replaced that seek.
     StaleLookup = "stale-lookup",
+    /// A poll reported that the partition had no offset, although the member had a position. The member then moved to the beginning.
+    StaleNoOffset = "stale-no-offset",
     /// The member subscribed with a regular expression.
     PatternSubscription = "pattern-subscription",
     /// Only some members of the group subscribed to the topic.

@@ -21,6 +21,9 @@ pub const ASSIGNED: &str = "assigned";
 pub const REVOKED: &str = "revoked";
 /// The member learned that it no longer owns partitions. The value is an [`AssignmentChange`].
 pub const LOST: &str = "lost";
+/// A poll found no position in some partitions (`auto.offset.reset=none`), so the member seeks to their
+/// beginning. The value is an [`AssignmentChange`].
+pub const NO_OFFSET: &str = "no-offset";
 /// The member processes the records of its latest poll.
 pub const PROCESS: &str = "process";
 /// The member commits offsets. The invocation has a [`commit_value`].
@@ -28,7 +31,7 @@ pub const COMMIT: &str = "commit";
 /// The member stops calling its client for a while.
 pub const STALL: &str = "stall";
 /// The operations that mark an instant and so have no latency.
-pub const EVENTS: [&str; 5] = [CONNECT, DISCONNECT, ASSIGNED, REVOKED, LOST];
+pub const EVENTS: [&str; 6] = [CONNECT, DISCONNECT, ASSIGNED, REVOKED, LOST, NO_OFFSET];
 
 /// The client of one incarnation of an instance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::Value;
-use plimsoll_checkers::history::member::{ASSIGNED, AssignmentChange, LOST, REVOKED};
+use plimsoll_checkers::history::member::{ASSIGNED, AssignmentChange, LOST, NO_OFFSET, REVOKED};
 use plimsoll_engine::session::key;
 use plimsoll_engine::tasks::ClientProcess;
 use serde_json::json;
@@ -42,6 +42,7 @@ impl Assignment {
             RebalanceKind::Assigned => ASSIGNED,
             RebalanceKind::Revoked => REVOKED,
             RebalanceKind::Lost => LOST,
+            RebalanceKind::NoOffset => NO_OFFSET,
         };
         self.ops.invoke(f, Value::None).ok(json!(change).into());
         self.events += 1;
@@ -49,6 +50,7 @@ impl Assignment {
             match event.kind {
                 RebalanceKind::Assigned => self.partitions.insert(partition, self.events),
                 RebalanceKind::Revoked | RebalanceKind::Lost => self.partitions.remove(&partition),
+                RebalanceKind::NoOffset => None,
             };
         }
     }

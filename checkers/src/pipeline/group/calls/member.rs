@@ -11,7 +11,7 @@ use super::shared::{ReportedCommit, Shared, Start};
 use crate::history::calls::{Ability, ConsumerCall};
 use crate::history::events::topic_of;
 use crate::history::member::{
-    ASSIGNED, AssignmentChange, CommitMode, Connected, EVENTS, LOST, REVOKED,
+    ASSIGNED, AssignmentChange, CommitMode, Connected, EVENTS, LOST, NO_OFFSET, REVOKED,
 };
 use crate::history::pipeline::Offsets;
 use crate::history::{Op, OpType};
@@ -96,6 +96,7 @@ impl<'a> Member<'a> {
         let call = |op: &Op| ConsumerCall::deserialize(op.value.to_json().as_ref()).ok();
         match (f, op.kind) {
             (ASSIGNED | REVOKED | LOST, OpType::Ok) => self.rebalance(op)?,
+            (NO_OFFSET, OpType::Ok) => self.reset(op)?,
             ("poll", OpType::Invoke) => {}
             ("poll", _) => self.poll(shared, partner, op, findings),
             (_, OpType::Invoke) if is_call => self.begin(shared, call(op)?, op),
@@ -124,6 +125,16 @@ impl<'a> Member<'a> {
             position.move_to(starts, false);
             position.blame(Mechanism::AfterAssignment, op);
             position.loose_ns = position.loose_ns.or(loose_ns);
+        }
+        Some(())
+    }
+
+    fn reset(&mut self, op: &Op) -> Option<()> {
+        let change = AssignmentChange::deserialize(op.value.to_json().as_ref()).ok()?;
+        for key in change.partitions {
+            if let Some(position) = self.owned.get_mut(&key) {
+                position.note_reset();
+            }
         }
         Some(())
     }

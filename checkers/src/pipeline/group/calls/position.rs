@@ -9,6 +9,7 @@ use crate::{Anomaly, Component, Mechanism};
 /// A jump is no longer attributed to a seek after this time, because any skip resembles a seek to the end.
 const SEEK_MEMORY_NS: u64 = 5 * SECOND_NS;
 const STALE_EVIDENCE: &str = "The library decides which seek applies.";
+const RESET_EVIDENCE: &str = "The library asked for a reset, although it had a position.";
 const JUMP_EVIDENCE: &str = "The library tracks the position, but it also follows the offsets and errors that brokers return.";
 
 /// A seek, and its possible targets.
@@ -32,6 +33,8 @@ pub(super) struct Position<'a> {
     /// When its topic left the subscription, in nanoseconds. A library may then drop the position at
     /// any time, and start again at the committed offset without a rebalance event.
     pub loose_ns: Option<u64>,
+    /// Whether the library has reported a missing offset despite a position, since the last move or record.
+    has_needless_reset: bool,
 }
 
 impl<'a> Position<'a> {
@@ -46,6 +49,7 @@ impl<'a> Position<'a> {
             has_delivered: false,
             lookup_ns: None,
             loose_ns: None,
+            has_needless_reset: false,
         };
         position.move_to(starts, true);
         position
@@ -64,6 +68,18 @@ impl<'a> Position<'a> {
             starts.append(&mut self.starts);
         }
         self.starts = starts;
+        self.has_needless_reset = false;
+    }
+
+    /// Notes a reset after a missing offset. It adds no possibility: if the report is right,
+    /// [`Start::Committed`] already allows the beginning.
+    pub fn note_reset(&mut self) {
+        let needs_commit = |start: &Start| matches!(start, Start::Committed(_));
+        self.has_needless_reset = self.loose_ns.is_none() && !self.starts.iter().any(needs_commit);
+    }
+
+    fn is_needless_reset(&self, offset: i64) -> bool {
+        self.has_needless_reset && offset == 0
     }
 
     /// Like [`Self::move_to`], for the seek `op`.
@@ -105,7 +121,10 @@ impl<'a> Position<'a> {
     ) -> Option<Anomaly> {
         let finding = self.expected_instead(shared, key, offset, poll);
         let finding = finding.map(|(expected, words)| {
-            let stale = self.stale_seek(shared, key, offset, poll);
+            let is_reset = self.is_needless_reset(offset);
+            let stale = self
+                .stale_seek(shared, key, offset, poll)
+                .filter(|_| !is_reset);
             let hint = stale.map(|op| format!(" That fits its earlier seek at {}.", at(op)));
             let message = format!(
                 "{} received offset {offset} of {key} at {}, but {} it had to receive {words}.{}",
@@ -116,6 +135,7 @@ impl<'a> Position<'a> {
             );
             let (component, evidence, mechanism) = match stale {
                 Some(_) => (Component::Client, STALE_EVIDENCE, Mechanism::StaleSeek),
+                None if is_reset => (Component::Client, RESET_EVIDENCE, Mechanism::StaleNoOffset),
                 None => (Component::Unknown, JUMP_EVIDENCE, self.cause),
             };
             let name = if offset < expected { REWIND } else { SKIP };
@@ -128,6 +148,7 @@ impl<'a> Position<'a> {
         self.starts.clear();
         self.starts.push(Start::At(offset.saturating_add(1)));
         (self.has_delivered, self.lookup_ns) = (true, None);
+        self.has_needless_reset = false;
         self.blame(Mechanism::AfterPoll, poll);
         finding
     }
@@ -149,7 +170,10 @@ impl<'a> Position<'a> {
         );
         let finding = Anomaly::from_events(WRONG_POSITION, message, [self.op, call]);
         let finding = finding.attributed_to(Component::Client, "The library tracks the position.");
-        Some(finding.through(self.cause))
+        Some(finding.through(match self.is_needless_reset(offset) {
+            true => Mechanism::StaleNoOffset,
+            false => self.cause,
+        }))
     }
 
     /// Names the last event, as in `after its seek at 3.2 s`.

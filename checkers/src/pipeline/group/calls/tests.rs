@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use crate::Validity;
 use crate::history::calls::{Ability, BEGINNING, END, ProgramsEnded, TopicResize};
 use crate::history::events::NodeStart;
-use crate::history::member::{CommitMode, RebalanceProtocol, commit_value};
+use crate::history::member::{CommitMode, NO_OFFSET, RebalanceProtocol, commit_value};
 use crate::history::pipeline::{CommittedOffsets, Coordinator, GroupMember, GroupState};
 use crate::history::{Observation, Op, OpType, Process, Value};
 use crate::models::ModelVerdict;
@@ -242,6 +242,26 @@ fn an_offset_out_of_range_follows_the_reset_policy() {
         "position-rewind after-assignment",
         "position-rewind after-reset",
     ]);
+}
+
+#[test]
+fn a_missing_offset_is_stale_only_if_the_member_had_a_position() {
+    let assigned = || subscribed(Ability::NAMES).event("assigned");
+    assigned().event(NO_OFFSET).poll(0..1).expect(&[]);
+    let stale = || assigned().seek(5).event(NO_OFFSET);
+    stale()
+        .poll(0..1)
+        .expect(&["position-rewind stale-no-offset"]);
+    stale()
+        .ask("position", 0)
+        .expect(&["wrong-position stale-no-offset"]);
+    stale().poll(1..2).expect(&["position-rewind after-seek"]);
+    stale()
+        .seek(6)
+        .poll(0..1)
+        .expect(&["position-rewind after-seek"]);
+    let ignored = start().commit(3).rebalance().event(NO_OFFSET).poll(0..1);
+    ignored.expect(&["position-rewind after-assignment"]);
 }
 
 #[test]

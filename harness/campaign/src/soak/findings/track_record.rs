@@ -159,6 +159,14 @@ static BUGS: &[KnownBug] = &[
         ..library(Java)
     },
     KnownBug {
+        name: "The Java client's stale NoOffsetForPartitionException",
+        versions: ([4, 4, 0], [4, 4, 0]),
+        workload: "group",
+        anomalies: &["position-rewind", "wrong-position"],
+        mechanisms: &[StaleNoOffset],
+        ..library(Java)
+    },
+    KnownBug {
         name: "KAFKA-14196",
         link: "https://issues.apache.org/jira/browse/KAFKA-14196",
         versions: ([3, 2, 1], [3, 2, 1]),

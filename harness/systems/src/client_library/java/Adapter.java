@@ -261,8 +261,10 @@ public final class Adapter implements ConsumerRebalanceListener {
         try {
             return consumer.poll(timeout);
         } catch (org.apache.kafka.clients.consumer.InvalidOffsetException error) {
-            // The history does not have this seek, so a finding needs the log to explain the jump.
             System.err.println("WARN The adapter seeks to the beginning, because poll threw " + error);
+            if (error instanceof NoOffsetForPartitionException) {
+                emit(event("no_offset", error.partitions()));
+            }
             // An empty list would stand for all partitions.
             error.partitions().stream().filter(consumer.assignment()::contains)
                     .forEach(partition -> consumer.seekToBeginning(List.of(partition)));

@@ -116,7 +116,7 @@ impl NewRecord {
     }
 }
 
-/// How a member's assignment changed.
+/// What happened to some partitions of a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum RebalanceKind {
@@ -126,9 +126,12 @@ pub enum RebalanceKind {
     Revoked,
     /// The member was removed from the group, so the partitions may already have another owner.
     Lost,
+    /// The library had no position in the partitions, so the adapter seeks to their beginning.
+    #[serde(rename = "no_offset")]
+    NoOffset,
 }
 
-/// A call of the library's rebalance listener.
+/// A call of the library's rebalance listener, or a reset by the adapter.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Rebalance {
     /// The direction of the change.
