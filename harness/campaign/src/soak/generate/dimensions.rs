@@ -6,7 +6,7 @@
 
 use plimsoll_nemesis::faults::{FaultKind, OperationKind};
 use plimsoll_nemesis::schedule::script::{Action, Span};
-use plimsoll_spec::options::{Key, Options, Overrides};
+use plimsoll_spec::options::{Acks, Key, Options, Overrides};
 use plimsoll_systems::client_library::{ClientChoice, Library};
 use plimsoll_systems::{DEFAULT_VERSION, check_version};
 use plimsoll_workloads::group::Churn;
@@ -57,6 +57,12 @@ const ANY: Dimension = Dimension {
 const EXPIRY: Dimension = Dimension {
     share: 0.12,
     prefers_kafka: true,
+    expires: true,
+    ..ANY
+};
+
+const BACKGROUND: Dimension = Dimension {
+    share: 0.25,
     expires: true,
     ..ANY
 };
@@ -245,6 +251,45 @@ static DIMENSIONS: [Dimension; 19] = [
     },
 ];
 
+/// The work that a broker does in the background, and by default not within a short run.
+static BACKGROUND_WORK: [Dimension; 4] = [
+    // The internal topics roll, and so get compacted. New versions refuse small segments (KIP-1030).
+    Dimension {
+        applies: |it| consumes(it) && !it.compaction,
+        choices: &["broker-config=log.roll.ms=2000"],
+        ..BACKGROUND
+    },
+    // Nodes start from a snapshot of the metadata log, or fetch one after its prefix was deleted.
+    Dimension {
+        applies: |it| (it.system.properties.kafka).is_some_and(|kafka| !kafka.uses_zookeeper),
+        choices: &[
+            "broker-config=metadata.log.max.record.bytes.between.snapshots=2048,\
+             metadata.log.segment.ms=5000,metadata.max.retention.ms=5000",
+        ],
+        ..BACKGROUND
+    },
+    // Leaders return to their preferred replicas during the next faults.
+    Dimension {
+        share: 0.15,
+        applies: |it| {
+            it.replication_factor > 1
+                && it.acks == Acks::All
+                && it.workload.properties().runs_producer
+        },
+        choices: &["broker-config=leader.imbalance.check.interval.seconds=2"],
+        ..BACKGROUND
+    },
+    // A recovery starts from recent checkpoints.
+    Dimension {
+        share: 0.15,
+        choices: &[
+            "broker-config=log.flush.offset.checkpoint.interval.ms=2000,\
+             log.flush.start.offset.checkpoint.interval.ms=2000",
+        ],
+        ..BACKGROUND
+    },
+];
+
 fn sends_with_library(options: &Options) -> bool {
     options.workload.properties().only_produces() && options.client.is_library()
 }
@@ -267,7 +312,7 @@ fn is_txn(options: &Options) -> bool {
 }
 
 /// Any other system counts as the default version.
-fn kafka_is_at_least(options: &Options, minor: (u32, u32)) -> bool {
+pub fn kafka_is_at_least(options: &Options, minor: (u32, u32)) -> bool {
     check_version(options.system.kafka_version()).is_ok_and(|it| it >= minor)
 }
 
@@ -278,7 +323,8 @@ fn harms_machines(theme: &Theme) -> bool {
 
 /// Iterates over the settings of all dimensions.
 pub fn texts() -> impl Iterator<Item = &'static str> {
-    DIMENSIONS.iter().flat_map(|it| it.choices).copied()
+    let all = DIMENSIONS.iter().chain(&BACKGROUND_WORK);
+    all.flat_map(|it| it.choices).copied()
 }
 
 /// Adds a random subset of the dimensions to the `settings` of a run of `theme`.
@@ -294,7 +340,10 @@ pub fn draw(
         let is_refused = parts(text).iter().any(|it| experience.is_refused(it));
         subject.vary(settings, text).filter(|_| !is_refused)
     };
-    for dimension in DIMENSIONS.iter().filter(|it| may_expire || !it.expires) {
+    let is_about_kafka = subject.is_apache_kafka() && !subject.names_client();
+    let background = BACKGROUND_WORK.iter().filter(|_| is_about_kafka);
+    let all = DIMENSIONS.iter().chain(background);
+    for dimension in all.filter(|it| may_expire || !it.expires) {
         let applies = subject.resolve(&settings).is_some_and(dimension.applies);
         if !applies || !rng.random_bool(dimension.share) {
             continue;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::history::member::RebalanceProtocol;
 use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_nemesis::faults::{FaultKind, RequestAction};
 use plimsoll_run::group_config;
@@ -13,6 +14,7 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
+use super::dimensions::kafka_is_at_least;
 use super::episode::Stage;
 use super::experience::Experience;
 use super::failure::Failure;
@@ -77,7 +79,7 @@ impl Subject {
         })
     }
 
-    fn is_apache_kafka(&self) -> bool {
+    pub fn is_apache_kafka(&self) -> bool {
         self.options.system.properties.kafka.is_some()
     }
 
@@ -127,6 +129,12 @@ impl Subject {
             }
             Setting::Churn(churn) if churn.makes_calls() => {
                 (self.options.client.bundled()).is_none_or(Library::has_consumer_calls)
+            }
+            // Older brokers have KIP-848 at most as a preview, which is off by default.
+            Setting::Rebalance(RebalanceProtocol::Consumer)
+                if !kafka_is_at_least(&self.options, (4, 0)) =>
+            {
+                false
             }
             Setting::Commit(_) | Setting::Rebalance(_) | Setting::StaticMembership(_) => {
                 self.library.as_ref().is_none_or(|library| {
