@@ -9,6 +9,7 @@
 //! Systems" (CCS 2023).
 
 mod clients;
+mod coordinators;
 mod dimensions;
 mod episode;
 mod experience;

@@ -86,7 +86,7 @@ fn every_scenario_is_valid_for_its_system() {
         ),
         (
             "system=kafka",
-            "blackout,calls,compaction,disk,expiring sends,fsync,gray failure,group,maintenance,power,producer,replication,transactions,unclean elections",
+            "blackout,calls,compaction,disk,expiring sends,fsync,gray failure,group,group coordinator,maintenance,power,producer,replication,transaction coordinator,transactions,unclean elections",
         ),
         (
             "system=kafka workload=txn client=sarama",
@@ -321,6 +321,32 @@ fn some_runs_of_the_newest_kafka_mix_versions() {
         !themes.contains("power") && !themes.contains("transactions"),
         "{themes}"
     );
+}
+
+#[test]
+fn a_version_of_kafka_gets_only_the_features_that_it_has() {
+    let features = ["log.roll.ms", "metadata.log.", "rebalance=consumer"];
+    for (version, count) in [("2.8.2", 1), ("3.7.2", 2), ("4.0.1", 3)] {
+        let plans = many_plans(&format!("system=kafka:{version}"));
+        let needs = Vec::from_iter(plans.iter().flat_map(Plan::needs));
+        let is_drawn = |feature: &&str| needs.iter().any(|it| it.contains(*feature));
+        let drawn = Vec::from_iter(features.into_iter().filter(is_drawn));
+        assert_eq!(drawn, features[..count], "{version}");
+    }
+}
+
+#[test]
+fn coordinators_move_without_a_restart_unless_there_is_one_broker() {
+    for (given, expected) in [
+        ("system=kafka", &["pause", "plane"][..]),
+        ("system=kafka nodes=1 replication-factor=1", &["kill"]),
+    ] {
+        let mut plans = plans(given, &Experience::default());
+        plans.retain(|it| it.theme == "transaction coordinator");
+        let needs = plans[0].episodes.iter().flat_map(|it| &it.needs);
+        let needs = BTreeSet::from_iter(needs.map(String::as_str));
+        assert_eq!(Vec::from_iter(needs), expected, "{given}");
+    }
 }
 
 #[test]

@@ -10,7 +10,7 @@ use plimsoll_spec::options::Overrides;
 use super::episode::Mechanism;
 use super::experience::Experience;
 use super::failure::Failure;
-use super::{clients, nodes};
+use super::{clients, coordinators, nodes};
 
 /// The library for groups and transactions if the user names none. It is the one that Kafka's authors test.
 pub const DEFAULT_CLIENT: &str = "client=java";
@@ -168,7 +168,7 @@ const TRANSACTIONS: Theme = Theme {
     weights: [3, 4],
 };
 
-pub static THEMES: [Theme; 15] = [
+pub static THEMES: [Theme; 17] = [
     NODE_FAULTS,
     // Logs diverge the most here, so it tests truncation harder than any other theme.
     Theme {
@@ -381,7 +381,40 @@ pub static THEMES: [Theme; 15] = [
         ],
         mechanisms: &[nodes::absence],
         episodes: [2, 2, 4],
-        weights: [1, 0],
+        weights: [2, 0],
+        ..TRANSACTIONS
+    },
+    Theme {
+        name: "group coordinator",
+        workload: "group",
+        // With KIP-848, every step of a rebalance is a record that a load replays.
+        requires: "rebalance=consumer broker-config=log.roll.ms=2000",
+        settings: &[
+            RATE,
+            ONE_BROKER,
+            coordinators::CLEANING,
+            // A member that stalls leaves and rejoins without the cost of a new process.
+            &["churn=stall", "churn=all"],
+            &["fault-interval=3s"],
+        ],
+        mechanisms: &[coordinators::reload, coordinators::handovers],
+        episodes: [4, 4, 6],
+        weights: [2, 0],
+        ..TRANSACTIONS
+    },
+    Theme {
+        name: "transaction coordinator",
+        // Coordinators return to their preferred brokers by themselves.
+        requires: "broker-config=leader.imbalance.check.interval.seconds=2",
+        settings: &[
+            &["rate=20"],
+            // Another instance would take over the input of one whose transactional id is stuck.
+            &["app-instances=1"],
+            &["txn-faults=none", "txn-faults=all"],
+        ],
+        mechanisms: &[coordinators::handovers],
+        episodes: [2, 2, 4],
+        weights: [2, 0],
         ..TRANSACTIONS
     },
     Theme {
