@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::excerpt::CitedRequest;
 use self::produce::Records;
-pub use self::stall::STALLED_CONSUMERS;
+pub use self::stall::{STALLED_CONSUMERS, STALLED_PRODUCER};
 use self::transactions::Transactions;
 pub use self::transcript::{Api, Fields, Request, Response, Transcript};
 use self::violation::Inference;
@@ -140,7 +140,7 @@ pub fn refine(verdict: &mut AnyVerdict, history: &History, transcript: &Transcri
 }
 
 /// Explains each distinct violation of a run, or else a call to a client library that never returned, or
-/// else consumers that stalled without an excuse.
+/// else clients that stalled without an excuse.
 ///
 /// Violations that only follow from another are left out. Call [`refine`] first.
 pub fn explain(
@@ -161,6 +161,10 @@ pub fn explain(
         return Vec::from_iter(blocked_call(history, analysis.as_ref()));
     } else if violations.is_empty() && !verdict.counts().contains_key(FENCED_COUNT) {
         violations.extend(stall::find(history));
+        // Only a library has a transcript, and only in the log workload does it make the awaited writes.
+        if transcript.is_some() && matches!(verdict, AnyVerdict::Log(_)) {
+            violations.extend(stall::find_producer(history));
+        }
     }
     let explain = |violation| {
         let involved = analysis.as_ref().map(|it| it.infer(&violation).requests);

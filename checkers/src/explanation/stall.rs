@@ -1,4 +1,4 @@
-//! Describes consumers that a scenario waited for in vain, although the cluster had recovered.
+//! Describes clients that a scenario waited for in vain, although the cluster had recovered.
 
 use super::violation::Violation;
 use crate::attribution::{Component, Mechanism};
@@ -8,6 +8,8 @@ use crate::history::{History, Op, OpType};
 
 /// The name under which such a wait is explained.
 pub const STALLED_CONSUMERS: &str = "stalled-consumers";
+/// The same for the producer of a client library.
+pub const STALLED_PRODUCER: &str = "stalled-producer";
 
 /// Returns the wait for consumers that ended the scenario, if one did.
 pub(super) fn find(history: &History) -> Option<Violation> {
@@ -23,6 +25,21 @@ pub(super) fn find(history: &History) -> Option<Violation> {
         attribution: Component::Unknown
             .because("A library and a coordinator can both stall consumers.")
             .through(mechanism(history, end)),
+    })
+}
+
+/// Returns the wait for writes that ended the scenario despite full ISRs, if one did.
+pub(super) fn find_producer(history: &History) -> Option<Violation> {
+    let mut ends = history.observations::<ScenarioIncomplete>();
+    let (end, ScenarioIncomplete { reason, .. }) = ends.find(|(_, it)| it.is_producer_stall)?;
+    Some(Violation {
+        anomaly: STALLED_PRODUCER.to_owned(),
+        key: String::new(),
+        values: Vec::new(),
+        ops: vec![end.index],
+        time_ns: end.time,
+        message: format!("The scenario gave up on the producer: {reason}."),
+        attribution: Component::Unknown.because("Every partition had a leader and a full ISR."),
     })
 }
 

@@ -55,6 +55,7 @@ impl Run {
             reason: String::new(),
             is_unrecovered: true,
             is_consumer_stall,
+            is_producer_stall: !is_consumer_stall,
         })
     }
 
@@ -600,6 +601,15 @@ fn stalled_consumers_are_explained_unless_they_were_fenced() {
         let found = explain(&AnyVerdict::Model(verdict), &history, None);
         let names = Vec::from_iter(found.iter().map(|it| it.violation.anomaly.as_str()));
         assert_eq!(names, expected);
+    }
+}
+
+#[test]
+fn a_wait_for_consumers_is_no_stall_of_the_producer() {
+    for (is_consumer_stall, expected) in [(false, Some(STALLED_PRODUCER)), (true, None)] {
+        let history = Run::default().time_out(is_consumer_stall).history();
+        let found = stall::find_producer(&history).map(|it| it.anomaly);
+        assert_eq!(found.as_deref(), expected);
     }
 }
 

@@ -148,6 +148,8 @@ pub enum Condition {
     Acknowledged(u64),
     /// Every partition has acknowledged a write since the step began.
     Writes,
+    /// Every send of the log workload has a result. It begins no new one during the wait.
+    Flushed,
     /// Consumers have advanced on every partition since the step began: a group by committing, and
     /// others by receiving new records. It always holds for a key-value store.
     Consumed,
@@ -196,6 +198,7 @@ impl Condition {
             | Self::LeaderChanges
             | Self::Acknowledged(_)
             | Self::Writes
+            | Self::Flushed
             | Self::Consumed
             | Self::OperationsDone
             | Self::Application(_) => None,
@@ -230,6 +233,7 @@ impl fmt::Display for Condition {
                 ApplicationState::Idle => "the application to be idle",
             }),
             Self::Writes => write!(f, "writes on every partition"),
+            Self::Flushed => write!(f, "the results of all sends"),
             Self::Consumed => write!(f, "consumers to advance on every partition"),
             Self::Acknowledged(1) => write!(f, "an acknowledged write"),
             Self::Acknowledged(count) => write!(f, "{count} acknowledged writes"),

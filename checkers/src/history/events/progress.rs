@@ -146,6 +146,9 @@ pub struct ScenarioIncomplete {
     /// Whether that step waited for consumers while every partition accepted writes.
     #[serde(default)]
     pub is_consumer_stall: bool,
+    /// Whether it waited for writes or their results while every partition had a full ISR.
+    #[serde(default)]
+    pub is_producer_stall: bool,
 }
 
 /// The harness failed, so the history is not reliable.

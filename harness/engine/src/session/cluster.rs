@@ -118,6 +118,8 @@ pub struct Cluster {
     pub(super) group: GroupTracker,
     /// Whether a step has asked the workload to send no records.
     pub is_idle: bool,
+    /// The number of sends that have no result yet, if the workload counts them.
+    pub open_sends: u64,
     /// Whether the scenario ended before its first fault, because the system made no progress.
     pub has_stalled_early: bool,
     /// The time of the last acknowledged write, by partition number.
@@ -137,6 +139,7 @@ impl Cluster {
             nodes: nodes.into_iter().map(NodeState::new).collect(),
             group: GroupTracker::default(),
             is_idle: false,
+            open_sends: 0,
             has_stalled_early: false,
             last_ack_ns: BTreeMap::new(),
             deliveries: BTreeMap::new(),

@@ -55,6 +55,10 @@ impl Observation<'_> {
                 .idle(|partition, _| self.cluster.last_ack_ns.get(&partition).copied())
                 .next()
                 .map(|key| format!("{key} acknowledged no write")),
+            Condition::Flushed => {
+                let count = self.cluster.open_sends;
+                (count > 0).then(|| format!("{count} had none"))
+            }
             Condition::Consumed => {
                 let problem = match self.cluster.group.is_observed() {
                     true => "has no new commit",

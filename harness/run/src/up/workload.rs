@@ -306,7 +306,7 @@ impl Server {
     }
 
     fn admit(&self, action: &Action, enabled: &[FaultKind]) -> Result<(), String> {
-        use Condition::{Application, CatchingUp, Consumed, Writes};
+        use Condition::{Application, CatchingUp, Consumed, Flushed, Writes};
         match action {
             Action::Inject { fault, .. } if enabled.contains(&fault.kind()) => {
                 self.console.run.borrow_mut().faults.push(fault.kind());
@@ -328,7 +328,7 @@ impl Server {
             | Action::Idle(_)
             | Action::ForEachDependency(_)
             | Action::Wait(Wait {
-                condition: Application(_) | CatchingUp(_) | Consumed | Writes,
+                condition: Application(_) | CatchingUp(_) | Consumed | Flushed | Writes,
                 ..
             }) => Err(
                 "this step needs plimsoll's own topic and clients; use `plimsoll scenario`"

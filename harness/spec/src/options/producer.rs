@@ -20,6 +20,8 @@ pub fn report_limit(options: &Options) -> Duration {
     // These libraries have no strict delivery timeout, so a send can last as long as a fault.
     let fault_ms = match options.client.bundled() {
         Some(Library::FranzGo | Library::Sarama | Library::KafkaJs) => options.time_limit.ms,
+        // A scenario's waits report a stalled library, which is not a failure of the harness.
+        Some(_) if options.scenario.is_some() => options.time_limit.ms,
         _ => 0,
     };
     let default_ms = u64::from(options.keeps_client_timers()) * LIBRARY_HOLD_MS;

@@ -25,7 +25,7 @@ pub(super) const ACTIONS: [&str; 12] = [
     "feed",
 ];
 const CONDITIONS: &str = "serving, isr-full, isr-shrinks, in-isr, out-of-isr, catching-up, \
-                          leader-changes, leader, not-leader, acknowledged, writes, consumed, operations, \
+                          leader-changes, leader, not-leader, acknowledged, writes, flushed, consumed, operations, \
                           processing, progress, rebalancing, rebalanced, before-commit, commit-interval, \
                           slowest-commit, backlog-fetched, idle";
 /// The value of `heal` that means every active fault.
@@ -217,6 +217,7 @@ fn condition(name: &str, fields: &mut Fields) -> Result<Condition, String> {
         "leader" => Condition::Leader(fields.target()?),
         "not-leader" => Condition::NotLeader(fields.target()?),
         "writes" => Condition::Writes,
+        "flushed" => Condition::Flushed,
         "consumed" => Condition::Consumed,
         "operations" => Condition::OperationsDone,
         "acknowledged" => Condition::Acknowledged(fields.take("count")?.unwrap_or(1)),

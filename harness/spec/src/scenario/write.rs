@@ -192,6 +192,7 @@ fn condition_fields(condition: &Condition) -> Fields {
         Condition::NotLeader(_) => fields.with("wait", "not-leader"),
         Condition::Acknowledged(count) => fields.with("wait", "acknowledged").with("count", count),
         Condition::Writes => fields.with("wait", "writes"),
+        Condition::Flushed => fields.with("wait", "flushed"),
         Condition::Consumed => fields.with("wait", "consumed"),
         Condition::OperationsDone => fields.with("wait", "operations"),
         Condition::Application(state) => fields.with("wait", state),

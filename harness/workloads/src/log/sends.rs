@@ -45,6 +45,7 @@ impl LogWorkload {
         };
         let line = self.send_line(worker, &op, OpType::Invoke, None, cx);
         cx.record(line);
+        cx.cluster.open_sends += 1;
         self.attempt(worker, op, cx);
     }
 
@@ -132,6 +133,7 @@ impl LogWorkload {
         };
         cx.record(line);
         cx.stats.count_send(outcome);
+        cx.cluster.open_sends = cx.cluster.open_sends.saturating_sub(1);
         if outcome == Outcome::Ok {
             cx.cluster.acknowledged(op.partition, cx.now_ns);
         }

@@ -8,7 +8,7 @@
 use std::fmt;
 use std::path::Path;
 
-use plimsoll_checkers::explanation::STALLED_CONSUMERS;
+use plimsoll_checkers::explanation::{STALLED_CONSUMERS, STALLED_PRODUCER};
 use plimsoll_checkers::{Component, Mechanism};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_systems::client_library::Library;
@@ -24,10 +24,11 @@ pub(super) const NO_PROGRESS: &str = "no-progress";
 pub(super) const ONE_NODE_LOSS: &str = "permitted-loss-one-node";
 pub(super) const SEVERAL_NODES_LOSS: &str = "permitted-loss-several-nodes";
 /// The anomalies that make a run inconclusive, but are the system's own doing.
-pub(super) const NO_RECOVERY: [&str; 4] = [
+pub(super) const NO_RECOVERY: [&str; 5] = [
     "failed-restart",
     "not-recovered",
     STALLED_CONSUMERS,
+    STALLED_PRODUCER,
     NO_PROGRESS,
 ];
 

@@ -1,6 +1,6 @@
 //! Derives the signatures of a run from what it observed.
 
-use plimsoll_checkers::explanation::{BLOCKED_CLIENT, Violation};
+use plimsoll_checkers::explanation::{BLOCKED_CLIENT, STALLED_PRODUCER, Violation};
 use plimsoll_checkers::{Cause, Component, Mechanism, Permission, StoredVerdict};
 use plimsoll_run::{Finished, Situation};
 use plimsoll_spec::options::{Acks, Options};
@@ -43,7 +43,7 @@ pub struct Symptoms {
     is_consumer_stall: bool,
     /// The observed causes of its losses. Empty for workloads that report none.
     causes: Vec<Cause>,
-    /// The distinct violations, or else a blocked call or stalled consumers that have no excuse.
+    /// The distinct violations, or else a blocked call or stalled clients that have no excuse.
     violations: Vec<Violation>,
     library: Option<&'static str>,
     tested: Vec<(Software, String)>,
@@ -153,10 +153,7 @@ impl Symptoms {
         let loss = self
             .storage_loss(record)
             .filter(|_| has_permitted_loss && self.is_durable);
-        let is_blocked = self
-            .violations
-            .iter()
-            .any(|it| it.anomaly == BLOCKED_CLIENT);
+        let has = |anomaly: &str| self.violations.iter().any(|it| it.anomaly == anomaly);
         let mut signatures = match (record.status, self.stall) {
             (RunStatus::Invalid, _) => observed.collect(),
             _ if loss.is_some() && reached(Situation::SeveralNodesLostData) => {
@@ -164,9 +161,9 @@ impl Symptoms {
             }
             _ if loss.is_some() => of_cluster(ONE_NODE_LOSS, loss),
             (RunStatus::Unknown, Some(stall)) => of_cluster(stall, None),
-            (RunStatus::Unknown, None) if is_blocked => observed.collect(),
+            (RunStatus::Unknown, None) if has(BLOCKED_CLIENT) => observed.collect(),
             (RunStatus::Unknown, None) if self.is_unrecovered => {
-                let mut stalls = match self.is_consumer_stall {
+                let mut stalls = match self.is_consumer_stall || has(STALLED_PRODUCER) {
                     true => observed.collect(),
                     false => of_cluster("not-recovered", None),
                 };
@@ -279,6 +276,24 @@ mod tests {
             }
             assert_eq!(names(&symptoms, &record), [expected]);
         }
+    }
+
+    #[test]
+    fn a_stalled_producer_names_its_library() {
+        let options = "client=sarama".parse::<Overrides>().unwrap().options();
+        let record = Record {
+            status: RunStatus::Unknown,
+            workload: "log".into(),
+            faults: Some(1),
+            ..Record::default()
+        };
+        let stall = violation(STALLED_PRODUCER, Component::Unknown, None);
+        let symptoms = Symptoms {
+            is_unrecovered: true,
+            ..Symptoms::from_simulation(&options, Vec::new(), vec![stall])
+        };
+        let expected = "stalled-producer.log.unclassified.sarama";
+        assert_eq!(names(&symptoms, &record), [expected]);
     }
 
     #[test]

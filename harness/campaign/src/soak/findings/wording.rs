@@ -2,6 +2,7 @@
 
 use plimsoll_checkers::explanation::{
     Api, BLOCKED_CLIENT, CitedRequest, Fields, Request, Response, STALLED_CONSUMERS,
+    STALLED_PRODUCER,
 };
 use plimsoll_nemesis::faults::{Fault, TargetRole};
 use plimsoll_nemesis::schedule::script::{Action, Step};
@@ -33,6 +34,7 @@ pub fn title(anomaly: &str) -> Option<&'static str> {
         "failed-restart" => "a node does not restart",
         "not-recovered" => "the cluster does not recover",
         STALLED_CONSUMERS => "consumers do not recover, although writes do",
+        STALLED_PRODUCER => "a producer does not recover, although the brokers do",
         "no-progress" => "the workload stalls without any injected fault",
         _ => return None,
     })

@@ -82,6 +82,8 @@ pub(super) struct ScriptRunner {
     is_unrecovered: bool,
     /// Whether that step waited for consumers while every partition accepted writes.
     is_consumer_stall: bool,
+    /// Whether it waited for writes instead, while every ISR was full.
+    is_producer_stall: bool,
 }
 
 impl ScriptRunner {
@@ -202,6 +204,7 @@ impl ScriptRunner {
                 reason: reason.to_owned(),
                 is_unrecovered: self.is_unrecovered,
                 is_consumer_stall: self.is_consumer_stall,
+                is_producer_stall: self.is_producer_stall,
             };
             out.push(record::command(&end));
         }
@@ -215,7 +218,12 @@ impl ScriptRunner {
         out: Out<'_>,
     ) -> Result<Progress, String> {
         let outcome = match &step.action {
-            Action::Wait(wait) => return self.wait(wait, faults, context),
+            Action::Wait(wait) => {
+                let progress = self.wait(wait, faults, context);
+                context.cluster.is_idle = wait.condition == Condition::Flushed
+                    && matches!(progress, Ok(Progress::CheckAgainInMs(_)));
+                return progress;
+            }
             Action::Sleep(span) => return Ok(self.sleep(*span, context)),
             Action::Idle(span) => {
                 let progress = self.sleep(*span, context);
@@ -478,6 +486,7 @@ impl ScriptRunner {
         };
         let unmet = observation.unmet(wait);
         let is_up_to_consumers = is_up_to_consumers(wait, &observation);
+        let is_up_to_producers = is_up_to_producers(wait, &observation);
         let waited_ms = running.elapsed_ms(context);
         // A consumer works through a backlog one partition after another, which is not a stall.
         if wait.condition == Condition::Consumed && wait.timeout.is_none() && !wait.is_optional {
@@ -499,6 +508,7 @@ impl ScriptRunner {
                 if !wait.is_optional {
                     self.is_unrecovered = faults.by_id.is_empty() && awaits_recovery(wait);
                     self.is_consumer_stall = self.is_unrecovered && is_up_to_consumers;
+                    self.is_producer_stall = self.is_unrecovered && is_up_to_producers;
                     let seconds = std::time::Duration::from_millis(waited_ms).as_secs_f64();
                     return Err(format!(
                         "timed out after {seconds:.1} s waiting for {awaited}: {state}"
@@ -541,9 +551,10 @@ impl ScriptRunner {
             .saturating_add(timers.replica_lag_time_max_ms);
         let default_ms = both_ms.saturating_mul(2).saturating_add(TIMEOUT_MARGIN_MS);
         let client_ms = match wait.condition {
-            Condition::Writes | Condition::Consumed | Condition::Acknowledged(_) => {
-                self.client_delay_ms
-            }
+            Condition::Writes
+            | Condition::Flushed
+            | Condition::Consumed
+            | Condition::Acknowledged(_) => self.client_delay_ms,
             _ => 0,
         };
         match (wait.timeout, &wait.condition) {
@@ -578,26 +589,41 @@ impl ScriptRunner {
 
 /// Returns whether any healthy system meets the condition of `wait` within its timeout.
 fn awaits_recovery(wait: &Wait) -> bool {
-    use Condition::{Application, Consumed, IsrFull, Serving, Writes};
+    use Condition::{Application, Consumed, Flushed, IsrFull, Serving, Writes};
     wait.timeout.is_none()
         && matches!(
             wait.condition,
-            Serving(_) | IsrFull | Writes | Consumed | Application(ApplicationState::Progress)
+            Serving(_)
+                | IsrFull
+                | Writes
+                | Flushed
+                | Consumed
+                | Application(ApplicationState::Progress)
         )
 }
 
 /// Returns whether `wait` is for consumers, and every partition has accepted a write since it began.
 fn is_up_to_consumers(wait: &Wait, observation: &Observation<'_>) -> bool {
-    let writes = Wait {
-        condition: Condition::Writes,
+    matches!(
+        wait.condition,
+        Condition::Consumed | Condition::Application(ApplicationState::Progress)
+    ) && holds(Condition::Writes, observation)
+}
+
+/// Returns whether `wait` is for writes, and every partition has a leader and a full ISR.
+fn is_up_to_producers(wait: &Wait, observation: &Observation<'_>) -> bool {
+    matches!(wait.condition, Condition::Writes | Condition::Flushed)
+        && holds(Condition::IsrFull, observation)
+}
+
+fn holds(condition: Condition, observation: &Observation<'_>) -> bool {
+    let wait = Wait {
+        condition,
         partition: None,
         timeout: None,
         is_optional: false,
     };
-    matches!(
-        wait.condition,
-        Condition::Consumed | Condition::Application(ApplicationState::Progress)
-    ) && observation.unmet(&writes).is_none()
+    observation.unmet(&wait).is_none()
 }
 
 impl RunningStep {

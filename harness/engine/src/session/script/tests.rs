@@ -70,6 +70,35 @@ fn a_stall_is_one_of_consumers_only_if_every_partition_accepted_writes() {
 }
 
 #[test]
+fn a_flush_stops_the_workload_until_its_sends_end_or_it_times_out() {
+    let action = Action::Wait(Wait {
+        condition: Condition::Flushed,
+        partition: None,
+        timeout: None,
+        is_optional: false,
+    });
+    let number = String::new();
+    let step = Step { number, action };
+    for (left, is_unrecovered) in [(0, false), (1, true)] {
+        let mut runner = ScriptRunner::default();
+        let mut cluster = Cluster::new("t", 1, Vec::new());
+        for (now_ns, open_sends, is_idle) in [(0, 2, true), (TIMEOUT_MARGIN_MS * MS, left, false)] {
+            cluster.open_sends = open_sends;
+            let mut context = FaultContext {
+                now_ns,
+                timers: &mut Default::default(),
+                cluster: &mut cluster,
+                stats: &mut Stats::default(),
+            };
+            let mut faults = ActiveFaults::default();
+            let _ = runner.run(&step, &mut faults, &mut context, &mut Vec::new());
+            assert_eq!(cluster.is_idle, is_idle);
+        }
+        assert_eq!(runner.is_unrecovered, is_unrecovered);
+    }
+}
+
+#[test]
 fn progress_does_not_extend_an_explicit_timeout() {
     let timeout = Some(Span::Millis(20_000));
     assert_eq!(wait_for_consumers([10, 15, 25], timeout), (20, false));
