@@ -107,6 +107,7 @@ impl Workload for Bridge {
         self.shared.start_clock(cx.now_ns);
         self.shared.enter(cx.phase());
         self.shared.is_idle.set(cx.cluster.is_idle);
+        self.shared.has_faults.set(cx.stats.active_faults > 0);
         if let Some(result) = cx.step_result.take()
             && let Some(reply) = self.shared.step_reply.take()
         {

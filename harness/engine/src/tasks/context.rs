@@ -32,6 +32,7 @@ pub(super) struct Shared {
     clock: OnceCell<(Instant, u64)>,
     next_process: Cell<u64>,
     pub is_idle: Cell<bool>,
+    pub has_faults: Cell<bool>,
     pub step_reply: Cell<Option<oneshot::Sender<StepResult>>>,
 }
 
@@ -43,6 +44,7 @@ impl Shared {
             clock: OnceCell::new(),
             next_process: Cell::new(0),
             is_idle: Cell::new(false),
+            has_faults: Cell::new(false),
             step_reply: Cell::new(None),
         }
     }
@@ -105,6 +107,11 @@ impl TaskContext {
     /// Returns whether a scenario step has asked the workload to send no records.
     pub fn is_idle(&self) -> bool {
         self.shared.is_idle.get()
+    }
+
+    /// Returns whether a fault is armed or active, or a node that one stopped has yet to serve.
+    pub fn has_faults(&self) -> bool {
+        self.shared.has_faults.get()
     }
 
     /// Waits until the run is in `phase` or a later one.

@@ -29,6 +29,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(40);
 const REACTION_SHARE: f64 = 0.4;
 /// The probability that a program may cause rebalances. They take seconds, in which few calls are possible.
 const REBALANCE_SHARE: f64 = 0.3;
+/// The probability that a member goes on calling during a fault. A call can end a stall that the fault
+/// has caused, so the other members wait.
+const IMPATIENT_SHARE: f64 = 0.5;
+/// How long such a member waits for its partitions between two programs.
+const PATIENCE: Duration = Duration::from_millis(300);
 
 type Result<T> = std::result::Result<T, AdapterError>;
 
@@ -37,6 +42,8 @@ pub(super) struct Runner<'a> {
     consumer: Consumer<'a>,
     name: String,
     swarm: Swarm,
+    /// Whether its calls race with the library's recovery from a fault.
+    is_impatient: bool,
     /// The subscription, which is empty if there is none.
     topics: Vec<String>,
     /// The partitions of a manual assignment.
@@ -53,6 +60,7 @@ impl<'a> Runner<'a> {
             subject,
             name: member.incarnation.instance.name().to_owned(),
             swarm: (subject.swarm.clone()).limited_to(&member.adapter.ready().supports),
+            is_impatient: member.rng.random_bool(IMPATIENT_SHARE),
             consumer: Consumer::new(&subject.config, member),
             topics: Vec::new(),
             manual: BTreeSet::new(),
@@ -143,11 +151,16 @@ impl<'a> Runner<'a> {
             self.commit().await?;
             if has_strays || has_rebalanced {
                 since = Instant::now();
-            } else if self.has_delivered(since) {
+            } else if self.has_delivered(since) || self.has_lost_patience(since) {
                 return Ok(());
             }
             sleep(POLL_INTERVAL).await;
         }
+    }
+
+    fn has_lost_patience(&self, since: Instant) -> bool {
+        let has_faults = self.consumer.member.cx.tasks.has_faults();
+        self.is_impatient && has_faults && since.elapsed() >= PATIENCE
     }
 
     fn has_delivered(&self, since: Instant) -> bool {
