@@ -12,6 +12,7 @@ mod fencing;
 mod group;
 mod input;
 mod lag;
+mod leaderless;
 mod requests;
 mod stability;
 mod symptom;

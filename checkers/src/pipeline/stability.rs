@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use super::{Facts, VerdictBuilder, seconds};
+use super::{Facts, VerdictBuilder, leaderless, seconds};
 use crate::history::calls::{ConsumerCall, TopicResize};
 use crate::history::events::{InstanceExit, InstanceStart};
 use crate::history::member::{
@@ -20,7 +20,7 @@ use crate::{Anomaly, Component};
 
 const EVICTION: &str = "spurious-eviction";
 const STORM: &str = "rebalance-storm";
-const EVIDENCE: &str = "No fault was active, the members and the coordinator kept responding, and no member or topic had changed.";
+const EVIDENCE: &str = "No fault affected the group, the members and the coordinator kept responding, and no member or topic had changed.";
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// The longest gap in the events of a process that is not starved. The observer records one per second.
@@ -78,7 +78,8 @@ impl<'a> Excuses<'a> {
             recovery_ns: patience_ns.saturating_mul(2).max(RECOVERY_NS),
             end_ns: end.map_or(0, |op| op.time),
         };
-        for fault in &facts.faults {
+        let faults = facts.faults.iter();
+        for fault in faults.filter(|it| leaderless::partitions(facts, it).is_none()) {
             // Reconnects back off, and a request that was sent before the heal still has to time out.
             let to_ns = fault.end_ns().saturating_add(excuses.recovery_ns);
             excuses.add(fault.from_ns, to_ns, None);
@@ -442,5 +443,9 @@ mod tests {
         assert!(rebalance(4, |_| {}).is_empty());
         assert!(rebalance(6, |run| _ = run.play("start")).is_empty());
         assert!(rebalance(6, |run| wait(run, 3, [false, true])).is_empty());
+        let hide_leader = |run: &mut TestRun| _ = run.reject(None, "LEADER_NOT_AVAILABLE", 0);
+        assert_eq!(rebalance(6, hide_leader), [STORM]);
+        let fail_lookup = |run: &mut TestRun| _ = run.reject(None, "UNSTABLE_OFFSET_COMMIT", 0);
+        assert!(rebalance(6, fail_lookup).is_empty());
     }
 }

@@ -3,6 +3,7 @@
 //! Kafka fences commits but not fetches. A member that was evicted without noticing, a *zombie*,
 //! keeps receiving records, and that alone is never a violation.
 
+mod blocked_partition;
 mod calls;
 mod commit_regression;
 mod committed;
@@ -12,6 +13,7 @@ mod lost_commit;
 mod measures;
 mod partition;
 mod position_reset;
+mod premature_commit;
 mod redelivery;
 mod replay;
 mod skipped_record;
@@ -34,8 +36,9 @@ const MILLISECOND_NS: u64 = 1_000_000;
 const SECOND_NS: u64 = 1_000_000_000;
 
 /// The name and definition of each anomaly.
-const ANOMALIES: [(&str, &str); 9] = [
+const ANOMALIES: [(&str, &str); 10] = [
     (skipped_record::NAME, skipped_record::DEFINITION),
+    (premature_commit::NAME, premature_commit::DEFINITION),
     (redelivery::NAME, redelivery::DEFINITION),
     (position_reset::NAME, position_reset::DEFINITION),
     (lost_commit::NAME, lost_commit::DEFINITION),
@@ -109,7 +112,9 @@ fn check_offsets(cx: &Context<'_>, group: &Group<'_>, partition: &Partition<'_>)
     expiry::permit(cx, partition, &mut about_commits);
     findings.extend(about_commits);
     findings.extend(position_reset::check(cx, partition));
+    findings.extend(premature_commit::check(cx, partition));
     findings.extend(stuck_partition::check(cx, group, partition));
+    findings.extend(blocked_partition::check(cx, group, partition));
     findings
 }
 

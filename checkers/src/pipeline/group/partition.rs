@@ -43,6 +43,8 @@ pub(super) struct Batch<'a> {
     /// `(offset, id)` pairs. Never empty.
     pub records: &'a [(i64, i64)],
     pub processed: bool,
+    /// The invocation of the member's next poll, if that succeeded. The member had not closed by then.
+    pub next_poll: Option<&'a Op>,
 }
 
 impl Batch<'_> {

@@ -8,8 +8,8 @@ use super::partition::{Assignment, Batch, Commit, Partition, Reading};
 use super::{SECOND_NS, member};
 use crate::history::events::Settled;
 use crate::history::member::{
-    ASSIGNED, AssignmentChange, COMMIT, CONNECT, DISCONNECT, LOST, PROCESS, REVOKED, STALL,
-    commit_offsets,
+    ASSIGNED, AssignmentChange, COMMIT, CONNECT, DISCONNECT, LOST, PROCESS, REVOKED,
+    RebalanceProtocol, STALL, commit_offsets,
 };
 use crate::history::{HistoryError, Observation, Op, OpType};
 use crate::pipeline::Facts;
@@ -27,6 +27,7 @@ pub(super) struct Group<'a> {
     pub last_change_ns: u64,
     /// The last incarnation of each instance.
     pub members: BTreeMap<&'a str, Member<'a>>,
+    is_cooperative: bool,
 }
 
 /// One incarnation of an instance.
@@ -101,6 +102,8 @@ impl<'a> Group<'a> {
         });
         Self {
             partitions: partitions.collect(),
+            is_cooperative: (facts.header.group)
+                .is_some_and(|it| it.rebalance == RebalanceProtocol::Cooperative),
             ..Self::default()
         }
     }
@@ -111,12 +114,18 @@ impl<'a> Group<'a> {
             self.slow_ops.push((op, partner));
         }
         match (op.f.as_str(), op.kind) {
+            ("poll", OpType::Invoke) => {
+                let next_poll = (partner.kind == OpType::Ok).then_some(op);
+                for (key, batch) in member.batches.drain(..) {
+                    self.partitions.get_mut(key)?.batches[batch].next_poll = next_poll;
+                }
+            }
             ("poll", OpType::Ok) => self.deliver(member, op)?,
             ("poll", OpType::Info) => self.for_each_owned(member, |partition, _| {
                 partition.interrupted_polls.push(partition.delivered_end);
             }),
             (PROCESS, OpType::Ok) => {
-                for (key, batch) in member.batches.drain(..) {
+                for &(key, batch) in &member.batches {
                     self.partitions.get_mut(key)?.batches[batch].processed = true;
                 }
             }
@@ -143,7 +152,6 @@ impl<'a> Group<'a> {
 
     fn deliver(&mut self, member: &mut Member<'a>, poll: &'a Op) -> Option<()> {
         member.last_poll = Some(poll);
-        member.batches.clear();
         let polled = poll.value.polled().into_iter().flatten();
         for (key, records) in polled.filter(|(_, records)| !records.is_empty()) {
             let partition = self.partitions.get_mut(key.as_str())?;
@@ -152,6 +160,7 @@ impl<'a> Group<'a> {
                 poll,
                 records,
                 processed: false,
+                next_poll: None,
             };
             if batch.first_offset() < partition.delivered_end {
                 partition
@@ -188,10 +197,18 @@ impl<'a> Group<'a> {
 
     fn rebalance(&mut self, member: &mut Member<'a>, op: &'a Op) -> Option<()> {
         let change = AssignmentChange::deserialize(op.value.to_json().as_ref()).ok()?;
+        let generation = change.generation.filter(|number| *number > 0);
+        let claim = generation.map(|generation| (generation, op));
+        // A partition that is revoked in one generation gets its new owner only in the next (KIP-429).
+        let last_claim = claim.filter(|_| op.f == REVOKED && self.is_cooperative);
         for key in &change.partitions {
             let partition = self.partitions.get_mut(key.as_str())?;
-            if let Some(&index) = member.assignments.get(partition.key) {
-                partition.assignments[index].end.get_or_insert(op);
+            if let Some(&index) = member.assignments.get(partition.key)
+                && partition.assignments[index].end.is_none()
+            {
+                let assignment = &mut partition.assignments[index];
+                assignment.generations.extend(last_claim);
+                assignment.end = Some(op);
             }
             if op.f == ASSIGNED {
                 member.assignments.remove(partition.key);
@@ -199,11 +216,8 @@ impl<'a> Group<'a> {
             }
         }
         // Incremental protocols carry the other partitions over into the new generation.
-        let generation = change
-            .generation
-            .filter(|number| op.f == ASSIGNED && *number > 0);
+        let claim = claim.filter(|_| op.f == ASSIGNED);
         self.for_each_owned(member, |partition, index| {
-            let claim = generation.map(|generation| (generation, op));
             partition.assignments[index].generations.extend(claim);
         });
         Some(())

@@ -4,6 +4,7 @@
 use super::partition::Partition;
 use super::replay::Group;
 use super::{Context, at, member};
+use crate::history::Op;
 use crate::pipeline::fencing;
 use crate::{Anomaly, Component};
 
@@ -25,19 +26,13 @@ pub(super) fn check(
     let next = partition
         .rank(partition.delivered_end)
         .max(partition.committed_len());
-    let waiting = partition.log.get(next)?;
-    // A record is certain to be readable only once it or a later one is acknowledged.
-    let mut inputs = partition.log[next..]
-        .iter()
-        .filter_map(|it| cx.facts.input(it.id));
-    let acked = inputs.find(|input| input.offset.is_some())?.op;
+    let (offset, acked) = first_readable(cx, partition, next)?;
     let since_ns = assigned.time.max(acked.time).max(owner.last_delivery_ns);
     let seconds = cx.overdue_seconds(group, since_ns, poll)?;
     let message = format!(
-        "{} owned {} but never received offset {}: at {}, its polls had been empty for {seconds} s with no fault active.",
+        "{} owned {} but never received offset {offset}: at {}, its polls had been empty for {seconds} s with no fault active.",
         member(poll),
         partition.key,
-        waiting.offset,
         at(poll)
     );
     let finding = Anomaly::from_events(NAME, message, [assigned, acked, poll]);
@@ -46,4 +41,17 @@ pub(super) fn check(
         "The final read fetched the record. The instance's log may show why its library did not.",
     );
     Some(fencing::excuse(cx.facts, finding))
+}
+
+/// Returns the offset of the record at `rank`, and the acknowledgment of that record or a later one,
+/// from which on it was certain to be readable.
+pub(super) fn first_readable<'a>(
+    cx: &Context<'a>,
+    partition: &Partition<'_>,
+    rank: usize,
+) -> Option<(i64, &'a Op)> {
+    let offset = partition.log.get(rank)?.offset;
+    let records = partition.log[rank..].iter();
+    let mut inputs = records.filter_map(|it| cx.facts.input(it.id));
+    Some((offset, inputs.find(|it| it.offset.is_some())?.op))
 }

@@ -378,6 +378,45 @@ fn owners_may_overlap_only_across_generations() {
 }
 
 #[test]
+fn a_cooperative_handover_takes_two_generations() {
+    let revoke_late = |protocol, generation| {
+        let mut run = start("after");
+        run.0.header.group.as_mut().unwrap().rebalance = protocol;
+        run.assign(B, 3).event(A, "revoked", Some(generation))
+    };
+    revoke_late(RebalanceProtocol::Cooperative, 3).expect(&["two-owners"], &[]);
+    revoke_late(RebalanceProtocol::Cooperative, 2).expect(&[], &[]);
+    revoke_late(RebalanceProtocol::Consumer, 3).expect(&[], &[]);
+}
+
+#[test]
+fn auto_commit_may_cover_a_poll_only_once_its_member_polls_again_or_closes() {
+    let run = |offset| start("auto").poll(A, 3..6).observe("n1", offset);
+    let finish = |run: Run| run.op(A, "process").consume(A, 6..9);
+    finish(run(6)).expect(&["premature-commit"], &[]);
+    finish(run(3)).observe("n1", 6).expect(&[], &[]);
+    let closed = run(6).op(A, "process").op(A, "poll").timed_out();
+    closed.expect(&[], &[]);
+    let zombie = start("auto").poll(A, 3..6).assign(B, 2).consume(B, 3..6);
+    finish(zombie.poll(B, 0..0).observe("n1", 6)).expect(&[], &["redelivery"]);
+}
+
+#[test]
+fn a_partition_must_deliver_while_only_another_has_no_leader() {
+    let during = |partition, play: fn(Run) -> Run| {
+        let mut run = start("after");
+        run.0.reject(None, "LEADER_NOT_AVAILABLE", partition);
+        let heal = run.0.ops.pop().unwrap();
+        play(run.wait(6)).poll(A, 0..0).push(heal)
+    };
+    during(1, |run| run).expect(&["stuck-partition"], &[]);
+    during(0, |run| run).expect(&[], &[]);
+    during(1, |run| run.consume(A, 3..4)).expect(&[], &[]);
+    during(1, |run| run.fault("kill", "n1")).expect(&[], &[]);
+    during(1, |run| run.op(B, "connect")).expect(&[], &[]);
+}
+
+#[test]
 fn stable_group_must_not_list_a_partition_twice() {
     let describe = |state: &str| {
         let members = [A, B].map(|id| GroupMember {

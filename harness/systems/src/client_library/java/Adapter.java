@@ -306,7 +306,8 @@ public final class Adapter implements ConsumerRebalanceListener {
 
     @Override
     public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
-        emit(event("revoked", partitions));
+        ObjectNode event = event("revoked", partitions);
+        emit(usesConsumerProtocol ? event : event.put("generation", consumer.groupMetadata().generationId()));
     }
 
     @Override

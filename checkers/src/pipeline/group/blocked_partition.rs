@@ -1,0 +1,81 @@
+//! A stuck partition that is healthy itself, but delivers nothing while another one has no leader.
+
+use super::partition::Partition;
+use super::replay::Group;
+use super::stuck_partition::{self, first_readable};
+use super::{Context, MILLISECOND_NS, SECOND_NS, at, member};
+use crate::history::member::CONNECT;
+use crate::history::{Op, OpType};
+use crate::pipeline::{fencing, leaderless};
+use crate::{Anomaly, Component, FaultWindow};
+
+pub(super) fn check(
+    cx: &Context<'_>,
+    group: &Group<'_>,
+    partition: &Partition<'_>,
+) -> Option<Anomaly> {
+    let is_own = |number: &i32| partition.key.ends_with(&format!("-{number}"));
+    let spares = |fault: &&FaultWindow| {
+        leaderless::partitions(cx.facts, fault).is_some_and(|it| !it.iter().any(is_own))
+    };
+    let mut faults = cx.facts.faults.iter().filter(spares);
+    faults.find_map(|fault| check_during(cx, group, partition, fault))
+}
+
+fn check_during(
+    cx: &Context<'_>,
+    group: &Group<'_>,
+    partition: &Partition<'_>,
+    fault: &FaultWindow,
+) -> Option<Anomaly> {
+    let poll = last_poll(cx, partition, fault.to_ns?)?;
+    let mut batches = poll.value.polled().into_iter().flatten();
+    // An owner that still receives other records may merely be slow.
+    if batches.any(|(_, records)| !records.is_empty()) {
+        return None;
+    }
+    let delivered = || {
+        let all = partition.batches.iter();
+        all.take_while(|it| it.poll.index < poll.index)
+    };
+    let end = delivered().map(|it| it.end_offset()).max().unwrap_or(0);
+    let (offset, acked) = first_readable(cx, partition, partition.rank(end))?;
+    let deliveries = delivered().map(|it| it.poll.time);
+    let since_ns = deliveries.fold(calm_since(cx, group, fault, poll), u64::max);
+    let waited_ns = poll.time.checked_sub(since_ns.max(acked.time))?;
+    (waited_ns / MILLISECOND_NS >= cx.settings.assignment_limit_ms).then_some(())?;
+    let message = format!(
+        "{} had not received offset {offset} of {} after {} s, at {}, although the only fault was that other partitions had no leader.",
+        member(poll),
+        partition.key,
+        waited_ns / SECOND_NS,
+        at(poll)
+    );
+    let finding = Anomaly::from_events(stuck_partition::NAME, message, [poll]);
+    let finding = finding.with_key(partition.key).attributed_to(
+        Component::Unknown,
+        "The partition accepted records. The instance's log may show why its library did not fetch them.",
+    );
+    Some(fencing::excuse(cx.facts, finding))
+}
+
+/// Returns the last successful poll before `now_ns` of the member that was last assigned the partition.
+fn last_poll<'a>(cx: &Context<'a>, partition: &Partition<'_>, now_ns: u64) -> Option<&'a Op> {
+    let mut assignments = partition.assignments.iter();
+    let owner = member(assignments.rfind(|it| it.start.time < now_ns)?.start);
+    cx.facts.history.ops().iter().rfind(|op| {
+        op.time < now_ns && op.kind == OpType::Ok && op.f == "poll" && member(op) == owner
+    })
+}
+
+/// Returns since when `fault` had been the only disturbance at `now`.
+fn calm_since(cx: &Context<'_>, group: &Group<'_>, fault: &FaultWindow, now: &Op) -> u64 {
+    let others = cx.facts.faults.iter().filter(|it| it.id != fault.id);
+    let others = others.map(|it| (it.from_ns, it.end_ns()));
+    let slow = group.slow_ops.iter().map(|it| (it.0.time, it.1.time));
+    let connects = cx.facts.history.ok_operations(CONNECT);
+    let connects = connects.map(|it| (it.invocation.time, it.invocation.time));
+    let periods = others.chain(slow).chain(connects);
+    let begun = periods.filter(|(from_ns, _)| *from_ns <= now.time);
+    begun.map(|(_, to_ns)| to_ns).fold(fault.from_ns, u64::max)
+}

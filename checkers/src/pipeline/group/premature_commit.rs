@@ -1,0 +1,69 @@
+//! Premature commit: auto-commit covers records that their member is still processing.
+//!
+//! Auto-commit gives at-least-once delivery to an application that finishes the records of a poll before
+//! it polls again or closes (see the documentation of `KafkaConsumer`). A crash after an earlier commit
+//! would skip them.
+
+use super::partition::{Batch, Partition, Reading};
+use super::{Context, at, member};
+use crate::history::member::CommitMode;
+use crate::{Anomaly, Component, Mechanism};
+
+pub(super) const NAME: &str = "premature-commit";
+pub(super) const DEFINITION: &str = "auto-commit covered records that were still being processed";
+
+/// Returns the first such commit.
+pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Option<Anomaly> {
+    (cx.settings.commit == CommitMode::Auto).then_some(())?;
+    let mut reached = 0;
+    for (index, batch) in partition.batches.iter().enumerate() {
+        if let Some(reading) = covering_reading(partition, index, reached) {
+            return Some(finding(partition, batch, reading));
+        }
+        reached = reached.max(batch.end_offset());
+    }
+    None
+}
+
+/// Returns a reading from before the member's next poll that only the batch at `index` can explain. The
+/// earlier batches end at `reached`.
+fn covering_reading<'p, 'a>(
+    partition: &'p Partition<'a>,
+    index: usize,
+    reached: i64,
+) -> Option<&'p Reading<'a>> {
+    let (batch, later) = partition.batches[index..].split_first()?;
+    let (first, end, next_poll) = (batch.first_offset(), batch.end_offset(), batch.next_poll?);
+    // A member that closed during a poll may have committed records that the history does not show.
+    let mut interrupted = partition.interrupted_polls.iter();
+    if interrupted.any(|it| (first..=end).contains(it)) {
+        return None;
+    }
+    let has_other_source = |reading: &Reading<'_>| {
+        let others = later.iter();
+        let mut others = others.take_while(|it| it.poll.index < reading.op.index);
+        others.any(|it| it.end_offset() >= reading.offset)
+    };
+    let start = (partition.readings).partition_point(|it| it.op.index < batch.poll.index);
+    partition.readings[start..]
+        .iter()
+        .take_while(|it| it.op.index < next_poll.index)
+        .find(|it| it.offset > first.max(reached) && it.offset <= end && !has_other_source(it))
+}
+
+fn finding(partition: &Partition<'_>, batch: &Batch<'_>, reading: &Reading<'_>) -> Anomaly {
+    let message = format!(
+        "Offset {} of {} was committed by {}, although {} had not polled again since it received offsets {} to {} at {}.",
+        reading.offset,
+        partition.key,
+        at(reading.op),
+        member(batch.poll),
+        batch.first_offset(),
+        batch.end_offset() - 1,
+        at(batch.poll)
+    );
+    let evidence = "Auto-commit may cover the records of a poll only once the application polls again or closes.";
+    Anomaly::from_events(NAME, message, [batch.poll, reading.op])
+        .attributed_to(Component::Client, evidence)
+        .through(Mechanism::CommittedBeforeProcessing)
+}
