@@ -5,7 +5,8 @@ use plimsoll_nemesis::faults::Api::{
     Produce, SyncGroup, TxnOffsetCommit,
 };
 use plimsoll_nemesis::faults::RequestAction::{
-    DropResponse, ErrorResponse, HoldRequest, RejectRequest, ResetConnection,
+    BlackHole, DelayResponse, DropResponse, ErrorResponse, HoldRequest, RejectRequest,
+    ResetConnection,
 };
 use plimsoll_nemesis::faults::{
     Api, ErrorCode, Fault, FaultGroup, FaultKind, Percent, RequestAction, RequestFault, TargetRole,
@@ -13,10 +14,14 @@ use plimsoll_nemesis::faults::{
 };
 use plimsoll_nemesis::schedule::script::Span::Millis;
 use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Feed, Span};
+use plimsoll_workloads::group::Churn;
 
 use super::episode::Builder;
 use super::failure::{A, Failure, Target};
 use super::requests::{self, Occasion, Roles, has_requests};
+
+/// Longer than the 46 s after which a partition counts as stuck.
+const PARTIAL_OUTAGE: Span = Millis(50_000);
 
 /// Chooses a request that changes state in the run's workload. Repeats are weights.
 fn choose_write(b: &mut Builder<'_>) -> Api {
@@ -240,7 +245,71 @@ pub fn disturbed_recovery(b: &mut Builder<'_>) {
     for _ in 0..3 {
         requests::disturb(b, occasion);
     }
+    requests::slow_recovery(b, occasion);
     restart(b, target);
+}
+
+/// A member restarts while most partitions seem to have no leader, as when the broker that it asks has
+/// lost sight of them. The others must keep moving, and the leaders return with the same epochs.
+pub fn partial_outage(b: &mut Builder<'_>) {
+    if !has_requests(b) {
+        return member_fails(b);
+    }
+    b.label("leaderless");
+    requests::hide_leaders(b);
+    restart(b, Target::App);
+    // A member that leaves or calls by itself would excuse every stall and rebalance.
+    if b.stage.options.churn == Churn::None {
+        b.sleep(PARTIAL_OUTAGE);
+    }
+}
+
+/// The clients lose all brokers. Unlike after an outage, no leader, epoch or coordinator has changed
+/// when they return, so nothing prompts a client to start over.
+pub fn disconnection(b: &mut Builder<'_>) {
+    if !has_requests(b) {
+        return member_fails(b);
+    }
+    b.label("disconnected");
+    let resets = RequestFault {
+        apis: Api::ALL.into(),
+        ..repeated(ResetConnection, Produce)
+    };
+    let silence = RequestFault {
+        apis: Vec::new(),
+        ..once(BlackHole, Produce)
+    };
+    let fault = b.choose(&[(2, "by resets", resets), (1, "silently", silence)]);
+    intercept(b, fault, None);
+    // The longer time outlasts a member's session.
+    let lasts = b.pick(&[Millis(1500), Millis(8000), Millis(8000)]);
+    b.sleep(lasts);
+}
+
+/// The application stops sending just after a request has failed, with more records behind its slow retry.
+///
+/// Steady traffic hides a library that forgets a waiting record, because the next record wakes it.
+pub fn last_sends(b: &mut Builder<'_>) {
+    b.label("last sends");
+    let slow = RequestFault {
+        delay_ms: Some(600),
+        ..repeated(DelayResponse, Produce)
+    };
+    let rejection = RequestFault {
+        error: Some(ErrorCode::NotLeaderOrFollower),
+        ..once(RejectRequest, Produce)
+    };
+    for failure in [once(ResetConnection, Produce), rejection] {
+        // They heal by themselves, because the workload would resume for a step that healed them.
+        for fault in [slow.clone(), failure] {
+            b.need(fault.action.spec().name);
+            b.start(Some(Fault::Request(fault.into())), None, Some(Millis(2000)));
+        }
+        b.sleep(Millis(50));
+        b.require(Condition::Flushed);
+        b.step(Action::Heal(None));
+        b.fill(10);
+    }
 }
 
 fn choose_restart(b: &mut Builder<'_>) -> (Target, Occasion) {

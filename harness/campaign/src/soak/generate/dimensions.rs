@@ -290,7 +290,7 @@ static BACKGROUND_WORK: [Dimension; 4] = [
     },
 ];
 
-fn sends_with_library(options: &Options) -> bool {
+pub fn sends_with_library(options: &Options) -> bool {
     options.workload.properties().only_produces() && options.client.is_library()
 }
 

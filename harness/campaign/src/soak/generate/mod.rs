@@ -163,6 +163,12 @@ impl Generator {
                 count = count.max(plan.episodes.len() + 1);
             }
         }
+        // This takes only seconds, so every run of a library's producer ends with it.
+        let mut builder = Builder::new(&stage, experience, rng);
+        if dimensions::sends_with_library(&stage.options) && requests::has_requests(&builder) {
+            plan.episodes
+                .push(builder.build(clients::last_sends, false));
+        }
         Some(plan)
     }
 

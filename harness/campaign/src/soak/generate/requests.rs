@@ -17,6 +17,8 @@ use super::episode::Builder;
 
 /// The share of ordinary episodes that also have a fault on another API.
 const OVERLAP_SHARE: f64 = 0.4;
+/// The share of the restarts from which consumers recover slowly.
+const SLOW_SHARE: f64 = 0.6;
 /// Longer than any episode, whose heal ends the wait.
 const TIMEOUT_MS: u64 = 600_000;
 
@@ -119,14 +121,22 @@ fn choose_action(b: &mut Builder<'_>, api: Api) -> RequestAction {
     b.pick(&actions)
 }
 
-/// Returns a fault on the next `count` requests of `api`, or on all of them if that is 0.
-fn draw(b: &mut Builder<'_>, action: RequestAction, api: Api, count: u32) -> RequestFault {
-    let mut fault = RequestFault {
-        apis: Vec::from_iter((action != StaleMetadata).then_some(api)),
-        count: NonZeroU32::new(count),
+fn until_healed(action: RequestAction, apis: Vec<Api>) -> RequestFault {
+    RequestFault {
+        apis,
+        count: None,
         timeout_ms: TIMEOUT_MS,
         in_background: true,
         ..RequestFault::once(action, TargetSelector::default())
+    }
+}
+
+/// Returns a fault on the next `count` requests of `api`, or on all of them if that is 0.
+fn draw(b: &mut Builder<'_>, action: RequestAction, api: Api, count: u32) -> RequestFault {
+    let apis = Vec::from_iter((action != StaleMetadata).then_some(api));
+    let mut fault = RequestFault {
+        count: NonZeroU32::new(count),
+        ..until_healed(action, apis)
     };
     if action == DelayResponse {
         // The longer ones outlast a producer's request timeout, and a member's session.
@@ -165,12 +175,9 @@ pub fn reject(b: &mut Builder<'_>, api: Api) {
 /// Returns `FENCED_LEADER_EPOCH` for the next requests of `api`. A newer epoch must follow.
 pub fn fence(b: &mut Builder<'_>, api: Api) {
     let fault = RequestFault {
-        apis: vec![api],
         error: Some(ErrorCode::FencedLeaderEpoch),
         count: NonZeroU32::new(b.pick(&[1, 3, 10])),
-        timeout_ms: TIMEOUT_MS,
-        in_background: true,
-        ..RequestFault::once(RejectRequest, TargetSelector::default())
+        ..until_healed(RejectRequest, vec![api])
     };
     arm(b, fault);
 }
@@ -192,4 +199,47 @@ pub fn overlap(b: &mut Builder<'_>, occasion: Occasion) {
     if is_own_client && has_requests(b) && b.chance(OVERLAP_SHARE) {
         disturb(b, occasion);
     }
+}
+
+/// Sometimes slows down the requests with which consumers recover from `occasion`.
+///
+/// A slow lookup is still pending when the application next seeks or aborts. If only some members get a
+/// late response during a rebalance, the others go on to the next generation without them.
+pub fn slow_recovery(b: &mut Builder<'_>, occasion: Occasion) {
+    let options = &b.stage.options;
+    if !options.workload.properties().runs_consumer || !b.chance(SLOW_SHARE) {
+        return;
+    }
+    let (apis, chance, delay_ms) = match occasion {
+        Occasion::Restart => (
+            vec![in_protocol(options, Api::JoinGroup)],
+            Some(Percent::whole(40)),
+            b.pick(&[300, 1200]),
+        ),
+        Occasion::Traffic | Occasion::Failover => {
+            let lookups = vec![Api::ListOffsets, Api::OffsetForLeaderEpoch];
+            (lookups, None, 2000)
+        }
+    };
+    let fault = RequestFault {
+        chance,
+        delay_ms: Some(delay_ms),
+        ..until_healed(DelayResponse, apis)
+    };
+    arm(b, fault);
+}
+
+/// Makes Metadata name no leader for all partitions but one, unless there is only one.
+pub fn hide_leaders(b: &mut Builder<'_>) {
+    let mut partitions = Vec::from_iter((0..).take(b.stage.options.partitions as usize));
+    if partitions.len() > 1 {
+        let healthy = b.pick(&partitions);
+        partitions.retain(|it| *it != healthy);
+    }
+    let fault = RequestFault {
+        error: Some(ErrorCode::LeaderNotAvailable),
+        partitions,
+        ..until_healed(RejectRequest, vec![Api::Metadata])
+    };
+    arm(b, fault);
 }

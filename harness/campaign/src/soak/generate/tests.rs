@@ -78,11 +78,11 @@ fn every_scenario_is_valid_for_its_system() {
         ),
         (
             "client=franz-go",
-            "calls,expiring sends,group,producer,replication,transactions",
+            "calls,expiring sends,group,producer,replication,steady group,transactions",
         ),
         (
             "client=franz-go system=builtin",
-            "calls,group,producer,replication",
+            "calls,group,producer,replication,steady group",
         ),
         (
             "system=kafka",
@@ -153,7 +153,7 @@ fn request_faults_reach_every_api_and_leave_clients_able_to_recover() {
         } = &step.action
         {
             fault.validate().unwrap();
-            missing.retain(|it| !fault.apis.contains(it));
+            missing.retain(|it| fault.apis == Api::ALL || !fault.apis.contains(it));
             let is_fatal = |api: &Api| {
                 let error = fault
                     .error_for(*api)
@@ -298,6 +298,43 @@ fn the_runs_of_a_library_draw_every_dimension_with_the_steps_that_it_needs() {
     for word in drawn.split(' ') {
         let count = all.iter().filter(|it| it.contains(word)).count();
         assert!((1..100).contains(&count), "{word}: {count}");
+    }
+}
+
+#[test]
+fn a_steady_group_begins_with_the_newest_protocol_of_its_library() {
+    for (supports, expected) in [
+        (&["group"][..], None),
+        (&["group", "cooperative"], Some("cooperative")),
+        (
+            &["group", "cooperative", "consumer_protocol"],
+            Some("consumer"),
+        ),
+    ] {
+        let library = Ready {
+            supports: supports.iter().map(ToString::to_string).collect(),
+            ..Ready::default()
+        };
+        let given = "client=java".parse().unwrap();
+        let mut generator = Generator::new(&given, Shard::WHOLE).unwrap();
+        generator = generator.for_library(Some(library));
+        let theme = THEMES.iter().find(|it| it.name == "steady group").unwrap();
+        let mut rng = ChaCha8Rng::seed_from_u64(1);
+        let settings = generator.settings(theme, &Experience::default(), &mut rng);
+        let protocol = settings.get(Key::Rebalance).map(Setting::text);
+        assert_eq!(protocol.as_deref(), expected);
+    }
+}
+
+#[test]
+fn only_the_producer_of_a_library_must_finish_its_last_sends() {
+    for (given, expected) in [
+        ("client=sarama workload=log", true),
+        ("system=builtin", false),
+    ] {
+        for plan in plans(given, &Experience::default()) {
+            assert_eq!(plan.to_toml().contains("flushed"), expected, "{given}");
+        }
     }
 }
 

@@ -68,6 +68,8 @@ const REPLICAS: Choices = &[
     "nodes=5 replication-factor=4",
     "controllers=1 min-insync=1",
 ];
+/// Besides the group's leader and a newcomer, a rebalance then has an owner that can fall behind.
+const THREE_MEMBERS: Choices = &["app-instances=3 partitions=6"];
 const LAG_TIME: Choices = &["", "", "replica-lag-time-max=6s"];
 const RETRIES: Choices = &["", "", "idempotent=true retries=20"];
 
@@ -161,6 +163,7 @@ const TRANSACTIONS: Theme = Theme {
         clients::rejected_requests,
         clients::refused_batch,
         clients::disturbed_recovery,
+        clients::disconnection,
         nodes::outage,
     ],
     opening: None,
@@ -168,7 +171,7 @@ const TRANSACTIONS: Theme = Theme {
     weights: [3, 4],
 };
 
-pub static THEMES: [Theme; 17] = [
+pub static THEMES: [Theme; 18] = [
     NODE_FAULTS,
     // Logs diverge the most here, so it tests truncation harder than any other theme.
     Theme {
@@ -278,6 +281,7 @@ pub static THEMES: [Theme; 17] = [
             clients::rejected_requests,
             clients::refused_batch,
             clients::disturbed_recovery,
+            clients::disconnection,
         ],
         weights: [1, 5],
         ..TRANSACTIONS
@@ -293,6 +297,7 @@ pub static THEMES: [Theme; 17] = [
                 "",
                 "",
                 "rebalance=cooperative",
+                "rebalance=cooperative app-instances=3 partitions=6",
                 "rebalance=consumer",
                 "system=kafka rebalance=consumer",
                 "static-membership=true",
@@ -315,6 +320,36 @@ pub static THEMES: [Theme; 17] = [
         weights: [1, 3],
         ..TRANSACTIONS
     },
+    // In the other themes of a group, a restart or a rebalance soon ends any stall of a member.
+    Theme {
+        name: "steady group",
+        workload: "group",
+        requires: "churn=none",
+        settings: &[
+            RATE,
+            ONE_BROKER,
+            THREE_MEMBERS,
+            &["commit=auto", "commit=auto", "commit=after"],
+            // The other themes begin with the oldest protocol, and this one with the library's newest.
+            &[
+                "system=kafka rebalance=consumer",
+                "rebalance=consumer",
+                "rebalance=cooperative",
+                "",
+            ],
+        ],
+        own_kinds: || vec![FaultKind::Request(RequestAction::DropResponse)],
+        mechanisms: &[
+            clients::disconnection,
+            clients::disconnection,
+            clients::disturbed_recovery,
+            clients::disturbed_recovery,
+            nodes::outage,
+        ],
+        opening: Some(clients::partial_outage),
+        episodes: [4, 4, 6],
+        weights: [0, 1],
+    },
     Theme {
         name: "calls",
         workload: "group",
@@ -335,8 +370,10 @@ pub static THEMES: [Theme; 17] = [
             clients::rejected_requests,
             clients::rejected_requests,
             clients::disturbed_recovery,
+            clients::disturbed_recovery,
             clients::late_request,
             clients::fenced_epoch,
+            clients::partial_outage,
             nodes::outage,
         ],
         opening: Some(clients::calm),
