@@ -1,4 +1,4 @@
-//! The mechanisms by which group and transaction coordinators lose their state and load it again.
+//! The mechanism by which group and transaction coordinators lose their state and load it again.
 //!
 //! A coordinator is the leader of a partition of `__consumer_offsets` or `__transaction_state`. The next
 //! election repairs a bad load and so hides it, which is why each episode ends soon after its last one.
@@ -11,35 +11,17 @@ use super::episode::Builder;
 use super::failure::{Failure, Target};
 use super::nodes;
 
-/// How the cleaner of Kafka 4 keeps up with the internal topics.
-///
-/// It never cleans beyond the high watermark. With a compaction lag and an old checkpoint, it therefore
-/// gets a backlog when a restarted broker is elected, just as the coordinators begin to load. They
-/// read one batch at a time, which stands in for a large log.
-pub const CLEANING: &[&str] = &[
-    "broker-config=log.cleaner.min.compaction.lag.ms=15000,log.cleaner.backoff.ms=100,\
-     replica.high.watermark.checkpoint.interval.ms=600000,offsets.load.buffer.size=1",
-    "",
-];
-/// Long enough for several rebalances and segments.
-const HISTORY: Span = Millis(12_000);
 /// Long enough for a transaction to time out, which makes its coordinator send markers.
 const BLOCKED: Span = Millis(6000);
-
-/// The coordinators restart, and load the state that has built up in their logs.
-pub fn reload(b: &mut Builder<'_>) {
-    b.label("reload");
-    b.sleep(HISTORY);
-    nodes::outage(b);
-}
 
 /// Two brokers lose their roles to each other and regain them, while their requests to a third hang.
 ///
 /// No process restarts, so the responses reach a coordinator that has been loaded again since it asked.
+/// With fewer brokers, they all restart instead.
 pub fn handovers(b: &mut Builder<'_>) {
     let mut others = b.replicas();
     if others.len() < 3 || !b.can_lag() {
-        return reload(b);
+        return nodes::outage(b);
     }
     b.label("handovers");
     // It keeps its own roles, so the search must try both followers.

@@ -86,7 +86,7 @@ fn every_scenario_is_valid_for_its_system() {
         ),
         (
             "system=kafka",
-            "blackout,calls,compaction,disk,expiring sends,fsync,gray failure,group,group coordinator,maintenance,power,producer,replication,transaction coordinator,transactions,unclean elections",
+            "blackout,calls,compaction,disk,expiring sends,fsync,gray failure,group,maintenance,power,producer,replication,transactions,unclean elections",
         ),
         (
             "system=kafka workload=txn client=sarama",
@@ -373,17 +373,12 @@ fn a_version_of_kafka_gets_only_the_features_that_it_has() {
 }
 
 #[test]
-fn coordinators_move_without_a_restart_unless_there_is_one_broker() {
-    for (given, expected) in [
-        ("system=kafka", &["pause", "plane"][..]),
-        ("system=kafka nodes=1 replication-factor=1", &["kill"]),
-    ] {
-        let mut plans = plans(given, &Experience::default());
-        plans.retain(|it| it.theme == "transaction coordinator");
-        let needs = plans[0].episodes.iter().flat_map(|it| &it.needs);
-        let needs = BTreeSet::from_iter(needs.map(String::as_str));
-        assert_eq!(Vec::from_iter(needs), expected, "{given}");
-    }
+fn coordinators_move_without_a_restart() {
+    let plans = many_plans("system=kafka workload=txn nodes=3");
+    let episodes = plans.iter().flat_map(|it| &it.episodes);
+    let handovers = episodes.filter(|it| it.label.starts_with("handovers"));
+    let needs = BTreeSet::from_iter(handovers.flat_map(|it| &it.needs).map(String::as_str));
+    assert_eq!(Vec::from_iter(needs), ["pause", "plane"]);
 }
 
 #[test]

@@ -164,6 +164,7 @@ const TRANSACTIONS: Theme = Theme {
         clients::refused_batch,
         clients::disturbed_recovery,
         clients::disconnection,
+        coordinators::handovers,
         nodes::outage,
     ],
     opening: None,
@@ -171,7 +172,7 @@ const TRANSACTIONS: Theme = Theme {
     weights: [3, 4],
 };
 
-pub static THEMES: [Theme; 18] = [
+pub static THEMES: [Theme; 16] = [
     NODE_FAULTS,
     // Logs diverge the most here, so it tests truncation harder than any other theme.
     Theme {
@@ -313,6 +314,7 @@ pub static THEMES: [Theme; 18] = [
             clients::disturbed_recovery,
             clients::disturbed_recovery,
             clients::fenced_epoch,
+            coordinators::handovers,
         ],
         // A fault excuses a redelivery for a long time afterward.
         opening: Some(clients::calm),
@@ -418,40 +420,7 @@ pub static THEMES: [Theme; 18] = [
         ],
         mechanisms: &[nodes::absence],
         episodes: [2, 2, 4],
-        weights: [2, 0],
-        ..TRANSACTIONS
-    },
-    Theme {
-        name: "group coordinator",
-        workload: "group",
-        // With KIP-848, every step of a rebalance is a record that a load replays.
-        requires: "rebalance=consumer broker-config=log.roll.ms=2000",
-        settings: &[
-            RATE,
-            ONE_BROKER,
-            coordinators::CLEANING,
-            // A member that stalls leaves and rejoins without the cost of a new process.
-            &["churn=stall", "churn=all"],
-            &["fault-interval=3s"],
-        ],
-        mechanisms: &[coordinators::reload, coordinators::handovers],
-        episodes: [4, 4, 6],
-        weights: [2, 0],
-        ..TRANSACTIONS
-    },
-    Theme {
-        name: "transaction coordinator",
-        // Coordinators return to their preferred brokers by themselves.
-        requires: "broker-config=leader.imbalance.check.interval.seconds=2",
-        settings: &[
-            &["rate=20"],
-            // Another instance would take over the input of one whose transactional id is stuck.
-            &["app-instances=1"],
-            &["txn-faults=none", "txn-faults=all"],
-        ],
-        mechanisms: &[coordinators::handovers],
-        episodes: [2, 2, 4],
-        weights: [2, 0],
+        weights: [1, 0],
         ..TRANSACTIONS
     },
     Theme {
