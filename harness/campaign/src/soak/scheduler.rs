@@ -327,7 +327,9 @@ impl<'a> Scheduler for SoakScheduler<'a> {
             }
             Task::Triage(job) => {
                 self.search.iter_mut().for_each(|it| it.is_triaging = false);
-                self.start += job.install_time();
+                // The other jobs kept searching meanwhile.
+                let jobs = self.dir.manifest.jobs.max(1);
+                self.start += job.install_time().div_f64(jobs as f64);
                 if let Some(mut violation) = job.into_violation() {
                     (violation.nth, record.nth) = (record.nth, record.nth + 1);
                     self.classify(&mut violation);
