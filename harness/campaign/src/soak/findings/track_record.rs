@@ -228,7 +228,7 @@ static BUGS: &[KnownBug] = &[
     },
     KnownBug {
         name: "Sarama's reused sequence number",
-        versions: ([1, 45, 2], [1, 45, 2]),
+        versions: ([1, 45, 2], [1, 60, 0]),
         anomalies: MISPLACED,
         mechanisms: &[ReusedSequence],
         ..library(Sarama)
