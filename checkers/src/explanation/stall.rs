@@ -1,10 +1,13 @@
 //! Describes clients that a scenario waited for in vain, although the cluster had recovered.
 
+use std::collections::BTreeSet;
+
 use super::violation::Violation;
 use crate::attribution::{Component, Mechanism};
-use crate::history::events::{ScenarioIncomplete, StepDone};
+use crate::history::events::{InstanceExit, InstanceStart, ScenarioIncomplete, StepDone};
+use crate::history::member::CONNECT;
 use crate::history::txn::TXN;
-use crate::history::{History, Op, OpType};
+use crate::history::{History, Observation, Op, OpType};
 
 /// The name under which such a wait is explained.
 pub const STALLED_CONSUMERS: &str = "stalled-consumers";
@@ -15,6 +18,9 @@ pub const STALLED_PRODUCER: &str = "stalled-producer";
 pub(super) fn find(history: &History) -> Option<Violation> {
     let mut ends = history.observations::<ScenarioIncomplete>();
     let (end, ScenarioIncomplete { reason, .. }) = ends.find(|(_, it)| it.is_consumer_stall)?;
+    if is_due_to_startup(history, end) {
+        return None;
+    }
     Some(Violation {
         anomaly: STALLED_CONSUMERS.to_owned(),
         key: String::new(),
@@ -26,6 +32,48 @@ pub(super) fn find(history: &History) -> Option<Violation> {
             .because("A library and a coordinator can both stall consumers.")
             .through(mechanism(history, end)),
     })
+}
+
+/// Returns whether instances spent so much of the wait on starting that the rest is too short for a stall.
+///
+/// Only the time before `end` counts, because the harness's own restart or drain can end a real stall.
+fn is_due_to_startup(history: &History, end: &Op) -> bool {
+    // An application reports neither connections nor polls.
+    if history.ok_operations(CONNECT).next().is_none() {
+        return false;
+    }
+    let mut steps = history.observations::<StepDone>();
+    let step = steps.rfind(|(op, _)| op.index < end.index);
+    let since_ns = step.map_or(0, |(op, _)| op.time);
+    let startup_ns = startup_ns(history, since_ns, end);
+    let running_ns = end.time.saturating_sub(since_ns + startup_ns);
+    let group = history.header().and_then(|it| it.group);
+    let limit_ns = group.map(|it| it.assignment_limit_ms.saturating_mul(1_000_000));
+    // Transactional members declare no limit, so they must have run for most of the wait.
+    startup_ns > 0 && running_ns < limit_ns.unwrap_or(startup_ns)
+}
+
+/// Returns for how long, from `since_ns` to `end`, some running instance had yet to complete a poll.
+fn startup_ns(history: &History, since_ns: u64, end: &Op) -> u64 {
+    let mut starting = BTreeSet::new();
+    let (mut total_ns, mut previous_ns) = (0, since_ns);
+    for op in history.ops().iter().take_while(|op| op.index <= end.index) {
+        if !starting.is_empty() {
+            total_ns += op.time.saturating_sub(previous_ns);
+        }
+        previous_ns = previous_ns.max(op.time);
+        if let Some(start) = InstanceStart::from_op(op) {
+            starting.insert(start.instance);
+        } else if let Some(exit) = InstanceExit::from_op(op) {
+            starting.remove(&exit.instance);
+        } else if op.f == "poll"
+            && op.kind != OpType::Invoke
+            && let Some(client) = &op.client
+        {
+            starting.remove(client);
+        }
+    }
+    total_ns
 }
 
 /// Returns the wait for writes that ended the scenario despite full ISRs, if one did.

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::*;
 use crate::attribution::Component::{Broker, Client, Unknown};
-use crate::history::events::{ScenarioIncomplete, StepDone, StepOutcome};
+use crate::history::events::{InstanceStart, ScenarioIncomplete, StepDone, StepOutcome};
 use crate::history::member::{
     COMMIT, CONNECT, CommitMode, GroupSettings, RebalanceProtocol, commit_value,
 };
@@ -601,6 +601,31 @@ fn stalled_consumers_are_explained_unless_they_were_fenced() {
         let found = explain(&AnyVerdict::Model(verdict), &history, None);
         let names = Vec::from_iter(found.iter().map(|it| it.violation.anomaly.as_str()));
         assert_eq!(names, expected);
+    }
+}
+
+#[test]
+fn time_before_the_first_poll_of_an_instance_is_no_evidence_of_a_stall() {
+    let start = InstanceStart {
+        instance: CLIENT.to_owned(),
+        incarnation: 1,
+    };
+    let long_ns = 2 * LIMIT_MS * 1_000_000;
+    for (startup_ns, running_ns, is_stall) in [
+        (long_ns, None, false),
+        (long_ns, Some(0), false),
+        (long_ns, Some(long_ns), true),
+        (0, Some(long_ns), true),
+    ] {
+        let mut run = Run::default();
+        run.observe(&start).now_ns += startup_ns;
+        run.event(OpType::Invoke, CONNECT, Value::None);
+        run.event(OpType::Ok, CONNECT, Value::None);
+        if let Some(running_ns) = running_ns {
+            run.read(&[]).now_ns += running_ns;
+        }
+        run.time_out(true).observe(&start).read(&[(0, 1)]);
+        assert_eq!(stall::find(&run.history()).is_some(), is_stall);
     }
 }
 
