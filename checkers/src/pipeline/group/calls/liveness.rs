@@ -53,17 +53,34 @@ pub(super) fn stalls<'a>(
     findings
 }
 
+/// Ends every wait for an owner of the partitions that `name` holds, even of members that are not polling.
+pub(super) fn note_owner(members: &mut BTreeMap<&str, Member<'_>>, name: &str) {
+    let Some(owner) = members.get(name) else {
+        return;
+    };
+    let keys = owner.owned.keys().filter(|key| consumes(owner, key));
+    for key in Vec::from_iter(keys.cloned()) {
+        for waiter in members.values_mut() {
+            if !waiter.owned.contains_key(&key) {
+                waiter.waiting.remove(&key);
+            }
+        }
+    }
+}
+
+/// Returns whether `member` owns `key` through its subscription.
+fn consumes(member: &Member<'_>, key: &str) -> bool {
+    member.interest != Interest::Partitions && member.wants(key) && member.owned.contains_key(key)
+}
+
 /// Returns whether `key` must deliver records to the member `name`, unless its group assigns it to another.
 fn is_due(members: &BTreeMap<&str, Member<'_>>, name: &str, key: &str) -> bool {
     let Some(waiter) = members.get(name).filter(|it| it.wants(key)) else {
         return false;
     };
-    let consumes = |it: &Member<'_>| {
-        it.interest != Interest::Partitions && it.wants(key) && it.owned.contains_key(key)
-    };
     match waiter.owned.contains_key(key) {
         true => !waiter.paused.contains_key(key),
-        false => !members.values().any(consumes),
+        false => !members.values().any(|it| consumes(it, key)),
     }
 }
 

@@ -48,7 +48,8 @@ pub(super) struct Member<'a> {
     /// The partitions that it no longer owns, each with its last seeks.
     former: BTreeMap<String, Vec<Seek<'a>>>,
     pub paused: BTreeMap<String, Pause<'a>>,
-    /// Since when each partition has had to deliver a record, in nanoseconds.
+    /// Since when each partition has had to deliver a record, in nanoseconds. A change of ownership
+    /// ends the wait, because waiting for an owner and waiting for records are different stalls.
     pub waiting: BTreeMap<String, u64>,
     /// The times of the polls that had room for more records, in nanoseconds.
     pub idle_polls: Vec<u64>,
@@ -143,6 +144,9 @@ impl<'a> Member<'a> {
     fn own(&mut self, key: String, starts: Vec<Start>, op: &'a Op) -> &mut Position<'a> {
         let replaced = self.former.remove(&key).unwrap_or_default();
         let new = Position::new(starts, replaced, op);
+        if !self.owned.contains_key(&key) {
+            self.waiting.remove(&key);
+        }
         self.owned.entry(key).or_insert(new)
     }
 
@@ -157,6 +161,7 @@ impl<'a> Member<'a> {
 
     fn disown(&mut self, key: &str) {
         if let Some((key, position)) = self.owned.remove_entry(key) {
+            self.waiting.remove(&key);
             self.former.insert(key, position.into_seeks());
         }
         self.doubt_pause(key);

@@ -23,7 +23,7 @@ use self::shared::Shared;
 use super::two_owners;
 use crate::history::calls::{Ability, CallSettings, ConsumerCall, ProgramsEnded, TopicResize};
 use crate::history::events::InstanceExit;
-use crate::history::member::{COMMIT, CONNECT, Connected, DISCONNECT, GroupSettings};
+use crate::history::member::{ASSIGNED, COMMIT, CONNECT, Connected, DISCONNECT, GroupSettings};
 use crate::history::{HistoryError, Observation, Op, OpType};
 use crate::pipeline::{Facts, Unit, VerdictBuilder, fencing};
 use crate::statistics::with_separators;
@@ -100,6 +100,8 @@ impl<'a> Replay<'a> {
             if op.f == "poll" && op.kind != OpType::Invoke {
                 let stalls = liveness::stalls(shared, &mut self.members, op);
                 self.findings.extend(stalls);
+            } else if op.f == ASSIGNED {
+                liveness::note_owner(&mut self.members, name);
             } else if op.f == DISCONNECT {
                 member.leave();
             }

@@ -513,6 +513,22 @@ fn a_subscription_needs_an_owner_for_each_partition() {
 }
 
 #[test]
+fn time_with_an_owner_and_time_without_one_do_not_add_up() {
+    let idle = |run: Run| (0..25).fold(run, |run, _| run.poll(0..0));
+    let feed = |run: Run| (0..40).fold(run, |run, _| run.feed(1));
+    let owned = || feed(idle(start())).event("revoked");
+    owned().poll(0..0).expect(&[]);
+    owned().starve().expect(&["unowned-partition"]);
+    let unowned = || feed(idle(start().event("revoked")));
+    unowned().poll(0..0).expect(&["unowned-partition"]);
+    unowned().event("assigned").poll(0..0).expect(&[]);
+    let subscribe = json!({"op": "subscribe", "topics": ["input"]});
+    let other = unowned().call(subscribe).by_other();
+    let other = other.event("assigned").by_other();
+    other.event("revoked").by_other().poll(0..0).expect(&[]);
+}
+
+#[test]
 fn the_description_of_the_group_explains_an_unowned_partition() {
     for (state, owners, mechanism) in [
         ("Stable", &[(A, None)][..], "omitted-from-assignment"),
