@@ -103,7 +103,6 @@ impl Run {
             is_forwarded: true,
             received: response.clone(),
             response,
-            ..Request::default()
         });
         self
     }
