@@ -28,7 +28,10 @@ fn check_during(
     partition: &Partition<'_>,
     fault: &FaultWindow,
 ) -> Option<Anomaly> {
-    let poll = last_poll(cx, partition, fault.to_ns?)?;
+    let healed_ns = fault.to_ns?;
+    let mut assignments = partition.assignments.iter();
+    let assignment = assignments.rfind(|it| it.start.time < healed_ns)?;
+    let poll = last_poll(cx, member(assignment.start), healed_ns)?;
     let mut batches = poll.value.polled().into_iter().flatten();
     // An owner that still receives other records may merely be slow.
     if batches.any(|(_, records)| !records.is_empty()) {
@@ -51,7 +54,10 @@ fn check_during(
         waited_ns / SECOND_NS,
         at(poll)
     );
-    let finding = Anomaly::from_events(stuck_partition::NAME, message, [poll]);
+    // What the member had fetched before a revocation does not explain the stall.
+    let revocation = assignment.end.filter(|it| it.index < poll.index);
+    let events = revocation.into_iter().chain([poll]);
+    let finding = Anomaly::from_events(stuck_partition::NAME, message, events);
     let finding = finding.with_key(partition.key).attributed_to(
         Component::Unknown,
         "The partition accepted records. The instance's log may show why its library did not fetch them.",
@@ -59,10 +65,8 @@ fn check_during(
     Some(fencing::excuse(cx.facts, finding))
 }
 
-/// Returns the last successful poll before `now_ns` of the member that was last assigned the partition.
-fn last_poll<'a>(cx: &Context<'a>, partition: &Partition<'_>, now_ns: u64) -> Option<&'a Op> {
-    let mut assignments = partition.assignments.iter();
-    let owner = member(assignments.rfind(|it| it.start.time < now_ns)?.start);
+/// Returns the last successful poll of `owner` before `now_ns`.
+fn last_poll<'a>(cx: &Context<'a>, owner: &str, now_ns: u64) -> Option<&'a Op> {
     cx.facts.history.ops().iter().rfind(|op| {
         op.time < now_ns && op.kind == OpType::Ok && op.f == "poll" && member(op) == owner
     })

@@ -417,6 +417,17 @@ fn a_partition_must_deliver_while_only_another_has_no_leader() {
 }
 
 #[test]
+fn a_stall_beside_a_leaderless_partition_cites_the_end_of_its_assignment() {
+    let mut run = start("after");
+    run.0.reject(None, "LEADER_NOT_AVAILABLE", 1);
+    let heal = run.0.ops.pop().unwrap();
+    let run = run.event(A, "revoked", None).wait(6);
+    let run = run.poll(A, 0..0).push(heal);
+    let verdict = run.expect(&["stuck-partition"], &[]);
+    assert_eq!(verdict.anomalies[0].ops.len(), 2);
+}
+
+#[test]
 fn stable_group_must_not_list_a_partition_twice() {
     let describe = |state: &str| {
         let members = [A, B].map(|id| GroupMember {
