@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::violation::Violation;
-use crate::attribution::{Component, Mechanism};
+use crate::attribution::{Attribution, Component, Mechanism};
 use crate::history::events::{InstanceExit, InstanceStart, ScenarioIncomplete, StepDone};
 use crate::history::member::CONNECT;
 use crate::history::txn::TXN;
@@ -21,17 +21,11 @@ pub(super) fn find(history: &History) -> Option<Violation> {
     if is_due_to_startup(history, end) {
         return None;
     }
-    Some(Violation {
-        anomaly: STALLED_CONSUMERS.to_owned(),
-        key: String::new(),
-        values: Vec::new(),
-        ops: vec![end.index],
-        time_ns: end.time,
-        message: format!("The scenario gave up on the consumers: {reason}."),
-        attribution: Component::Unknown
-            .because("A library and a coordinator can both stall consumers.")
-            .through(mechanism(history, end)),
-    })
+    let message = format!("The scenario gave up on the consumers: {reason}.");
+    let attribution = Component::Unknown
+        .because("A library and a coordinator can both stall consumers.")
+        .through(mechanism(history, end));
+    Some(violation(STALLED_CONSUMERS, end, message, attribution))
 }
 
 /// Returns whether instances spent so much of the wait on starting that the rest is too short for a stall.
@@ -80,15 +74,22 @@ fn startup_ns(history: &History, since_ns: u64, end: &Op) -> u64 {
 pub(super) fn find_producer(history: &History) -> Option<Violation> {
     let mut ends = history.observations::<ScenarioIncomplete>();
     let (end, ScenarioIncomplete { reason, .. }) = ends.find(|(_, it)| it.is_producer_stall)?;
-    Some(Violation {
-        anomaly: STALLED_PRODUCER.to_owned(),
+    let message = format!("The scenario gave up on the producer: {reason}.");
+    let attribution = Component::Unknown.because("Every partition had a leader and a full ISR.");
+    Some(violation(STALLED_PRODUCER, end, message, attribution))
+}
+
+/// Returns a violation whose only event is the `end` of the scenario.
+fn violation(anomaly: &str, end: &Op, message: String, attribution: Attribution) -> Violation {
+    Violation {
+        anomaly: anomaly.to_owned(),
         key: String::new(),
         values: Vec::new(),
         ops: vec![end.index],
         time_ns: end.time,
-        message: format!("The scenario gave up on the producer: {reason}."),
-        attribution: Component::Unknown.because("Every partition had a leader and a full ISR."),
-    })
+        message,
+        attribution,
+    }
 }
 
 /// The history does not say which partitions stalled, so a single commit leaves the mechanism open.
