@@ -72,10 +72,9 @@ fn is_fenced(facts: &Facts<'_>, member: Option<&str>, key: &str, now_ns: u64) ->
 
 fn fences(rejection: &Rejection, member: Option<&str>, key: &str) -> bool {
     let clients = rejection.client.as_deref().zip(member);
-    let is_selected = |number: &i32| key.ends_with(&format!("-{number}"));
     rejection.error == ERROR
         && clients.is_none_or(|(rejected, stalled)| rejected == stalled)
-        && (rejection.partitions.is_empty() || rejection.partitions.iter().any(is_selected))
+        && rejection.selects(key)
 }
 
 fn has_new_epoch(facts: &Facts<'_>, key: &str, since_ns: u64, now_ns: u64) -> bool {

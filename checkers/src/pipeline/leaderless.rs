@@ -5,13 +5,13 @@
 
 use super::facts::Facts;
 use crate::FaultWindow;
-use crate::history::events::{FaultEvent, FaultPhase};
+use crate::history::events::{FaultEvent, FaultPhase, Rejection};
 
 /// Faults inject it only into Metadata responses.
 const ERROR: &str = "LEADER_NOT_AVAILABLE";
 
-/// Returns the numbers of the partitions whose leaders `fault` hid, if it is such a fault.
-pub(super) fn partitions(facts: &Facts<'_>, fault: &FaultWindow) -> Option<Vec<i32>> {
+/// Returns the rejection with which `fault` hid leaders, if it is such a fault.
+pub(super) fn rejection(facts: &Facts<'_>, fault: &FaultWindow) -> Option<Rejection> {
     let events = facts.history.ops().iter().filter_map(FaultEvent::from_op);
     let mut own = events.filter(|it| it.id == fault.id);
     // All rejections of a fault have the same error and partitions.
@@ -19,5 +19,5 @@ pub(super) fn partitions(facts: &Facts<'_>, fault: &FaultWindow) -> Option<Vec<i
         FaultPhase::Healed { rejections, .. } => rejections.into_iter().next(),
         _ => None,
     })?;
-    (rejection.error == ERROR && !rejection.partitions.is_empty()).then_some(rejection.partitions)
+    (rejection.error == ERROR && !rejection.partitions.is_empty()).then_some(rejection)
 }

@@ -71,6 +71,14 @@ pub struct Rejection {
     pub partitions: Vec<i32>,
 }
 
+impl Rejection {
+    /// Returns whether the fault selects the partition `key`, such as `input-0`.
+    pub(crate) fn selects(&self, key: &str) -> bool {
+        let is_key = |number: &i32| key.ends_with(&format!("-{number}"));
+        self.partitions.is_empty() || self.partitions.iter().any(is_key)
+    }
+}
+
 /// How a fault was aimed, and what its verification found.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

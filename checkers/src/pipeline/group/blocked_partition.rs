@@ -14,9 +14,8 @@ pub(super) fn check(
     group: &Group<'_>,
     partition: &Partition<'_>,
 ) -> Option<Anomaly> {
-    let is_own = |number: &i32| partition.key.ends_with(&format!("-{number}"));
     let spares = |fault: &&FaultWindow| {
-        leaderless::partitions(cx.facts, fault).is_some_and(|it| !it.iter().any(is_own))
+        leaderless::rejection(cx.facts, fault).is_some_and(|it| !it.selects(partition.key))
     };
     let mut faults = cx.facts.faults.iter().filter(spares);
     faults.find_map(|fault| check_during(cx, group, partition, fault))
