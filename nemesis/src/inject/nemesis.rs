@@ -96,7 +96,7 @@ pub struct HealReport {
 /// An error that a fault returned to one client instead of applying its requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rejection {
-    /// The client's network namespace. `None` outside a lab, where clients cannot be told apart.
+    /// The name of the client's network namespace. `None` if all clients share the host's network.
     pub client: Option<String>,
     /// The error.
     pub error: ErrorCode,
