@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault_description::{FaultDescription, FaultEffect};
 use crate::history::Op;
-use crate::history::events::{FaultEvent, FaultPhase, Injection};
+use crate::history::events::{FaultEvent, FaultPhase, Injection, Rejection};
 
 /// The uncertainty of the start and end of a fault, in nanoseconds.
 ///
@@ -35,6 +35,9 @@ pub struct FaultWindow {
     /// What this fault did. A stored verdict does not have it.
     #[serde(skip)]
     pub injection: Box<Injection>,
+    /// The errors that it returned, which its heal records. A stored verdict does not have them.
+    #[serde(skip)]
+    pub rejections: Vec<Rejection>,
 }
 
 impl FaultWindow {
@@ -64,6 +67,7 @@ impl FaultWindow {
             to_ns: None,
             description: description.unwrap_or_else(|| FaultDescription::from_name(&op.f)),
             injection,
+            rejections: Vec::new(),
         })
     }
 
@@ -119,10 +123,14 @@ impl FaultTracker {
                 self.started_ns.insert(id, op.time);
                 true
             }
-            Some((id, FaultPhase::Healed { .. })) => {
+            Some((id, FaultPhase::Healed { rejections, .. })) => {
                 let row = self.open.remove(&id);
-                let healed = row.and_then(|row| self.windows.get_mut(row));
-                healed.map(|window| window.to_ns = Some(op.time)).is_some()
+                let Some(window) = row.and_then(|row| self.windows.get_mut(row)) else {
+                    return false;
+                };
+                window.to_ns = Some(op.time);
+                window.rejections = rejections;
+                true
             }
             _ => false,
         }

@@ -112,6 +112,7 @@ mod tests {
             detail: String::new(),
             from_ns,
             injection: Box::default(),
+            rejections: Vec::new(),
             to_ns,
         }
     }

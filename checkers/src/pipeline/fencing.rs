@@ -4,14 +4,11 @@
 //! its metadata shows it (KIP-320). If a fault made the error up, only a later election ends that wait.
 
 use super::facts::Facts;
-use crate::history::events::{
-    FaultEvent, FaultPhase, NodePoll, NodeStart, Rejection, ScenarioIncomplete,
-};
+use crate::history::events::{NodePoll, NodeStart, Rejection, RejectionError, ScenarioIncomplete};
 use crate::models::Anomaly;
 
 /// The count that a verdict has if its consumers stalled, and may have waited for a leader epoch.
 pub(crate) const FENCED_COUNT: &str = "fenced_count";
-const ERROR: &str = "FENCED_LEADER_EPOCH";
 
 /// Leaves a finding about a `stall` undecided if its member may have been waiting for an epoch. The first
 /// event of the finding must be one of that member.
@@ -51,28 +48,21 @@ fn reason(
         .chain(key)
         .find(|it| is_fenced(facts, member, it, now_ns))?;
     Some(format!(
-        "a fault returned {ERROR}, and no newer epoch of {fenced} was observed after its heal, so a correct client may still be waiting for one (KIP-320)"
+        "a fault returned FENCED_LEADER_EPOCH, and no newer epoch of {fenced} was observed after its heal, so a correct client may still be waiting for one (KIP-320)"
     ))
 }
 
 fn is_fenced(facts: &Facts<'_>, member: Option<&str>, key: &str, now_ns: u64) -> bool {
-    let events = facts.history.ops().iter().filter_map(FaultEvent::from_op);
-    let has_fenced = |event: &FaultEvent| match &event.phase {
-        FaultPhase::Healed { rejections, .. } => {
-            rejections.iter().any(|it| fences(it, member, key))
-        }
-        _ => false,
-    };
-    events
-        .filter(has_fenced)
-        .filter_map(|event| facts.faults.iter().find(|it| it.id == event.id))
+    let faults = facts.faults.iter();
+    faults
+        .filter(|fault| fault.rejections.iter().any(|it| fences(it, member, key)))
         // Only the first hit has a time, so the last may be as late as the heal.
         .any(|it| it.from_ns <= now_ns && !has_new_epoch(facts, key, it.end_ns(), now_ns))
 }
 
 fn fences(rejection: &Rejection, member: Option<&str>, key: &str) -> bool {
     let clients = rejection.client.as_deref().zip(member);
-    rejection.error == ERROR
+    rejection.error == RejectionError::FencedLeaderEpoch
         && clients.is_none_or(|(rejected, stalled)| rejected == stalled)
         && rejection.selects(key)
 }

@@ -79,7 +79,7 @@ impl<'a> Excuses<'a> {
             end_ns: end.map_or(0, |op| op.time),
         };
         let faults = facts.faults.iter();
-        for fault in faults.filter(|it| leaderless::rejection(facts, it).is_none()) {
+        for fault in faults.filter(|it| leaderless::rejection(it).is_none()) {
             // Reconnects back off, and a request that was sent before the heal still has to time out.
             let to_ns = fault.end_ns().saturating_add(excuses.recovery_ns);
             excuses.add(fault.from_ns, to_ns, None);

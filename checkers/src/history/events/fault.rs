@@ -65,8 +65,8 @@ pub enum FaultPhase {
 pub struct Rejection {
     /// The client, such as `app-1`. `None` if clients could not be told apart.
     pub client: Option<String>,
-    /// Kafka's name of the error, such as `FENCED_LEADER_EPOCH`.
-    pub error: String,
+    /// The error.
+    pub error: RejectionError,
     /// The numbers of the partitions that the fault selects. Empty for all.
     pub partitions: Vec<i32>,
 }
@@ -77,6 +77,19 @@ impl Rejection {
         let is_key = |number: &i32| key.ends_with(&format!("-{number}"));
         self.partitions.is_empty() || self.partitions.iter().any(is_key)
     }
+}
+
+/// The error of a [`Rejection`]. A history has Kafka's name for it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum RejectionError {
+    /// The partition has a newer leader epoch than the request.
+    FencedLeaderEpoch,
+    /// The partition has no leader.
+    LeaderNotAvailable,
+    /// The name of an error that no checker depends on.
+    #[serde(untagged)]
+    Other(String),
 }
 
 /// How a fault was aimed, and what its verification found.

@@ -169,3 +169,16 @@ fn a_negative_size_is_unknown() {
     let poll = NodePoll::from_op(&nemesis_op("observe", &value)).unwrap();
     assert_eq!(poll.partitions[0].bytes, None);
 }
+
+#[test]
+fn the_error_of_a_rejection_is_stored_under_its_name_in_kafka() {
+    let other = RejectionError::Other("NOT_COORDINATOR".to_owned());
+    for (name, error) in [
+        ("FENCED_LEADER_EPOCH", RejectionError::FencedLeaderEpoch),
+        ("LEADER_NOT_AVAILABLE", RejectionError::LeaderNotAvailable),
+        ("NOT_COORDINATOR", other),
+    ] {
+        assert_eq!(json!(error), name);
+        assert_eq!(RejectionError::deserialize(json!(name)).unwrap(), error);
+    }
+}

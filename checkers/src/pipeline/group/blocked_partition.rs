@@ -15,7 +15,7 @@ pub(super) fn check(
     partition: &Partition<'_>,
 ) -> Option<Anomaly> {
     let spares = |fault: &&FaultWindow| {
-        leaderless::rejection(cx.facts, fault).is_some_and(|it| !it.selects(partition.key))
+        leaderless::rejection(fault).is_some_and(|it| !it.selects(partition.key))
     };
     let mut faults = cx.facts.faults.iter().filter(spares);
     faults.find_map(|fault| check_during(cx, group, partition, fault))

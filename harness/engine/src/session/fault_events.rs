@@ -1,6 +1,8 @@
 //! Describes what the nemesis did in the terms of the history.
 
-use plimsoll_checkers::history::events::{FaultEvent, FaultPhase, Injection, Rejection};
+use plimsoll_checkers::history::events::{
+    FaultEvent, FaultPhase, Injection, Rejection, RejectionError,
+};
 use plimsoll_checkers::{DataLoss, FaultDescription, FaultEffect};
 use plimsoll_nemesis::faults::{self, Effect, Fault, FaultSpec, GrudgeShape, Plane};
 use plimsoll_nemesis::inject::{HealReport, VerifiedFault};
@@ -72,7 +74,11 @@ pub(super) fn description(spec: FaultSpec) -> FaultDescription {
 pub(super) fn healed(report: HealReport) -> FaultPhase {
     let rejections = report.rejections.into_iter().map(|it| Rejection {
         client: it.client,
-        error: it.error.to_string(),
+        error: match it.error {
+            faults::ErrorCode::FencedLeaderEpoch => RejectionError::FencedLeaderEpoch,
+            faults::ErrorCode::LeaderNotAvailable => RejectionError::LeaderNotAvailable,
+            other => RejectionError::Other(other.to_string()),
+        },
         partitions: it.partitions,
     });
     FaultPhase::Healed {

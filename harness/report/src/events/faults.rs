@@ -110,5 +110,6 @@ fn jepsen_window(name: &str, op: &Op) -> FaultWindow {
         from_ns: op.time,
         to_ns: None,
         injection: Box::default(),
+        rejections: Vec::new(),
     }
 }
