@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::violation::Violation;
 use crate::attribution::{Attribution, Component, Mechanism};
-use crate::history::events::{InstanceExit, InstanceStart, ScenarioIncomplete, StepDone};
+use crate::history::events::{InstanceExit, InstanceStart, ScenarioIncomplete, Stall, StepDone};
 use crate::history::member::CONNECT;
 use crate::history::txn::TXN;
 use crate::history::{History, Observation, Op, OpType};
@@ -16,8 +16,7 @@ pub const STALLED_PRODUCER: &str = "stalled-producer";
 
 /// Returns the wait for consumers that ended the scenario, if one did.
 pub(super) fn find(history: &History) -> Option<Violation> {
-    let mut ends = history.observations::<ScenarioIncomplete>();
-    let (end, ScenarioIncomplete { reason, .. }) = ends.find(|(_, it)| it.is_consumer_stall)?;
+    let (end, reason) = ended_by(history, Stall::Consumers)?;
     if is_due_to_startup(history, end) {
         return None;
     }
@@ -72,11 +71,17 @@ fn startup_ns(history: &History, since_ns: u64, end: &Op) -> u64 {
 
 /// Returns the wait for writes that ended the scenario despite full ISRs, if one did.
 pub(super) fn find_producer(history: &History) -> Option<Violation> {
-    let mut ends = history.observations::<ScenarioIncomplete>();
-    let (end, ScenarioIncomplete { reason, .. }) = ends.find(|(_, it)| it.is_producer_stall)?;
+    let (end, reason) = ended_by(history, Stall::Producer)?;
     let message = format!("The scenario gave up on the producer: {reason}.");
     let attribution = Component::Unknown.because("Every partition had a leader and a full ISR.");
     Some(violation(STALLED_PRODUCER, end, message, attribution))
+}
+
+/// Returns the end of the scenario and its reason, if `stall` ended it.
+fn ended_by(history: &History, stall: Stall) -> Option<(&Op, String)> {
+    let mut ends = history.observations::<ScenarioIncomplete>();
+    let (op, end) = ends.find(|(_, it)| it.stall == Some(stall))?;
+    Some((op, end.reason))
 }
 
 /// Returns a violation whose only event is the `end` of the scenario.

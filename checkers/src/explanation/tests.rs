@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::*;
 use crate::attribution::Component::{Broker, Client, Unknown};
-use crate::history::events::{InstanceStart, ScenarioIncomplete, StepDone, StepOutcome};
+use crate::history::events::{InstanceStart, ScenarioIncomplete, Stall, StepDone, StepOutcome};
 use crate::history::member::{
     COMMIT, CONNECT, CommitMode, GroupSettings, RebalanceProtocol, commit_value,
 };
@@ -50,12 +50,10 @@ impl Run {
     }
 
     /// Ends the scenario with a wait that timed out.
-    fn time_out(&mut self, is_consumer_stall: bool) -> &mut Self {
+    fn time_out(&mut self, stall: Stall) -> &mut Self {
         self.observe(&ScenarioIncomplete {
             reason: String::new(),
-            is_unrecovered: true,
-            is_consumer_stall,
-            is_producer_stall: !is_consumer_stall,
+            stall: Some(stall),
         })
     }
 
@@ -589,12 +587,12 @@ fn a_stale_seek_is_a_stale_lookup_only_if_a_later_lookup_returned_the_offset() {
 
 #[test]
 fn stalled_consumers_are_explained_unless_they_were_fenced() {
-    for (is_consumer_stall, count, expected) in [
-        (true, "other_count", &[STALLED_CONSUMERS][..]),
-        (true, FENCED_COUNT, &[]),
-        (false, "other_count", &[]),
+    for (stalled, count, expected) in [
+        (Stall::Consumers, "other_count", &[STALLED_CONSUMERS][..]),
+        (Stall::Consumers, FENCED_COUNT, &[]),
+        (Stall::Producer, "other_count", &[]),
     ] {
-        let history = Run::default().time_out(is_consumer_stall).history();
+        let history = Run::default().time_out(stalled).history();
         let mut verdict = crate::models::ModelVerdict::custom("group");
         verdict.counts.insert(count, 1);
         let found = explain(&AnyVerdict::Model(verdict), &history, None);
@@ -623,15 +621,20 @@ fn time_before_the_first_poll_of_an_instance_is_no_evidence_of_a_stall() {
         if let Some(running_ns) = running_ns {
             run.read(&[]).now_ns += running_ns;
         }
-        run.time_out(true).observe(&start).read(&[(0, 1)]);
+        run.time_out(Stall::Consumers)
+            .observe(&start)
+            .read(&[(0, 1)]);
         assert_eq!(stall::find(&run.history()).is_some(), is_stall);
     }
 }
 
 #[test]
 fn a_wait_for_consumers_is_no_stall_of_the_producer() {
-    for (is_consumer_stall, expected) in [(false, Some(STALLED_PRODUCER)), (true, None)] {
-        let history = Run::default().time_out(is_consumer_stall).history();
+    for (stalled, expected) in [
+        (Stall::Producer, Some(STALLED_PRODUCER)),
+        (Stall::Consumers, None),
+    ] {
+        let history = Run::default().time_out(stalled).history();
         let found = stall::find_producer(&history).map(|it| it.anomaly);
         assert_eq!(found.as_deref(), expected);
     }
@@ -655,7 +658,7 @@ fn a_stall_is_due_to_failed_transactions_only_if_none_committed_during_the_wait(
             run.report(TXN, value, OpType::Invoke, None)
                 .report(TXN, value, result, None);
         }
-        let found = stall::find(&run.time_out(true).history()).unwrap();
+        let found = stall::find(&run.time_out(Stall::Consumers).history()).unwrap();
         assert_eq!(found.attribution.mechanism, expected);
     }
 }

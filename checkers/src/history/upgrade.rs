@@ -1,9 +1,12 @@
-//! Reads the events of older histories, which recorded some facts only as text.
+//! Reads the events of older histories, which recorded some facts only as text or as flags.
 //!
 //! The literals here are frozen. They are what earlier versions wrote, and must not follow today's
 //! messages.
 
+use serde::Deserialize;
 use serde_json::{Map, Value as Json};
+
+use super::events::{ScenarioIncomplete, Stall};
 
 /// Returns the current name of the event that was recorded as `f`.
 pub(super) fn event_name(f: &str) -> &str {
@@ -49,5 +52,31 @@ pub(super) fn fault(fields: &mut Map<String, Json>) {
     ];
     for (name, value) in recovered {
         fields.entry(name).or_insert(value);
+    }
+}
+
+/// The end of a scenario in either form. Older histories have three flags instead of `stall`.
+#[derive(Deserialize)]
+pub(super) struct StoredScenarioIncomplete {
+    reason: String,
+    stall: Option<Stall>,
+    #[serde(default)]
+    is_unrecovered: bool,
+    #[serde(default)]
+    is_consumer_stall: bool,
+    #[serde(default)]
+    is_producer_stall: bool,
+}
+
+impl From<StoredScenarioIncomplete> for ScenarioIncomplete {
+    fn from(stored: StoredScenarioIncomplete) -> Self {
+        let stall = (stored.stall)
+            .or(stored.is_consumer_stall.then_some(Stall::Consumers))
+            .or(stored.is_producer_stall.then_some(Stall::Producer))
+            .or(stored.is_unrecovered.then_some(Stall::Cluster));
+        Self {
+            reason: stored.reason,
+            stall,
+        }
     }
 }

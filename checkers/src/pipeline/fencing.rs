@@ -4,7 +4,9 @@
 //! its metadata shows it (KIP-320). If a fault made the error up, only a later election ends that wait.
 
 use super::facts::Facts;
-use crate::history::events::{NodePoll, NodeStart, Rejection, RejectionError, ScenarioIncomplete};
+use crate::history::events::{
+    NodePoll, NodeStart, Rejection, RejectionError, ScenarioIncomplete, Stall,
+};
 use crate::models::Anomaly;
 
 /// The count that a verdict has if its consumers stalled, and may have waited for a leader epoch.
@@ -30,7 +32,7 @@ pub(super) fn excuse(facts: &Facts<'_>, stall: Anomaly) -> Anomaly {
 pub(super) fn explain_timeout(facts: &Facts<'_>) -> Option<String> {
     let mut ends = facts.history.observations::<ScenarioIncomplete>();
     let is_undrained = facts.drain.is_some() && !facts.drained;
-    (is_undrained || ends.any(|(_, it)| it.is_consumer_stall)).then_some(())?;
+    (is_undrained || ends.any(|(_, it)| it.stall == Some(Stall::Consumers))).then_some(())?;
     reason(facts, None, None, u64::MAX)
 }
 

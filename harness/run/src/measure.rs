@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::events::{
-    AfterExit, NodeExit, Phase, ScenarioIncomplete, StepDone, StepOutcome,
+    AfterExit, NodeExit, Phase, ScenarioIncomplete, Stall, StepDone, StepOutcome,
 };
 use plimsoll_checkers::{FaultWindow, Latency, quantile};
 use plimsoll_nemesis::faults::FaultKind;
@@ -29,11 +29,8 @@ pub struct ScenarioMeasures {
     pub stalled_rack: Option<String>,
     /// The time from the first fault until the cluster had recovered.
     pub incident_ms: u64,
-    /// Whether a step waited in vain for the system to recover, although no fault was left.
-    pub is_unrecovered: bool,
-    /// Whether that step waited for consumers while every partition accepted writes.
-    #[serde(default)]
-    pub is_consumer_stall: bool,
+    /// What a step waited for in vain, although no fault was left.
+    pub stall: Option<Stall>,
     /// Whether a node could not start again because a `wipe` had left it with an empty disk.
     pub is_wipe_fatal: bool,
     /// The time from the first step that did more than wait until the cluster had recovered.
@@ -56,12 +53,9 @@ impl ScenarioMeasures {
                 .observations::<StepDone>()
                 .filter_map(|(op, it)| Some((it.step.parse().ok()?, op.time)))
                 .collect(),
-            is_unrecovered: history
+            stall: history
                 .observations::<ScenarioIncomplete>()
-                .any(|(_, it)| it.is_unrecovered),
-            is_consumer_stall: history
-                .observations::<ScenarioIncomplete>()
-                .any(|(_, it)| it.is_consumer_stall),
+                .find_map(|(_, it)| it.stall),
         }
     }
 

@@ -6,6 +6,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use crate::history::upgrade::StoredScenarioIncomplete;
+
 /// A phase of a run. Variants are in chronological order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -137,18 +139,24 @@ pub struct Stopped {}
 
 /// The scenario did not reach its last step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "StoredScenarioIncomplete")]
 pub struct ScenarioIncomplete {
     /// The explanation.
     pub reason: String,
-    /// Whether a step waited in vain for the system to recover, although no fault was left.
-    #[serde(default)]
-    pub is_unrecovered: bool,
-    /// Whether that step waited for consumers while every partition accepted writes.
-    #[serde(default)]
-    pub is_consumer_stall: bool,
-    /// Whether it waited for writes or their results while every partition had a full ISR.
-    #[serde(default)]
-    pub is_producer_stall: bool,
+    /// What a step waited for in vain although no fault was left, if that ended the scenario.
+    pub stall: Option<Stall>,
+}
+
+/// The part of the system that did not make progress.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Stall {
+    /// The cluster was not seen to be healthy.
+    Cluster,
+    /// The step waited for consumers while every partition accepted writes.
+    Consumers,
+    /// The step waited for writes or their results while every partition had a full ISR.
+    Producer,
 }
 
 /// The harness failed, so the history is not reliable.

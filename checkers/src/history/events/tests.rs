@@ -182,3 +182,27 @@ fn the_error_of_a_rejection_is_stored_under_its_name_in_kafka() {
         assert_eq!(RejectionError::deserialize(json!(name)).unwrap(), error);
     }
 }
+
+#[test]
+fn a_stall_is_read_from_the_flags_of_an_older_history() {
+    for (flags, stall) in [
+        (&[][..], None),
+        (&["is_unrecovered"], Some(Stall::Cluster)),
+        (
+            &["is_unrecovered", "is_consumer_stall"],
+            Some(Stall::Consumers),
+        ),
+        (
+            &["is_unrecovered", "is_producer_stall"],
+            Some(Stall::Producer),
+        ),
+    ] {
+        let mut stored = json!({"reason": ""});
+        for flag in flags {
+            stored[*flag] = true.into();
+        }
+        let end = ScenarioIncomplete::deserialize(stored).unwrap();
+        assert_eq!(end.stall, stall);
+        assert_eq!(ScenarioIncomplete::from_op(&end.to_op()), Some(end));
+    }
+}

@@ -657,7 +657,7 @@ fn a_scenario_records_that_writes_did_not_resume_without_any_fault() {
             Vec::new(),
         );
         assert!(drive_until(200_000 * MS, &mut session, &mut fake, &mut ops));
-        let is_unrecovered = |op: &Op| op.value.to_json()["is_unrecovered"] == true;
+        let is_unrecovered = |op: &Op| op.value.to_json()["stall"].is_string();
         assert_eq!(ops.iter().any(is_unrecovered), expected);
     }
 }

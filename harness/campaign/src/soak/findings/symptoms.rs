@@ -1,6 +1,7 @@
 //! Derives the signatures of a run from what it observed.
 
 use plimsoll_checkers::explanation::{BLOCKED_CLIENT, STALLED_PRODUCER, Violation};
+use plimsoll_checkers::history::events::Stall;
 use plimsoll_checkers::{Cause, Component, Mechanism, Permission, StoredVerdict};
 use plimsoll_run::{Finished, Situation};
 use plimsoll_spec::options::{Acks, Options};
@@ -37,10 +38,8 @@ pub struct Symptoms {
     /// Whether the settings are those that people choose in order to lose nothing.
     is_durable: bool,
     stall: Option<&'static str>,
-    /// Whether the scenario ended because the system did not recover.
-    is_unrecovered: bool,
-    /// Whether it was the consumers that did not, although writes did.
-    is_consumer_stall: bool,
+    /// What did not recover, if that ended the scenario.
+    unrecovered: Option<Stall>,
     /// The observed causes of its losses. Empty for workloads that report none.
     causes: Vec<Cause>,
     /// The distinct violations, or else a blocked call or stalled clients that have no excuse.
@@ -63,8 +62,7 @@ impl Symptoms {
         let causes = Deserialize::deserialize(&run.verdict["causes"]).unwrap_or_default();
         let violations = run.explanations.iter().map(|it| it.violation.clone());
         Self {
-            is_unrecovered: run.scenario.as_ref().is_some_and(|it| it.is_unrecovered),
-            is_consumer_stall: run.scenario.as_ref().is_some_and(|it| it.is_consumer_stall),
+            unrecovered: run.scenario.as_ref().and_then(|it| it.stall),
             is_durable: run.facts.acks_all && !run.facts.unclean_elections,
             stall: (NO_RECOVERY.into_iter()).find(|it| verdict.anomaly_counts.contains_key(*it)),
             tested: systems.chain(library).collect(),
@@ -84,8 +82,7 @@ impl Symptoms {
         Self {
             is_durable: options.acks == Acks::All && !options.unclean_elections,
             stall: None,
-            is_unrecovered: false,
-            is_consumer_stall: false,
+            unrecovered: None,
             causes,
             violations,
             library: options.client.is_library().then_some(library),
@@ -149,7 +146,7 @@ impl Symptoms {
             (signature(&it.anomaly, mechanism, component), Some(position))
         });
         let has_permitted_loss = record.status == RunStatus::PermittedLoss
-            || self.is_unrecovered && record.lost_acked > Some(0);
+            || self.unrecovered.is_some() && record.lost_acked > Some(0);
         let loss = self
             .storage_loss(record)
             .filter(|_| has_permitted_loss && self.is_durable);
@@ -162,8 +159,9 @@ impl Symptoms {
             _ if loss.is_some() => of_cluster(ONE_NODE_LOSS, loss),
             (RunStatus::Unknown, Some(stall)) => of_cluster(stall, None),
             (RunStatus::Unknown, None) if has(BLOCKED_CLIENT) => observed.collect(),
-            (RunStatus::Unknown, None) if self.is_unrecovered => {
-                let mut stalls = match self.is_consumer_stall || has(STALLED_PRODUCER) {
+            (RunStatus::Unknown, None) if self.unrecovered.is_some() => {
+                let is_of_consumers = self.unrecovered == Some(Stall::Consumers);
+                let mut stalls = match is_of_consumers || has(STALLED_PRODUCER) {
                     true => observed.collect(),
                     false => of_cluster("not-recovered", None),
                 };
@@ -251,11 +249,15 @@ mod tests {
     #[test]
     fn a_stall_needs_a_fault_to_be_a_failed_recovery_and_one_of_consumers_names_the_library() {
         let options = "client=sarama".parse::<Overrides>().unwrap().options();
-        for (faults, is_consumer_stall, expected) in [
-            (1, false, "not-recovered.txn.unclassified"),
-            (1, true, "stalled-consumers.txn.unclassified.sarama"),
-            (0, false, "no-progress.txn.unclassified"),
-            (0, true, "no-progress.txn.unclassified.sarama"),
+        for (faults, stalled, expected) in [
+            (1, Stall::Cluster, "not-recovered.txn.unclassified"),
+            (
+                1,
+                Stall::Consumers,
+                "stalled-consumers.txn.unclassified.sarama",
+            ),
+            (0, Stall::Cluster, "no-progress.txn.unclassified"),
+            (0, Stall::Consumers, "no-progress.txn.unclassified.sarama"),
         ] {
             let record = Record {
                 status: RunStatus::Unknown,
@@ -264,11 +266,10 @@ mod tests {
                 ..Record::default()
             };
             let mut symptoms = Symptoms {
-                is_unrecovered: true,
-                is_consumer_stall,
+                unrecovered: Some(stalled),
                 ..Symptoms::from_simulation(&options, Vec::new(), Vec::new())
             };
-            if is_consumer_stall {
+            if stalled == Stall::Consumers {
                 // The checker does not explain a stall that it excuses.
                 assert!(names(&symptoms, &record).is_empty());
                 let stall = violation(STALLED_CONSUMERS, Component::Unknown, None);
@@ -289,7 +290,7 @@ mod tests {
         };
         let stall = violation(STALLED_PRODUCER, Component::Unknown, None);
         let symptoms = Symptoms {
-            is_unrecovered: true,
+            unrecovered: Some(Stall::Producer),
             ..Symptoms::from_simulation(&options, Vec::new(), vec![stall])
         };
         let expected = "stalled-producer.log.unclassified.sarama";

@@ -10,7 +10,9 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use plimsoll_checkers::history::events::{FaultPlan, ScenarioIncomplete, StepDone, StepOutcome};
+use plimsoll_checkers::history::events::{
+    FaultPlan, ScenarioIncomplete, Stall, StepDone, StepOutcome,
+};
 use plimsoll_nemesis::faults::{ClusterView, Fault, Operation, TargetRole, TargetSelector};
 use plimsoll_nemesis::faults::{FaultKind, OperationKind};
 use plimsoll_nemesis::schedule::script::{
@@ -78,12 +80,8 @@ pub(super) struct ScriptRunner {
     /// Whether the last wait for writes timed out, so that there is nothing to consume.
     lacks_writes: bool,
     has_failed: bool,
-    /// Whether a step waited in vain for the system to recover, although no fault was left.
-    is_unrecovered: bool,
-    /// Whether that step waited for consumers while every partition accepted writes.
-    is_consumer_stall: bool,
-    /// Whether it waited for writes instead, while every ISR was full.
-    is_producer_stall: bool,
+    /// What a step waited for in vain, although no fault was left.
+    stall: Option<Stall>,
 }
 
 impl ScriptRunner {
@@ -148,7 +146,7 @@ impl ScriptRunner {
                 }
                 Err(reason) => {
                     context.cluster.has_stalled_early =
-                        self.is_unrecovered && self.injected.is_empty();
+                        self.stall.is_some() && self.injected.is_empty();
                     self.fail(&format!("{} {reason}", self.step_name(&step.number)), out)
                 }
             }
@@ -202,9 +200,7 @@ impl ScriptRunner {
         } else if !std::mem::replace(&mut self.has_failed, true) {
             let end = ScenarioIncomplete {
                 reason: reason.to_owned(),
-                is_unrecovered: self.is_unrecovered,
-                is_consumer_stall: self.is_consumer_stall,
-                is_producer_stall: self.is_producer_stall,
+                stall: self.stall,
             };
             out.push(record::command(&end));
         }
@@ -485,8 +481,7 @@ impl ScriptRunner {
             operation: faults.running_operation(),
         };
         let unmet = observation.unmet(wait);
-        let is_up_to_consumers = is_up_to_consumers(wait, &observation);
-        let is_up_to_producers = is_up_to_producers(wait, &observation);
+        let suspect = suspect(wait, &observation);
         let waited_ms = running.elapsed_ms(context);
         // A consumer works through a backlog one partition after another, which is not a stall.
         if wait.condition == Condition::Consumed && wait.timeout.is_none() && !wait.is_optional {
@@ -506,9 +501,8 @@ impl ScriptRunner {
             None if !is_stale => None,
             Some(state) if stalled_ms >= self.timeout_ms(wait, context) => {
                 if !wait.is_optional {
-                    self.is_unrecovered = faults.by_id.is_empty() && awaits_recovery(wait);
-                    self.is_consumer_stall = self.is_unrecovered && is_up_to_consumers;
-                    self.is_producer_stall = self.is_unrecovered && is_up_to_producers;
+                    self.stall =
+                        (faults.by_id.is_empty() && awaits_recovery(wait)).then_some(suspect);
                     let seconds = std::time::Duration::from_millis(waited_ms).as_secs_f64();
                     return Err(format!(
                         "timed out after {seconds:.1} s waiting for {awaited}: {state}"
@@ -602,18 +596,16 @@ fn awaits_recovery(wait: &Wait) -> bool {
         )
 }
 
-/// Returns whether `wait` is for consumers, and every partition has accepted a write since it began.
-fn is_up_to_consumers(wait: &Wait, observation: &Observation<'_>) -> bool {
-    matches!(
-        wait.condition,
-        Condition::Consumed | Condition::Application(ApplicationState::Progress)
-    ) && holds(Condition::Writes, observation)
-}
-
-/// Returns whether `wait` is for writes, and every partition has a leader and a full ISR.
-fn is_up_to_producers(wait: &Wait, observation: &Observation<'_>) -> bool {
-    matches!(wait.condition, Condition::Writes | Condition::Flushed)
-        && holds(Condition::IsrFull, observation)
+/// Returns what has stalled if `wait` times out. Clients are suspected only if the cluster can serve them.
+fn suspect(wait: &Wait, observation: &Observation<'_>) -> Stall {
+    use Condition::{Application, Consumed, Flushed, IsrFull, Writes};
+    match wait.condition {
+        Consumed | Application(ApplicationState::Progress) if holds(Writes, observation) => {
+            Stall::Consumers
+        }
+        Writes | Flushed if holds(IsrFull, observation) => Stall::Producer,
+        _ => Stall::Cluster,
+    }
 }
 
 fn holds(condition: Condition, observation: &Observation<'_>) -> bool {

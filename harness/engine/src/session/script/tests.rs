@@ -28,7 +28,7 @@ fn wait_for_consumers(reached_s: [u64; 3], timeout: Option<Span>) -> (u64, bool)
         !matches!(progress, Ok(Progress::CheckAgainInMs(_)))
     };
     let second = (0..1_000).find(has_ended).unwrap();
-    (second, runner.is_unrecovered)
+    (second, runner.stall.is_some())
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn a_stall_is_one_of_consumers_only_if_every_partition_accepted_writes() {
         timeout: None,
         is_optional: false,
     };
-    for (written, expected) in [(2, true), (1, false)] {
+    for (written, expected) in [(2, Stall::Consumers), (1, Stall::Cluster)] {
         let mut runner = ScriptRunner::default();
         let mut cluster = Cluster::new("t", 2, Vec::new());
         cluster.delivered(0, 1, 0);
@@ -65,7 +65,7 @@ fn a_stall_is_one_of_consumers_only_if_every_partition_accepted_writes() {
             let progress = runner.wait(&wait, &ActiveFaults::default(), &context);
             assert_eq!(progress.is_err(), has_failed);
         }
-        assert_eq!(runner.is_consumer_stall, expected);
+        assert_eq!(runner.stall, Some(expected));
     }
 }
 
@@ -94,7 +94,7 @@ fn a_flush_stops_the_workload_until_its_sends_end_or_it_times_out() {
             let _ = runner.run(&step, &mut faults, &mut context, &mut Vec::new());
             assert_eq!(cluster.is_idle, is_idle);
         }
-        assert_eq!(runner.is_unrecovered, is_unrecovered);
+        assert_eq!(runner.stall.is_some(), is_unrecovered);
     }
 }
 
