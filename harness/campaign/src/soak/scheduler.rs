@@ -327,9 +327,7 @@ impl<'a> Scheduler for SoakScheduler<'a> {
             }
             Task::Triage(job) => {
                 self.search.iter_mut().for_each(|it| it.is_triaging = false);
-                // The other jobs kept searching meanwhile.
-                let jobs = self.dir.manifest.jobs.max(1);
-                self.start += job.install_time().div_f64(jobs as f64);
+                self.start += time_lost(job.install_time(), self.dir.manifest.jobs);
                 if let Some(mut violation) = job.into_violation() {
                     (violation.nth, record.nth) = (record.nth, record.nth + 1);
                     self.classify(&mut violation);
@@ -339,6 +337,12 @@ impl<'a> Scheduler for SoakScheduler<'a> {
         }
         self.log(record)
     }
+}
+
+/// Returns how much of its budget a soak loses while one of its `jobs` installs a library. The others
+/// keep searching meanwhile.
+fn time_lost(install_time: Duration, jobs: usize) -> Duration {
+    install_time.div_f64(jobs.max(1) as f64)
 }
 
 /// Returns whether to keep a run's directory. A canary's is kept only if the harness failed or the
@@ -354,5 +358,14 @@ fn should_keep(record: &Record) -> bool {
             record.status == RunStatus::HarnessFailure
                 || (!trial.caught && trial.trial >= trial.trials_max)
         }
+    }
+}
+
+#[cfg(test)]
+#[test]
+fn an_installation_extends_the_budget_only_by_the_share_of_its_job() {
+    for (jobs, expected_s) in [(0, 300), (1, 300), (4, 75)] {
+        let lost = time_lost(Duration::from_secs(300), jobs);
+        assert_eq!(lost, Duration::from_secs(expected_s));
     }
 }
