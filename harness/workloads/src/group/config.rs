@@ -27,6 +27,15 @@ const CLASSIC_PROTOCOL: [Timer; 2] = [SESSION_TIMEOUT, ("heartbeat.interval.ms",
 const MAX_POLL_RECORDS: (&str, u64) = ("max.poll.records", 500);
 /// Kafka's default `group.consumer.max.session.timeout.ms`, for brokers that do not report their timeout.
 const BROKER_SESSION_TIMEOUT_MS_MAX: u64 = 60_000;
+/// After how long a partition counts as stuck under the short timers, in milliseconds.
+pub const SHORT_ASSIGNMENT_LIMIT_MS: u64 =
+    assignment_limit_ms(SESSION_TIMEOUT.1, REQUEST_TIMEOUT.1, MAX_POLL_INTERVAL.1);
+
+/// Allows for two rebalances. In each, a dead member expires, a request times out, and the group waits for
+/// a straggler.
+const fn assignment_limit_ms(session_ms: u64, request_ms: u64, poll_interval_ms: u64) -> u64 {
+    2 * (session_ms + request_ms + poll_interval_ms)
+}
 
 choice_enum! {
     /// What members do on their own, in addition to the injected faults.
@@ -142,14 +151,13 @@ impl GroupConfig {
                 .unwrap_or(BROKER_SESSION_TIMEOUT_MS_MAX),
             _ => self.timer_ms(SESSION_TIMEOUT),
         };
-        // A dead member expires, a request times out, and the rebalance waits for a straggler.
-        let round_ms = session_ms + self.timer_ms(REQUEST_TIMEOUT) + self.max_poll_interval_ms();
+        let (request_ms, poll_ms) = (self.timer_ms(REQUEST_TIMEOUT), self.max_poll_interval_ms());
         GroupSettings {
             commit: self.commit,
             rebalance: self.rebalance,
             static_membership: self.static_membership,
             max_poll_records: self.number(MAX_POLL_RECORDS),
-            assignment_limit_ms: 2 * round_ms,
+            assignment_limit_ms: assignment_limit_ms(session_ms, request_ms, poll_ms),
             calls: None,
         }
     }

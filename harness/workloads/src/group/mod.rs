@@ -16,7 +16,7 @@ use plimsoll_engine::tasks::LocalFuture;
 use tokio::time::{Instant, sleep};
 
 pub use self::calls::{CallsSubject, TopicRights};
-pub use self::config::{Churn, GroupConfig};
+pub use self::config::{Churn, GroupConfig, SHORT_ASSIGNMENT_LIMIT_MS};
 use self::consumer::Consumer;
 use crate::clients::library::{AdapterError, Feature, Hello};
 use crate::member::{Member, MemberLoop, Supervisor};

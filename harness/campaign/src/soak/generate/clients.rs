@@ -14,14 +14,14 @@ use plimsoll_nemesis::faults::{
 };
 use plimsoll_nemesis::schedule::script::Span::Millis;
 use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Feed, Span};
-use plimsoll_workloads::group::Churn;
+use plimsoll_workloads::group::{Churn, SHORT_ASSIGNMENT_LIMIT_MS};
 
 use super::episode::Builder;
 use super::failure::{A, Failure, Target};
 use super::requests::{self, Occasion, Roles, has_requests};
 
-/// Longer than the 46 s after which a partition counts as stuck.
-const PARTIAL_OUTAGE: Span = Millis(50_000);
+/// Long enough for a partition to count as stuck. With default timers, that would take over 12 minutes.
+const PARTIAL_OUTAGE: Span = Millis(SHORT_ASSIGNMENT_LIMIT_MS + 4000);
 
 /// Chooses a request that changes state in the run's workload. Repeats are weights.
 fn choose_write(b: &mut Builder<'_>) -> Api {
