@@ -629,6 +629,25 @@ fn time_before_the_first_poll_of_an_instance_is_no_evidence_of_a_stall() {
 }
 
 #[test]
+fn members_without_a_limit_stall_only_if_they_ran_for_most_of_the_wait() {
+    let start = InstanceStart {
+        instance: CLIENT.to_owned(),
+        incarnation: 1,
+    };
+    for (startup_ns, running_ns, is_stall) in [(2000, 1000, false), (1000, 2000, true)] {
+        let mut run = Run::default();
+        run.observe(&start).now_ns += startup_ns;
+        run.event(OpType::Invoke, CONNECT, Value::None);
+        run.event(OpType::Ok, CONNECT, Value::None);
+        run.read(&[]).now_ns += running_ns;
+        run.time_out(Stall::Consumers);
+        let header = serde_json::from_value(json!({"plimsoll": 1})).unwrap();
+        let history = History::new(Some(header), run.ops).unwrap();
+        assert_eq!(stall::find(&history).is_some(), is_stall);
+    }
+}
+
+#[test]
 fn a_wait_for_consumers_is_no_stall_of_the_producer() {
     for (stalled, expected) in [
         (Stall::Producer, Some(STALLED_PRODUCER)),

@@ -6,6 +6,7 @@ use serde_json::json;
 
 use crate::Validity;
 use crate::guarantees::{PermittedAnomaly, Scope};
+use crate::history::events::{InstanceStart, ScenarioIncomplete, Stall};
 use crate::history::member::RebalanceProtocol;
 use crate::history::member::commit_value;
 use crate::history::pipeline::{
@@ -479,6 +480,26 @@ fn partition_is_stuck_only_if_its_owner_polls_in_vain() {
         .wait(6)
         .poll(A, 0..0)
         .expect(&[], &[]);
+}
+
+#[test]
+fn a_wait_for_a_member_that_hangs_before_its_first_poll_is_not_valid() {
+    let restart = InstanceStart {
+        instance: B.to_owned(),
+        incarnation: 2,
+    };
+    let end = ScenarioIncomplete {
+        reason: "step 2 timed out".to_owned(),
+        stall: Some(Stall::Consumers),
+    };
+    let run = start("after").commit(A, 3).push(restart.to_op());
+    let run = run.op(B, "connect").wait(6).push(end.to_op());
+    // The run stays unknown although the group catches up afterwards.
+    let run = run.consume(A, 3..9).commit(A, 9).observe("n1", 9);
+    let verdict = run.expect(&[], &[]);
+    assert_eq!(verdict.valid, Validity::Unknown);
+    let reason = verdict.reason.unwrap();
+    assert!(reason.contains(&end.reason), "{reason}");
 }
 
 #[test]
