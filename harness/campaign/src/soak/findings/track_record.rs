@@ -214,6 +214,13 @@ static BUGS: &[KnownBug] = &[
         mechanisms: &[OffsetFetchError],
         ..LIBRDKAFKA_GROUP
     },
+    KnownBug {
+        name: "librdkafka #4238",
+        link: "https://github.com/confluentinc/librdkafka/issues/4238",
+        anomalies: &["commit-regression"],
+        mechanisms: &[ReorderedCommits],
+        ..LIBRDKAFKA_GROUP
+    },
     KEPT_LEADER_EPOCH,
     KnownBug {
         workload: "log",
