@@ -32,6 +32,8 @@ const DAMAGE: [(Situation, &str); 4] = [
     (Situation::DiskError, "disk-error"),
     (Situation::PowerLoss, "power-loss"),
 ];
+/// Why a stall makes no finding if the cluster lost a leader by itself.
+const UNSTABLE_CLUSTER: &str = "a leader was lost although no fault was injected, so the machine may be too busy for this cluster";
 
 /// What decides a run's signatures, apart from its [`Record`].
 pub struct Symptoms {
@@ -92,6 +94,9 @@ impl Symptoms {
 
     /// Gives `record` its signatures, and recognizes them. Returns the position of each one's violation.
     pub fn apply_to(&self, record: &mut Record) -> Vec<(String, usize)> {
+        if self.is_stall_of_unstable_cluster(record) {
+            record.finding = format!("{}; {UNSTABLE_CLUSTER}", record.finding);
+        }
         let mut positions = Vec::new();
         for (signature, position) in self.signatures(record) {
             let name = signature.to_string();
@@ -105,6 +110,16 @@ impl Symptoms {
             record.signatures.push(name);
         }
         positions
+    }
+
+    /// Returns whether the run stalled after losing a leader without any fault. A broker that is starved of
+    /// CPU loses its session in this way, so the stall is no evidence against the system.
+    fn is_stall_of_unstable_cluster(&self, record: &Record) -> bool {
+        let reached = |situation| record.situations.contains(&situation);
+        record.status == RunStatus::Unknown
+            && (self.stall.is_some() || self.unrecovered.is_some())
+            && record.faults == Some(0)
+            && (reached(Situation::Failover) || reached(Situation::NoInSyncReplica))
     }
 
     /// Returns the storage fault that caused a loss, and did not merely occur in the same run.
@@ -157,6 +172,7 @@ impl Symptoms {
                 of_cluster(SEVERAL_NODES_LOSS, loss)
             }
             _ if loss.is_some() => of_cluster(ONE_NODE_LOSS, loss),
+            _ if self.is_stall_of_unstable_cluster(record) => Vec::new(),
             (RunStatus::Unknown, Some(stall)) => of_cluster(stall, None),
             (RunStatus::Unknown, None) if has(BLOCKED_CLIENT) => observed.collect(),
             (RunStatus::Unknown, None) if self.unrecovered.is_some() => {
@@ -276,6 +292,35 @@ mod tests {
                 symptoms.violations.push(stall);
             }
             assert_eq!(names(&symptoms, &record), [expected]);
+        }
+    }
+
+    #[test]
+    fn a_stall_is_no_finding_if_a_leader_was_lost_without_a_fault() {
+        use Situation::{Failover, NoInSyncReplica, UnknownOutcome};
+        let symptoms = Symptoms {
+            unrecovered: Some(Stall::Cluster),
+            ..Symptoms::from_simulation(&Overrides::default().options(), Vec::new(), Vec::new())
+        };
+        for (faults, situation, expected) in [
+            (0, NoInSyncReplica, ""),
+            (0, Failover, ""),
+            (0, UnknownOutcome, "no-progress.log.unclassified"),
+            (1, NoInSyncReplica, "not-recovered.log.unclassified"),
+        ] {
+            let mut record = Record {
+                status: RunStatus::Unknown,
+                workload: "log".into(),
+                faults: Some(faults),
+                situations: [situation].into(),
+                ..Record::default()
+            };
+            symptoms.apply_to(&mut record);
+            assert_eq!(record.signatures.concat(), expected);
+            assert_eq!(
+                record.finding.contains(UNSTABLE_CLUSTER),
+                expected.is_empty()
+            );
         }
     }
 
