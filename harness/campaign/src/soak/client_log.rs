@@ -4,10 +4,14 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
+use plimsoll_checkers::explanation::CitedRequest;
 use plimsoll_report::secret::redact;
 use plimsoll_report::text::truncate;
 use serde::{Deserialize, Serialize};
+
+use crate::engine::entries;
 
 const KINDS_MAX: usize = 16;
 const LINE_CHARS_MAX: usize = 400;
@@ -31,8 +35,41 @@ pub struct LogLine {
     pub count: u64,
 }
 
+/// The log files of a run's clients.
+pub struct ClientLogs {
+    files: Vec<PathBuf>,
+    secrets: Vec<String>,
+}
+
+impl ClientLogs {
+    /// Finds the files in `dir`. Their excerpts never have one of the `secrets`.
+    pub fn new(dir: Option<&Path>, secrets: Vec<String>) -> Self {
+        let mut files = Vec::from_iter(dir.into_iter().flat_map(entries));
+        files.sort();
+        Self { files, secrets }
+    }
+
+    /// Condenses the logs of the clients that sent the `cited` requests, or else of all.
+    pub fn condensed(&self, cited: &[CitedRequest]) -> Vec<LogLine> {
+        let is_cited = |file: &Path| cited.iter().any(|it| is_log_of(file, &it.request.client));
+        let has_cited = self.files.iter().any(|it| is_cited(it));
+        let files = self.files.iter().filter(|it| !has_cited || is_cited(it));
+        let logs = Vec::from_iter(files.filter_map(|it| std::fs::read(it).ok()));
+        condense(&self.text(&logs.join(&b'\n')))
+    }
+
+    fn text(&self, log: &[u8]) -> String {
+        let text = String::from_utf8_lossy(log).into_owned();
+        (self.secrets.iter()).fold(text, |text, secret| text.replace(secret, "[hidden]"))
+    }
+}
+
+fn is_log_of(file: &Path, client: &str) -> bool {
+    file.ends_with(format!("{client}.log"))
+}
+
 /// Returns the most telling kinds of line in the order of their first appearance.
-pub fn condense(log: &str) -> Vec<LogLine> {
+fn condense(log: &str) -> Vec<LogLine> {
     let mut kinds = BTreeMap::new();
     for (position, line) in log.lines().filter(|it| !it.trim().is_empty()).enumerate() {
         let words = line.split(|c: char| !c.is_ascii_alphanumeric());
@@ -75,4 +112,28 @@ fn repeated_lines_are_counted_and_noise_does_not_displace_an_error() {
 fn a_password_that_no_option_names_is_hidden() {
     let lines = condense("connecting with sasl.password=hunter2");
     assert_eq!(lines[0].text, "connecting with sasl.password=[hidden]");
+}
+
+#[cfg(test)]
+#[test]
+fn only_the_logs_of_the_cited_clients_are_condensed() {
+    use plimsoll_checkers::explanation::Request;
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("app-1.log"), "first").unwrap();
+    std::fs::write(dir.path().join("app-2.log"), "second").unwrap();
+    let logs = ClientLogs::new(Some(dir.path()), Vec::new());
+    for (client, expected) in [("app-2", &["second"][..]), ("other", &["first", "second"])] {
+        let request = Request {
+            client: client.to_owned(),
+            ..Request::default()
+        };
+        let lines = logs.condensed(&[CitedRequest {
+            request,
+            is_involved: false,
+        }]);
+        assert_eq!(
+            Vec::from_iter(lines.iter().map(|it| it.text.as_str())),
+            expected
+        );
+    }
 }

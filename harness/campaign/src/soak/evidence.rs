@@ -1,7 +1,6 @@
 //! What the run log stores about a finding.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 
 use plimsoll_checkers::StoredVerdict;
 use plimsoll_checkers::explanation::Explanation;
@@ -9,8 +8,7 @@ use plimsoll_run::{ClientFacts, Finished};
 use plimsoll_spec::options::{Options, Overrides};
 use serde::{Deserialize, Serialize};
 
-use super::client_log::{LogLine, condense};
-use crate::engine::entries;
+use super::client_log::{ClientLogs, LogLine};
 
 const SENTENCES_MAX: usize = 8;
 
@@ -28,7 +26,10 @@ pub struct Evidence {
     /// The definition of each anomaly that was violated.
     pub definitions: BTreeMap<String, String>,
     pub client: Option<ClientFacts>,
+    /// The logs of all clients, for a signature without an explanation.
     pub client_log: Vec<LogLine>,
+    /// By signature, the logs of the clients that its explanation cites.
+    pub cited_logs: BTreeMap<String, Vec<LogLine>>,
     /// The targets of a replay that the run itself tested.
     pub tested: Vec<Replay>,
 }
@@ -55,36 +56,26 @@ impl Evidence {
         };
         let violated = verdict.checked_anomalies.iter();
         let violated = violated.filter(|it| it.violations > 0 && !it.definition.is_empty());
+        let explanations = BTreeMap::from_iter(explained.into_iter().filter_map(explanation));
+        let dir = run.client.as_ref().map(|it| run.dir.join(&it.logs));
+        let logs = ClientLogs::new(dir.as_deref(), options.client_config.secrets());
         Self {
-            explanations: explained.into_iter().filter_map(explanation).collect(),
+            cited_logs: (explanations.iter())
+                .map(|(name, it)| (name.clone(), logs.condensed(&it.requests)))
+                .collect(),
+            explanations,
             definitions: violated
                 .map(|it| (it.anomaly.clone(), it.definition.clone()))
                 .collect(),
             client: run.client.clone(),
             tested: Vec::new(),
-            client_log: condense(&client_log(run, &options.client_config.secrets())),
+            client_log: logs.condensed(&[]),
             system: run.system.clone(),
             upgrade_version: run.upgrade_version.clone().unwrap_or_default(),
             settings: run.settings.clone(),
             sentences: reason.chain(sentences).take(SENTENCES_MAX).collect(),
         }
     }
-}
-
-/// Returns the logs of the clients whose requests are cited, or else of all, without `secrets`.
-fn client_log(run: &Finished, secrets: &[String]) -> String {
-    let requests = run.explanations.iter().flat_map(|it| &it.requests);
-    let cited = BTreeSet::from_iter(requests.map(|it| format!("{}.log", it.request.client)));
-    let dirs = run.client.iter().map(|it| run.dir.join(&it.logs));
-    let mut files = Vec::from_iter(dirs.flat_map(|it| entries(&it)));
-    let is_cited = |file: &PathBuf| cited.iter().any(|name| file.ends_with(name));
-    if files.iter().any(is_cited) {
-        files.retain(is_cited);
-    }
-    files.sort();
-    let logs = files.iter().filter_map(|it| std::fs::read(it).ok());
-    let text = String::from_utf8_lossy(&Vec::from_iter(logs).join(&b'\n')).into_owned();
-    (secrets.iter()).fold(text, |text, secret| text.replace(secret, "[hidden]"))
 }
 
 /// The result of shrinking and repeating a finding.

@@ -279,7 +279,9 @@ impl Page<'_> {
     }
 
     fn client_log(&self) -> Vec<Block> {
-        let lines = self.evidence.client_log.iter();
+        let (evidence, signature) = (self.evidence, &self.finding.signature);
+        let cited = evidence.cited_logs.get(signature);
+        let lines = cited.unwrap_or(&evidence.client_log).iter();
         let lines = lines.map(|it| format!("{:>6}x  {}", count(it.count), it.text));
         let caption = "The first line of each kind in the first run, and how often it occurred";
         vec![Block::Listing(caption.to_owned(), join(lines, "\n"))]
