@@ -30,7 +30,8 @@ pub use self::violation::Violation;
 use crate::attribution::{Attribution, Component, Mechanism};
 use crate::checker::AnyVerdict;
 use crate::evaluated_finding::EvaluatedFinding;
-use crate::history::History;
+use crate::history::events::InstanceExit;
+use crate::history::{History, Observation};
 use crate::pipeline::{BLOCKED_COUNT, FENCED_COUNT, Facts};
 use crate::verdict::is_violation;
 
@@ -55,6 +56,9 @@ pub struct Explanation {
     pub violation: Violation,
     /// The requests around it. Empty if there is no transcript.
     pub requests: Vec<CitedRequest>,
+    /// The exit of a client's process, if that is part of the violation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exit: Option<InstanceExit>,
 }
 
 /// A history and its transcript, indexed.
@@ -168,20 +172,28 @@ pub fn explain(
     }
     let explain = |violation| {
         let involved = analysis.as_ref().map(|it| it.infer(&violation).requests);
-        cite(violation, analysis.as_ref(), involved.unwrap_or_default())
+        cite(
+            violation,
+            history,
+            analysis.as_ref(),
+            involved.unwrap_or_default(),
+        )
     };
     violations.into_iter().map(explain).collect()
 }
 
 fn cite(
     violation: Violation,
+    history: &History,
     analysis: Option<&Analysis<'_>>,
     involved: Vec<usize>,
 ) -> Explanation {
     let requests =
         analysis.map(|it| excerpt::select(it.history, it.transcript, &violation, involved));
+    let last = violation.events(history).last();
     Explanation {
         requests: requests.unwrap_or_default(),
+        exit: last.and_then(InstanceExit::from_op),
         violation,
     }
 }
@@ -206,7 +218,7 @@ fn blocked_call(history: &History, analysis: Option<&Analysis<'_>>) -> Option<Ex
             .because("The library may be stuck, or a broker may keep it waiting.")
             .through(inference.mechanism),
     };
-    Some(cite(violation, analysis, inference.requests))
+    Some(cite(violation, history, analysis, inference.requests))
 }
 
 /// Returns the violations that [`explain`] would, from the findings of a log or a key-value store.

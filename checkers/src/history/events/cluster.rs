@@ -170,6 +170,9 @@ pub struct InstanceExit {
     /// The milliseconds since it was sent SIGTERM, if it was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shutdown_ms: Option<u64>,
+    /// The size of its log file after an unexpected exit. The next process appends to that file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub log_bytes: Option<u64>,
 }
 
 impl InstanceExit {

@@ -7,13 +7,16 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::explanation::CitedRequest;
+use plimsoll_checkers::history::events::InstanceExit;
 use plimsoll_report::secret::redact;
-use plimsoll_report::text::truncate;
+use plimsoll_report::text::{join, truncate};
 use serde::{Deserialize, Serialize};
 
 use crate::engine::entries;
 
 const KINDS_MAX: usize = 16;
+/// A library may dump its state after the line that gives the reason for a crash.
+const LAST_LINES_MAX: usize = 40;
 const LINE_CHARS_MAX: usize = 400;
 /// If there are too many kinds of line, those with one of these words are preferred.
 const TROUBLE: [&str; 9] = [
@@ -58,10 +61,23 @@ impl ClientLogs {
         condense(&self.text(&logs.join(&b'\n')))
     }
 
+    /// Returns the last lines that a process wrote before its `exit`.
+    pub fn last_lines(&self, exit: &InstanceExit) -> Option<String> {
+        let file = self.files.iter().find(|it| is_log_of(it, &exit.instance))?;
+        let log = std::fs::read(file).ok()?;
+        let text = self.text(log.get(..usize::try_from(exit.log_bytes?).ok()?)?);
+        let skipped = text.lines().count().saturating_sub(LAST_LINES_MAX);
+        Some(join(text.lines().skip(skipped).map(printable), "\n"))
+    }
+
     fn text(&self, log: &[u8]) -> String {
         let text = String::from_utf8_lossy(log).into_owned();
         (self.secrets.iter()).fold(text, |text, secret| text.replace(secret, "[hidden]"))
     }
+}
+
+fn printable(line: &str) -> String {
+    truncate(&redact(line), LINE_CHARS_MAX)
 }
 
 fn is_log_of(file: &Path, client: &str) -> bool {
@@ -86,7 +102,7 @@ fn condense(log: &str) -> Vec<LogLine> {
     kinds.truncate(KINDS_MAX);
     kinds.sort_unstable();
     let line = |(_, text, count)| LogLine {
-        text: truncate(&redact(text), LINE_CHARS_MAX),
+        text: printable(text),
         count,
     };
     kinds.into_iter().map(line).collect()
@@ -136,4 +152,20 @@ fn only_the_logs_of_the_cited_clients_are_condensed() {
             expected
         );
     }
+}
+
+#[cfg(test)]
+#[test]
+fn the_last_lines_of_a_crash_are_not_those_of_the_next_process() {
+    let dir = tempfile::tempdir().unwrap();
+    let crashed = "connection failed\n".repeat(99) + "assert: hunter2\n";
+    std::fs::write(dir.path().join("app-1.log"), format!("{crashed}started\n")).unwrap();
+    let exit =
+        serde_json::json!({"instance": "app-1", "expected": false, "log_bytes": crashed.len()});
+    let logs = ClientLogs::new(Some(dir.path()), vec!["hunter2".to_owned()]);
+    let text = logs
+        .last_lines(&serde_json::from_value(exit).unwrap())
+        .unwrap();
+    assert!(text.ends_with("failed\nassert: [hidden]"), "{text}");
+    assert_eq!(text.lines().count(), LAST_LINES_MAX);
 }

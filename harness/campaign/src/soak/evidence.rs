@@ -30,6 +30,8 @@ pub struct Evidence {
     pub client_log: Vec<LogLine>,
     /// By signature, the logs of the clients that its explanation cites.
     pub cited_logs: BTreeMap<String, Vec<LogLine>>,
+    /// By signature, the end of the output of the process whose exit it is about.
+    pub last_lines: BTreeMap<String, String>,
     /// The targets of a replay that the run itself tested.
     pub tested: Vec<Replay>,
 }
@@ -62,6 +64,9 @@ impl Evidence {
         Self {
             cited_logs: (explanations.iter())
                 .map(|(name, it)| (name.clone(), logs.condensed(&it.requests)))
+                .collect(),
+            last_lines: (explanations.iter())
+                .filter_map(|(name, it)| Some((name.clone(), logs.last_lines(it.exit.as_ref()?)?)))
                 .collect(),
             explanations,
             definitions: violated

@@ -284,7 +284,14 @@ impl Page<'_> {
         let lines = cited.unwrap_or(&evidence.client_log).iter();
         let lines = lines.map(|it| format!("{:>6}x  {}", count(it.count), it.text));
         let caption = "The first line of each kind in the first run, and how often it occurred";
-        vec![Block::Listing(caption.to_owned(), join(lines, "\n"))]
+        let last_lines = evidence.last_lines.get(signature).cloned();
+        vec![
+            Block::Listing(
+                "The last output of the process that exited".to_owned(),
+                last_lines.unwrap_or_default(),
+            ),
+            Block::Listing(caption.to_owned(), join(lines, "\n")),
+        ]
     }
 
     fn first_run(&self) -> Vec<Block> {
@@ -354,4 +361,52 @@ pub fn write_pages(findings: &Findings, dir: &SoakDir) -> anyhow::Result<()> {
         dir.write(&finding.file("html"), &render::html(&document))?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+#[test]
+fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
+    use serde_json::json;
+
+    use crate::soak::record::Record;
+
+    const CRASH: &str = "client-crash.group.in-close.confluent-kafka";
+    let log = |text: &str| json!([{"text": text, "count": 2}]);
+    let violation = json!({
+        "anomaly": "client-crash", "key": "", "values": [], "ops": [], "time_ns": 0,
+        "message": "app-2 exited.", "attribution": {"attribution": "client", "evidence": ""},
+    });
+    let evidence = json!({
+        "system": "Apache Kafka 4.4.0",
+        "client": {"title": "confluent-kafka 2.10.0", "producer": {}, "consumer": {}, "logs": ""},
+        "definitions": {"client-crash": "a process exited"},
+        "explanations": {CRASH: {"violation": violation, "requests": []}},
+        "client_log": log("unrelated line"),
+        "cited_logs": {CRASH: log("own line"), "other": log("unrelated line")},
+        "last_lines": {CRASH: "assert: subscription"},
+    });
+    let evidence: Evidence = serde_json::from_value(evidence).unwrap();
+    let mut findings = Findings::default();
+    findings.add(&Record {
+        signatures: vec![CRASH.to_owned()],
+        evidence: Some(evidence.clone()),
+        ..Record::default()
+    });
+    let page = Page {
+        finding: &findings.0[0],
+        evidence: &evidence,
+        explanation: findings.0[0].explanation(),
+        scenario: None,
+        manifest: &crate::soak::manifest::tests::manifest(),
+        soak_dir: Path::new(""),
+    };
+    let text = render::markdown(&page.document());
+    for expected in [
+        "Finding: confluent-kafka 2.10.0: a process exited\n",
+        "\nassert: subscription\n",
+        "2x  own line\n",
+    ] {
+        assert!(text.contains(expected), "{expected}: {text}");
+    }
+    assert!(!text.contains("unrelated"), "{text}");
 }

@@ -291,6 +291,7 @@ impl Instance {
             status.unexpected_exits += 1;
             status.last_exit = Some(exit.to_string());
         }
+        let log = std::fs::metadata(self.log()).ok();
         self.report(
             status.incarnation,
             Some(InstanceExit {
@@ -301,6 +302,7 @@ impl Instance {
                 signal: exit.signal(),
                 expected: is_stopping,
                 shutdown_ms: terminated_at.and_then(|it| it.elapsed().as_millis().try_into().ok()),
+                log_bytes: log.filter(|_| !is_stopping).map(|it| it.len()),
             }),
         );
         Ok(true)
