@@ -17,6 +17,8 @@ use crate::{Anomaly, Component, Mechanism};
 
 const IDLE_POLLS_MIN: usize = 20;
 const SIGKILL: i32 = 9;
+/// SIGILL, SIGABRT, SIGFPE and SIGSEGV, which a process brings on itself. A full disk can cause SIGBUS.
+const CRASH_SIGNALS: [i32; 4] = [4, 6, 8, 11];
 
 /// Reports the partitions that the member of `poll` has been waiting for too long.
 pub(super) fn stalls<'a>(
@@ -198,9 +200,18 @@ pub(super) fn crash(
         exit.status,
         victim.last.f
     );
-    let evidence = "The instance's log shows whether the library or its adapter failed.";
+    let (component, evidence) = match signal.is_some_and(|it| CRASH_SIGNALS.contains(&it)) {
+        true => (
+            Component::Client,
+            "The process aborted or crashed, which no response of a broker justifies.",
+        ),
+        false => (
+            Component::Unknown,
+            "The instance's log shows whether the library or its adapter failed.",
+        ),
+    };
     let finding = Anomaly::from_events(CLIENT_CRASH, message, [victim.last, op])
-        .attributed_to(Component::Unknown, evidence);
+        .attributed_to(component, evidence);
     Some(finding.through(mechanism_of(victim.last)))
 }
 

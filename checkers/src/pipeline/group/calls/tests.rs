@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use serde_json::{Value as Json, json};
 
-use crate::Validity;
 use crate::history::calls::{Ability, BEGINNING, END, ProgramsEnded, TopicResize};
 use crate::history::events::NodeStart;
 use crate::history::member::{CommitMode, NO_OFFSET, RebalanceProtocol, commit_value};
@@ -13,6 +12,7 @@ use crate::history::pipeline::{CommittedOffsets, Coordinator, GroupMember, Group
 use crate::history::{Observation, Op, OpType, Process, Value};
 use crate::models::ModelVerdict;
 use crate::pipeline::test_run::TestRun;
+use crate::{Component, Validity};
 
 const KEY: &str = "input-0";
 const A: &str = "app-1";
@@ -657,7 +657,14 @@ fn an_exit_is_a_crash_unless_someone_asked_for_it() {
             exit.into(),
         ))
     };
-    exit(start(), "signal: 11 (SIGSEGV)", false).expect(&["client-crash in-poll"]);
+    for (status, component) in [
+        ("signal: 11 (SIGSEGV)", Component::Client),
+        ("exit status: 1", Component::Unknown),
+    ] {
+        let verdict = exit(start(), status, false).expect(&["client-crash in-poll"]);
+        let crash = verdict.anomalies.iter().find(|it| !it.is_permitted());
+        assert_eq!(crash.unwrap().attribution().component, component);
+    }
     exit(start(), "signal: 9 (SIGKILL)", false).expect(&[]);
     exit(start(), "exit status: 0", true).expect(&[]);
     let closed = || start().ok("close", Value::None, Value::None);
