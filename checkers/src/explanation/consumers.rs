@@ -1,8 +1,8 @@
 //! Compares what the members of a group saw with their requests for records and offsets.
 
-use super::membership;
 use super::transcript::{Api, Request, Response, Transcript};
 use super::violation::{Inference, Violation};
+use super::{membership, rewind};
 use crate::attribution::Component::Client;
 use crate::attribution::Mechanism;
 use crate::history::History;
@@ -30,7 +30,9 @@ pub(super) fn infer(
         "rebalance-storm" => membership::storm(transcript, &events()),
         "stuck-partition" => failed_offset_fetch(history, transcript, violation)
             .or_else(|| last_fetch(history, transcript, violation)),
-        "position-reset" => out_of_range(history, transcript, violation),
+        "position-reset" => out_of_range(history, transcript, violation)
+            .or_else(|| rewind::unprompted(history, transcript, violation)),
+        "position-rewind" => rewind::unprompted(history, transcript, violation),
         _ => None,
     }
 }

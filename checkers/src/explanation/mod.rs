@@ -9,6 +9,7 @@ mod excerpt;
 mod membership;
 mod metadata;
 mod produce;
+mod rewind;
 mod stall;
 #[cfg(test)]
 mod tests;
@@ -101,11 +102,12 @@ impl<'a> Analysis<'a> {
         }
         let inference = self.infer(&violation);
         let mechanism = inference.mechanism.or(known.mechanism);
-        match (inference.component, inference.mechanism) {
-            (Some(component), Some(found)) => component.because(found.description()),
-            (Some(component), None) => component
-                .because("The broker's own response to the client acknowledged the record."),
-            (None, _) => violation.attribution,
+        let evidence = (inference.evidence)
+            .or(inference.mechanism.map(Mechanism::description))
+            .unwrap_or("The broker's own response to the client acknowledged the record.");
+        match inference.component {
+            Some(component) => component.because(evidence),
+            None => violation.attribution,
         }
         .through(mechanism)
     }

@@ -128,6 +128,14 @@ impl Run {
         self.request(Api::Produce, fields, code)
     }
 
+    fn fetch(&mut self, offset: i64, end_offset: i64) -> &mut Self {
+        self.request(Api::Fetch, Fields::default(), Some(0));
+        let request = self.transcript.requests.last_mut().unwrap();
+        request.fields.offset = Some(offset);
+        request.received.as_mut().unwrap().fields.end_offset = Some(end_offset);
+        self
+    }
+
     fn end_txn(&mut self, is_commit: bool, code: Option<i16>) -> &mut Self {
         let fields = Fields {
             is_commit: Some(is_commit),
@@ -554,6 +562,33 @@ fn a_reset_is_explained_only_by_an_offset_out_of_range() {
             .request(Api::Fetch, Fields::default(), Some(code));
         run.read(&[(0, 1)]);
         assert_eq!(run.attribute("position-reset", &[]), (Unknown, mechanism));
+    }
+}
+
+#[test]
+fn a_rewind_is_due_to_the_client_only_if_it_fetched_backward_without_a_reason() {
+    for (api, code, fetched, component) in [
+        (Api::OffsetCommit, 0, 0, Client),
+        (Api::Fetch, 0, 0, Client),
+        (Api::Fetch, 1, 0, Unknown),
+        (Api::ListOffsets, 0, 0, Unknown),
+        (Api::OffsetFetch, 0, 0, Unknown),
+        (Api::OffsetForLeaderEpoch, 0, 0, Unknown),
+        // The broker returned other records than the client asked for.
+        (Api::OffsetCommit, 0, 6, Unknown),
+    ] {
+        let mut run = Run::default();
+        run.request(Api::ListOffsets, Fields::default(), Some(0));
+        run.fetch(0, 6).read(&[(5, 6)]);
+        run.request(api, Fields::default(), Some(code));
+        let history = run.fetch(fetched, 7).read(&[(0, 1)]).history();
+        let mechanism = Some(Mechanism::AfterPause);
+        let found = run.cite(violation("position-rewind", &[], mechanism));
+        let attribution = Analysis::new(&history, &run.transcript).attribute(found);
+        assert_eq!(
+            (attribution.component, attribution.mechanism),
+            (component, mechanism)
+        );
     }
 }
 

@@ -74,6 +74,8 @@ pub(super) struct Inference {
     /// The responsible component, if the requests single one out.
     pub component: Option<Component>,
     pub mechanism: Option<Mechanism>,
+    /// Why the component is responsible, unless the mechanism says so.
+    pub evidence: Option<&'static str>,
     /// The positions of the requests that took part.
     pub requests: Vec<usize>,
 }
@@ -86,6 +88,7 @@ impl Inference {
         Self {
             component: conclusion.and_then(|it| it.0),
             mechanism: conclusion.map(|it| it.1),
+            evidence: None,
             requests: requests.into_iter().collect(),
         }
     }
