@@ -149,6 +149,9 @@ pub struct SoakManifest {
     /// The themes that apply to the system, if the scenarios are generated.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub themes: Vec<String>,
+    /// The themes that the system, the client or the options rule out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unsupported_themes: Vec<String>,
     /// The signatures of the known findings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub known: Vec<String>,
@@ -175,6 +178,7 @@ impl SoakManifest {
             definition,
             source: options.source(),
             themes: Vec::new(),
+            unsupported_themes: Vec::new(),
             known: Vec::new(),
             options: options.run_options(),
             seed,

@@ -114,6 +114,7 @@ fn open(options: &SoakOptions) -> anyhow::Result<SoakDir> {
     manifest.to_suite()?.check()?;
     if manifest.source == Source::Generated {
         manifest.themes = generate::theme_names(&manifest.options)?;
+        manifest.unsupported_themes = generate::unsupported_themes(&manifest.options)?;
     }
     manifest.known = options
         .known

@@ -49,6 +49,11 @@ pub fn theme_names(given: &Overrides) -> anyhow::Result<Vec<String>> {
     Ok(themes.iter().map(|it| it.theme.name.to_owned()).collect())
 }
 
+/// Returns the names of the themes that the system, the client or the `given` options rule out.
+pub fn unsupported_themes(given: &Overrides) -> anyhow::Result<Vec<String>> {
+    Ok(Subject::new(given)?.unsupported_themes())
+}
+
 /// Returns the error because of which the theme with this name is no longer tried, if it is not.
 pub fn theme_refusal<'e>(name: &str, experience: &'e Experience) -> Option<&'e str> {
     THEMES

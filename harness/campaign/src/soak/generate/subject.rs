@@ -168,15 +168,18 @@ impl Subject {
             && self.supports(settings, FaultKind::Request(RequestAction::DropResponse))
     }
 
+    fn has_fixed_workload(&self) -> bool {
+        self.given.contains(Key::Workload) || !self.options.workload.is_log()
+    }
+
     /// Returns the settings that select the workload of `theme`, if the system can run it.
     pub fn base(&mut self, theme: &Theme) -> Option<Overrides> {
         let (none, workload) = (Overrides::default(), self.options.workload);
-        let is_fixed = self.given.contains(Key::Workload) || !workload.is_log();
         let mut settings = match theme.workload {
             // Faults on nodes suit any workload.
             "" => Some(none),
             name if name == workload.name() => Some(none),
-            _ if is_fixed => None,
+            _ if self.has_fixed_workload() => None,
             // The built-in broker needs no download, unless the user asks for a library.
             _ if self.options.system.properties.is_fast && !self.options.client.is_library() => {
                 None
@@ -197,15 +200,34 @@ impl Subject {
             .then_some(settings)
     }
 
-    /// Returns the themes that the options allow.
-    pub fn candidates(&mut self) -> Vec<Candidate> {
+    /// Returns the share of `theme`, unless it says nothing about this kind of subject.
+    fn weight(&self, theme: &Theme) -> Option<u32> {
         let is_about_client =
             self.options.workload.properties().has_user_clients || self.names_client();
+        Some(theme.weights[usize::from(is_about_client)]).filter(|it| *it > 0)
+    }
+
+    /// Returns the themes that the options allow.
+    pub fn candidates(&mut self) -> Vec<Candidate> {
         let candidate = |theme: &'static Theme| {
-            let weight = Some(theme.weights[usize::from(is_about_client)]).filter(|it| *it > 0)?;
+            let weight = self.weight(theme)?;
             self.base(theme).map(|_| Candidate { theme, weight })
         };
         THEMES.iter().filter_map(candidate).collect()
+    }
+
+    /// Returns the names of the themes that concern the subject, but cannot run.
+    pub fn unsupported_themes(&mut self) -> Vec<String> {
+        let is_unsupported = |theme: &&Theme| {
+            let has_workload = ["", self.options.workload.name()].contains(&theme.workload);
+            // Only the user can supply an application.
+            let may_get_workload = !self.has_fixed_workload() && theme.workload != "app";
+            (has_workload || may_get_workload)
+                && self.weight(theme).is_some()
+                && self.base(theme).is_none()
+        };
+        let themes = THEMES.iter().filter(is_unsupported);
+        themes.map(|it| it.name.to_owned()).collect()
     }
 
     fn supports(&mut self, settings: &Overrides, kind: FaultKind) -> bool {

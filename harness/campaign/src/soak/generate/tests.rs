@@ -688,3 +688,17 @@ fn a_log_with_steps_as_text_or_with_an_unknown_fault_can_be_read() {
     assert!(read(step).unwrap().to_toml().contains(step));
     assert_eq!(read(r#"inject = "unknown""#), None);
 }
+
+#[test]
+fn a_theme_is_unsupported_only_if_it_concerns_the_subject_and_cannot_run() {
+    for (given, lacks_calls) in [
+        ("client=sarama", true),
+        ("client=franz-go", false),
+        ("client=sarama workload=log", false),
+    ] {
+        let themes = unsupported_themes(&given.parse().unwrap()).unwrap();
+        let has = |name: &str| themes.iter().any(|it| it == name);
+        assert_eq!(has("calls"), lacks_calls, "{given}: {themes:?}");
+        assert!(!has("application") && !has("disk"), "{given}: {themes:?}");
+    }
+}

@@ -49,7 +49,7 @@ impl Summary<'_> {
             .push(search::unseen(ledger, &manifest.known));
         document.sections = vec![
             Section::new("Findings", search::findings(ledger, files)),
-            Section::new("Coverage", search::coverage(ledger)),
+            Section::new("Coverage", search::coverage(ledger, manifest)),
             Section::new(
                 "Canaries",
                 if self.has_suite() {
@@ -111,7 +111,7 @@ impl Summary<'_> {
         ];
         if self.manifest.source == Source::Generated {
             blocks.push(self.pending_themes());
-            blocks.extend(search::gaps(ledger));
+            blocks.extend(search::gaps(ledger, self.manifest));
         }
         blocks.extend(search::findings(ledger, Files::Paths(self.dir)));
         blocks.push(search::unseen(ledger, &self.manifest.known));

@@ -9,6 +9,13 @@ use super::{Phase, Summary};
 impl Summary<'_> {
     pub fn json(&self) -> Value {
         let (ledger, outcomes) = (self.ledger, self.ledger.total.outcomes);
+        let themes = self.manifest.unsupported_themes.iter();
+        let themes = themes.map(|it| {
+            (
+                it.as_str(),
+                "the system, the client or the options rule out this theme",
+            )
+        });
         json!({
             "headline": self.headline(),
             "gaps": Vec::from_iter(self.conclusion().gaps.iter().map(ToString::to_string)),
@@ -34,7 +41,7 @@ impl Summary<'_> {
             "findings": super::search::findings_json(ledger),
             "coverage": ledger.coverage.runs,
             "never_reached": ledger.coverage.missing().0,
-            "not_tested": BTreeMap::from_iter(ledger.experience.refusals()),
+            "not_tested": BTreeMap::from_iter(ledger.experience.refusals().chain(themes)),
             "corpus": ledger.experience.corpus_size(),
             "scenario_share": ledger.search_ms().map(|(inside_ms, total_ms)| inside_ms as f64 / total_ms as f64),
             "kept": self.kept,

@@ -12,9 +12,19 @@ use serde_json::{Value, json};
 use super::format::excerpt;
 use crate::soak::findings::Finding;
 use crate::soak::ledger::Ledger;
+use crate::soak::manifest::SoakManifest;
 
 /// The terminal names this many of the situations that were never reached.
 const LISTED_MAX: usize = 4;
+/// The settings that select what is tested.
+const GAP_SETTINGS: [&str; 6] = [
+    "workload",
+    "compaction",
+    "client",
+    "system",
+    "churn",
+    "rebalance",
+];
 
 /// How a summary refers to the files of a finding.
 #[derive(Clone, Copy)]
@@ -100,35 +110,39 @@ pub fn reached(ledger: &Ledger) -> String {
 }
 
 /// Lists the situations that were never reached, and the features that could not be tried.
-pub fn gaps(ledger: &Ledger) -> Vec<Block> {
+pub fn gaps(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
     let (missing, _) = ledger.coverage.missing();
     let listed = missing.iter().take(LISTED_MAX).map(|it| it.description());
     let rest = missing.len().saturating_sub(LISTED_MAX);
     let never = join(listed, "; ") + &text_if(rest > 0, format!("; and {rest} more"));
-    // A variation that does not apply, such as a flush policy, leaves no gap.
-    let is_gap = |feature: &str| {
-        !feature.contains('=')
-            || ["workload", "compaction", "client"]
-                .iter()
-                .any(|it| feature.starts_with(it))
-    };
-    let refusals = ledger
-        .experience
-        .refusals()
-        .filter(|(feature, _)| is_gap(feature));
-    let refusals = refusals
-        .map(|(feature, error)| format!("Not tested: {feature} ({})", excerpt(error)).into());
+    let refusals = ledger.experience.refusals();
+    let refusals = refusals.filter(|(feature, _)| is_gap(feature));
+    let refusals = refusals.map(|(feature, error)| format!("{feature} ({})", excerpt(error)));
+    let themes = manifest.unsupported_themes.join(", ");
+    let themes = (!themes.is_empty()).then(|| {
+        format!("the themes that the system, the client or the options rule out ({themes})")
+    });
+    let untested = refusals.chain(themes);
     vec![
         Block::Paragraph(text_if(
             !missing.is_empty(),
             format!("Never reached: {never}."),
         )),
-        Block::List(refusals.collect()),
+        Block::List(
+            untested
+                .map(|it| format!("Not tested: {it}").into())
+                .collect(),
+        ),
     ]
 }
 
+/// A variation that does not apply, such as a flush policy, leaves no gap.
+fn is_gap(feature: &str) -> bool {
+    !feature.contains('=') || GAP_SETTINGS.iter().any(|it| feature.starts_with(it))
+}
+
 /// Returns the table of all situations.
-pub fn coverage(ledger: &Ledger) -> Vec<Block> {
+pub fn coverage(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
     let mut table = Table::new(&["situation", "runs"]).align_right(1..);
     let (_, others) = ledger.coverage.missing();
     for situation in Situation::ALL.iter().filter(|it| !others.contains(it)) {
@@ -156,7 +170,7 @@ pub fn coverage(ledger: &Ledger) -> Vec<Block> {
         )),
         Block::Note(time.unwrap_or_default()),
     ];
-    blocks.extend(gaps(ledger).pop());
+    blocks.extend(gaps(ledger, manifest).pop());
     blocks
 }
 
@@ -179,4 +193,13 @@ pub fn findings_json(ledger: &Ledger) -> Value {
         })
     };
     ledger.findings.0.iter().map(describe).collect()
+}
+
+#[cfg(test)]
+#[test]
+fn a_refused_feature_is_a_gap_and_a_refused_variation_is_not() {
+    for feature in ["kill", "system=kafka", "churn=calls", "rebalance=consumer"] {
+        assert!(is_gap(feature), "{feature}");
+    }
+    assert!(!is_gap("flush=batch"));
 }
