@@ -99,6 +99,7 @@ impl Run {
             partition: Some(KEY.to_owned()),
             fields,
             is_forwarded: true,
+            released_ns: None,
             received: response.clone(),
             response,
         });

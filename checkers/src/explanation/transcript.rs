@@ -61,6 +61,9 @@ pub struct Request {
     pub fields: Fields,
     /// Whether it may have reached the broker.
     pub is_forwarded: bool,
+    /// When the proxy sent it on, if a fault had held it. In nanoseconds since the start of the run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub released_ns: Option<u64>,
     /// The broker's response, if the proxy saw one.
     pub response: Option<Response>,
     /// The response that the client got, which a fault may have changed.

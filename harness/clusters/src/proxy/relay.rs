@@ -88,10 +88,11 @@ impl Connection<'_> {
             let recorded = self.tap.and_then(record);
             let mut traced = self.tracer.as_ref().map(|it| it.open(&request, &frame));
             if let Some(tap) = self.active_tap()
-                && let Some(interruption) = tap.on_request(&mut request, &frame).await
+                && let Some(mut interruption) = tap.on_request(&mut request, &frame).await
             {
-                if let Interruption::Hold(_) = interruption {
+                if let Interruption::Hold(held) = &mut interruption {
                     traced.iter_mut().for_each(OpenCalls::forwarded);
+                    held.entries = traced.and_then(OpenCalls::into_entries);
                 }
                 return Ok(interruption);
             }

@@ -17,6 +17,7 @@ use super::request::Request;
 use super::response::{Outcome, with_error};
 use super::rules::{Delay, Release, Route, Rule, Rules};
 use super::tracer::{OpenCalls, Tracer};
+use super::transcriber::OpenEntries;
 
 /// How long to wait for the response to a released request. The broker may be unreachable.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -205,6 +206,7 @@ impl Tap {
                         trigger,
                         result: "never released".to_owned(),
                         is_applied_late: false,
+                        entries: None,
                     })))
                 }
                 _ => None,
@@ -263,6 +265,8 @@ pub struct HeldRequest {
     result: String,
     /// Whether the broker accepted it after its planned release.
     is_applied_late: bool,
+    /// Its entries in the transcript, if there is one.
+    pub entries: Option<OpenEntries>,
 }
 
 impl HeldRequest {
@@ -273,6 +277,7 @@ impl HeldRequest {
         to: impl AsyncWrite + Unpin,
     ) {
         let (is_planned, _release) = self.released().await;
+        self.entries.iter().for_each(OpenEntries::released);
         let held_ms = self.request.received.elapsed().as_millis();
         let outcome = match tokio::time::timeout(DELIVERY_TIMEOUT, self.exchange(from, to)).await {
             Ok(Ok(outcome)) => {

@@ -576,6 +576,24 @@ fn a_held_abort_arrives_inside_the_next_transaction() {
 }
 
 #[test]
+fn a_transcript_says_when_a_held_request_was_released() {
+    let fixture = Fixture::new(RequestAction::HoldRequest, |_| {});
+    fixture.proxy.transcribe(Instant::now(), false);
+    let (link, sent) = (fixture.connect(), produce_record(1, 33, None));
+    link.client.send(&[&sent]);
+    assert_eq!(link.client.receive(), None);
+    let held = || fixture.proxy.transcript().unwrap().requests.remove(0);
+    assert_eq!(held().released_ns, None);
+    let broker = std::thread::spawn(move || {
+        assert_eq!(link.broker.receive(), Some(sent));
+        link.broker.send(&[&produced(1, 0)]);
+    });
+    fixture.heal_report();
+    broker.join().unwrap();
+    assert!(held().released_ns > Some(held().sent_ns));
+}
+
+#[test]
 fn healing_releases_a_request_that_was_never_retried() {
     let fixture = Fixture::new(RequestAction::HoldRequest, |_| {});
     let link = fixture.connect();

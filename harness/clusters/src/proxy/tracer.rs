@@ -285,6 +285,11 @@ impl OpenCalls {
         }
     }
 
+    /// Ends the trace of the request, and returns its entries in the transcript.
+    pub fn into_entries(mut self) -> Option<OpenEntries> {
+        self.transcribed.take()
+    }
+
     fn report(&mut self) {
         let (Some(sender), ended) = (&self.sender, Instant::now()) else {
             return;

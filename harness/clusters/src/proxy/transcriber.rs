@@ -179,6 +179,12 @@ impl OpenEntries {
         }
     }
 
+    /// Notes that the request, which a fault has held, is now sent to the broker.
+    pub fn released(&self) {
+        let time_ns = self.transcriber.time_ns(Instant::now());
+        self.update(None, |entry| entry.released_ns = Some(time_ns));
+    }
+
     /// Returns whether a broker may have received one of its records in an earlier request.
     pub fn is_retry(&self) -> bool {
         let entries = lock(&self.transcriber.entries);

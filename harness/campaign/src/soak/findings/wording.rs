@@ -129,8 +129,7 @@ pub fn requests(cited: &[CitedRequest]) -> Table {
         );
         let (response, received) = responses(request);
         table.push(row![
-            // A no-break space keeps the time on one line.
-            format!("{:.3}\u{a0}s", request.sent_ns as f64 / 1e9),
+            time(request.sent_ns),
             &request.client,
             &request.node,
             Cell::from(text).alert_if(*is_involved),
@@ -139,6 +138,11 @@ pub fn requests(cited: &[CitedRequest]) -> Table {
         ]);
     }
     table
+}
+
+/// A no-break space keeps the time on one line.
+fn time(ns: u64) -> String {
+    format!("{:.3}\u{a0}s", ns as f64 / 1e9)
 }
 
 /// Returns what the broker responded, and what the client received.
@@ -151,10 +155,11 @@ fn responses(request: &Request) -> (String, String) {
         ),
         None => join(["OK", &fields(request.api, &it.fields, "offset")], ", "),
     };
-    let response = match &request.response {
-        Some(it) => describe(it),
-        None if request.is_forwarded => "none seen".to_owned(),
-        None => "it did not get the request".to_owned(),
+    let response = match (&request.response, request.released_ns) {
+        (Some(it), _) => describe(it),
+        (None, Some(ns)) => format!("not recorded; the request was delayed until {}", time(ns)),
+        (None, None) if request.is_forwarded => "none seen".to_owned(),
+        (None, None) => "it did not get the request".to_owned(),
     };
     let received = match request.received.as_ref().map(describe) {
         Some(text) if text == response => "the same".to_owned(),
@@ -203,4 +208,15 @@ fn records(values: &[i64]) -> String {
             join(values.iter().map(ToString::to_string), " ")
         ),
     }
+}
+
+#[cfg(test)]
+#[test]
+fn a_held_request_has_the_time_of_its_release() {
+    let request = Request {
+        is_forwarded: true,
+        released_ns: Some(63_400_000_000),
+        ..Request::default()
+    };
+    assert!(responses(&request).0.ends_with("until 63.400\u{a0}s"));
 }
