@@ -274,7 +274,7 @@ impl Page<'_> {
                 .map(|(name, value)| format!("{name}={value}"));
             Block::Listing(title.to_owned(), join(lines, "\n"))
         });
-        let note = "These have the names of the Java client, which the adapter translates. It keeps the library's other defaults, except as docs/reference/clients.md describes.";
+        let note = "The adapter was given these, and translates the names that the library does not have. It keeps the library's other defaults, except as docs/reference/clients.md describes.";
         listings.chain([Block::Note(note.to_owned())]).collect()
     }
 

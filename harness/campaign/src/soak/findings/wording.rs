@@ -4,7 +4,8 @@ use plimsoll_checkers::explanation::{
     Api, BLOCKED_CLIENT, CitedRequest, Fields, Request, Response, STALLED_CONSUMERS,
     STALLED_PRODUCER,
 };
-use plimsoll_nemesis::faults::{Fault, TargetRole};
+use plimsoll_nemesis::faults::{Fault, RequestAction, TargetRole};
+use plimsoll_nemesis::lab::UNPINNED_NETNS;
 use plimsoll_nemesis::schedule::script::{Action, Step};
 use plimsoll_report::document::{Cell, Table};
 use plimsoll_report::numbers::counted;
@@ -83,7 +84,19 @@ fn fault(fault: &Fault) -> String {
             format!("{subject} {}", spec.past_tense)
         }
     };
-    sentence(&join([opening.as_str(), spec.summary.trim()], ": "))
+    sentence(&join([opening, effect(fault)], ": "))
+}
+
+fn effect(fault: &Fault) -> String {
+    match fault {
+        // Its summary refers to a field of the scenario.
+        Fault::Request(it) if it.action == RequestAction::DelayResponse => {
+            let delay = it.delay_ms.map(|ms| format!("by up to {ms} ms"));
+            let delay = delay.unwrap_or("until the fault ends".to_owned());
+            format!("The response, and those behind it, are delayed {delay}")
+        }
+        _ => fault.spec().summary.trim().to_owned(),
+    }
 }
 
 pub fn replay(result: &ReplayResult) -> String {
@@ -130,7 +143,7 @@ pub fn requests(cited: &[CitedRequest]) -> Table {
         let (response, received) = responses(request);
         table.push(row![
             time(request.sent_ns),
-            &request.client,
+            client(&request.client),
             &request.node,
             Cell::from(text).alert_if(*is_involved),
             response,
@@ -138,6 +151,14 @@ pub fn requests(cited: &[CitedRequest]) -> Table {
         ]);
     }
     table
+}
+
+/// A client is named after its network namespace, which means nothing to the reader if it is the default.
+fn client(name: &str) -> String {
+    match name {
+        UNPINNED_NETNS => "the client".to_owned(),
+        _ => name.to_owned(),
+    }
 }
 
 /// A no-break space keeps the time on one line.
@@ -219,4 +240,25 @@ fn a_held_request_has_the_time_of_its_release() {
         ..Request::default()
     };
     assert!(responses(&request).0.ends_with("until 63.400\u{a0}s"));
+}
+
+#[cfg(test)]
+#[test]
+fn a_delay_and_a_client_are_described_without_the_terms_of_a_scenario() {
+    use plimsoll_nemesis::faults::{RequestFault, TargetSelector};
+    for (delay_ms, ending) in [
+        (Some(300), "by up to 300 ms."),
+        (None, "until the fault ends."),
+    ] {
+        let delay = RequestFault {
+            delay_ms,
+            ..RequestFault::once(RequestAction::DelayResponse, TargetSelector::default())
+        };
+        let text = fault(&Fault::Request(delay.into()));
+        assert!(text.ends_with(ending), "{text}");
+    }
+    assert_eq!(
+        [UNPINNED_NETNS, "app-1"].map(client),
+        ["the client", "app-1"]
+    );
 }
