@@ -35,8 +35,8 @@ pub struct ScenarioMeasures {
     pub is_wipe_fatal: bool,
     /// The time from the first step that did more than wait until the cluster had recovered.
     pub active_ms: u64,
-    /// When each step outside a loop ended, in nanoseconds, by its number.
-    pub step_ends_ns: BTreeMap<usize, u64>,
+    /// When each step outside a loop ended, by its number: in nanoseconds, and as the index of its event.
+    pub step_ends: BTreeMap<usize, (u64, u64)>,
 }
 
 impl ScenarioMeasures {
@@ -49,9 +49,9 @@ impl ScenarioMeasures {
             incident_ms: until_recovery_ms(history, first_fault_ns(history)),
             active_ms: until_recovery_ms(history, first_action_ns(history)),
             is_wipe_fatal: is_wipe_fatal(history),
-            step_ends_ns: history
+            step_ends: history
                 .observations::<StepDone>()
-                .filter_map(|(op, it)| Some((it.step.parse().ok()?, op.time)))
+                .filter_map(|(op, it)| Some((it.step.parse().ok()?, (op.time, op.index))))
                 .collect(),
             stall: history
                 .observations::<ScenarioIncomplete>()
@@ -61,8 +61,15 @@ impl ScenarioMeasures {
 
     /// Returns the index of the step that was running at `time_ns`, counted from 0.
     pub fn step_at(&self, time_ns: u64) -> Option<usize> {
-        let mut steps = self.step_ends_ns.iter();
-        let (number, _) = steps.find(|(_, end_ns)| **end_ns >= time_ns)?;
+        let mut steps = self.step_ends.iter();
+        let (number, _) = steps.find(|(_, (end_ns, _))| *end_ns >= time_ns)?;
+        number.checked_sub(1)
+    }
+
+    /// Returns the index of the step that was running at the event with `index`, counted from 0.
+    pub fn step_at_event(&self, index: u64) -> Option<usize> {
+        let mut steps = self.step_ends.iter();
+        let (number, _) = steps.find(|(_, (_, end))| *end >= index)?;
         number.checked_sub(1)
     }
 }

@@ -40,6 +40,10 @@ fn a_finding_gets_a_page_and_a_smaller_scenario_that_repeats_it() {
     for part in ["Shrunk", "Hit rate", "acks", "inject =", "is missing"] {
         assert!(page.contains(part), "{part}: {page}");
     }
+    assert!(page.contains("without faults"), "{page}");
+    let log = std::fs::read_to_string(soak_dir.join("soak.jsonl")).unwrap();
+    let examined = log.rfind("\"awaits_shrinking\":true").unwrap();
+    assert!(log[examined..].contains("\"awaits_shrinking\":false"));
     let html = std::fs::read_to_string(soak_dir.join("summary.html")).unwrap();
     let page = text(&finding["page"]).replace(".md", ".html");
     assert!(html.contains(&format!("href=\"{page}\"")) && soak_dir.join(page).exists());

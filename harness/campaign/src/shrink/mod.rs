@@ -27,7 +27,7 @@ use plimsoll_report::numbers::counted;
 
 use self::case::Case;
 use self::oracle::Oracle;
-pub(crate) use self::steps::{episode_alone, reduce_steps};
+pub(crate) use self::steps::{cut_after, episode_alone, reduce_steps, without_faults};
 use self::stored_run::StoredRun;
 use self::target::Target;
 use crate::engine::{check_writable, interrupt_flag};

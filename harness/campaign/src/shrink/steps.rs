@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use plimsoll_nemesis::schedule::script::{Action, Step};
+use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Step};
 
 /// Returns whether a scenario with these steps reproduces the anomaly.
 pub type Test<'a> = dyn FnMut(&[Step]) -> anyhow::Result<bool> + 'a;
@@ -52,6 +52,40 @@ pub fn episode_alone(steps: &[Step], index: usize) -> Option<Vec<Step>> {
     let episodes = episodes(steps);
     let episode = episodes.iter().find(|it| index < it.end)?;
     (episodes.len() > 1).then(|| with_warm_up(steps, episode))
+}
+
+/// Returns the steps up to the one at `index`, and the rest of its episode without further faults.
+pub fn cut_after(steps: &[Step], index: usize) -> Vec<Step> {
+    let episode = episodes(steps).into_iter().find(|it| index < it.end);
+    let end = episode.map_or(steps.len(), |it| it.end);
+    retain(steps, |it| {
+        it <= index || it < end && !involves_fault(&steps[it])
+    })
+}
+
+/// Returns the steps that can run if no fault is injected.
+pub fn without_faults(steps: &[Step]) -> Vec<Step> {
+    retain(steps, |index| !involves_fault(&steps[index]))
+}
+
+/// Returns whether `step` starts a fault, or waits for a reaction that would not come without one.
+fn involves_fault(step: &Step) -> bool {
+    match &step.action {
+        Action::Wait(wait) => matches!(
+            wait.condition,
+            Condition::IsrShrinks(_)
+                | Condition::OutOfIsr(_)
+                | Condition::CatchingUp(_)
+                | Condition::LeaderChanges
+                | Condition::Leader(_)
+                | Condition::NotLeader(_)
+                | Condition::Application(ApplicationState::Rebalancing)
+        ),
+        Action::ForEach(_, steps) | Action::ForEachDependency(steps) => {
+            steps.iter().any(involves_fault)
+        }
+        _ => starts_fault(step),
+    }
 }
 
 fn with_warm_up(steps: &[Step], episode: &Range<usize>) -> Vec<Step> {
@@ -136,6 +170,19 @@ mod tests {
         });
         assert_eq!(reduced.unwrap(), needed);
         assert_eq!(sizes[..2], [4, 6]);
+    }
+
+    #[test]
+    fn a_fault_is_removed_with_its_heal_and_the_wait_for_its_effect() {
+        let all = steps(
+            "{inject='pause'}, {sleep='1s'}, {inject='kill', name='a'}, {wait='leader-changes'},
+             {heal='a'}, {heal='all'}, {wait='writes'}, {inject='power'}, {heal='all'}",
+        );
+        let select = |indices: &[usize]| Vec::from_iter(indices.iter().map(|it| all[*it].clone()));
+        assert_eq!(cut_after(&all, 1), select(&[0, 1, 5, 6]));
+        assert_eq!(cut_after(&all, 2), select(&[0, 1, 2, 4, 5, 6]));
+        assert_eq!(cut_after(&all, 8), all);
+        assert_eq!(without_faults(&all), select(&[1, 5, 6, 8]));
     }
 
     #[test]

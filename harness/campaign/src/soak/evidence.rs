@@ -99,11 +99,18 @@ pub struct Triage {
     /// Empty unless a client library may be at fault.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replays: Vec<Replay>,
+    /// The conclusive runs of the scenario without its faults, if none of them hit.
+    #[serde(default)]
+    pub misses_without_faults: u64,
+    /// Whether the finding was repeated, and shrinking has yet to be tried.
+    #[serde(default)]
+    pub awaits_shrinking: bool,
 }
 
 impl Triage {
     pub fn is_better_than(&self, other: &Self) -> bool {
-        (self.hits == 0, self.steps.len()) < (other.hits == 0, other.steps.len())
+        let rank = |it: &Self| (it.hits == 0, it.steps.len(), it.awaits_shrinking);
+        rank(self) < rank(other)
     }
 }
 

@@ -75,6 +75,15 @@ pub struct Batch {
     pub situations: BTreeMap<Situation, usize>,
 }
 
+/// The place of a violation in a scenario, as indices of steps. `None` is unknown, or after the last.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ViolationSteps {
+    /// The step at the time of the violation, such as when a lost record was acknowledged.
+    pub suspect: Option<usize>,
+    /// The step at the last event that proves it. No later fault can have caused it.
+    pub proven: Option<usize>,
+}
+
 /// One run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
@@ -139,9 +148,9 @@ pub struct Record {
     pub recognized: BTreeMap<String, String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evidence: Option<Evidence>,
-    /// The index of the scenario's step during which the first violation occurred.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub suspect_step: Option<usize>,
+    /// Where in the scenario the first violation of each signature occurred.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub violation_steps: BTreeMap<String, ViolationSteps>,
     /// The time from the scenario's first action until the cluster had recovered from its last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario_ms: Option<u64>,

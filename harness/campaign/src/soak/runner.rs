@@ -4,19 +4,33 @@ use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 
+use plimsoll_checkers::explanation::Violation;
 use plimsoll_engine::duration::Duration;
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_report::ChangedTimers;
-use plimsoll_run::Finished;
+use plimsoll_run::ScenarioMeasures;
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
 use super::evidence::Evidence;
 use super::findings::{Symptoms, already_tested};
 use super::manifest::{SoakDir, Source};
-use super::record::{Record, RunStatus};
+use super::record::{Record, RunStatus, ViolationSteps};
 use super::simulate::SimulatedTest;
 use crate::engine::run_child;
+
+/// The anomalies that are complete at the last event that they cite. Others may cite only the writes of
+/// records that a later fault lost, or the start of a stall.
+const IMMEDIATE: [&str; 8] = [
+    "client-crash",
+    "commit-regression",
+    "position-rewind",
+    "position-skip",
+    "precommitted-read",
+    "read-above-hw",
+    "two-leaders",
+    "unowned-partition",
+];
 
 /// What the jobs of a soak share.
 pub struct Runner<'a> {
@@ -87,7 +101,6 @@ impl<'a> Runner<'a> {
                     .as_ref()
                     .filter(|_| is_real)
                     .map(|it| it.active_ms);
-                record.suspect_step = suspect_step(&finished);
                 if finished.scenario.iter().any(|it| it.is_wipe_fatal) {
                     record.culprits.push(FaultKind::Wipe.name().to_owned());
                 }
@@ -95,6 +108,12 @@ impl<'a> Runner<'a> {
                 let options = options.unwrap_or_else(|_| limited.options());
                 record.workload = options.workload.name().to_owned();
                 let explained = Symptoms::new(&finished, &verdict, &options).apply_to(&mut record);
+                let steps = explained.iter().filter_map(|(signature, position)| {
+                    let violation = &finished.explanations.get(*position)?.violation;
+                    let steps = locate(violation, finished.scenario.as_ref()?);
+                    Some((signature.clone(), steps))
+                });
+                record.violation_steps = steps.collect();
                 record.evidence = (!record.signatures.is_empty()).then(|| Evidence {
                     tested: already_tested(&options),
                     ..Evidence::new(&finished, &verdict, explained, &options)
@@ -112,12 +131,43 @@ impl<'a> Runner<'a> {
     }
 }
 
-/// Returns the step during which the first violation of `run` occurred.
-fn suspect_step(run: &Finished) -> Option<usize> {
-    let time_ns = run
-        .explanations
-        .iter()
-        .map(|it| it.violation.time_ns)
-        .min()?;
-    run.scenario.as_ref()?.step_at(time_ns)
+/// Returns the steps during which `violation` occurred.
+fn locate(violation: &Violation, scenario: &ScenarioMeasures) -> ViolationSteps {
+    let is_immediate = IMMEDIATE.contains(&violation.anomaly.as_str());
+    let last_event = violation.ops.iter().max().filter(|_| is_immediate);
+    ViolationSteps {
+        suspect: scenario.step_at(violation.time_ns),
+        proven: last_event.and_then(|it| scenario.step_at_event(*it)),
+    }
+}
+
+#[cfg(test)]
+#[test]
+fn a_violation_is_suspected_at_its_own_time_and_proven_by_its_last_event() {
+    let scenario = serde_json::json!({
+        "healthy_latency_ms": {}, "incident_ms": 0, "is_wipe_fatal": false, "active_ms": 0,
+        "step_ends": {"1": [100, 10], "2": [200, 20], "3": [300, 30]},
+    });
+    let scenario: ScenarioMeasures = serde_json::from_value(scenario).unwrap();
+    for (anomaly, last_event, proven) in [
+        ("position-skip", 25, Some(2)),
+        ("position-skip", 35, None),
+        ("lost-input", 25, None),
+    ] {
+        let violation = Violation {
+            anomaly: anomaly.to_owned(),
+            key: String::new(),
+            values: Vec::new(),
+            ops: vec![last_event, 15],
+            time_ns: 150,
+            message: String::new(),
+            attribution: plimsoll_checkers::Attribution {
+                component: plimsoll_checkers::Component::Unknown,
+                evidence: String::new(),
+                mechanism: None,
+            },
+        };
+        let steps = locate(&violation, &scenario);
+        assert_eq!((steps.suspect, steps.proven), (Some(1), proven));
+    }
 }

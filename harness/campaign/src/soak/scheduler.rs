@@ -326,7 +326,9 @@ impl<'a> Scheduler for SoakScheduler<'a> {
                 self.store(&job, &mut record)?;
             }
             Task::Triage(job) => {
-                self.search.iter_mut().for_each(|it| it.is_triaging = false);
+                if let Some(search) = &mut self.search {
+                    search.running_stages.remove(&job.stage);
+                }
                 self.start += time_lost(job.install_time(), self.dir.manifest.jobs);
                 if let Some(mut violation) = job.into_violation() {
                     (violation.nth, record.nth) = (record.nth, record.nth + 1);

@@ -10,7 +10,7 @@ use plimsoll_run::{
 };
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
-use super::findings::TriageJob;
+use super::findings::{TriageJob, TriageStage};
 use super::generate::{CORPUS_FILE, Generator};
 use super::job::Job;
 use super::ledger::Ledger;
@@ -18,10 +18,10 @@ use super::manifest::SoakDir;
 use super::record::RunStatus;
 use super::run_order::RunOrder;
 
-/// Triage starts only while it has had less than one part in this many of the soak's time.
-const TRIAGE_SHARE: u64 = 10;
-/// A finding is shrunk for a tenth of the soak's time, within these limits.
-const SHRINK_MS: (u64, u64) = (120_000, 900_000);
+/// Triage gets one part in this many of the soak's time. A run spends about 75% of its time in its
+/// scenario, so this leaves 70% for the scenarios of the search.
+const TRIAGE_SHARE: u64 = 16;
+const SHRINK_MAX: Duration = Duration::from_secs(900);
 /// A simulation is hundreds of times faster.
 const SIMULATED_SHRINK: Duration = Duration::from_secs(20);
 
@@ -30,9 +30,8 @@ pub struct Search<'a> {
     given: &'a Overrides,
     generator: Generator,
     order: RunOrder,
-    /// The findings whose triage has started.
-    triaged: BTreeSet<String>,
-    pub is_triaging: bool,
+    /// Each stage of triage has at most one job at a time.
+    pub running_stages: BTreeSet<TriageStage>,
 }
 
 /// Returns the file that carries the corpus between the soaks of a results directory.
@@ -66,8 +65,7 @@ impl<'a> Search<'a> {
             given,
             order: RunOrder::new(dir.manifest.seed, std::iter::empty()),
             generator: generator.for_library(library),
-            triaged: BTreeSet::new(),
-            is_triaging: false,
+            running_stages: BTreeSet::new(),
         })
     }
 
@@ -87,8 +85,8 @@ impl<'a> Search<'a> {
         ))
     }
 
-    /// Returns the triage of the most serious new finding, if it is time for one. Once the last run has
-    /// started, it always is.
+    /// Returns the next stage of a triage, if it is time for one. Once the last run has started, it
+    /// always is. Every finding is examined before any is shrunk, the most serious first.
     pub fn triage(
         &mut self,
         ledger: &Ledger,
@@ -96,37 +94,94 @@ impl<'a> Search<'a> {
         has_runs_left: bool,
     ) -> Option<TriageJob<'a>> {
         let manifest = &self.dir.manifest;
-        let share_ms = elapsed_ms.saturating_mul(manifest.jobs as u64) / TRIAGE_SHARE;
         // The first run of a theme is more likely to find something than any later one.
         let is_early = !self.generator.has_tried_all(&ledger.experience)
             && elapsed_ms < manifest.time_limit_ms / 2;
-        if self.is_triaging || has_runs_left && (is_early || ledger.triage_ms > share_ms) {
+        if has_runs_left && is_early {
             return None;
         }
-        let pending = ledger.findings.0.iter().filter(|it| {
-            let is_new =
-                !manifest.known.contains(&it.signature) && !self.triaged.contains(&it.signature);
+        let new = ledger.findings.0.iter().filter(|it| {
             let is_explained =
                 it.is_recognized() || it.is_by_design() && !manifest.is_simulated_search();
-            is_new && !is_explained && it.triage.is_none() && it.first.plan.is_some()
+            !is_explained && !manifest.known.contains(&it.signature)
         });
-        let finding = pending.min_by_key(|it| it.first.status != RunStatus::Invalid)?;
-        let budget = match manifest.is_simulated_search() {
-            true => SIMULATED_SHRINK,
-            false => {
-                Duration::from_millis((manifest.time_limit_ms / 10).clamp(SHRINK_MS.0, SHRINK_MS.1))
+        let (stage, finding) = new
+            .filter_map(|it| Some((it.next_stage()?, it)))
+            .min_by_key(|(stage, it)| (*stage, it.first.status != RunStatus::Invalid))?;
+        if self.running_stages.contains(&stage) {
+            return None;
+        }
+        let clock = Clock {
+            elapsed_ms,
+            limit_ms: manifest.time_limit_ms,
+            triage_ms: ledger.triage_ms,
+            jobs: manifest.jobs as u64,
+        };
+        let mut budget = clock.budget(stage, has_runs_left)?;
+        if stage == TriageStage::Shrink && manifest.is_simulated_search() {
+            budget = budget.min(SIMULATED_SHRINK);
+        }
+        match stage {
+            TriageStage::Examine => say!("soak: repeating {}", finding.signature),
+            TriageStage::Shrink => say!("soak: shrinking {}", finding.signature),
+        }
+        self.running_stages.insert(stage);
+        TriageJob::new(finding, self.given, budget, ledger.violations_count > 0)
+    }
+}
+
+/// How a soak has spent its time.
+struct Clock {
+    elapsed_ms: u64,
+    limit_ms: u64,
+    triage_ms: u64,
+    jobs: u64,
+}
+
+impl Clock {
+    /// Returns for how long a job of `stage` may start runs, or `None` if it must wait.
+    ///
+    /// An examination may spend the share of the whole soak in advance, and its few runs always finish.
+    /// Shrinking waits until the search has caught up, and gets what is left.
+    fn budget(&self, stage: TriageStage, has_runs_left: bool) -> Option<Duration> {
+        let remaining = Duration::from_millis(self.limit_ms.saturating_sub(self.elapsed_ms));
+        let unspent = |ms: u64| {
+            let share_ms = ms.saturating_mul(self.jobs) / TRIAGE_SHARE;
+            match has_runs_left {
+                true => share_ms
+                    .checked_sub(self.triage_ms)
+                    .map(Duration::from_millis),
+                false => Some(Duration::MAX),
             }
         };
-        let remaining = Duration::from_millis(manifest.time_limit_ms.saturating_sub(elapsed_ms));
-        say!("soak: shrinking {}", finding.signature);
-        self.triaged.insert(finding.signature.clone());
-        self.is_triaging = true;
-        TriageJob::new(
-            finding,
-            self.given,
-            budget,
-            remaining,
-            ledger.violations_count > 0,
-        )
+        let left = unspent(self.limit_ms)?;
+        match stage {
+            TriageStage::Examine => Some(remaining),
+            TriageStage::Shrink => {
+                unspent(self.elapsed_ms).map(|_| left.min(remaining).min(SHRINK_MAX))
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+#[test]
+fn triage_keeps_to_its_share_while_runs_are_left() {
+    // The share is 300 s, of which 150 s have been earned.
+    for (triage_s, has_runs_left, expected_s) in [
+        (100, true, [Some(600), Some(200)]),
+        (200, true, [Some(600), None]),
+        (400, true, [None, None]),
+        (400, false, [Some(600), Some(600)]),
+    ] {
+        let clock = Clock {
+            elapsed_ms: 600_000,
+            limit_ms: 1_200_000,
+            triage_ms: triage_s * 1000,
+            jobs: 4,
+        };
+        let budget = |stage| clock.budget(stage, has_runs_left).map(|it| it.as_secs());
+        let stages = [TriageStage::Examine, TriageStage::Shrink];
+        assert_eq!(stages.map(budget), expected_s, "{triage_s}");
     }
 }

@@ -1,12 +1,13 @@
-//! Decides which runs are worth making to shrink the scenario of a finding.
+//! Decides which runs are worth making for a finding, and in which order.
 //!
-//! A candidate that misses is rejected, so shrinking works only on a scenario that usually hits. The hit
-//! rate therefore comes first, and is measured on the episode in which the violation occurred if that
-//! is enough to repeat it.
+//! A few runs answer a maintainer's first questions: whether it recurs, whether it does on Apache Kafka
+//! and the newest library, and whether it needs a fault. Shrinking takes many, so it comes last. A
+//! candidate that misses is rejected, so shrinking works only on a scenario that usually hits.
 
 use plimsoll_nemesis::schedule::script::Step;
 
-use crate::shrink::{episode_alone, reduce_steps};
+use crate::shrink::{episode_alone, reduce_steps, without_faults};
+use crate::soak::evidence::Replay;
 
 /// The runs that shrinking may spend on a scenario.
 #[derive(Clone, Copy)]
@@ -34,96 +35,108 @@ impl Effort {
 
 /// Runs scenarios for as long as there is time.
 pub trait Trials {
-    /// Returns whether a run shows the finding, or `None` if it has no verdict.
+    /// Returns whether a run shows the finding, or `None` if it is inconclusive.
     fn hits(&self, steps: &[Step], seed: u64) -> anyhow::Result<Option<bool>>;
-    /// Returns whether a smaller candidate may still start.
-    fn may_shrink(&self) -> bool;
-    /// Returns whether any run may still start.
+    /// Runs the scenario on other subjects, if a client library may be at fault.
+    fn replay(&self, found: &Reproducer) -> anyhow::Result<Vec<Replay>>;
+    /// Returns whether a run may still start.
     fn may_run(&self) -> bool;
     /// Reports that a scenario with fewer steps has hit.
     fn report(&self, steps: usize);
 }
 
-/// The smallest scenario so far that has shown a finding.
-#[derive(Clone, Debug, PartialEq)]
+/// The smallest scenario so far that has shown a finding, and what its runs have shown.
+///
+/// Its methods keep what they achieved before an error.
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Reproducer {
     pub steps: Vec<Step>,
     /// A seed with which it hit.
     pub seed: u64,
-    /// Further runs of it that had a verdict, and those that hit.
+    /// Its conclusive runs after the one that made the finding, and those that hit.
     pub trials: u64,
     pub hits: u64,
+    pub replays: Vec<Replay>,
+    pub misses_without_faults: u64,
 }
 
 impl Reproducer {
-    pub fn new(steps: Vec<Step>, seed: u64) -> Self {
-        Self {
-            steps,
-            seed,
-            trials: 0,
-            hits: 0,
-        }
-    }
-
-    /// Shrinks the scenario if it hits often enough. What was achieved before an error is kept.
-    pub fn minimize(
+    /// Repeats the finding, replays it, and tries it without faults.
+    pub fn examine(
         &mut self,
         suspect_step: Option<usize>,
         effort: Effort,
         runs: &impl Trials,
     ) -> anyhow::Result<()> {
+        let mut attempts = effort.attempts + 1;
         if let Some(steps) = suspect_step.and_then(|it| episode_alone(&self.steps, it)) {
-            self.try_candidate(&steps, effort.attempts + 1, runs)?;
+            self.try_candidate(&steps, effort, runs)?;
+            attempts -= 1;
         }
-        self.measure(effort, runs, |it| it.is_decided(effort))?;
-        if self.is_reliable(effort) {
-            reduce_steps(self.steps.clone(), &mut |steps| {
-                self.try_candidate(steps, effort.attempts, runs)
-            })?;
-            self.measure(effort, runs, |_| false)?;
+        self.measure(attempts, runs, |it| it.hits > 0)?;
+        self.replays = runs.replay(self)?;
+        let calm = without_faults(&self.steps);
+        if !calm.is_empty() && calm.len() < self.steps.len() {
+            let candidate = self.try_candidate(&calm, effort, runs)?;
+            if candidate.hits == 0 {
+                self.misses_without_faults = candidate.trials;
+            }
         }
         Ok(())
     }
 
-    /// The run that found the scenario counts as a hit here, because a further run costs a minute.
-    fn is_reliable(&self, effort: Effort) -> bool {
-        effort.is_deterministic || 2 * (self.hits + 1) > effort.trials
+    /// Measures the hit rate, and shrinks the scenario if most runs hit.
+    pub fn shrink(&mut self, effort: Effort, runs: &impl Trials) -> anyhow::Result<()> {
+        let is_reliable = |it: &Self| effort.is_deterministic || 2 * it.hits > effort.trials;
+        self.measure(effort.trials.saturating_sub(self.trials), runs, is_reliable)?;
+        if is_reliable(self) {
+            reduce_steps(self.steps.clone(), &mut |steps| {
+                Ok(self.try_candidate(steps, effort, runs)?.hits > 0)
+            })?;
+            self.measure(effort.trials.saturating_sub(self.trials), runs, |_| false)?;
+        }
+        Ok(())
     }
 
-    fn is_decided(&self, effort: Effort) -> bool {
-        self.is_reliable(effort) || 2 * (self.trials - self.hits) > effort.trials
-    }
-
+    /// Runs `steps`, adopts them if they hit, and returns their result.
     fn try_candidate(
         &mut self,
         steps: &[Step],
-        attempts: u64,
+        effort: Effort,
         runs: &impl Trials,
-    ) -> anyhow::Result<bool> {
-        for seed in (0..attempts).map(|it| self.seed.wrapping_add(it)) {
-            if runs.may_shrink() && runs.hits(steps, seed)? == Some(true) {
-                *self = Self::new(steps.to_vec(), seed);
-                runs.report(steps.len());
-                return Ok(true);
-            }
+    ) -> anyhow::Result<Self> {
+        let mut candidate = Self {
+            steps: steps.to_vec(),
+            trials: 0,
+            hits: 0,
+            ..self.clone()
+        };
+        candidate.measure(effort.attempts, runs, |it| it.hits > 0)?;
+        if candidate.hits > 0 {
+            self.clone_from(&candidate);
+            runs.report(steps.len());
         }
-        Ok(false)
+        Ok(candidate)
     }
 
-    /// Repeats the scenario with new seeds, until it has had its trials or `is_done` holds.
+    /// Runs the scenario up to `count` times, each with a new seed, until `is_done` holds.
     fn measure(
         &mut self,
-        effort: Effort,
+        count: u64,
         runs: &impl Trials,
         is_done: impl Fn(&Self) -> bool,
     ) -> anyhow::Result<()> {
-        for offset in self.trials + 1..=effort.trials {
+        let first_seed = self.seed.wrapping_add(self.trials);
+        for seed in (0..count).map(|it| first_seed.wrapping_add(it)) {
             if is_done(self) || !runs.may_run() {
                 break;
             }
-            let hit = runs.hits(&self.steps, self.seed.wrapping_add(offset))?;
+            let hit = runs.hits(&self.steps, seed)?;
             self.trials += u64::from(hit.is_some());
-            self.hits += u64::from(hit == Some(true));
+            if hit == Some(true) {
+                self.hits += 1;
+                self.seed = seed;
+            }
         }
         Ok(())
     }
@@ -137,58 +150,95 @@ mod tests {
 
     use super::*;
 
-    /// A system that fails whenever a scenario has the `needed` step, and the sizes of its runs.
+    /// Decides the result of a run from the numbers of its steps and from its seed.
+    type Bug = fn(&[&str], u64) -> Option<bool>;
+
+    /// A system with a bug, and a log of its runs.
     struct Subject {
-        needed: Option<Step>,
-        sizes: RefCell<Vec<usize>>,
+        bug: Bug,
+        runs_max: usize,
+        log: RefCell<Vec<String>>,
     }
 
     impl Trials for Subject {
-        fn hits(&self, steps: &[Step], _: u64) -> anyhow::Result<Option<bool>> {
-            self.sizes.borrow_mut().push(steps.len());
-            Ok(Some(self.needed.iter().any(|it| steps.contains(it))))
+        fn hits(&self, steps: &[Step], seed: u64) -> anyhow::Result<Option<bool>> {
+            let numbers = Vec::from_iter(steps.iter().map(|it| it.number.as_str()));
+            self.log.borrow_mut().push(numbers.concat());
+            Ok((self.bug)(&numbers, seed))
         }
-        fn may_shrink(&self) -> bool {
-            true
+        fn replay(&self, _: &Reproducer) -> anyhow::Result<Vec<Replay>> {
+            self.log.borrow_mut().push("replay".to_owned());
+            Ok(Vec::new())
         }
         fn may_run(&self) -> bool {
-            true
+            self.log.borrow().len() < self.runs_max
         }
         fn report(&self, _: usize) {}
     }
 
-    fn minimize(needed: Option<usize>, suspect: usize) -> (Reproducer, Vec<usize>) {
+    /// Triages three episodes of two steps, of which the last is suspected.
+    fn triage(runs_max: usize, bug: Bug) -> (Reproducer, Vec<String>) {
         let episodes =
             ["kill", "pause", "power"].map(|it| format!("{{inject='{it}'}}, {{heal='all'}}"));
         let text = format!("title = 't'\nsteps = [{}]", episodes.join(","));
-        let steps = Scenario::parse("t", &text).unwrap().steps;
-        let subject = Subject {
-            needed: needed.map(|it| steps[it].clone()),
-            sizes: RefCell::default(),
+        let mut found = Reproducer {
+            steps: Scenario::parse("t", &text).unwrap().steps,
+            ..Reproducer::default()
         };
-        let mut found = Reproducer::new(steps, 1);
-        let result = found.minimize(Some(suspect), Effort::REAL, &subject);
-        result.unwrap();
-        (found, subject.sizes.into_inner())
+        let log = RefCell::default();
+        let subject = Subject { bug, runs_max, log };
+        found.examine(Some(5), Effort::REAL, &subject).unwrap();
+        if found.hits > 0 {
+            found.shrink(Effort::REAL, &subject).unwrap();
+        }
+        (found, subject.log.into_inner())
     }
 
     #[test]
-    fn the_whole_scenario_never_runs_if_the_suspect_episode_is_enough() {
-        let (found, sizes) = minimize(Some(4), 5);
+    fn the_suspect_episode_is_replayed_and_tried_without_faults_before_it_is_shrunk() {
+        let (found, log) = triage(99, |steps, _| Some(steps.contains(&"5")));
+        assert_eq!(log[..4], ["56", "replay", "6", "56"]);
         assert_eq!((found.steps.len(), found.hits, found.trials), (1, 3, 3));
-        assert!(sizes.iter().all(|it| *it <= 2), "{sizes:?}");
+        assert_eq!(found.misses_without_faults, 1);
     }
 
     #[test]
     fn another_episode_is_found_if_the_suspect_is_innocent() {
-        let (found, _) = minimize(Some(0), 5);
+        let (found, log) = triage(99, |steps, _| Some(steps.contains(&"1")));
+        assert_eq!(log[..3], ["56", "123456", "replay"]);
         assert_eq!((found.steps.len(), found.hits), (1, 3));
     }
 
     #[test]
-    fn a_scenario_that_does_not_repeat_its_finding_is_not_shrunk() {
-        let (found, sizes) = minimize(None, 5);
-        assert_eq!((found.steps.len(), found.hits, found.trials), (6, 0, 2));
-        assert_eq!(sizes, [2, 2, 6, 6]);
+    fn a_finding_that_does_not_recur_is_still_replayed() {
+        let (found, log) = triage(99, |_, _| Some(false));
+        assert_eq!(log, ["56", "123456", "replay", "246"]);
+        assert_eq!((found.steps.len(), found.hits, found.trials), (6, 0, 1));
+    }
+
+    #[test]
+    fn a_scenario_that_rarely_hits_is_not_shrunk() {
+        let (found, log) = triage(99, |steps, seed| Some(steps.contains(&"5") && seed == 0));
+        assert_eq!(log, ["56", "replay", "6", "56", "56"]);
+        assert_eq!((found.hits, found.trials, found.seed), (1, 3, 0));
+    }
+
+    #[test]
+    fn a_scenario_loses_its_faults_if_it_hits_without_them() {
+        let (found, _) = triage(3, |_, _| Some(true));
+        assert_eq!(found.steps[0].number, "6");
+        assert_eq!(found.misses_without_faults, 0);
+    }
+
+    #[test]
+    fn an_inconclusive_run_without_faults_is_no_miss() {
+        let (found, _) = triage(99, |steps, _| steps.contains(&"5").then_some(true));
+        assert_eq!(found.misses_without_faults, 0);
+    }
+
+    #[test]
+    fn the_hit_rate_is_not_measured_after_the_deadline() {
+        let (found, log) = triage(3, |steps, _| Some(steps.contains(&"5")));
+        assert_eq!((log.len(), found.trials), (3, 1));
     }
 }

@@ -20,7 +20,7 @@ pub use self::replay::already_tested;
 pub use self::signature::read_known;
 pub use self::symptoms::Symptoms;
 use self::track_record::KnownBug;
-pub use self::triage::TriageJob;
+pub use self::triage::{TriageJob, TriageStage};
 use super::evidence::Triage;
 use super::record::{Record, RunStatus};
 

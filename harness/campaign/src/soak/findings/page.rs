@@ -19,7 +19,7 @@ use crate::soak::evidence::{Evidence, ReplayResult, ReplayTarget};
 use crate::soak::manifest::{SoakDir, SoakManifest};
 
 const TRACK_RECORD: &str = "docs/reference/track-record.md";
-const NO_FAULT: &str = "It occurred without any injected fault. The clients may still leave, stall, abort or be fenced, as the settings \"churn\" and \"txn faults\" say.";
+const NO_FAULT: &str = "No fault is needed: none had been injected when it occurred. The clients may still leave, stall, abort or be fenced, as the settings \"churn\" and \"txn faults\" say.";
 /// The subdirectory of a soak that has the pages.
 const DIRECTORY: &str = "findings";
 
@@ -209,10 +209,16 @@ impl Page<'_> {
             (_, None) => "the soak has had no time for it",
             (Some(_), Some(_)) => "the library has no bundled adapter, or the triage failed",
         };
+        let is_rare = finding.triage.as_ref().is_some_and(|it| it.hits == 0);
         let fact = |(target, label)| {
             let replays = finding.triage.iter().flat_map(|it| &it.replays);
             let mut replays = replays.chain(&self.evidence.tested);
             let text = match replays.find(|it| it.target == target) {
+                Some(it) if is_rare && matches!(it.result, ReplayResult::Missed { .. }) => format!(
+                    "{} ({}), but the finding did not recur where it was found either",
+                    wording::replay(&it.result),
+                    it.subject
+                ),
                 Some(it) => format!("{} ({})", wording::replay(&it.result), it.subject),
                 None => wording::replay(&ReplayResult::NotTried(reason.to_owned())),
             };
@@ -226,23 +232,28 @@ impl Page<'_> {
     }
 
     fn faults(&self) -> Vec<Block> {
-        let faults = self.scenario.map(|it| wording::faults(&it.steps));
+        let triage = self.finding.triage.as_ref();
+        let steps = match triage {
+            Some(_) => self.scenario.map(|it| it.steps.clone()),
+            None => self.finding.steps_until_violation(),
+        };
+        let faults = steps.as_deref().map(wording::faults);
+        let need = match triage.map_or(0, |it| it.misses_without_faults) {
+            0 => "It is not known whether a fault is needed.".to_owned(),
+            runs => format!(
+                "It did not recur in {} without faults.",
+                counted(runs, "run")
+            ),
+        };
         let text = match &faults {
-            _ if self.finding.first.faults == Some(0) => NO_FAULT,
-            Some(faults) if faults.is_empty() => NO_FAULT,
-            Some(_) => {
-                "It is not known whether a fault is needed. The smallest scenario that showed it has these:"
-            }
-            None => {
-                "It is not known whether a fault is needed. The report of the run lists its faults."
-            }
+            _ if self.finding.first.faults == Some(0) => NO_FAULT.to_owned(),
+            Some(faults) if faults.is_empty() => NO_FAULT.to_owned(),
+            Some(_) => format!("{need} The smallest scenario that showed it has these:"),
+            None => format!("{need} The report of the run lists its faults."),
         };
         let faults = faults.filter(|_| self.finding.first.faults != Some(0));
         let items = faults.into_iter().flatten().map(Into::into);
-        vec![
-            Block::Paragraph(text.to_owned()),
-            Block::List(items.collect()),
-        ]
+        vec![Block::Paragraph(text), Block::List(items.collect())]
     }
 
     fn requests(&self) -> Vec<Block> {

@@ -17,10 +17,10 @@ use crate::soak::record::Record;
 use crate::soak::retention::{self, RUNNING};
 use crate::soak::runner::Runner;
 
-/// A replay ends with its first hit, or after this many runs.
+/// A replay ends with its first hit, or after this many runs. A finding that did not recur gets one.
 const TRIALS_MAX: u64 = 2;
 
-/// Replays the smallest scenario of `triage`. No run starts unless `may_run` returns true, and `install`
+/// Replays the scenario of `triage`. No run starts unless `may_run` returns true, and `install`
 /// prepares each.
 pub(super) fn replay(
     triage: &Triage,
@@ -105,12 +105,10 @@ fn run_trials(
     may_run: &dyn Fn() -> bool,
     mut run: impl FnMut(u64) -> Record,
 ) -> ReplayResult {
-    if triage.trials > 0 && triage.hits == 0 {
-        return ReplayResult::NotTried("the scenario did not repeat the finding".to_owned());
-    }
+    let trials_max = if triage.hits > 0 { TRIALS_MAX } else { 1 };
     let (mut trials, mut others) = (0, Vec::new());
     let mut obstacle = "the soak had no time left".to_owned();
-    for offset in (0..TRIALS_MAX).take_while(|_| may_run()) {
+    for offset in (0..trials_max).take_while(|_| may_run()) {
         let record = run(triage.seed.wrapping_add(offset));
         let mut signatures = record.signatures.iter();
         if signatures.any(|it| is_same_bug(it, &triage.signature)) {
@@ -144,6 +142,7 @@ mod tests {
     fn result(runs: &[(RunStatus, &str)]) -> ReplayResult {
         let triage = Triage {
             signature: FOUND.to_owned(),
+            hits: 1,
             ..Triage::default()
         };
         run_trials(&triage, &|| !runs.is_empty(), |seed| {
@@ -174,6 +173,19 @@ mod tests {
                 "{runs:?}"
             );
         }
+    }
+
+    #[test]
+    fn a_finding_that_did_not_recur_gets_one_run() {
+        let triage = Triage {
+            trials: 2,
+            ..Triage::default()
+        };
+        let result = run_trials(&triage, &|| true, |_| Record {
+            status: Valid,
+            ..Record::default()
+        });
+        assert!(matches!(result, ReplayResult::Missed { trials: 1, .. }));
     }
 
     #[test]

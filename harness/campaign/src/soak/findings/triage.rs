@@ -1,37 +1,84 @@
-//! Shrinks the generated scenario of a finding on the system itself, and measures how often it hits.
+//! Runs one stage of a finding's triage on the system itself.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_spec::options::{Overrides, Setting};
-use plimsoll_spec::scenario::{Scenario, step_table};
+use plimsoll_spec::scenario::{Scenario, parse_steps, step_table};
 
 use super::Finding;
 use super::minimize::{Effort, Reproducer, Trials};
 use super::replay::replay;
 use super::signature::{NO_RECOVERY, anomaly, is_same_bug};
 use crate::engine::millis;
-use crate::soak::evidence::Triage;
+use crate::shrink::cut_after;
+use crate::soak::evidence::{Replay, Triage};
 use crate::soak::install::Installer;
-use crate::soak::plan::Plan;
-use crate::soak::record::{Record, RunStatus};
+use crate::soak::record::{Record, RunStatus, ViolationSteps};
 use crate::soak::retention::{self, RUNNING, SCENARIOS};
 use crate::soak::runner::Runner;
 
 const CANDIDATE: &str = "candidate.toml";
 
+/// The stages are separate jobs, so that shrinking one finding never delays the examination of another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum TriageStage {
+    /// The few runs that repeat a finding, replay it, and try it without faults.
+    Examine,
+    Shrink,
+}
+
+impl Finding {
+    /// Returns the stage that its triage needs next.
+    pub fn next_stage(&self) -> Option<TriageStage> {
+        self.first.plan.as_ref()?;
+        match &self.triage {
+            None => Some(TriageStage::Examine),
+            Some(triage) => triage.awaits_shrinking.then_some(TriageStage::Shrink),
+        }
+    }
+
+    fn violation_steps(&self) -> ViolationSteps {
+        let steps = self.first.violation_steps.get(&self.signature);
+        steps.copied().unwrap_or_default()
+    }
+
+    /// Returns the generated scenario without the faults and episodes that followed the violation.
+    pub(super) fn steps_until_violation(&self) -> Option<Vec<Step>> {
+        let steps = Vec::from_iter(self.first.plan.as_ref()?.steps().cloned());
+        Some(match self.violation_steps().proven {
+            Some(index) => cut_after(&steps, index),
+            None => steps,
+        })
+    }
+
+    /// Returns what the first run shows by itself.
+    fn initial_triage(&self) -> Option<Triage> {
+        let plan = self.first.plan.as_ref()?;
+        Some(Triage {
+            signature: self.signature.clone(),
+            steps: Vec::from_iter(self.steps_until_violation()?.iter().map(step_table)),
+            settings: plan.settings.clone(),
+            seed: self.first.seed,
+            original_steps: plan.steps().count(),
+            ..Triage::default()
+        })
+    }
+}
+
 pub struct TriageJob<'a> {
-    signature: String,
-    plan: Plan,
-    seed: u64,
+    pub stage: TriageStage,
+    /// What is known before this stage.
+    earlier: Triage,
+    theme: String,
     suspect_step: Option<usize>,
     suspects_client: bool,
     given: &'a Overrides,
-    /// When the last candidate, and the last trial, may start.
-    deadlines: (Instant, Instant),
+    /// When the last run may start.
+    deadline: Instant,
     /// The time that its replays spent on downloads and compilation, which no budget includes.
     install_ms: AtomicU64,
     /// The index of the finding's first run.
@@ -41,23 +88,22 @@ pub struct TriageJob<'a> {
 }
 
 impl<'a> TriageJob<'a> {
-    /// Returns a job that shrinks for `budget`, and starts no run after `remaining`.
+    /// Returns the next stage of `finding`, which starts no run after `budget`.
     pub fn new(
         finding: &Finding,
         given: &'a Overrides,
         budget: Duration,
-        remaining: Duration,
         has_soak_failed: bool,
     ) -> Option<Self> {
-        let now = Instant::now();
+        let earlier = finding.triage.clone();
         Some(Self {
-            signature: finding.signature.clone(),
-            plan: finding.first.plan.clone()?,
-            seed: finding.first.seed,
-            suspect_step: finding.first.suspect_step,
+            stage: finding.next_stage()?,
+            earlier: earlier.or_else(|| finding.initial_triage())?,
+            theme: finding.first.plan.as_ref()?.theme.clone(),
+            suspect_step: finding.violation_steps().suspect,
             suspects_client: finding.suspects_client(),
             given,
-            deadlines: (now + budget.min(remaining / 2), now + remaining),
+            deadline: Instant::now() + budget,
             install_ms: AtomicU64::new(0),
             run: finding.first.run,
             violation: (!has_soak_failed).then(OnceLock::new),
@@ -74,7 +120,7 @@ impl<'a> TriageJob<'a> {
     }
 
     fn has_time_left(&self) -> bool {
-        Instant::now() < self.deadlines.1 + self.install_time()
+        Instant::now() < self.deadline + self.install_time()
     }
 
     /// Returns a run that the soak must count, because it would otherwise pass despite a violation.
@@ -105,7 +151,7 @@ impl<'a> TriageJob<'a> {
         std::fs::rename(scratch.join(CANDIDATE), &file)?;
         let violation = Record {
             run: self.run,
-            cell: self.plan.theme.clone(),
+            cell: self.theme.clone(),
             seed,
             replay: self
                 .given
@@ -123,10 +169,13 @@ impl<'a> TriageJob<'a> {
 
     pub fn execute(&self, runner: &Runner<'_>) -> Record {
         let start = Instant::now();
-        let mut triage = self.unchanged();
+        let mut triage = Triage {
+            awaits_shrinking: false,
+            ..self.earlier.clone()
+        };
         // What was achieved before an error is kept.
         let error = self.improve(&mut triage, runner).err();
-        retention::remove(&runner.dir.path().join(RUNNING).join("triage"));
+        retention::remove(&self.scratch_dir(runner));
         Record {
             triage: Some(triage),
             finding: error.map_or_else(String::new, |it| format!("{it:#}")),
@@ -135,16 +184,11 @@ impl<'a> TriageJob<'a> {
         }
     }
 
-    fn unchanged(&self) -> Triage {
-        let steps = Vec::from_iter(self.plan.steps().map(step_table));
-        Triage {
-            signature: self.signature.clone(),
-            original_steps: steps.len(),
-            steps,
-            settings: self.plan.settings.clone(),
-            seed: self.seed,
-            ..Triage::default()
-        }
+    fn scratch_dir(&self, runner: &Runner<'_>) -> PathBuf {
+        runner.dir.path().join(RUNNING).join(match self.stage {
+            TriageStage::Examine => "examine",
+            TriageStage::Shrink => "shrink",
+        })
     }
 
     fn improve(&self, triage: &mut Triage, runner: &Runner<'_>) -> anyhow::Result<()> {
@@ -152,48 +196,63 @@ impl<'a> TriageJob<'a> {
             true => Effort::SIMULATED,
             false => Effort::REAL,
         };
-        let mut found = Reproducer::new(self.plan.steps().cloned().collect(), self.seed);
+        let mut found = Reproducer {
+            steps: parse_steps(triage.steps.clone()).map_err(anyhow::Error::msg)?,
+            seed: triage.seed,
+            trials: triage.trials,
+            hits: triage.hits,
+            replays: triage.replays.clone(),
+            misses_without_faults: triage.misses_without_faults,
+        };
         let trials = JobTrials { job: self, runner };
-        let result = found.minimize(self.suspect_step, effort, &trials);
-        triage.steps = found.steps.iter().map(step_table).collect();
-        (triage.seed, triage.trials, triage.hits) = (found.seed, found.trials, found.hits);
-        result?;
-        if self.suspects_client {
-            let mut installer = Installer::default();
-            let install = |options: &Overrides| self.exclude(installer.install(options));
-            triage.replays = replay(triage, self.given, runner, &|| trials.may_run(), install)?;
-        }
-        Ok(())
+        let result = match self.stage {
+            TriageStage::Examine => found.examine(self.suspect_step, effort, &trials),
+            TriageStage::Shrink => found.shrink(effort, &trials),
+        };
+        *triage = self.to_triage(&found);
+        result
     }
 
-    /// Returns whether a run shows the finding, or `None` if it has no verdict.
+    fn to_triage(&self, found: &Reproducer) -> Triage {
+        Triage {
+            steps: found.steps.iter().map(step_table).collect(),
+            seed: found.seed,
+            trials: found.trials,
+            hits: found.hits,
+            replays: found.replays.clone(),
+            misses_without_faults: found.misses_without_faults,
+            awaits_shrinking: self.stage == TriageStage::Examine && found.hits > 0,
+            ..self.earlier.clone()
+        }
+    }
+
+    /// Returns whether a run shows the finding, or `None` if it is inconclusive.
     fn hits(&self, steps: &[Step], seed: u64, runner: &Runner<'_>) -> anyhow::Result<Option<bool>> {
-        let scratch = runner.dir.path().join(RUNNING).join("triage");
+        let (signature, scratch) = (&self.earlier.signature, self.scratch_dir(runner));
         retention::remove(&scratch);
         std::fs::create_dir_all(&scratch)?;
         let scenario = Scenario {
-            options: self.plan.settings.clone(),
+            options: self.earlier.settings.clone(),
             steps: steps.to_vec(),
             ..Scenario::default()
         };
         let file = scratch.join(CANDIDATE);
         std::fs::write(&file, scenario.to_toml())?;
         let overrides = self.given.clone().with(Setting::Scenario(file));
-        let is_stall = |it: &Record| {
-            !it.status.is_conclusive() && NO_RECOVERY.contains(&anomaly(&self.signature))
-        };
+        let is_stall =
+            |it: &Record| !it.status.is_conclusive() && NO_RECOVERY.contains(&anomaly(signature));
         let record = runner.simulate(&overrides, seed).filter(|it| !is_stall(it));
         let record = record.unwrap_or_else(|| runner.run(&overrides, seed, &scratch));
         self.keep_violation(&record, seed, &scratch, runner)?;
         let is_hit = record
             .signatures
             .iter()
-            .any(|it| is_same_bug(it, &self.signature));
-        Ok(record.status.has_verdict().then_some(is_hit))
+            .any(|it| is_same_bug(it, signature));
+        Ok((is_hit || record.status.is_conclusive()).then_some(is_hit))
     }
 }
 
-/// Runs the candidates of a job until its deadlines.
+/// Runs the candidates of a job until its deadline.
 struct JobTrials<'a> {
     job: &'a TriageJob<'a>,
     runner: &'a Runner<'a>,
@@ -204,8 +263,15 @@ impl Trials for JobTrials<'_> {
         self.job.hits(steps, seed, self.runner)
     }
 
-    fn may_shrink(&self) -> bool {
-        self.may_run() && Instant::now() < self.job.deadlines.0
+    fn replay(&self, found: &Reproducer) -> anyhow::Result<Vec<Replay>> {
+        let job = self.job;
+        if !job.suspects_client {
+            return Ok(Vec::new());
+        }
+        let mut installer = Installer::default();
+        let install = |options: &Overrides| job.exclude(installer.install(options));
+        let triage = job.to_triage(found);
+        replay(&triage, job.given, self.runner, &|| self.may_run(), install)
     }
 
     fn may_run(&self) -> bool {
@@ -214,33 +280,84 @@ impl Trials for JobTrials<'_> {
 
     fn report(&self, steps: usize) {
         if !self.runner.dir.manifest.is_simulated_search() {
-            let (signature, all) = (&self.job.signature, self.job.plan.steps().count());
+            let (signature, all) = (&self.job.earlier.signature, self.job.earlier.original_steps);
             say!("soak: {signature} still occurs with {steps} of {all} steps");
         }
     }
 }
 
 #[cfg(test)]
-#[test]
-fn an_installation_postpones_the_last_trial() {
-    let plan = Plan {
-        theme: String::new(),
-        settings: Overrides::default(),
-        episodes: Vec::new(),
-    };
-    let finding = Finding {
-        signature: String::new(),
-        signatures: [].into(),
-        runs: 1,
-        first: Record {
-            plan: Some(plan),
-            ..Record::default()
-        },
-        triage: None,
-    };
-    let given = Overrides::default();
-    let job = TriageJob::new(&finding, &given, Duration::ZERO, Duration::ZERO, false).unwrap();
-    assert!(!job.has_time_left());
-    job.exclude(Duration::from_secs(200));
-    assert!(job.has_time_left());
+mod tests {
+    use super::TriageStage::{Examine, Shrink};
+    use super::*;
+    use crate::soak::plan::{Episode, Plan};
+
+    /// Returns a finding of a run that violated `early` before its only fault, and `late` after it.
+    fn finding(signature: &str) -> Finding {
+        let text =
+            "title = 't'\nsteps = [{sleep='9s'}, {inject='kill'}, {heal='all'}, {wait='writes'}]";
+        let plan = Plan {
+            theme: String::new(),
+            settings: Overrides::default(),
+            episodes: vec![Episode {
+                steps: Scenario::parse("t", text).unwrap().steps,
+                ..Episode::default()
+            }],
+        };
+        let steps = [("early", Some(0)), ("late", Some(3))].map(|(name, step)| {
+            let (suspect, proven) = (step, step);
+            (name.to_owned(), ViolationSteps { suspect, proven })
+        });
+        Finding {
+            signature: signature.to_owned(),
+            signatures: [].into(),
+            runs: 1,
+            first: Record {
+                plan: Some(plan),
+                violation_steps: steps.into(),
+                ..Record::default()
+            },
+            triage: None,
+        }
+    }
+
+    #[test]
+    fn a_job_starts_from_the_violation_of_its_own_signature() {
+        let given = Overrides::default();
+        for (signature, expected) in [
+            ("early", (Some(0), 3)),
+            ("late", (Some(3), 4)),
+            ("unlocated", (None, 4)),
+        ] {
+            let job = TriageJob::new(&finding(signature), &given, Duration::ZERO, false).unwrap();
+            assert_eq!((job.suspect_step, job.earlier.steps.len()), expected);
+        }
+    }
+
+    #[test]
+    fn only_a_finding_that_recurred_is_shrunk_and_only_once() {
+        let given = Overrides::default();
+        for (hits, expected) in [(0, vec![Examine]), (1, vec![Examine, Shrink])] {
+            let (mut finding, mut stages) = (finding("late"), Vec::new());
+            while let Some(job) = TriageJob::new(&finding, &given, Duration::ZERO, false) {
+                let triage = job.to_triage(&Reproducer {
+                    hits,
+                    ..Reproducer::default()
+                });
+                assert!(finding.triage.iter().all(|it| triage.is_better_than(it)));
+                finding.triage = Some(triage);
+                stages.push(job.stage);
+            }
+            assert_eq!(stages, expected);
+        }
+    }
+
+    #[test]
+    fn an_installation_postpones_the_last_trial() {
+        let given = Overrides::default();
+        let job = TriageJob::new(&finding("late"), &given, Duration::ZERO, false).unwrap();
+        assert!(!job.has_time_left());
+        job.exclude(Duration::from_secs(200));
+        assert!(job.has_time_left());
+    }
 }

@@ -164,7 +164,7 @@ pub fn progress(ledger: &Ledger, record: &Record) -> String {
         let result = match triage.trials {
             _ if !record.finding.is_empty() => excerpt(&record.finding),
             0 => format!("{before} steps to {after}"),
-            trials if triage.hits == 0 && before == after => {
+            trials if triage.hits == 0 => {
                 format!(
                     "gave up, because {} did not repeat it",
                     counted(trials, "more run")
@@ -176,7 +176,7 @@ pub fn progress(ledger: &Ledger, record: &Record) -> String {
             ),
         };
         return format!(
-            "{:5}  shrinking {}: {result}",
+            "{:5}  triage of {}: {result}",
             ledger.lines, triage.signature
         );
     }
