@@ -47,6 +47,7 @@ pub enum ErrorCode {
     NotCoordinator = 16,
     NotEnoughReplicas = 19,
     NotEnoughReplicasAfterAppend = 20,
+    IllegalGeneration = 22,
     UnknownMemberId = 25,
     RebalanceInProgress = 27,
     TopicAuthorizationFailed = 29,
@@ -58,11 +59,15 @@ pub enum ErrorCode {
     KafkaStorageError = 56,
     UnknownProducerId = 59,
     FetchSessionIdNotFound = 70,
+    InvalidFetchSessionEpoch = 71,
     FencedLeaderEpoch = 74,
     UnknownLeaderEpoch = 75,
     OffsetNotAvailable = 78,
     UnstableOffsetCommit = 88,
+    ProducerFenced = 90,
     UnknownTopicId = 100,
+    FencedMemberEpoch = 110,
+    StaleMemberEpoch = 113,
 }
 
 /// The errors that a broker can return for one API.
@@ -76,6 +81,7 @@ pub struct ApiErrors {
     /// Returned instead of applying the request. A client must work again once they stop.
     pub recoverable: &'static [ErrorCode],
     /// The same, but a client may give up, duplicate or wait for minutes, unless the scenario rules that out.
+    /// Those about a generation or an epoch do not change the broker's own.
     pub fatal: &'static [ErrorCode],
 }
 
@@ -134,7 +140,8 @@ impl Api {
         // A client may wait until its metadata has a newer epoch (KIP-320).
         const PARTITION: &[ErrorCode] = &[TopicAuthorizationFailed, FencedLeaderEpoch];
         const GROUP: &[ErrorCode] = &[GroupAuthorizationFailed];
-        const TRANSACTION: &[ErrorCode] = &[TransactionalIdAuthorizationFailed];
+        const MEMBER: &[ErrorCode] = &[GroupAuthorizationFailed, IllegalGeneration];
+        const TRANSACTION: &[ErrorCode] = &[TransactionalIdAuthorizationFailed, ProducerFenced];
         let row = |after_applying, recoverable, fatal| ApiErrors { after_applying, recoverable, fatal };
         match self {
             Self::Produce => row(
@@ -154,7 +161,7 @@ impl Api {
                     NotLeaderOrFollower, UnknownLeaderEpoch, UnknownTopicOrPartition, UnknownTopicId,
                     KafkaStorageError, FetchSessionIdNotFound,
                 ],
-                PARTITION,
+                &[TopicAuthorizationFailed, FencedLeaderEpoch, InvalidFetchSessionEpoch],
             ),
             Self::ListOffsets => row(
                 &[],
@@ -173,33 +180,33 @@ impl Api {
             Self::OffsetFetch => row(
                 &[],
                 &[CoordinatorNotAvailable, NotCoordinator, CoordinatorLoadInProgress, UnstableOffsetCommit],
-                GROUP,
+                &[GroupAuthorizationFailed, StaleMemberEpoch],
             ),
             Self::OffsetCommit => row(
                 MOVED,
                 &[CoordinatorNotAvailable, NotCoordinator, CoordinatorLoadInProgress, UnknownTopicOrPartition, UnknownMemberId],
-                &[GroupAuthorizationFailed, TopicAuthorizationFailed],
+                &[GroupAuthorizationFailed, TopicAuthorizationFailed, IllegalGeneration, StaleMemberEpoch],
             ),
             Self::JoinGroup | Self::LeaveGroup => row(&[], UNAVAILABLE, GROUP),
             // A coordinator that is loading responds with REBALANCE_IN_PROGRESS.
-            Self::SyncGroup => row(&[], &[CoordinatorNotAvailable, NotCoordinator, RebalanceInProgress, UnknownMemberId], GROUP),
-            Self::Heartbeat => row(MOVED, &[CoordinatorNotAvailable, NotCoordinator, UnknownMemberId], GROUP),
+            Self::SyncGroup => row(&[], &[CoordinatorNotAvailable, NotCoordinator, RebalanceInProgress, UnknownMemberId], MEMBER),
+            Self::Heartbeat => row(MOVED, &[CoordinatorNotAvailable, NotCoordinator, UnknownMemberId], MEMBER),
             Self::ConsumerGroupHeartbeat => row(
                 &[],
                 &[CoordinatorNotAvailable, NotCoordinator, CoordinatorLoadInProgress, UnknownMemberId],
-                GROUP,
+                &[GroupAuthorizationFailed, FencedMemberEpoch],
             ),
             Self::InitProducerId => row(&[], BUSY, TRANSACTION),
             Self::AddPartitionsToTxn => row(
                 MOVED,
                 &[CoordinatorNotAvailable, NotCoordinator, CoordinatorLoadInProgress, ConcurrentTransactions, UnknownTopicOrPartition],
-                &[TransactionalIdAuthorizationFailed, TopicAuthorizationFailed],
+                &[TransactionalIdAuthorizationFailed, TopicAuthorizationFailed, ProducerFenced],
             ),
             Self::AddOffsetsToTxn | Self::EndTxn => row(MOVED, BUSY, TRANSACTION),
             Self::TxnOffsetCommit => row(
                 MOVED,
                 &[CoordinatorNotAvailable, NotCoordinator, CoordinatorLoadInProgress, UnknownTopicOrPartition],
-                &[TransactionalIdAuthorizationFailed, GroupAuthorizationFailed],
+                &[TransactionalIdAuthorizationFailed, GroupAuthorizationFailed, IllegalGeneration],
             ),
         }
     }

@@ -44,7 +44,7 @@ pub fn reject_read(
         }};
     }
     match (request.fault_api()?, error) {
-        (Api::Fetch, ErrorCode::FetchSessionIdNotFound) => {
+        (Api::Fetch, ErrorCode::FetchSessionIdNotFound | ErrorCode::InvalidFetchSessionEpoch) => {
             edit(response, version, |r: &mut FetchResponse| {
                 *r = FetchResponse::default().with_error_code(code);
                 true
@@ -103,7 +103,7 @@ fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<boo
     Some(match (request.fault_api()?, error) {
         (Api::Fetch, ErrorCode::KafkaStorageError) => request.version >= 6,
         (Api::Fetch, ErrorCode::UnknownTopicId) => request.version >= 13,
-        (Api::Fetch, ErrorCode::FetchSessionIdNotFound) => {
+        (Api::Fetch, ErrorCode::FetchSessionIdNotFound | ErrorCode::InvalidFetchSessionEpoch) => {
             request.body::<FetchRequest>(frame)?.session_epoch > 0
         }
         (Api::Fetch, ErrorCode::UnknownLeaderEpoch | ErrorCode::FencedLeaderEpoch) => {
@@ -125,6 +125,11 @@ fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<boo
         }
         (Api::OffsetFetch, ErrorCode::UnstableOffsetCommit) => {
             request.body::<OffsetFetchRequest>(frame)?.require_stable
+        }
+        // Only a member of a KIP-848 group sends its epoch.
+        (Api::OffsetFetch, ErrorCode::StaleMemberEpoch) => {
+            let groups = request.body::<OffsetFetchRequest>(frame)?.groups;
+            request.version >= 9 && groups.iter().all(|it| it.member_epoch >= 0)
         }
         _ => true,
     })

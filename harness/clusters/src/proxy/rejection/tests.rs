@@ -255,7 +255,10 @@ fn an_error_that_the_request_rules_out_is_not_injected() {
     );
     assert!(!is_rejected(idempotent, ErrorCode::NotCoordinator));
     let joining = sent(1, &ConsumerGroupHeartbeatRequest::default());
-    assert!(!is_rejected(joining, ErrorCode::UnknownMemberId));
+    assert!(!is_rejected(joining.clone(), ErrorCode::UnknownMemberId));
+    assert!(!is_rejected(joining, ErrorCode::FencedMemberEpoch));
+    let old = sent(1, &EndTxnRequest::default());
+    assert!(!is_rejected(old, ErrorCode::ProducerFenced));
 
     let (full, frame) = sent(12, &FetchRequest::default());
     let response = encode(0, 12, &FetchResponse::default()).unwrap();

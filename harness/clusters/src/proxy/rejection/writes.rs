@@ -115,6 +115,25 @@ fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<boo
             let body = request.body::<ProduceRequest>(frame)?;
             body.transactional_id.is_some()
         }
+        // Older versions get INVALID_PRODUCER_EPOCH instead (KIP-588).
+        (Api::InitProducerId, ErrorCode::ProducerFenced) if request.version < 4 => false,
+        (
+            Api::AddPartitionsToTxn | Api::AddOffsetsToTxn | Api::EndTxn,
+            ErrorCode::ProducerFenced,
+        ) => request.version >= 2,
+        (Api::TxnOffsetCommit, ErrorCode::IllegalGeneration) => request.version >= 3,
+        // A consumer with a manual assignment has neither a generation nor an epoch.
+        (Api::OffsetCommit, ErrorCode::IllegalGeneration | ErrorCode::StaleMemberEpoch) => {
+            let body = request.body::<OffsetCommitRequest>(frame)?;
+            body.generation_id_or_member_epoch > 0
+                && (error == ErrorCode::IllegalGeneration || request.version >= 9)
+        }
+        (Api::ConsumerGroupHeartbeat, ErrorCode::FencedMemberEpoch) => {
+            request
+                .body::<ConsumerGroupHeartbeatRequest>(frame)?
+                .member_epoch
+                > 0
+        }
         // A producer without transactions has no coordinator, but can wait for a block of ids.
         (Api::InitProducerId, _) if error != ErrorCode::CoordinatorLoadInProgress => {
             let body = request.body::<InitProducerIdRequest>(frame)?;
