@@ -19,7 +19,7 @@ pub struct Job<'a> {
     /// The backoff before the run starts.
     pub delay: Duration,
     /// The run's index in the run order, or the canary's round.
-    run: u64,
+    pub run: u64,
     name: String,
     seed: u64,
     overrides: &'a Overrides,

@@ -322,6 +322,9 @@ impl<'a> Scheduler for SoakScheduler<'a> {
         record.nth = self.ledger.lines + 1;
         match task {
             Task::Run(job) => {
+                if let Some(search) = &mut self.search {
+                    search.runs_on_kafka.remove(&job.run);
+                }
                 self.classify(&mut record);
                 self.store(&job, &mut record)?;
             }

@@ -32,6 +32,8 @@ pub struct Search<'a> {
     order: RunOrder,
     /// Each stage of triage has at most one job at a time.
     pub running_stages: BTreeSet<TriageStage>,
+    /// The runs in progress that moved from the built-in broker to Apache Kafka.
+    pub runs_on_kafka: BTreeSet<u64>,
 }
 
 /// Returns the file that carries the corpus between the soaks of a results directory.
@@ -66,13 +68,20 @@ impl<'a> Search<'a> {
             order: RunOrder::new(dir.manifest.seed, std::iter::empty()),
             generator: generator.for_library(library),
             running_stages: BTreeSet::new(),
+            runs_on_kafka: BTreeSet::new(),
         })
     }
 
     /// Returns the job for `run`, unless the system has refused every theme.
     pub fn job(&mut self, run: u64, ledger: &mut Ledger) -> Option<Job<'a>> {
         let mut rng = self.order.scenario_rng(run, ledger.refused);
-        let plan = self.generator.plan(&ledger.experience, &mut rng)?;
+        let plan = match self.has_room_for_kafka() {
+            true => self.generator.plan(&ledger.experience, &mut rng)?,
+            false => self.generator.light_plan(&ledger.experience, &mut rng)?,
+        };
+        if plan.settings.contains(Key::System) {
+            self.runs_on_kafka.insert(run);
+        }
         let labels = plan.episodes.iter().map(|it| it.label.clone());
         ledger
             .experience
@@ -83,6 +92,13 @@ impl<'a> Search<'a> {
             plan,
             self.order.run_seed(run),
         ))
+    }
+
+    /// A library's soak has as many jobs as the built-in broker allows, which is twice as many as the
+    /// machine carries Kafka clusters. Triage counts too, because it replays findings on Kafka.
+    fn has_room_for_kafka(&self) -> bool {
+        let clusters = self.runs_on_kafka.len() + self.running_stages.len();
+        clusters < self.dir.manifest.jobs.div_ceil(2)
     }
 
     /// Returns the next stage of a triage, if it is time for one. Once the last run has started, it

@@ -99,9 +99,12 @@ impl Generator {
     ///
     /// The themes of a library share the time, and others the runs. A library's runs differ tenfold in
     /// length, and one that stalls in every run of a theme would leave no time for the rest.
-    fn theme(&self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<&'static Theme> {
+    fn theme(&mut self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<&'static Theme> {
         let mut themes = Vec::from_iter(&self.themes);
         themes.retain(|it| it.theme.refusal(experience).is_none());
+        if !self.subject.may_move_to_kafka {
+            themes.retain(|it| self.subject.base(it.theme).is_some());
+        }
         // Until an unknown system has run the plainest theme, a failure says nothing about the others.
         if !self.subject.is_bundled() && !experience.has_verdict() {
             themes.truncate(1);
@@ -126,6 +129,14 @@ impl Generator {
     pub fn has_tried_all(&self, experience: &Experience) -> bool {
         let mut themes = self.themes.iter().map(|it| it.theme);
         themes.all(|it| experience.runs(it.name) > 0 || it.refusal(experience).is_some())
+    }
+
+    /// Like [`Self::plan`], but a library stays on the built-in broker unless all its themes need Kafka.
+    pub fn light_plan(&mut self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<Plan> {
+        self.subject.may_move_to_kafka = false;
+        let plan = self.plan(experience, rng);
+        self.subject.may_move_to_kafka = true;
+        plan.or_else(|| self.plan(experience, rng))
     }
 
     /// Returns the next scenario, unless the system has refused every theme.
