@@ -152,7 +152,7 @@ static BUGS: &[KnownBug] = &[
     },
     KnownBug {
         name: "The Java client's stopped metadata refresh",
-        versions: ([4, 4, 0], [4, 4, 0]),
+        versions: ([4, 1, 1], [4, 4, 0]),
         workload: "group",
         anomalies: &["unowned-partition", "stuck-partition"],
         mechanisms: &[NoMetadataRefresh],
