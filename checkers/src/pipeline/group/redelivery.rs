@@ -9,6 +9,7 @@ use super::partition::{Batch, Partition};
 use super::{Context, at, member};
 use crate::history::Op;
 use crate::history::member::{CommitMode, REVOKED, RebalanceProtocol};
+use crate::history::pipeline::GroupMember;
 use crate::{Anomaly, Component, Mechanism};
 
 pub(super) const NAME: &str = "redelivery";
@@ -127,7 +128,8 @@ fn committing_revocation<'a>(
     previous: &Batch<'_>,
     first: &Batch<'_>,
 ) -> Option<&'a Op> {
-    let end = partition.assignments[previous.assignment].end?;
+    let assignment = &partition.assignments[previous.assignment];
+    let end = assignment.end?;
     let is_disturbed = |poll| {
         cx.disturbances.affects(
             Effect::Failure,
@@ -139,7 +141,22 @@ fn committing_revocation<'a>(
         && cx.settings.rebalance == RebalanceProtocol::Eager
         && end.f == REVOKED
         && end.index < first.poll.index
+        && !was_evicted(cx, assignment.start, end)
         && !is_disturbed(previous.poll)
         && !is_disturbed(first.poll);
     must_commit.then_some(end)
+}
+
+/// Returns whether the coordinator described the group without the member during its assignment.
+///
+/// Such a member cannot commit. Its library may not know that, and report an ordinary revocation.
+fn was_evicted(cx: &Context<'_>, assigned: &Op, revoked: &Op) -> bool {
+    let is_another = |it: &GroupMember| {
+        let instance = it.instance.as_deref();
+        instance.is_some_and(|name| name != member(revoked))
+    };
+    let descriptions = cx.facts.group_states.iter();
+    descriptions
+        .filter(|it| (assigned.index..revoked.index).contains(&it.op.index))
+        .any(|it| it.members.iter().all(is_another))
 }

@@ -285,6 +285,25 @@ fn auto_commit_must_precede_an_undisturbed_eager_revocation() {
 }
 
 #[test]
+fn evicted_member_cannot_commit_at_its_revocation() {
+    let revoke_after_listing = |instance: Option<&str>| {
+        let member = GroupMember {
+            instance: instance.map(str::to_owned),
+            ..Default::default()
+        };
+        let group = GroupState {
+            members: vec![member],
+            ..Default::default()
+        };
+        let run = start("auto").push(group.to_op());
+        run.hand_over().consume(B, 1..9)
+    };
+    revoke_after_listing(Some(B)).expect(&[], &["redelivery"]);
+    revoke_after_listing(Some(A)).expect(&["redelivery"], &[]);
+    revoke_after_listing(None).expect(&["redelivery"], &[]);
+}
+
+#[test]
 fn position_must_not_jump_within_an_assignment() {
     start("after")
         .consume(A, 2..4)
