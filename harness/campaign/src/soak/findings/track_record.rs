@@ -123,7 +123,7 @@ static BUGS: &[KnownBug] = &[
     KnownBug {
         name: "Compaction, described by Redpanda",
         link: "https://www.redpanda.com/blog/kafka-log-compaction-bug-fix-streaming",
-        versions: ([3, 9, 0], [4, 4, 0]),
+        versions: ([3, 3, 1], [4, 4, 0]),
         workload: "txn",
         anomalies: &[
             "resurrected-key",
@@ -242,14 +242,14 @@ static BUGS: &[KnownBug] = &[
     },
     KnownBug {
         name: "KafkaJS's reused sequence number",
-        versions: ([2, 2, 4], [2, 2, 4]),
+        versions: ([2, 2, 3], [2, 2, 4]),
         anomalies: MISPLACED,
         mechanisms: &[ReusedSequence],
         ..library(KafkaJs)
     },
     KnownBug {
         name: "KafkaJS's unsent records",
-        versions: ([2, 2, 4], [2, 2, 4]),
+        versions: ([2, 2, 3], [2, 2, 4]),
         anomalies: &["changed-topic-loss"],
         mechanisms: &[NeverSent],
         ..library(KafkaJs)
