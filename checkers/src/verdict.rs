@@ -6,7 +6,9 @@ use std::ops::{Deref, DerefMut};
 
 use serde::{Deserialize, Serialize, Serializer};
 
-use crate::anomalies::{CHECKS, failed_restart, not_recovered, producer_order, stale_read};
+use crate::anomalies::{
+    CHECKS, client_crash, failed_restart, not_recovered, producer_order, stale_read,
+};
 use crate::causes::Permission;
 use crate::changing_topics;
 use crate::check_result::Findings;
@@ -292,7 +294,7 @@ fn checked_anomalies(
     let is_checked = |anomaly: &str| match anomaly {
         stale_read::NAME | "monotonic-reads" | "read-your-writes" => guarantees.linearizable_reads,
         producer_order::NAME => findings.measures.reordered.is_some(),
-        failed_restart::NAME => found.contains_key(anomaly),
+        client_crash::NAME | failed_restart::NAME => found.contains_key(anomaly),
         "never-converged" => guarantees.eventual,
         _ => true,
     };

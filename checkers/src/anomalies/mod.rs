@@ -4,6 +4,7 @@
 //! operations, using predicates that share no code with the search.
 
 mod aborted_read;
+pub(crate) mod client_crash;
 mod cycles;
 mod divergent_replicas;
 mod duplicate;
@@ -55,7 +56,7 @@ pub(crate) enum Detector {
 }
 
 /// All checks, most severe first. Reports use this order.
-pub(crate) const CHECKS: [AnomalyCheck; 35] = [
+pub(crate) const CHECKS: [AnomalyCheck; 36] = [
     lost_write::CHECK,
     vanished_read::CHECK,
     phantom_read::CHECK,
@@ -89,6 +90,7 @@ pub(crate) const CHECKS: [AnomalyCheck; 35] = [
     read_above_hw::CHECK,
     hw_regression::CHECK,
     stale_read::CHECK,
+    client_crash::CHECK,
     failed_restart::CHECK,
     not_recovered::CHECK,
 ];

@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Component::{Broker, Configuration, Unknown};
+use super::Component::{Broker, Client, Configuration, Unknown};
 use super::{Attribution, Mechanism, batches};
-use crate::anomalies::{failed_restart, not_recovered, producer_order};
+use crate::anomalies::{client_crash, failed_restart, not_recovered, producer_order};
 use crate::causes::{Cause, Permission, Ruling};
 use crate::changing_topics;
 use crate::facts::Facts;
@@ -109,6 +109,9 @@ impl Provenance {
     ) -> Attribution {
         if finding.scope == Scope::Expected {
             return Unknown.because("This is normal Kafka behavior, so no component is at fault.");
+        }
+        if finding.anomaly == client_crash::NAME {
+            return Client.because(client_crash::EVIDENCE);
         }
         // Retries cannot duplicate or reorder records within a batch, whatever the settings permit.
         let is_explained = guarantees.settings.is_some() && !self.is_within_one_batch(finding);

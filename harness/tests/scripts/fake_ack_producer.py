@@ -1,9 +1,10 @@
 """An `exec:` producer that acknowledges records without sending them.
 
-An optional argument makes it exit after that many records.
+An optional argument makes it exit after that many records. A second one makes it abort instead.
 """
 
 import json
+import os
 import sys
 
 hello = json.loads(sys.stdin.readline())
@@ -16,6 +17,8 @@ remaining = int(sys.argv[1]) if len(sys.argv) > 1 else -1
 offsets = {}
 for line in sys.stdin:
     if remaining == 0:
+        if len(sys.argv) > 2:
+            os.abort()
         sys.exit("record limit reached")
     remaining -= 1
     record = json.loads(line)

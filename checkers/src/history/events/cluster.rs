@@ -176,6 +176,14 @@ pub struct InstanceExit {
 }
 
 impl InstanceExit {
+    /// Returns whether the process aborted or crashed while it was meant to run.
+    pub fn is_crash(&self) -> bool {
+        // SIGILL, SIGABRT, SIGFPE and SIGSEGV, which a process brings on itself. A full disk can cause SIGBUS.
+        const SIGNALS: [i32; 4] = [4, 6, 8, 11];
+        let (_, signal) = self.code_and_signal();
+        !self.expected && signal.is_some_and(|it| SIGNALS.contains(&it))
+    }
+
     /// Returns the exit code and the signal, which older histories have only as text.
     pub fn code_and_signal(&self) -> (Option<i32>, Option<i32>) {
         match (self.code, self.signal) {

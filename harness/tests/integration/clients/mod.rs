@@ -130,6 +130,21 @@ fn client_exit_is_a_harness_failure_with_indeterminate_sends() {
 }
 
 #[test]
+#[ignore = "requires Python"]
+fn a_producer_that_aborts_is_a_finding() {
+    let dir = tempfile::tempdir().unwrap();
+    let client = format!("{} 0 abort", fake_ack_client());
+    let output = run(dir.path(), &client, LOCAL);
+    assert_exit_code(&output, 1);
+    let verdict = stdout_json(&output);
+    assert_eq!(verdict["anomaly_counts"]["client-crash"], 1, "{verdict:#}");
+    assert_eq!(
+        verdict["anomalies"][0]["attribution"], "client",
+        "{verdict:#}"
+    );
+}
+
+#[test]
 fn client_protocol_error_is_a_harness_failure() {
     for (client, reason) in [
         ("exec:/no/such/producer", "could not be started"),

@@ -1,5 +1,6 @@
 //! The names and definitions of the anomalies.
 
+use crate::anomalies::client_crash;
 use crate::pipeline::group::{stuck_partition, two_owners, unowned_partition};
 
 pub(super) const SKIP: &str = "position-skip";
@@ -11,7 +12,7 @@ pub(super) const UNSUBSCRIBED_DELIVERY: &str = "unsubscribed-delivery";
 pub(super) const WRONG_POSITION: &str = "wrong-position";
 pub(super) const WRONG_COMMITTED: &str = "wrong-committed-offset";
 pub(super) const BLOCKED_CALL: &str = "blocked-call";
-pub(super) const CLIENT_CRASH: &str = "client-crash";
+pub(super) const CLIENT_CRASH: &str = client_crash::NAME;
 
 /// The anomalies of a client that waits for a partition's leader.
 pub(super) const STALLS: [&str; 2] = [stuck_partition::NAME, BLOCKED_CALL];

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use super::anomalies::{BLOCKED_CALL, CLIENT_CRASH};
 use super::member::{Interest, Member};
 use super::shared::Shared;
+use crate::anomalies::client_crash;
 use crate::history::calls::ConsumerCall;
 use crate::history::events::InstanceExit;
 use crate::history::member::{CLOSE, COMMIT, RebalanceProtocol};
@@ -17,8 +18,6 @@ use crate::{Anomaly, Component, Mechanism};
 
 const IDLE_POLLS_MIN: usize = 20;
 const SIGKILL: i32 = 9;
-/// SIGILL, SIGABRT, SIGFPE and SIGSEGV, which a process brings on itself. A full disk can cause SIGBUS.
-const CRASH_SIGNALS: [i32; 4] = [4, 6, 8, 11];
 
 /// Reports the partitions that the member of `poll` has been waiting for too long.
 pub(super) fn stalls<'a>(
@@ -200,11 +199,8 @@ pub(super) fn crash(
         exit.status,
         victim.last.f
     );
-    let (component, evidence) = match signal.is_some_and(|it| CRASH_SIGNALS.contains(&it)) {
-        true => (
-            Component::Client,
-            "The process aborted or crashed, which no response of a broker justifies.",
-        ),
+    let (component, evidence) = match exit.is_crash() {
+        true => (Component::Client, client_crash::EVIDENCE),
         false => (
             Component::Unknown,
             "The instance's log shows whether the library or its adapter failed.",

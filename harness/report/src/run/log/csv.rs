@@ -32,7 +32,13 @@ pub(in crate::run) fn write_lost_csv(
     let lost = (0..measures.lost.len()).map(|index| lost_row(context, verdict, &faults, index));
     // The row of a lost record already shows what took its offset.
     let findings = verdict.anomalies.iter().filter(|found| {
-        !["lost-write", "not-recovered", "failed-restart"].contains(&found.kind)
+        ![
+            "lost-write",
+            "not-recovered",
+            "failed-restart",
+            "client-crash",
+        ]
+        .contains(&found.kind)
             && found.finding.scope != Scope::Lost
     });
     let recovered = measures.recovered.iter().map(|(key, offset, value)| {

@@ -77,6 +77,18 @@ impl OpenSends {
         }
     }
 
+    /// Ends every send as indeterminate, and returns the events for the session.
+    pub fn abandon(&mut self, reason: &str) -> Vec<Event> {
+        let unknown = || Err::<Response, _>(ClientError::Indeterminate(reason.to_owned()));
+        for reply in std::mem::take(&mut self.direct).into_values() {
+            let _ = reply.send(unknown());
+        }
+        let sends = std::mem::take(&mut self.sends).into_values();
+        sends
+            .map(|(client, _)| Event::reply(client, unknown()))
+            .collect()
+    }
+
     /// Returns an error if the oldest send has been open for longer than `limit`.
     pub fn check(&self, now: Instant, limit: Duration) -> Result<(), String> {
         match self.sends.first_key_value() {
@@ -118,6 +130,21 @@ mod tests {
         assert!(matches!(message, Ok(Some(Event::Reply { client: 9, .. }))));
         let again = open.on_line(line, false).expect_err("no longer open");
         assert!(again.contains("not open"), "{again}");
+    }
+
+    #[test]
+    fn an_abandoned_send_is_indeterminate_once() {
+        let mut open = OpenSends::default();
+        open.add(send(4, 17));
+        let events = open.abandon("crashed");
+        assert!(matches!(
+            events[..],
+            [Event::Reply {
+                client: 4,
+                result: Err(ClientError::Indeterminate(_))
+            }]
+        ));
+        assert!(open.abandon("crashed").is_empty());
     }
 
     #[test]

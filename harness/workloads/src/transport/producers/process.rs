@@ -1,8 +1,11 @@
 //! The lifecycle of one producer process: start, handshake, sends and shutdown.
 
+use std::os::unix::process::ExitStatusExt;
 use std::time::Duration;
 
+use plimsoll_checkers::history::events::InstanceExit;
 use plimsoll_engine::runner::real::{Message, Messages};
+use plimsoll_engine::session::{Event, InstanceEvent};
 use plimsoll_engine::system::{excerpt, log_tail};
 use plimsoll_nemesis::lab::Netns;
 use tokio::io::AsyncWriteExt;
@@ -72,7 +75,10 @@ impl Process {
         let mut open = OpenSends::new(self.plan.cancel_after_ms);
         let ended = self.exchange(&mut queue, &mut open, &messages).await;
         if let Err(what) = ended {
-            let _ = messages.send(Message::Failed(self.fail(&what)));
+            match self.crash() {
+                Some(crash) => report_crash(crash, queue, open, &messages).await,
+                None => drop(messages.send(Message::Failed(self.fail(&what)))),
+            }
         }
         drop(self.stdin);
         let _ = timeout(EXIT_TIMEOUT, self.child.process.wait()).await;
@@ -116,6 +122,25 @@ impl Process {
         }
     }
 
+    /// Returns the exit of the process if it has crashed.
+    fn crash(&mut self) -> Option<InstanceExit> {
+        let status = self.child.process.try_wait().ok()??;
+        self.child.stderr.drain();
+        self.child.log.redact_file();
+        let log = std::fs::metadata(&self.child.log.path).ok();
+        let exit = InstanceExit {
+            instance: self.name.clone(),
+            incarnation: 1,
+            status: status.to_string(),
+            code: status.code(),
+            signal: status.signal(),
+            expected: false,
+            shutdown_ms: None,
+            log_bytes: log.map(|it| it.len()),
+        };
+        exit.is_crash().then_some(exit)
+    }
+
     /// Kills the process and describes its failure.
     fn fail(&mut self, what: &str) -> String {
         let _ = self.child.process.start_kill();
@@ -131,6 +156,32 @@ impl Process {
             "the producer process in namespace {} {what}; {stderr}",
             self.name
         )
+    }
+}
+
+/// Records a crash and stops the run, which still reads the log. Until then, every send is indeterminate.
+async fn report_crash(
+    exit: InstanceExit,
+    mut queue: SendQueue,
+    mut open: OpenSends,
+    messages: &Messages,
+) {
+    let send = |event| drop(messages.send(Message::Event(event)));
+    send(Event::Instance(InstanceEvent {
+        instance: exit.instance.clone(),
+        is_spare: false,
+        incarnation: exit.incarnation,
+        exit: Some(exit),
+    }));
+    send(Event::Stop);
+    loop {
+        for reply in open.abandon("the producer process crashed") {
+            send(reply);
+        }
+        let Some(order) = queue.recv().await else {
+            return;
+        };
+        open.add(order);
     }
 }
 

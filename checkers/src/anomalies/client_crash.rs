@@ -1,0 +1,62 @@
+//! `client-crash`: the process of a client library aborted or crashed.
+
+use super::{AnomalyCheck, Detector};
+use crate::facts::Facts;
+use crate::finding::{Finding, FindingSink};
+use crate::guarantees::Scope;
+use crate::history::events::InstanceExit;
+
+pub(crate) const NAME: &str = "client-crash";
+/// Why a crash is attributed to the client.
+pub(crate) const EVIDENCE: &str =
+    "The process aborted or crashed, which no response of a broker justifies.";
+
+pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
+    anomaly: NAME,
+    definition: "a producer's process crashed",
+    find: Detector::Run(find),
+};
+
+fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
+    let exits = facts.history.observations::<InstanceExit>();
+    for (op, exit) in exits.filter(|(_, it)| it.is_crash()) {
+        let sentence = format!(
+            "Producer instance \"{}\" crashed ({}).",
+            exit.instance, exit.status
+        );
+        let finding = Finding {
+            anomaly: NAME,
+            key: exit.instance,
+            offset: None,
+            values: Vec::new(),
+            ops: vec![op.index],
+            time_ns: op.time,
+            sentence,
+            scope: Scope::Any,
+        };
+        sink.add(true, finding);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::history::{Header, History, Observation};
+
+    #[test]
+    fn only_a_signal_that_a_process_brings_on_itself_is_a_crash() {
+        for (signal, expected, crashes) in
+            [(11, false, 1), (6, false, 1), (9, false, 0), (6, true, 0)]
+        {
+            let exit = json!({"instance": "local", "signal": signal, "expected": expected});
+            let exit: InstanceExit = serde_json::from_value(exit).unwrap();
+            let header: Header = serde_json::from_value(json!({"plimsoll": 1})).unwrap();
+            let history = History::new(Some(header), vec![exit.to_op()]).unwrap();
+            let findings = crate::check::check(&history).findings;
+            let found = findings.iter().filter(|it| it.anomaly == NAME);
+            assert_eq!(found.count(), crashes, "signal {signal}");
+        }
+    }
+}
