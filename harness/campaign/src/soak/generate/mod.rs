@@ -131,7 +131,7 @@ impl Generator {
         themes.all(|it| experience.runs(it.name) > 0 || it.refusal(experience).is_some())
     }
 
-    /// Like [`Self::plan`], but a library stays on the built-in broker unless all its themes need Kafka.
+    /// Like [`Self::plan`], but a library stays on the built-in broker unless every other theme was refused.
     pub fn light_plan(&mut self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<Plan> {
         self.subject.may_move_to_kafka = false;
         let plan = self.plan(experience, rng);

@@ -704,17 +704,15 @@ fn a_theme_is_unsupported_only_if_it_concerns_the_subject_and_cannot_run() {
 }
 
 #[test]
-fn a_light_plan_starts_kafka_only_if_the_library_has_no_other_theme() {
-    for (given, expected) in [
-        ("client=sarama", false),
-        ("client=sarama workload=txn", true),
-    ] {
-        let mut generator = Generator::new(&given.parse().unwrap(), Shard::WHOLE).unwrap();
-        let (mut experience, mut rng) = (Experience::default(), ChaCha8Rng::seed_from_u64(1));
-        for _ in 0..60 {
-            let plan = generator.light_plan(&experience, &mut rng).unwrap();
-            experience.count_run(&plan.theme, []);
-            assert_eq!(plan.settings.contains(Key::System), expected, "{given}");
-        }
+fn a_light_plan_never_starts_kafka_and_the_next_plan_may() {
+    let mut generator = Generator::new(&"client=sarama".parse().unwrap(), Shard::WHOLE).unwrap();
+    let (mut experience, mut rng) = (Experience::default(), ChaCha8Rng::seed_from_u64(1));
+    for _ in 0..20 {
+        let plan = generator.light_plan(&experience, &mut rng).unwrap();
+        experience.count_run(&plan.theme, []);
+        assert!(!plan.settings.contains(Key::System), "{}", plan.theme);
     }
+    // Transactions are now furthest behind their share.
+    let plan = generator.plan(&experience, &mut rng).unwrap();
+    assert!(plan.settings.contains(Key::System), "{}", plan.theme);
 }
