@@ -302,7 +302,10 @@ function handshake({ topic, config, consumer = {} }) {
 }
 
 function errorKind(op, error) {
-  if (['INVALID_PRODUCER_EPOCH', 'PRODUCER_FENCED'].includes((error.cause ?? error).type)) return 'fenced'
+  const { type } = error.cause ?? error
+  if (['INVALID_PRODUCER_EPOCH', 'PRODUCER_FENCED'].includes(type)) return 'fenced'
+  // The transactional id has expired, and a producer of this library initializes it only once.
+  if (type === 'INVALID_PRODUCER_ID_MAPPING') return 'fatal'
   // The library's state machine allows neither a retry nor an abort after a failed EndTxn.
   return error.kind ?? (op.includes('transaction') || op === 'subscribe' ? 'fatal' : 'other')
 }
