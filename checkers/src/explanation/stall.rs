@@ -1,12 +1,13 @@
 //! Describes clients that a scenario waited for in vain, although the cluster had recovered.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::violation::Violation;
 use crate::attribution::{Attribution, Component, Mechanism};
 use crate::history::events::{InstanceExit, InstanceStart, ScenarioIncomplete, Stall, StepDone};
 use crate::history::member::CONNECT;
-use crate::history::txn::TXN;
+use crate::history::pipeline::CommittedOffsets;
+use crate::history::txn::{EMPTY_TXN, PLANNED_ABORT, TXN};
 use crate::history::{History, Observation, Op, OpType};
 
 /// The name under which such a wait is explained.
@@ -17,7 +18,7 @@ pub const STALLED_PRODUCER: &str = "stalled-producer";
 /// Returns the wait for consumers that ended the scenario, if one did.
 pub(super) fn find(history: &History) -> Option<Violation> {
     let (end, reason) = ended_by(history, Stall::Consumers)?;
-    if is_due_to_startup(history, end) {
+    if is_due_to_startup(history, end) || is_due_to_planned_aborts(history, end) {
         return None;
     }
     let message = format!("The scenario gave up on the consumers: {reason}.");
@@ -25,6 +26,13 @@ pub(super) fn find(history: &History) -> Option<Violation> {
         .because("A library and a coordinator can both stall consumers.")
         .through(mechanism(history, end));
     Some(violation(STALLED_CONSUMERS, end, message, attribution))
+}
+
+/// Returns when the wait began that timed out at `end`.
+fn wait_start_ns(history: &History, end: &Op) -> u64 {
+    let mut steps = history.observations::<StepDone>();
+    let step = steps.rfind(|(op, _)| op.index < end.index);
+    step.map_or(0, |(op, _)| op.time)
 }
 
 /// Returns whether instances spent so much of the wait on starting that the rest is too short for a stall.
@@ -35,9 +43,7 @@ fn is_due_to_startup(history: &History, end: &Op) -> bool {
     if history.ok_operations(CONNECT).next().is_none() {
         return false;
     }
-    let mut steps = history.observations::<StepDone>();
-    let step = steps.rfind(|(op, _)| op.index < end.index);
-    let since_ns = step.map_or(0, |(op, _)| op.time);
+    let since_ns = wait_start_ns(history, end);
     let startup_ns = startup_ns(history, since_ns, end);
     let running_ns = end.time.saturating_sub(since_ns + startup_ns);
     let group = history.header().and_then(|it| it.group);
@@ -69,6 +75,52 @@ fn startup_ns(history: &History, since_ns: u64, end: &Op) -> u64 {
     total_ns
 }
 
+/// Returns whether every partition without a new commit was delivered, and the workload itself
+/// aborted each of its transactions.
+///
+/// A library can fail to resume after an abort, so the last one must be in the second half of the wait.
+fn is_due_to_planned_aborts(history: &History, end: &Op) -> bool {
+    let since_ns = wait_start_ns(history, end);
+    let midpoint_ns = since_ns.midpoint(end.time);
+    let is_planned = |txn: &Op| txn.error.as_deref() == Some(PLANNED_ABORT);
+    let is_excused = |key: &String| {
+        let mut txns = transactions_of(history, key, end);
+        txns.retain(|txn| txn.time >= since_ns);
+        txns.iter().copied().all(is_planned) && txns.iter().any(|txn| txn.time > midpoint_ns)
+    };
+    let before = committed_offsets(history, since_ns);
+    let mut stalled = committed_offsets(history, end.time);
+    stalled.retain(|key, offset| before.get(key).is_none_or(|earlier| *offset <= *earlier));
+    !stalled.is_empty() && stalled.keys().all(is_excused)
+}
+
+/// Returns the last committed offset of each partition that was observed until `time_ns`.
+fn committed_offsets(history: &History, time_ns: u64) -> BTreeMap<String, i64> {
+    let mut offsets = BTreeMap::new();
+    let reads = history.observations::<CommittedOffsets>();
+    for (_, read) in reads.take_while(|(op, _)| op.time <= time_ns) {
+        offsets.extend(read.offsets);
+    }
+    offsets
+}
+
+/// Returns the completions before `end` of the transactions that processed records of a partition.
+fn transactions_of<'a>(history: &'a History, key: &str, end: &Op) -> Vec<&'a Op> {
+    let mut receivers = BTreeSet::new();
+    let mut txns = Vec::new();
+    for op in history.ops().iter().take_while(|op| op.index < end.index) {
+        let records = op.value.polled().and_then(|polled| polled.get(key));
+        let ends_txn = [TXN, EMPTY_TXN].contains(&op.f.as_str()) && op.kind != OpType::Invoke;
+        if records.is_some_and(|it| !it.is_empty()) {
+            receivers.insert(op.client.as_deref());
+        } else if ends_txn && receivers.remove(&op.client.as_deref()) {
+            // Only a member's first transaction after a poll covers that poll.
+            txns.push(op);
+        }
+    }
+    txns
+}
+
 /// Returns the wait for writes that ended the scenario despite full ISRs, if one did.
 pub(super) fn find_producer(history: &History) -> Option<Violation> {
     let (end, reason) = ended_by(history, Stall::Producer)?;
@@ -97,7 +149,7 @@ fn violation(anomaly: &str, end: &Op, message: String, attribution: Attribution)
     }
 }
 
-/// The history does not say which partitions stalled, so a single commit leaves the mechanism open.
+/// A single commit, on whichever partition, leaves the mechanism open.
 fn mechanism(history: &History, end: &Op) -> Option<Mechanism> {
     let mut steps = history.observations::<StepDone>();
     let (start, _) = steps.rfind(|(op, _)| op.index < end.index)?;

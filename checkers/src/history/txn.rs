@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 pub const TXN: &str = "txn";
 /// A transaction without records. Its value is `{"dropped": [ID, ...]}`: the inputs whose offsets it commits.
 pub const EMPTY_TXN: &str = "empty-txn";
+/// The `error` of a transaction that wrote everything, and that the workload then chose to abort.
+pub const PLANNED_ABORT: &str = "aborted on purpose";
 /// A second producer initializes the transactional id of an open transaction, which tries to commit
 /// afterward. The value is the first output of that transaction.
 pub const FENCE: &str = "fence";

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use plimsoll_checkers::history::txn::{EMPTY_TXN, EXPIRE, FENCE, TXN};
+use plimsoll_checkers::history::txn::{EMPTY_TXN, EXPIRE, FENCE, PLANNED_ABORT, TXN};
 use plimsoll_checkers::history::{Outcome, Value};
 use plimsoll_engine::session::Phase;
 use plimsoll_engine::tasks::ClientProcess;
@@ -109,7 +109,7 @@ async fn transact(
         }
         op.attempts = Some(txn.attempts);
         op.error = match &result {
-            Ok(committed) => (!committed).then(|| "aborted on purpose".to_owned()),
+            Ok(committed) => (!committed).then(|| PLANNED_ABORT.to_owned()),
             Err(error) => Some(error.message.clone()),
         };
     });
