@@ -8,7 +8,7 @@ use super::disturbances::Effect;
 use super::partition::{Batch, Partition};
 use super::{Context, at, member};
 use crate::history::Op;
-use crate::history::member::{CommitMode, REVOKED, RebalanceProtocol};
+use crate::history::member::{CLOSE, CommitMode, REVOKED, RebalanceProtocol};
 use crate::history::pipeline::GroupMember;
 use crate::{Anomaly, Component, Mechanism};
 
@@ -147,7 +147,8 @@ fn committing_revocation<'a>(
     must_commit.then_some(end)
 }
 
-/// Returns whether the coordinator described the group without the member during its assignment.
+/// Returns whether the coordinator described the group without the member during its assignment, and
+/// before it began to close.
 ///
 /// Such a member cannot commit. Its library may not know that, and report an ordinary revocation.
 fn was_evicted(cx: &Context<'_>, assigned: &Op, revoked: &Op) -> bool {
@@ -155,8 +156,16 @@ fn was_evicted(cx: &Context<'_>, assigned: &Op, revoked: &Op) -> bool {
         let instance = it.instance.as_deref();
         instance.is_some_and(|name| name != member(revoked))
     };
+    // A member that closes must commit before it leaves, and may report the revocation after both.
+    let ops = cx.facts.history.ops();
+    let start = ops.partition_point(|op| op.index < assigned.index);
+    let mut during = ops[start..]
+        .iter()
+        .take_while(|op| op.index < revoked.index);
+    let close = during.find(|op| op.f == CLOSE && member(op) == member(revoked));
+    let end = close.unwrap_or(revoked);
     let descriptions = cx.facts.group_states.iter();
     descriptions
-        .filter(|it| (assigned.index..revoked.index).contains(&it.op.index))
+        .filter(|it| (assigned.index..end.index).contains(&it.op.index))
         .any(|it| it.members.iter().all(is_another))
 }

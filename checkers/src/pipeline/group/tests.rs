@@ -304,6 +304,15 @@ fn evicted_member_cannot_commit_at_its_revocation() {
 }
 
 #[test]
+fn member_that_leaves_while_it_closes_was_not_evicted() {
+    let empty = || GroupState::default().to_op();
+    let finish = |run: Run| run.hand_over().consume(B, 1..9);
+    finish(start("auto").op(A, "close").push(empty())).expect(&["redelivery"], &[]);
+    finish(start("auto").push(empty()).op(A, "close")).expect(&[], &["redelivery"]);
+    finish(start("auto").op(B, "close").push(empty())).expect(&[], &["redelivery"]);
+}
+
+#[test]
 fn position_must_not_jump_within_an_assignment() {
     start("after")
         .consume(A, 2..4)
