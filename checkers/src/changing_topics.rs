@@ -171,13 +171,16 @@ impl<'a> ReadCheck<'a> {
         {
             return;
         }
+        let is_idempotent = (guarantees.settings.as_ref()).is_some_and(|it| it.idempotent);
         let stored = self.stored_sends();
         for (index, pair) in stored.windows(2).enumerate() {
             let (later, earlier) = (pair[0], pair[1]);
             // A partition accepts any sequence number until it has a record of the producer.
             let gave_state =
                 |it: &&TopicWrite| it.to_ns <= earlier.from_ns && !self.may_lack_state(it.value);
-            if earlier.value < later.value && stored[..index].iter().any(gave_state) {
+            // Without idempotence, the order comes from having one request in flight.
+            let must_keep_order = || !is_idempotent || stored[..index].iter().any(gave_state);
+            if earlier.value < later.value && must_keep_order() {
                 let sentence = format!(
                     "Record {} was handed to the producer before record {}, but {} stores it later.",
                     earlier.value, later.value, self.read.key
@@ -322,6 +325,21 @@ mod tests {
         ] {
             assert!(permitted.is_empty(), "{permitted:?}");
         }
+    }
+
+    #[test]
+    fn one_request_in_flight_keeps_the_order_without_producer_state() {
+        let found = |stored: &[i64], expiration_ms| {
+            let writes = [("a-0", 20, Ok), ("a-0", 21, Ok), ("a-0", 22, Ok)];
+            let settings = Settings {
+                max_in_flight: Some(1),
+                ..Settings::assumed()
+            };
+            check_with_settings(&writes, stored, expiration_ms, Some(settings)).0
+        };
+        assert_eq!(found(&[21, 20, 22], DAY_MS), [ORDER]);
+        assert_eq!(found(&[20, 22, 21], 1500), [ORDER]);
+        assert!(found(&[20, 21, 22], DAY_MS).is_empty());
     }
 
     #[test]
