@@ -170,10 +170,9 @@ fn nightly_a_crash_skips_records_whose_offsets_are_stored_on_delivery() {
              --faults kill --fault-target app --fault-interval 2 --rate 50 --time-limit 40 --seed 2"
         ));
         assert_eq!(exit, code, "{verdict:#}");
-        assert_eq!(
-            verdict["violations"] == json!(["skipped-record"]),
-            stores_on_delivery
-        );
+        // The observer can also see the commit itself, as `premature-commit`.
+        let violations = verdict["violations"].to_string();
+        assert_eq!(violations.contains("skipped-record"), stores_on_delivery);
     }
 }
 
