@@ -15,7 +15,7 @@ use plimsoll_spec::scenario::{Scenario, parse_steps};
 use plimsoll_systems::{DEFAULT_VERSION, PREVIOUS_VERSION};
 
 use super::{Finding, Findings, signature, wording};
-use crate::soak::evidence::{Evidence, ReplayResult, ReplayTarget};
+use crate::soak::evidence::{Evidence, ReplayResult, ReplayTarget, Triage};
 use crate::soak::manifest::{SoakDir, SoakManifest};
 
 const TRACK_RECORD: &str = "docs/reference/track-record.md";
@@ -238,13 +238,7 @@ impl Page<'_> {
             None => self.finding.steps_until_violation(),
         };
         let faults = steps.as_deref().map(wording::faults);
-        let need = match triage.map_or(0, |it| it.misses_without_faults) {
-            0 => "It is not known whether a fault is needed.".to_owned(),
-            runs => format!(
-                "It did not recur in {} without faults.",
-                counted(runs, "run")
-            ),
-        };
+        let need = need_for_faults(triage, !self.evidence.upgrade_version.is_empty());
         let text = match &faults {
             _ if self.finding.first.faults == Some(0) => NO_FAULT.to_owned(),
             Some(faults) if faults.is_empty() => NO_FAULT.to_owned(),
@@ -350,6 +344,19 @@ impl Page<'_> {
     }
 }
 
+/// Says what the runs without faults showed. Their misses mean nothing if the runs with faults missed too,
+/// or if the scenario had an upgrade, without which it can start on another version.
+fn need_for_faults(triage: Option<&Triage>, has_upgrade: bool) -> String {
+    let comparable = triage.filter(|it| it.hits > 0 && !has_upgrade);
+    match comparable.map_or(0, |it| it.misses_without_faults) {
+        0 => "It is not known whether a fault is needed.".to_owned(),
+        runs => format!(
+            "It did not recur in {} without faults.",
+            counted(runs, "run")
+        ),
+    }
+}
+
 /// Replaces the files of every finding.
 pub fn write_pages(findings: &Findings, dir: &SoakDir) -> anyhow::Result<()> {
     for finding in &findings.0 {
@@ -420,4 +427,19 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         assert!(text.contains(expected), "{expected}: {text}");
     }
     assert!(!text.contains("unrelated"), "{text}");
+}
+
+#[cfg(test)]
+#[test]
+fn a_miss_without_faults_is_reported_only_if_the_same_cluster_hit_with_them() {
+    for (hits, has_upgrade, is_reported) in [(1, false, true), (0, false, false), (1, true, false)]
+    {
+        let triage = Triage {
+            hits,
+            misses_without_faults: 1,
+            ..Triage::default()
+        };
+        let text = need_for_faults(Some(&triage), has_upgrade);
+        assert_eq!(text.contains("did not recur"), is_reported, "{text}");
+    }
 }
