@@ -209,7 +209,8 @@ impl Page<'_> {
             (_, None) => "the soak has had no time for it",
             (Some(_), Some(_)) => "the library has no bundled adapter, or the triage failed",
         };
-        let is_rare = finding.triage.as_ref().is_some_and(|it| it.hits == 0);
+        let triage = finding.triage.as_ref();
+        let is_rare = triage.is_some_and(|it| it.trials > 0 && it.hits == 0);
         let fact = |(target, label)| {
             let replays = finding.triage.iter().flat_map(|it| &it.replays);
             let mut replays = replays.chain(&self.evidence.tested);
