@@ -5,7 +5,7 @@ use super::violation::{Inference, Violation};
 use crate::attribution::Component::Client;
 use crate::history::{History, Op};
 
-const EVIDENCE: &str = "The client fetched records again that it had already returned. Since it first fetched them, no broker had sent it an error or an offset for the partition.";
+const EVIDENCE: &str = "The client fetched records again that it had already returned. Since it fetched the last of them, no broker had sent it an error or an offset for the partition.";
 
 /// Looks for the Fetch request that repeated delivered records. `transcript` must have no gaps.
 pub(super) fn unprompted(
