@@ -156,7 +156,7 @@ pub fn coverage(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
     let others = join(others.iter().map(|it| it.description()), "; ");
     let time = ledger.search_ms().map(|(inside_ms, total_ms)| {
         let time = share(inside_ms, total_ms);
-        format!("The soak spent {time} of its time in scenarios, and the rest on starts, final reads and shrinking.")
+        format!("The soak spent {time} of its time in scenarios, and the rest on starts, final reads and the triage of findings.")
     });
     let mut blocks = vec![
         Block::Paragraph(format!(
