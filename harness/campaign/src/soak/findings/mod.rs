@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers::Component;
 use plimsoll_checkers::explanation::Explanation;
+use plimsoll_report::text::join;
 use plimsoll_run::Situation;
 
 pub use self::page::write_pages;
@@ -102,6 +103,19 @@ impl Finding {
         let is_new = record.signatures.contains(&self.signature)
             && !record.recognized.contains_key(&self.signature);
         self.first.evidence.is_none() || self.is_recognized() && is_new
+    }
+
+    /// Says what keeps a violation from being accepted, if `known` has only some of its signatures.
+    pub fn partly_known_note(&self, known: &[String]) -> String {
+        let (listed, unlisted): (Vec<_>, Vec<_>) =
+            self.signatures.iter().partition(|it| known.contains(it));
+        if self.first.status != RunStatus::Invalid || listed.is_empty() || unlisted.is_empty() {
+            return String::new();
+        }
+        format!(
+            "Its runs also had known signatures, so this may be a bug that you accepted. If it is, add these to --known: {}",
+            join(unlisted, ", ")
+        )
     }
 
     /// Returns how often the scenario repeats the finding, such as `2 of 3`.
@@ -218,6 +232,19 @@ mod tests {
             findings.add(&record);
         }
         findings.0.into_iter().map(|it| it.signature).collect()
+    }
+
+    #[test]
+    fn a_partly_known_finding_names_the_signatures_that_are_not_listed() {
+        let all = [
+            "lost-write.log.unclassified",
+            "lost-write.log.leader-change",
+        ];
+        let mut findings = Findings::default();
+        findings.add(&run(&all));
+        let note = |known: &str| findings.0[0].partly_known_note(&[known.to_owned()]);
+        assert!(note(all[1]).ends_with("--known: lost-write.log.unclassified"));
+        assert_eq!(note("duplicate.log.new-epoch"), "");
     }
 
     #[test]

@@ -121,7 +121,10 @@ impl Page<'_> {
         });
         let signatures = join(&finding.signatures, "\n");
         let accept = "Its runs had these, which may be several bugs. A run passes if --known lists all of its own";
-        document.summary = vec![Block::Facts(self.facts())];
+        document.summary = vec![
+            Block::Facts(self.facts()),
+            Block::Note(finding.partly_known_note(&self.manifest.known)),
+        ];
         document.sections = vec![
             Section::new("Faults", self.faults()),
             Section::new("Requests and responses", self.requests()),

@@ -48,7 +48,7 @@ impl Summary<'_> {
             .summary
             .push(search::unseen(ledger, &manifest.known));
         document.sections = vec![
-            Section::new("Findings", search::findings(ledger, files)),
+            Section::new("Findings", search::findings(ledger, &manifest.known, files)),
             Section::new("Coverage", search::coverage(ledger, manifest)),
             Section::new(
                 "Canaries",
@@ -113,7 +113,11 @@ impl Summary<'_> {
             blocks.push(self.pending_themes());
             blocks.extend(search::gaps(ledger, self.manifest));
         }
-        blocks.extend(search::findings(ledger, Files::Paths(self.dir)));
+        blocks.extend(search::findings(
+            ledger,
+            &self.manifest.known,
+            Files::Paths(self.dir),
+        ));
         blocks.push(search::unseen(ledger, &self.manifest.known));
         let dir = self.dir.to_string_lossy();
         let resume = format!(

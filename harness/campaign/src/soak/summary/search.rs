@@ -36,7 +36,7 @@ pub enum Files<'a> {
 }
 
 /// Describes each finding.
-pub fn findings(ledger: &Ledger, files: Files<'_>) -> Vec<Block> {
+pub fn findings(ledger: &Ledger, known: &[String], files: Files<'_>) -> Vec<Block> {
     let describe = |finding: &Finding| {
         let hit_rate = finding.hit_rate();
         let hit_rate = hit_rate.map(|it| format!("; its scenario hits {it} times"));
@@ -55,6 +55,7 @@ pub fn findings(ledger: &Ledger, files: Files<'_>) -> Vec<Block> {
                 finding.signatures.len() > 1,
                 format!("Its signatures: {}", join(&finding.signatures, ", ")),
             )),
+            Block::Note(finding.partly_known_note(known)),
         ];
         blocks.extend(references(finding, files));
         let replay = text_if(finding.first.plan.is_none(), &finding.first.replay);
