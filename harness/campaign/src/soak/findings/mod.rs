@@ -118,6 +118,16 @@ impl Finding {
         )
     }
 
+    /// Says in a few words what each replay showed. It is empty if there was none.
+    pub fn replays_note(&self) -> String {
+        let replays = self.triage.iter().flat_map(|it| &it.replays);
+        let sentences = replays.map(|it| {
+            let result = wording::replay_briefly(&it.result, &self.signatures);
+            format!("With {}: {result}.", it.subject)
+        });
+        join(sentences, " ")
+    }
+
     /// Returns how often the scenario repeats the finding, such as `2 of 3`.
     pub fn hit_rate(&self) -> Option<String> {
         let triage = self.triage.as_ref().filter(|it| it.trials > 0)?;
@@ -245,6 +255,27 @@ mod tests {
         let note = |known: &str| findings.0[0].partly_known_note(&[known.to_owned()]);
         assert!(note(all[1]).ends_with("--known: lost-write.log.unclassified"));
         assert_eq!(note("duplicate.log.new-epoch"), "");
+    }
+
+    #[test]
+    fn a_finding_summarizes_its_replays() {
+        use crate::soak::evidence::{Replay, ReplayResult, ReplayTarget};
+        let mut findings = Findings::default();
+        findings.add(&run(&["duplicate.log.new-epoch.sarama"]));
+        let finding = &mut findings.0[0];
+        assert_eq!(finding.replays_note(), "");
+        finding.triage = Some(Triage {
+            replays: vec![Replay {
+                target: ReplayTarget::ApacheKafka,
+                subject: "Apache Kafka 4.4.0".to_owned(),
+                result: ReplayResult::Hit { trials: 2 },
+            }],
+            ..Triage::default()
+        });
+        assert_eq!(
+            finding.replays_note(),
+            "With Apache Kafka 4.4.0: reproduced in 1 of 2 runs."
+        );
     }
 
     #[test]

@@ -214,17 +214,18 @@ impl Page<'_> {
         };
         let triage = finding.triage.as_ref();
         let is_rare = triage.is_some_and(|it| it.trials > 0 && it.hits == 0);
+        let describe = |result: &ReplayResult| wording::replay(result, &finding.signatures);
         let fact = |(target, label)| {
             let replays = finding.triage.iter().flat_map(|it| &it.replays);
             let mut replays = replays.chain(&self.evidence.tested);
             let text = match replays.find(|it| it.target == target) {
                 Some(it) if is_rare && matches!(it.result, ReplayResult::Missed { .. }) => format!(
                     "{} ({}), but the finding did not recur where it was found either",
-                    wording::replay(&it.result),
+                    describe(&it.result),
                     it.subject
                 ),
-                Some(it) => format!("{} ({})", wording::replay(&it.result), it.subject),
-                None => wording::replay(&ReplayResult::NotTried(reason.to_owned())),
+                Some(it) => format!("{} ({})", describe(&it.result), it.subject),
+                None => describe(&ReplayResult::NotTried(reason.to_owned())),
             };
             Fact::new(label, text)
         };

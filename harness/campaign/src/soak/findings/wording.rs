@@ -1,5 +1,7 @@
 //! Describes findings, faults and requests in Kafka's terms, for readers who do not know plimsoll.
 
+use std::collections::BTreeSet;
+
 use plimsoll_checkers::explanation::{
     Api, BLOCKED_CLIENT, CitedRequest, Fields, Request, Response, STALLED_CONSUMERS,
     STALLED_PRODUCER,
@@ -12,6 +14,7 @@ use plimsoll_report::numbers::counted;
 use plimsoll_report::row;
 use plimsoll_report::text::{join, sentence, text_if};
 
+use super::signature::is_same_bug;
 use crate::soak::evidence::ReplayResult;
 
 /// A batch with more records is abbreviated.
@@ -99,8 +102,35 @@ fn effect(fault: &Fault) -> String {
     }
 }
 
-pub fn replay(result: &ReplayResult) -> String {
+/// Returns the signatures of a replay that missed, which are among the finding's `own`.
+fn recurred<'a>(result: &'a ReplayResult, own: &BTreeSet<String>) -> Vec<&'a String> {
+    let ReplayResult::Missed { others, .. } = result else {
+        return Vec::new();
+    };
+    let is_own = |other: &&String| own.iter().any(|it| is_same_bug(it, other));
+    others.iter().filter(is_own).collect()
+}
+
+/// Like [`replay`], but in a few words.
+pub fn replay_briefly(result: &ReplayResult, own: &BTreeSet<String>) -> String {
     match result {
+        _ if !recurred(result, own).is_empty() => "its other symptoms recurred".to_owned(),
+        ReplayResult::Missed { trials, .. } => {
+            format!("not reproduced in {}", counted(*trials, "run"))
+        }
+        ReplayResult::NotTried(_) => "not tried".to_owned(),
+        _ => replay(result, own),
+    }
+}
+
+/// Describes the replay of a finding whose runs had the signatures `own`.
+pub fn replay(result: &ReplayResult, own: &BTreeSet<String>) -> String {
+    let symptoms = join(recurred(result, own), ", ");
+    match result {
+        ReplayResult::Missed { trials, .. } if !symptoms.is_empty() => format!(
+            "its other symptoms recurred ({symptoms}), though not this signature, in {}",
+            counted(*trials, "run")
+        ),
         ReplayResult::FoundThere => "found there".to_owned(),
         ReplayResult::Hit { trials } => format!("reproduced in 1 of {}", counted(*trials, "run")),
         ReplayResult::Missed { trials, others } => format!(
@@ -261,4 +291,25 @@ fn a_delay_and_a_client_are_described_without_the_terms_of_a_scenario() {
         [UNPINNED_NETNS, "app-1"].map(client),
         ["the client", "app-1"]
     );
+}
+
+#[cfg(test)]
+#[test]
+fn a_replay_with_other_symptoms_of_the_finding_does_not_read_as_a_fix() {
+    let own = BTreeSet::from(["position-skip.group.stale-seek.sarama".to_owned()]);
+    for (other, opening) in [
+        (
+            "position-skip.group.stale-seek.sarama",
+            "its other symptoms recurred",
+        ),
+        ("duplicate.log.new-epoch.sarama", "not reproduced in 1 run"),
+    ] {
+        let result = ReplayResult::Missed {
+            trials: 1,
+            others: vec![other.to_owned()],
+        };
+        let text = replay(&result, &own);
+        assert!(text.starts_with(opening) && text.contains(other), "{text}");
+        assert_eq!(replay_briefly(&result, &own), opening);
+    }
 }

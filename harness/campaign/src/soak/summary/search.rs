@@ -51,6 +51,7 @@ pub fn findings(ledger: &Ledger, known: &[String], files: Files<'_>) -> Vec<Bloc
             Block::Heading(heading.into()),
             Block::Paragraph(format!("{}.", finding.title())),
             Block::Note(excerpt(&finding.sentence())),
+            Block::Note(finding.replays_note()),
             Block::Note(text_if(
                 finding.signatures.len() > 1,
                 format!("Its signatures: {}", join(&finding.signatures, ", ")),
