@@ -142,6 +142,11 @@ fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
         let except = text_if(!suite.canaries.is_empty(), " except the canaries");
         say!("soak: every run{except} has{}", manifest.options.flags());
     }
+    if manifest.source == Source::Generated && generate::may_start_kafka(&manifest.options) {
+        say!(
+            "soak: some runs download and start Apache Kafka, which needs Java and Maven; with --system builtin, only the replays of findings do"
+        );
+    }
     let canaries = match suite.canaries.len() {
         1 => "1 canary".to_owned(),
         number => format!("{number} canaries"),

@@ -32,7 +32,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use self::episode::Builder;
 pub use self::experience::{CORPUS_FILE, Experience, StoredCorpus};
 use self::subject::Subject;
-use self::theme::{Candidate, DATA_TYPES, THEMES, Theme, parts};
+use self::theme::{Candidate, DATA_TYPES, ON_KAFKA, THEMES, Theme, parts};
 use super::plan::{Episode, Plan};
 use crate::shard::Shard;
 
@@ -52,6 +52,11 @@ pub fn theme_names(given: &Overrides) -> anyhow::Result<Vec<String>> {
 /// Returns the names of the themes that the system, the client or the `given` options rule out.
 pub fn unsupported_themes(given: &Overrides) -> anyhow::Result<Vec<String>> {
     Ok(Subject::new(given)?.unsupported_themes())
+}
+
+/// Returns whether some runs move to Apache Kafka, although the `given` options do not name it.
+pub fn may_start_kafka(given: &Overrides) -> bool {
+    Subject::new(given).is_ok_and(|mut it| it.vary(&Overrides::default(), ON_KAFKA).is_some())
 }
 
 /// Returns the error because of which the theme with this name is no longer tried, if it is not.

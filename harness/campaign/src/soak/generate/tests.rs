@@ -716,3 +716,16 @@ fn a_light_plan_never_starts_kafka_and_the_next_plan_may() {
     let plan = generator.plan(&experience, &mut rng).unwrap();
     assert!(plan.settings.contains(Key::System), "{}", plan.theme);
 }
+
+#[test]
+fn only_a_library_without_a_system_starts_kafka_unasked() {
+    for (given, expected) in [
+        ("client=sarama", true),
+        ("client=sarama system=builtin", false),
+        ("client=sarama system=kafka", false),
+        ("", false),
+    ] {
+        let options = given.parse().unwrap();
+        assert_eq!(super::may_start_kafka(&options), expected, "{given}");
+    }
+}
