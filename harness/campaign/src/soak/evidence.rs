@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::StoredVerdict;
 use plimsoll_checkers::explanation::Explanation;
+use plimsoll_checkers::{StoredVerdict, Validity};
+use plimsoll_report::text::{join, text_if};
 use plimsoll_run::{ClientFacts, Finished};
 use plimsoll_spec::options::{Options, Overrides};
 use serde::{Deserialize, Serialize};
@@ -21,6 +22,8 @@ pub struct Evidence {
     pub upgrade_version: String,
     pub settings: BTreeMap<String, String>,
     pub sentences: Vec<String>,
+    /// For a valid run, what permits its loss, what would prevent it, and how it happened.
+    pub ruling: String,
     /// By signature.
     pub explanations: BTreeMap<String, Explanation>,
     /// The definition of each anomaly that was violated.
@@ -61,7 +64,10 @@ impl Evidence {
         let explanations = BTreeMap::from_iter(explained.into_iter().filter_map(explanation));
         let dir = run.client.as_ref().map(|it| run.dir.join(&it.logs));
         let logs = ClientLogs::new(dir.as_deref(), options.client_config.secrets());
+        let narrative = run.verdict["loss_report"]["narrative"].as_str();
+        let ruling = join([run.headline.as_str(), narrative.unwrap_or_default()], " ");
         Self {
+            ruling: text_if(verdict.valid == Validity::Valid, ruling),
             cited_logs: (explanations.iter())
                 .map(|(name, it)| (name.clone(), logs.condensed(&it.requests)))
                 .collect(),

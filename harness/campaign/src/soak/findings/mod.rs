@@ -42,10 +42,15 @@ impl Finding {
         match (self.first.status, signature::anomaly(&self.signature)) {
             (RunStatus::Invalid, _) => "violation",
             (RunStatus::Known, _) => "known violation",
-            (_, signature::ONE_NODE_LOSS | signature::SEVERAL_NODES_LOSS) => "permitted loss",
+            _ if self.is_permitted_loss() => "permitted loss",
             (_, signature::NO_PROGRESS) => "no progress",
             _ => "no recovery",
         }
+    }
+
+    fn is_permitted_loss(&self) -> bool {
+        let anomaly = signature::anomaly(&self.signature);
+        [signature::ONE_NODE_LOSS, signature::SEVERAL_NODES_LOSS].contains(&anomaly)
     }
 
     /// Returns whether the finding matches a bug of the track record, so that it needs no triage.

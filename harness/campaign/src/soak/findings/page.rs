@@ -20,6 +20,7 @@ use crate::soak::manifest::{SoakDir, SoakManifest};
 
 const TRACK_RECORD: &str = "docs/reference/track-record.md";
 const NO_FAULT: &str = "No fault is needed: none had been injected when it occurred. The clients may still leave, stall, abort or be fenced, as the settings \"churn\" and \"txn faults\" say.";
+const PERMITTED: &str = "The settings permit this loss, so it is not a violation.";
 /// The subdirectory of a soak that has the pages.
 const DIRECTORY: &str = "findings";
 
@@ -121,6 +122,10 @@ impl Page<'_> {
         });
         let signatures = join(&finding.signatures, "\n");
         let accept = "Its runs had these, which may be several bugs. A run passes if --known lists all of its own";
+        let first_run = match finding.is_permitted_loss() {
+            true => "Anomalies in the first run",
+            false => "Violations in the first run",
+        };
         document.summary = vec![
             Block::Facts(self.facts()),
             Block::Note(finding.partly_known_note(&self.manifest.known)),
@@ -130,7 +135,7 @@ impl Page<'_> {
             Section::new("Requests and responses", self.requests()),
             Section::new("Client settings", self.client_settings()),
             Section::new("Client log", self.client_log()),
-            Section::new("Violations in the first run", self.first_run()),
+            Section::new(first_run, self.first_run()),
             Section::new("Steps to reproduce", self.steps()),
             Section::new("Settings of the test", self.settings()),
             Section::new(
@@ -151,6 +156,9 @@ impl Page<'_> {
             Some(it) => {
                 let mechanism = self.mechanism().map_or("", Mechanism::description);
                 join([it.violation.message.as_str(), mechanism], " ")
+            }
+            None if self.finding.is_permitted_loss() => {
+                join([PERMITTED, self.evidence.ruling.as_str()], " ")
             }
             None => self.finding.sentence(),
         }
@@ -447,4 +455,35 @@ fn a_miss_without_faults_is_reported_only_if_the_same_cluster_hit_with_them() {
         let text = need_for_faults(Some(&triage), has_upgrade);
         assert_eq!(text.contains("did not recur"), is_reported, "{text}");
     }
+}
+
+#[cfg(test)]
+#[test]
+fn the_page_of_a_permitted_loss_has_the_ruling_and_no_violations() {
+    use crate::soak::record::{Record, RunStatus};
+
+    let evidence = Evidence {
+        sentences: vec!["lost-write: Record 32 is missing.".to_owned()],
+        ruling: "Power loss without fsync permits this; flush.messages=1 prevents it.".to_owned(),
+        ..Evidence::default()
+    };
+    let mut findings = Findings::default();
+    findings.add(&Record {
+        status: RunStatus::PermittedLoss,
+        signatures: vec!["permitted-loss-one-node.log.power-loss".to_owned()],
+        ..Record::default()
+    });
+    let page = Page {
+        finding: &findings.0[0],
+        evidence: &evidence,
+        explanation: None,
+        scenario: None,
+        manifest: &crate::soak::manifest::tests::manifest(),
+        soak_dir: Path::new(""),
+    };
+    let text = render::markdown(&page.document());
+    for expected in [PERMITTED, "flush.messages=1 prevents it", "Record 32"] {
+        assert!(text.contains(expected), "{expected}: {text}");
+    }
+    assert!(!text.contains("Violations"), "{text}");
 }
