@@ -16,7 +16,7 @@ def test_failures_show_the_faults_and_differ_from_errors(pytester):
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(failed=1, errors=1)
     assert result.ret == pytest.ExitCode.TESTS_FAILED
-    result.stdout.fnmatch_lines(["*no client sent a matching request", "* s to * s  pause n2; Produce requests: 0", "Report: */report.html"])
+    result.stdout.fnmatch_lines(["*no client sent a request that matches the drop-response fault", "* s to * s  pause n2; Produce requests: 0", "Report: */report.html"])
 
 
 def test_a_wrong_option_and_a_missing_binary_say_what_to_do(pytester, monkeypatch):

@@ -93,7 +93,8 @@ impl Nemesis for RequestNemesis {
             return Ok(Injection::Skipped("not a request fault".to_owned()));
         };
         let Some((route, proof)) = self.first_hit_or_disarm(planned.id) else {
-            let unmatched = || "no client sent a matching request".to_owned();
+            let name = FaultKind::Request(fault.action).name();
+            let unmatched = || format!("no client sent a request that matches the {name} fault");
             return Ok(Injection::Skipped(
                 resolve(fault, view).err().unwrap_or_else(unmatched),
             ));
