@@ -44,10 +44,7 @@ impl ChangedTimers {
         let named = self.0.iter().take(max);
         let named = join(named.map(|it| format!("{}={}", it.name, it.ms)), ", ");
         let rest = self.0.len().saturating_sub(max);
-        let rest = text_if(
-            rest > 0,
-            format!(" and {rest} more (`changed_timers` in JSON)"),
-        );
+        let rest = text_if(rest > 0, format!(" and {rest} more (listed in the JSON)"));
         let note = format!("Measured with non-default timers: {named}{rest}.");
         Block::Note(text_if(!self.is_empty(), note))
     }
@@ -95,7 +92,7 @@ mod tests {
         assert_eq!(
             note,
             "Measured with non-default timers: request.timeout.ms=1500, session.timeout.ms=6000 \
-             and 1 more (`changed_timers` in JSON)."
+             and 1 more (listed in the JSON)."
         );
         assert!(matches!(ChangedTimers::default().note(), Block::Note(text) if text.is_empty()));
     }
