@@ -94,7 +94,7 @@ impl<'a> Job<'a> {
         })
     }
 
-    /// Returns the name under which the run is kept. `nth` is its line number in the run log.
+    /// Returns the name under which the run is kept. `nth` is its number in reports.
     pub fn label(&self, nth: u64) -> String {
         let plain = |c: char| if c.is_ascii_alphanumeric() { c } else { '-' };
         let mut slug: String = self.name.chars().map(plain).collect();

@@ -198,8 +198,8 @@ pub struct Ledger {
     scenario_ms: Option<u64>,
     /// The time of all jobs, including triage and refused runs.
     jobs_ms: u64,
-    /// The number of records, including canary trials.
-    pub lines: u64,
+    /// The records that got a run number. Canary trials and refused runs do, and a triage does not.
+    pub numbered: u64,
     runs: CompletedSet,
     rounds: CompletedSet,
     open: BTreeMap<u64, Round>,
@@ -228,13 +228,13 @@ impl Ledger {
 
     /// Adds a completed run or canary trial.
     pub fn add(&mut self, record: &Record) {
-        self.lines += 1;
         self.jobs_ms += record.wall_ms;
         self.at_ms = self.at_ms.max(record.at_ms);
         if record.triage.is_some() {
             self.triage_ms += record.wall_ms;
             return self.findings.add(record);
         }
+        self.numbered += 1;
         self.experience.learn(record);
         if record.status == RunStatus::Refused {
             self.refused += 1;

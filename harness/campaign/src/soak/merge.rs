@@ -24,8 +24,10 @@ pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Ex
     let dir = manifest.create_dir(out)?;
     let mut records = shards.records(dir.path())?;
     records.sort_by_key(|record| record.at_ms);
-    for (record, nth) in records.iter_mut().zip(1..) {
+    let mut nth = 1;
+    for record in &mut records {
         record.nth = nth;
+        nth += u64::from(record.triage.is_none());
     }
     dir.append(&records)?;
 

@@ -163,7 +163,7 @@ fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
         manifest.jobs,
         dir.path().display()
     );
-    if ledger.lines > 0 {
+    if ledger.numbered > 0 {
         say!("soak: resuming after {}", counted(completed, "run"));
     }
 }

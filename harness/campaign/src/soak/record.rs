@@ -88,7 +88,7 @@ pub struct ViolationSteps {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct Record {
-    /// The line number in `soak.jsonl`, starting at 1. Reports identify runs by this number.
+    /// The number by which reports identify the run, starting at 1. A triage has that of the next run.
     pub nth: u64,
     /// The run's index in the run order, or the canary's round.
     pub run: u64,

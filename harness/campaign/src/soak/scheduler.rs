@@ -319,7 +319,7 @@ impl<'a> Scheduler for SoakScheduler<'a> {
     }
 
     fn record(&mut self, task: Task<'a>, mut record: Record) -> anyhow::Result<()> {
-        record.nth = self.ledger.lines + 1;
+        record.nth = self.ledger.numbered + 1;
         match task {
             Task::Run(job) => {
                 if let Some(search) = &mut self.search {

@@ -101,7 +101,7 @@ fn sample_size(ledger: &Ledger, manifest: &SoakManifest) -> String {
     let of = |all: usize, noun| format!("{started} of {} ran", counted(all as u64, noun));
     match (manifest.themes.len(), ledger.cells.len()) {
         (0, cells) => text_if((1..cells).contains(&started), of(cells, "configuration")),
-        (themes, _) => of(themes, "theme"),
+        (themes, _) => of(themes, "applicable theme"),
     }
 }
 
@@ -116,7 +116,7 @@ fn result(ledger: &Ledger) -> String {
     };
     match (outcomes.runs, outcomes.invalid) {
         (0, _) if ledger.refused > 0 => "The system refused every scenario".to_owned(),
-        (0, _) if ledger.lines > 0 => {
+        (0, _) if ledger.numbered > 0 => {
             "No run was completed, only canaries; give the soak more time".to_owned()
         }
         (0, _) => "No run was completed".to_owned(),
@@ -175,10 +175,7 @@ pub fn progress(ledger: &Ledger, record: &Record) -> String {
                 triage.hits
             ),
         };
-        return format!(
-            "{:5}  triage of {}: {result}",
-            ledger.lines, triage.signature
-        );
+        return format!("       triage of {}: {result}", triage.signature);
     }
     let outcome = match &record.canary {
         Some(trial) => {
@@ -222,7 +219,7 @@ pub fn progress(ledger: &Ledger, record: &Record) -> String {
     let total = format!(", {} so far", counted(ledger.violations_count, "violation"));
     format!(
         "{:5}  {outcome}  (seed {}, {}{}{}){finding}",
-        ledger.lines,
+        ledger.numbered,
         record.seed,
         seconds(record.wall_ms),
         text_if(ledger.violations_count > 0, total),
@@ -250,12 +247,31 @@ mod tests {
         });
         assert_eq!(
             headline(&ledger, &manifest, Phase::Finished),
-            "No violation in 1 run. 1 of 3 themes ran."
+            "No violation in 1 run. 1 of 3 applicable themes ran."
         );
         assert_eq!(
             ledger.without_runs(&manifest.themes),
             ["replication", "disk"]
         );
+    }
+
+    #[test]
+    fn a_triage_takes_no_run_number() {
+        let suite = Suite::of_one_cell("", "a", Default::default());
+        let mut ledger = Ledger::new(&suite, Shard::WHOLE);
+        let triage = Record {
+            triage: Some(crate::soak::evidence::Triage::default()),
+            ..Record::default()
+        };
+        for (record, opening) in [
+            (passed(0, "a"), "1 "),
+            (triage, "triage"),
+            (passed(1, "a"), "2 "),
+        ] {
+            ledger.add(&record);
+            let line = progress(&ledger, &record);
+            assert!(line.trim_start().starts_with(opening), "{line}");
+        }
     }
 
     #[test]

@@ -122,7 +122,7 @@ pub fn gaps(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
     let refusals = refusals.map(|(feature, error)| format!("{feature} ({})", excerpt(error)));
     let themes = manifest.unsupported_themes.join(", ");
     let themes = (!themes.is_empty()).then(|| {
-        format!("the themes that the system, the client or the options rule out ({themes})")
+        format!("the themes that are not applicable to this system, client or options ({themes})")
     });
     let untested = refusals.chain(themes);
     vec![
