@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::finding::{Finding, FindingSink};
 use crate::guarantees::{Acks, Guarantees, PRODUCER_ORDER, Scope};
-use crate::history::events::{FOLLOW_LIMIT_NS, TopicRead, TopicWrite, topic_of};
+use crate::history::events::{
+    FOLLOW_LIMIT_NS, InstanceExit, ProducerFailed, TopicRead, TopicWrite, topic_of,
+};
 use crate::history::words::display;
 use crate::history::{History, Op, Outcome};
 
@@ -42,6 +44,7 @@ pub(crate) fn check(history: &History, sink: &mut FindingSink) -> Option<Vec<Str
     let header = history.header().filter(|_| !writes.is_empty())?;
     let (guarantees, mut topics) = (&header.guarantees, header.topics.values());
     let producer_expiration_ms = topics.find_map(|it| it.cleanup?.producer_expiration_ms);
+    let can_send = !has_lost_producer(history);
     let (mut gaps, mut is_probed) = (Vec::new(), false);
     for (op, read) in history.observations::<TopicRead>() {
         let mut check = ReadCheck {
@@ -54,8 +57,8 @@ pub(crate) fn check(history: &History, sink: &mut FindingSink) -> Option<Vec<Str
         check.records(guarantees);
         check.losses(guarantees);
         check.order(guarantees);
-        if read.is_probed {
-            is_probed = true;
+        is_probed |= read.is_probed;
+        if read.is_probed && can_send {
             gaps.extend(check.progress());
         }
     }
@@ -63,6 +66,12 @@ pub(crate) fn check(history: &History, sink: &mut FindingSink) -> Option<Vec<Str
         gaps.push("no changing topic could be read after the faults".to_owned());
     }
     Some(gaps)
+}
+
+/// Returns whether a producer crashed or reported a fatal error. Other checks report both.
+fn has_lost_producer(history: &History) -> bool {
+    let mut exits = history.observations::<InstanceExit>();
+    exits.any(|(_, it)| it.is_crash()) || history.observations::<ProducerFailed>().next().is_some()
 }
 
 struct ReadCheck<'a> {

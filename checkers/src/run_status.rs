@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::events::{
-    AfterExit, FaultEvent, FaultPhase, HarnessFailed, MissingFeature, NodeExit, ScenarioIncomplete,
-    Stopped,
+    AfterExit, FaultEvent, FaultPhase, HarnessFailed, MissingFeature, NodeExit, ProducerFailed,
+    ScenarioIncomplete, Stopped,
 };
 use crate::history::{History, Observation, Op};
 
@@ -32,6 +32,11 @@ pub(crate) fn harness_failure(history: &History) -> Option<String> {
 pub(crate) fn faults_incomplete(history: &History) -> Option<String> {
     if let Some(exit) = history.ops().iter().find_map(failed_restart) {
         return Some(describe_failed_restart(&exit));
+    }
+    if let Some(error) = recorded_reason(history, |it: ProducerFailed| it.error) {
+        return Some(format!(
+            "the run was cut short, because the producer reported a fatal error and must be replaced: {error}"
+        ));
     }
     match recorded_reason(history, |it: ScenarioIncomplete| it.reason) {
         Some(reason) => Some(format!("the scenario did not finish: {reason}")),

@@ -42,6 +42,8 @@ mechanisms! {
     MisreportedOffset = "misreported-offset",
     /// The client reported that a record was not appended, although a broker did not reject it.
     MisreportedFailure = "misreported-failure",
+    /// The producer reported a fatal error, although no response that it received justifies one.
+    UnjustifiedFatalError = "unjustified-fatal-error",
 
     /// The client needed new metadata for the partition, but had stopped sending Metadata requests.
     NoMetadataRefresh = "no-metadata-refresh",

@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::excerpt::CitedRequest;
 use self::produce::Records;
-pub use self::stall::{STALLED_CONSUMERS, STALLED_PRODUCER};
+pub use self::stall::{STALLED_CONSUMERS, STALLED_PRODUCER, scenario_stall};
 use self::transactions::Transactions;
 pub use self::transcript::{Api, Fields, Request, Response, Transcript};
 use self::violation::Inference;
@@ -168,8 +168,9 @@ pub fn explain(
     } else if violations.is_empty() && !verdict.counts().contains_key(FENCED_COUNT) {
         violations.extend(stall::find(history));
         // Only a library has a transcript, and only in the log workload does it make the awaited writes.
-        if transcript.is_some() && matches!(verdict, AnyVerdict::Log(_)) {
-            violations.extend(stall::find_producer(history));
+        if let (Some(transcript), AnyVerdict::Log(_)) = (transcript, verdict) {
+            let stall = stall::find_producer(history);
+            violations.extend(stall.or_else(|| stall::find_fatal_error(history, transcript)));
         }
     }
     let explain = |violation| {

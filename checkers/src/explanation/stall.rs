@@ -2,9 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::transcript::Transcript;
 use super::violation::Violation;
 use crate::attribution::{Attribution, Component, Mechanism};
-use crate::history::events::{InstanceExit, InstanceStart, ScenarioIncomplete, Stall, StepDone};
+use crate::history::events::{
+    InstanceExit, InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone,
+};
 use crate::history::member::CONNECT;
 use crate::history::pipeline::CommittedOffsets;
 use crate::history::txn::{EMPTY_TXN, PLANNED_ABORT, TXN};
@@ -14,6 +17,23 @@ use crate::history::{History, Observation, Op, OpType};
 pub const STALLED_CONSUMERS: &str = "stalled-consumers";
 /// The same for the producer of a client library.
 pub const STALLED_PRODUCER: &str = "stalled-producer";
+
+/// The errors after which an idempotent or transactional producer may give up.
+const FATAL_ERRORS: [i16; 13] = [
+    29, // TOPIC_AUTHORIZATION_FAILED
+    30, // GROUP_AUTHORIZATION_FAILED
+    31, // CLUSTER_AUTHORIZATION_FAILED
+    35, // UNSUPPORTED_VERSION
+    43, // UNSUPPORTED_FOR_MESSAGE_FORMAT
+    45, // OUT_OF_ORDER_SEQUENCE_NUMBER
+    46, // DUPLICATE_SEQUENCE_NUMBER
+    47, // INVALID_PRODUCER_EPOCH
+    48, // INVALID_TXN_STATE
+    49, // INVALID_PRODUCER_ID_MAPPING
+    53, // TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+    59, // UNKNOWN_PRODUCER_ID
+    90, // PRODUCER_FENCED
+];
 
 /// Returns the wait for consumers that ended the scenario, if one did.
 pub(super) fn find(history: &History) -> Option<Violation> {
@@ -129,11 +149,34 @@ pub(super) fn find_producer(history: &History) -> Option<Violation> {
     Some(violation(STALLED_PRODUCER, end, message, attribution))
 }
 
+/// Returns a producer's fatal error, if `transcript` proves that no response justifies it.
+pub(super) fn find_fatal_error(history: &History, transcript: &Transcript) -> Option<Violation> {
+    let (op, ProducerFailed { instance, error }) =
+        history.observations::<ProducerFailed>().next()?;
+    let requests = transcript.requests.iter();
+    let mut errors = requests.filter_map(|it| it.received.as_ref()?.error.as_ref());
+    if transcript.has_gaps || errors.any(|(code, _)| FATAL_ERRORS.contains(code)) {
+        return None;
+    }
+    let message = format!("Producer instance \"{instance}\" gave up: {error}.");
+    let mechanism = Mechanism::UnjustifiedFatalError;
+    let attribution = Component::Client
+        .because(mechanism.description())
+        .through(Some(mechanism));
+    Some(violation(STALLED_PRODUCER, op, message, attribution))
+}
+
+/// Returns the end of the scenario and what had stalled, unless a producer's fatal error came first.
+pub fn scenario_stall(history: &History) -> Option<(&Op, Stall)> {
+    let ops = history.ops().iter();
+    ops.take_while(|op| !ProducerFailed::is(op))
+        .find_map(|op| Some((op, ScenarioIncomplete::from_op(op)?.stall?)))
+}
+
 /// Returns the end of the scenario and its reason, if `stall` ended it.
 fn ended_by(history: &History, stall: Stall) -> Option<(&Op, String)> {
-    let mut ends = history.observations::<ScenarioIncomplete>();
-    let (op, end) = ends.find(|(_, it)| it.stall == Some(stall))?;
-    Some((op, end.reason))
+    let (op, _) = scenario_stall(history).filter(|(_, it)| *it == stall)?;
+    Some((op, ScenarioIncomplete::from_op(op)?.reason))
 }
 
 /// Returns a violation whose only event is the `end` of the scenario.

@@ -4,7 +4,9 @@ use serde_json::json;
 
 use super::*;
 use crate::attribution::Component::{Broker, Client, Unknown};
-use crate::history::events::{InstanceStart, ScenarioIncomplete, Stall, StepDone, StepOutcome};
+use crate::history::events::{
+    InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone, StepOutcome,
+};
 use crate::history::member::{
     COMMIT, CONNECT, CommitMode, GroupSettings, RebalanceProtocol, commit_value,
 };
@@ -723,6 +725,31 @@ fn planned_aborts_do_not_hide_a_stall() {
     assert!(is_stall_after_aborts(&[KEY], &["error", PLANNED_ABORT], 0));
     // Another partition is never delivered.
     assert!(is_stall_after_aborts(&[KEY, "log-1"], &[PLANNED_ABORT], 0));
+}
+
+#[test]
+fn a_fatal_error_is_a_finding_only_if_no_response_justifies_it() {
+    const OUT_OF_ORDER_SEQUENCE_NUMBER: i16 = 45;
+    let unjustified = Some((Client, Some(Mechanism::UnjustifiedFatalError)));
+    for (code, has_gaps, expected) in [
+        (TIMED_OUT, false, unjustified),
+        (TIMED_OUT, true, None),
+        (OUT_OF_ORDER_SEQUENCE_NUMBER, false, None),
+    ] {
+        let mut run = Run::default();
+        run.transcript.has_gaps = has_gaps;
+        run.produce(1, 4, Some(code)).observe(&ProducerFailed {
+            instance: CLIENT.to_owned(),
+            error: "broken".to_owned(),
+        });
+        let history = run.time_out(Stall::Producer).history();
+        let found = stall::find_fatal_error(&history, &run.transcript);
+        let found = found.map(|it| (it.attribution.component, it.attribution.mechanism));
+        assert_eq!(found, expected, "{code}");
+        assert!(scenario_stall(&history).is_none());
+        let reason = crate::run_status::faults_incomplete(&history).unwrap();
+        assert!(reason.ends_with("must be replaced: broken"), "{reason}");
+    }
 }
 
 #[test]

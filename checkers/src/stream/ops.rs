@@ -3,8 +3,8 @@
 use super::event::{Event, EventKind, FetchResponse};
 use super::{LogStream, NO_PARTITION, Pass, client_number};
 use crate::history::events::{
-    FaultEvent, FaultPhase, HarnessFailed, InstanceExit, MissingFeature, ScenarioIncomplete,
-    Settled, Stopped, TopicChange, TopicDeleted, TopicWrite,
+    FaultEvent, FaultPhase, HarnessFailed, InstanceExit, MissingFeature, ProducerFailed,
+    ScenarioIncomplete, Settled, Stopped, TopicChange, TopicDeleted, TopicWrite,
 };
 use crate::history::{Observation, Op, OpType, Process};
 use crate::run_status::failed_restart;
@@ -144,6 +144,9 @@ impl LogStream {
         }
         if InstanceExit::from_op(op).is_some_and(|it| it.is_crash()) {
             self.require_full_check("a client that crashed");
+        }
+        if ProducerFailed::is(op) {
+            self.require_full_check("a producer that reported a fatal error");
         }
         if TopicWrite::is(op) {
             self.require_full_check("topics that change");

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::explanation::scenario_stall;
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::events::{
-    AfterExit, NodeExit, Phase, ScenarioIncomplete, Stall, StepDone, StepOutcome,
+    AfterExit, NodeExit, Phase, Stall, StepDone, StepOutcome,
 };
 use plimsoll_checkers::{FaultWindow, Latency, quantile};
 use plimsoll_nemesis::faults::FaultKind;
@@ -53,9 +54,7 @@ impl ScenarioMeasures {
                 .observations::<StepDone>()
                 .filter_map(|(op, it)| Some((it.step.parse().ok()?, (op.time, op.index))))
                 .collect(),
-            stall: history
-                .observations::<ScenarioIncomplete>()
-                .find_map(|(_, it)| it.stall),
+            stall: scenario_stall(history).map(|(_, it)| it),
         }
     }
 

@@ -1,6 +1,7 @@
 """An `exec:` producer that acknowledges records without sending them.
 
-An optional argument makes it exit after that many records. A second one makes it abort instead.
+An optional argument makes it exit after that many records. A second one, `abort` or `fatal`,
+makes it abort or report fatal errors instead.
 """
 
 import json
@@ -16,12 +17,15 @@ print(json.dumps({"ready": "fake acknowledgments"}), flush=True)
 remaining = int(sys.argv[1]) if len(sys.argv) > 1 else -1
 offsets = {}
 for line in sys.stdin:
+    record = json.loads(line)
     if remaining == 0:
+        if sys.argv[2:] == ["fatal"]:
+            print(json.dumps({"id": record["id"], "error": "out of luck", "kind": "fatal"}), flush=True)
+            continue
         if len(sys.argv) > 2:
             os.abort()
         sys.exit("record limit reached")
     remaining -= 1
-    record = json.loads(line)
     partition = record["partition"]
     offset = offsets.get(partition, 0)
     offsets[partition] = offset + 1

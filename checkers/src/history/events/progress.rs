@@ -133,6 +133,15 @@ pub struct FaultPlan {
     pub fault: Json,
 }
 
+/// A producer's library reported a fatal error, after which it cannot send. This ends the run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProducerFailed {
+    /// The name of its process.
+    pub instance: String,
+    /// The library's error.
+    pub error: String,
+}
+
 /// The run was interrupted before its time limit.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stopped {}

@@ -2,7 +2,7 @@
 //! and simulated runs.
 
 use plimsoll_checkers::history::Op;
-use plimsoll_checkers::history::events::{NodeExit, StepOutcome};
+use plimsoll_checkers::history::events::{NodeExit, ProducerFailed, StepOutcome};
 use plimsoll_nemesis::faults::ClusterView;
 use plimsoll_nemesis::inject::{HealReport, VerifiedFault};
 use plimsoll_nemesis::schedule::PlannedFault;
@@ -135,6 +135,8 @@ pub enum Event {
     NodeExit(NodeExit),
     /// A client instance has started or exited.
     Instance(InstanceEvent),
+    /// A producer's library has reported a fatal error.
+    ProducerFailed(ProducerFailed),
     /// The consumer group under test has been polled.
     Group(GroupReport),
     /// The next step of a scenario that arrives while it runs.

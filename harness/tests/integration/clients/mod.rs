@@ -145,6 +145,21 @@ fn a_producer_that_aborts_is_a_finding() {
 }
 
 #[test]
+#[ignore = "requires Python"]
+fn a_fatal_error_ends_the_run_without_waiting_for_writes() {
+    let dir = tempfile::tempdir().unwrap();
+    let client = format!("{} 0 fatal", fake_ack_client());
+    let options = "--set isolation=none --set churn=topics --faults none --time-limit 60 --seed 1";
+    let start = std::time::Instant::now();
+    let output = run(dir.path(), &client, options);
+    assert_exit_code(&output, 2);
+    let reason = stdout_json(&output)["reason"].to_string();
+    assert!(reason.contains("must be replaced: out of luck"), "{reason}");
+    assert!(!reason.contains("could not write to"), "{reason}");
+    assert!(start.elapsed().as_secs() < 40, "{:?}", start.elapsed());
+}
+
+#[test]
 fn client_protocol_error_is_a_harness_failure() {
     for (client, reason) in [
         ("exec:/no/such/producer", "could not be started"),

@@ -186,6 +186,8 @@ impl Symptoms {
                 }
                 stalls
             }
+            // A fatal error ends the run before any wait times out.
+            (RunStatus::Unknown, None) if has(STALLED_PRODUCER) => observed.collect(),
             _ => Vec::new(),
         };
         signatures.sort_by_cached_key(|(it, _)| {
@@ -339,6 +341,23 @@ mod tests {
             ..Symptoms::from_simulation(&options, Vec::new(), vec![stall])
         };
         let expected = "stalled-producer.log.unclassified.sarama";
+        assert_eq!(names(&symptoms, &record), [expected]);
+    }
+
+    #[test]
+    fn a_fatal_error_is_a_finding_only_if_the_checker_explains_it() {
+        let options = "client=sarama".parse::<Overrides>().unwrap().options();
+        let record = Record {
+            status: RunStatus::Unknown,
+            workload: "log".into(),
+            ..Record::default()
+        };
+        let mut symptoms = Symptoms::from_simulation(&options, Vec::new(), Vec::new());
+        assert!(names(&symptoms, &record).is_empty());
+        let mechanism = Some(Mechanism::UnjustifiedFatalError);
+        let fatal = violation(STALLED_PRODUCER, Component::Client, mechanism);
+        symptoms.violations.push(fatal);
+        let expected = "stalled-producer.log.unjustified-fatal-error.sarama";
         assert_eq!(names(&symptoms, &record), [expected]);
     }
 

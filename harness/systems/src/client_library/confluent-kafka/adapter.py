@@ -82,6 +82,7 @@ class Adapter:
     def create_producer(self, config):
         self.block_s = int(config.pop("max.block.ms", 60000)) / 1000
         self.producer = Producer(config)
+        self.poll_error, self.poll_failed = None, threading.Event()
         self.settings = {name: config.get(name, default) for name, default in DEFAULTS.items()}
         if "transactional.id" in config:
             self.settings["enable.idempotence"] = "true"
@@ -118,6 +119,8 @@ class Adapter:
             except (KafkaException, SystemError) as error:
                 # After a fatal error, the remaining records still get their reports.
                 print(error, file=sys.stderr)
+                self.poll_error = self.poll_error or str(error.__cause__ or error)
+                self.poll_failed.set()
 
     def send(self, request):
         def report(error, message):
@@ -131,6 +134,13 @@ class Adapter:
                                   on_delivery=report, headers=headers or None)
         except BufferError:
             raise KafkaException(KafkaError(KafkaError._QUEUE_FULL)) from None
+        except KafkaException as error:
+            if error.args[0].code() != KafkaError._FATAL:
+                raise
+            # Only a poll says what the fatal error is. Wait for that once.
+            self.poll_failed.wait(1)
+            self.poll_failed.set()
+            raise KafkaException(KafkaError(KafkaError._FATAL, self.poll_error or error.args[0].str())) from None
         return PENDING
 
     def subscribe(self, request):

@@ -7,7 +7,7 @@ use plimsoll_engine::ClientError;
 use plimsoll_engine::system::excerpt;
 use serde::{Deserialize, Serialize};
 
-use super::NewRecord;
+use super::{ErrorKind, NewRecord};
 use crate::clients::Response;
 
 /// A request to send one record.
@@ -34,6 +34,8 @@ pub enum ProducerMessage {
         id: u64,
         /// The result of the send.
         result: Result<Response, ClientError>,
+        /// The error, if the producer cannot send after it.
+        fatal_error: Option<String>,
     },
 }
 
@@ -50,6 +52,8 @@ struct Line {
     /// Whether the library is certain that nothing was appended.
     #[serde(default)]
     certain: bool,
+    #[serde(default)]
+    kind: ErrorKind,
 }
 
 #[derive(Deserialize)]
@@ -71,6 +75,8 @@ pub fn parse_line(line: &str, one_attempt: bool) -> Result<ProducerMessage, Stri
         return Ok(ProducerMessage::Ready { supports });
     }
     let code = read.code.filter(|_| one_attempt);
+    let is_fatal = read.kind == ErrorKind::Fatal;
+    let fatal_error = read.error.as_deref().filter(|_| is_fatal).map(excerpt);
     let (id, result) = match (read.id, read.ok, read.error) {
         (Some(id), Some(Delivered { offset }), None) => (id, Ok(delivered(offset))),
         (Some(id), None, Some(error)) => (id, failed(error, code, read.certain)),
@@ -78,7 +84,11 @@ pub fn parse_line(line: &str, one_attempt: bool) -> Result<ProducerMessage, Stri
             return Err("expected \"ready\", or \"id\" with either \"ok\" or \"error\"".to_owned());
         }
     };
-    Ok(ProducerMessage::DeliveryReport { id, result })
+    Ok(ProducerMessage::DeliveryReport {
+        id,
+        result,
+        fatal_error,
+    })
 }
 
 /// Converts a successful delivery. It may lack an offset with `acks=0` or after deduplication.
@@ -105,7 +115,7 @@ mod tests {
 
     fn result(line: &str, one_attempt: bool) -> Result<Response, ClientError> {
         match parse_line(line, one_attempt).expect(line) {
-            ProducerMessage::DeliveryReport { id: 7, result } => result,
+            ProducerMessage::DeliveryReport { id: 7, result, .. } => result,
             other => panic!("{line}: {other:?}"),
         }
     }

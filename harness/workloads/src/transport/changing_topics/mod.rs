@@ -90,7 +90,7 @@ impl ChangingTopics {
         let (first_life, second_life) = tokio::join!(first.run(1), second.run(2));
         let lives = [(&first, first_life), (&second, second_life)];
         let has_stall = (lives.iter().filter_map(|it| it.1)).any(|it| it.probe == Some(false));
-        if has_stall {
+        if has_stall && writer.can_send() {
             control.probe().await;
         }
         for (topic, life) in lives {
@@ -211,7 +211,10 @@ impl Topic<'_> {
             life = self.begin(1).await;
         }
         let (life, mut is_acked) = (life?, false);
-        while !is_acked && self.writer.now_ns() < life.from_ns + FOLLOW_LIMIT_NS {
+        while !is_acked
+            && self.writer.can_send()
+            && self.writer.now_ns() < life.from_ns + FOLLOW_LIMIT_NS
+        {
             is_acked = self.writer.send(self.admin.name(), [0]).await;
             sleep(PAUSE).await;
         }

@@ -26,6 +26,7 @@ pub(super) struct Writer {
     ops: Sender<Op>,
     start: Instant,
     next_value: Cell<i64>,
+    can_send: Cell<bool>,
 }
 
 impl Writer {
@@ -36,6 +37,7 @@ impl Writer {
             ops,
             start: Instant::now(),
             next_value: Cell::new(FIRST_VALUE),
+            can_send: Cell::new(true),
         }
     }
 
@@ -43,12 +45,21 @@ impl Writer {
         u64::try_from(self.start.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 
+    /// Returns false once a send has shown that the producer crashed or reported a fatal error.
+    pub fn can_send(&self) -> bool {
+        self.can_send.get()
+    }
+
     /// Sends one record to each of `partitions` at once. Returns whether any was acknowledged.
     pub async fn send(&self, topic: &str, partitions: impl IntoIterator<Item = i32>) -> bool {
         let open = Vec::from_iter(partitions.into_iter().map(|it| self.begin(topic, it)));
         let (deadline, mut is_acked) = (Instant::now() + REPORT_LIMIT, false);
         for (write, report) in open {
-            if let Ok(Ok(result)) = timeout_at(deadline, report).await {
+            let report = timeout_at(deadline, report).await;
+            if matches!(report, Ok(Err(_))) {
+                self.can_send.set(false);
+            }
+            if let Ok(Ok(result)) = report {
                 let (outcome, error) = classify(result);
                 is_acked |= outcome == Outcome::Ok;
                 self.record(&TopicWrite {

@@ -1,8 +1,9 @@
 //! Manages producer processes, one per client network namespace.
 //!
-//! Each process has one instance of the client library and many sends in flight. If it crashes, its
-//! exit is recorded and the run stops early. If it exits otherwise, violates the protocol or never
-//! reports a record, the run ends as a harness failure. Either way, its open sends are indeterminate.
+//! Each process has one instance of the client library and many sends in flight. If it crashes or
+//! reports a fatal error, that is recorded and the run stops early. If it exits otherwise, violates the
+//! protocol or never reports a record, the run ends as a harness failure. Either way, its open sends
+//! are indeterminate.
 
 mod child;
 mod log;

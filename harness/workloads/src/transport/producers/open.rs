@@ -18,7 +18,7 @@ type Reply = oneshot::Sender<Result<Response, ClientError>>;
 pub(in crate::transport) enum Order {
     /// The session gets the delivery report.
     Client(ClientId, Produce),
-    /// The caller gets it, and decides how long to wait.
+    /// The caller gets it, and decides how long to wait. The channel closes if the producer is gone.
     Direct(NewRecord, Reply),
 }
 
@@ -29,6 +29,8 @@ pub(super) struct OpenSends {
     direct: BTreeMap<u64, Reply>,
     last_id: u64,
     cancel_after_ms: Option<u64>,
+    /// The reported error after which the producer cannot send.
+    pub fatal_error: Option<String>,
 }
 
 impl OpenSends {
@@ -66,23 +68,28 @@ impl OpenSends {
         })?;
         match message {
             ProducerMessage::Ready { .. } => Err("printed a second ready line".to_owned()),
-            ProducerMessage::DeliveryReport { id, result } => match self.sends.remove(&id) {
-                Some((client, _)) => Ok(Some(Event::reply(client, result))),
-                None => {
-                    let unknown = || format!("reported record {id}, which is not open");
-                    let _ = self.direct.remove(&id).ok_or_else(unknown)?.send(result);
-                    Ok(None)
+            ProducerMessage::DeliveryReport {
+                id,
+                result,
+                fatal_error,
+            } => {
+                self.fatal_error = fatal_error;
+                match self.sends.remove(&id) {
+                    Some((client, _)) => Ok(Some(Event::reply(client, result))),
+                    None => {
+                        let unknown = || format!("reported record {id}, which is not open");
+                        let _ = self.direct.remove(&id).ok_or_else(unknown)?.send(result);
+                        Ok(None)
+                    }
                 }
-            },
+            }
         }
     }
 
     /// Ends every send as indeterminate, and returns the events for the session.
     pub fn abandon(&mut self, reason: &str) -> Vec<Event> {
         let unknown = || Err::<Response, _>(ClientError::Indeterminate(reason.to_owned()));
-        for reply in std::mem::take(&mut self.direct).into_values() {
-            let _ = reply.send(unknown());
-        }
+        self.direct.clear();
         let sends = std::mem::take(&mut self.sends).into_values();
         sends
             .map(|(client, _)| Event::reply(client, unknown()))
@@ -145,6 +152,17 @@ mod tests {
             }]
         ));
         assert!(open.abandon("crashed").is_empty());
+    }
+
+    #[test]
+    fn only_an_error_of_kind_fatal_ends_the_producer() {
+        for (kind, expected) in [("fatal", Some("E")), ("other", None)] {
+            let mut open = OpenSends::default();
+            open.add(send(4, 17));
+            let line = format!(r#"{{"id":1,"error":"E","kind":"{kind}"}}"#);
+            assert!(matches!(open.on_line(&line, false), Ok(Some(_))));
+            assert_eq!(open.fatal_error.as_deref(), expected);
+        }
     }
 
     #[test]

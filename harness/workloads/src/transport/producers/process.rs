@@ -3,7 +3,7 @@
 use std::os::unix::process::ExitStatusExt;
 use std::time::Duration;
 
-use plimsoll_checkers::history::events::InstanceExit;
+use plimsoll_checkers::history::events::{InstanceExit, ProducerFailed};
 use plimsoll_engine::runner::real::{Message, Messages};
 use plimsoll_engine::session::{Event, InstanceEvent};
 use plimsoll_engine::system::{excerpt, log_tail};
@@ -76,9 +76,11 @@ impl Process {
         let ended = self.exchange(&mut queue, &mut open, &messages).await;
         if let Err(what) = ended {
             match self.crash() {
-                Some(crash) => report_crash(crash, queue, open, &messages).await,
+                Some(crash) => stop_run(crash, queue, open, &messages).await,
                 None => drop(messages.send(Message::Failed(self.fail(&what)))),
             }
+        } else if let Some(error) = open.fatal_error.take() {
+            stop_run(self.give_up(&error), queue, open, &messages).await;
         }
         drop(self.stdin);
         let _ = timeout(EXIT_TIMEOUT, self.child.process.wait()).await;
@@ -111,6 +113,9 @@ impl Process {
                         if let Some(reply) = open.on_line(&line, self.plan.one_attempt)? {
                             let _ = messages.send(Message::Event(reply));
                         }
+                        if open.fatal_error.is_some() {
+                            return Ok(());
+                        }
                     }
                     None => {
                         let exit = exit_description(&mut self.child.process).await;
@@ -123,7 +128,7 @@ impl Process {
     }
 
     /// Returns the exit of the process if it has crashed.
-    fn crash(&mut self) -> Option<InstanceExit> {
+    fn crash(&mut self) -> Option<Event> {
         let status = self.child.process.try_wait().ok()??;
         self.child.stderr.drain();
         self.child.log.redact_file();
@@ -138,14 +143,34 @@ impl Process {
             shutdown_ms: None,
             log_bytes: log.map(|it| it.len()),
         };
-        exit.is_crash().then_some(exit)
+        exit.is_crash().then(|| {
+            Event::Instance(InstanceEvent {
+                instance: exit.instance.clone(),
+                is_spare: false,
+                incarnation: exit.incarnation,
+                exit: Some(exit),
+            })
+        })
+    }
+
+    /// Kills the process after a fatal error, so that it writes nothing during the final read.
+    fn give_up(&mut self, error: &str) -> Event {
+        self.kill();
+        Event::ProducerFailed(ProducerFailed {
+            instance: self.name.clone(),
+            error: self.child.log.redact(error),
+        })
+    }
+
+    fn kill(&mut self) {
+        let _ = self.child.process.start_kill();
+        self.child.stderr.drain();
+        self.child.log.redact_file();
     }
 
     /// Kills the process and describes its failure.
     fn fail(&mut self, what: &str) -> String {
-        let _ = self.child.process.start_kill();
-        self.child.stderr.drain();
-        self.child.log.redact_file();
+        self.kill();
         let what = self.child.log.redact(what);
         let tail = log_tail(&self.child.log.path);
         let stderr = match tail.is_empty() {
@@ -159,23 +184,14 @@ impl Process {
     }
 }
 
-/// Records a crash and stops the run, which still reads the log. Until then, every send is indeterminate.
-async fn report_crash(
-    exit: InstanceExit,
-    mut queue: SendQueue,
-    mut open: OpenSends,
-    messages: &Messages,
-) {
+/// Records why the producer is gone and stops the run, which still reads the log. Until then, every
+/// send is indeterminate.
+async fn stop_run(cause: Event, mut queue: SendQueue, mut open: OpenSends, messages: &Messages) {
     let send = |event| drop(messages.send(Message::Event(event)));
-    send(Event::Instance(InstanceEvent {
-        instance: exit.instance.clone(),
-        is_spare: false,
-        incarnation: exit.incarnation,
-        exit: Some(exit),
-    }));
+    send(cause);
     send(Event::Stop);
     loop {
-        for reply in open.abandon("the producer process crashed") {
+        for reply in open.abandon("the producer crashed or reported a fatal error") {
             send(reply);
         }
         let Some(order) = queue.recv().await else {
