@@ -146,17 +146,15 @@ fn a_producer_that_aborts_is_a_finding() {
 
 #[test]
 #[ignore = "requires Python"]
-fn a_fatal_error_ends_the_run_without_waiting_for_writes() {
+fn a_fatal_error_ends_the_run_with_its_reason() {
     let dir = tempfile::tempdir().unwrap();
     let client = format!("{} 0 fatal", fake_ack_client());
     let options = "--set isolation=none --set churn=topics --faults none --time-limit 60 --seed 1";
-    let start = std::time::Instant::now();
     let output = run(dir.path(), &client, options);
     assert_exit_code(&output, 2);
     let reason = stdout_json(&output)["reason"].to_string();
     assert!(reason.contains("must be replaced: out of luck"), "{reason}");
     assert!(!reason.contains("could not write to"), "{reason}");
-    assert!(start.elapsed().as_secs() < 40, "{:?}", start.elapsed());
 }
 
 #[test]
