@@ -94,8 +94,8 @@ impl<'a> Search<'a> {
         ))
     }
 
-    /// A library's soak has as many jobs as the built-in broker allows, which is twice as many as the
-    /// machine carries Kafka clusters. Triage counts too, because it replays findings on Kafka.
+    /// A library's soak has more jobs than the machine carries Kafka clusters beside that library, so
+    /// only half of them may start one. Triage counts too, because it replays findings on Kafka.
     fn has_room_for_kafka(&self) -> bool {
         let clusters = self.runs_on_kafka.len() + self.running_stages.len();
         clusters < self.dir.manifest.jobs.div_ceil(2)

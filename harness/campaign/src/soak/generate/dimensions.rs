@@ -343,7 +343,12 @@ pub fn draw(
     let is_about_kafka = subject.is_apache_kafka() && !subject.names_client();
     let background = BACKGROUND_WORK.iter().filter(|_| is_about_kafka);
     let all = DIMENSIONS.iter().chain(background);
-    for dimension in all.filter(|it| may_expire || !it.expires) {
+    // While Kafka is busy, its dimensions wait for a later run. The built-in broker would end an
+    // idempotent producer's run on a recreated topic, because it is stricter about sequence numbers.
+    let is_kafka_busy = !subject.may_move_to_kafka && !subject.is_apache_kafka();
+    let is_allowed =
+        |it: &&Dimension| (may_expire || !it.expires) && !(is_kafka_busy && it.prefers_kafka);
+    for dimension in all.filter(is_allowed) {
         let applies = subject.resolve(&settings).is_some_and(dimension.applies);
         if !applies || !rng.random_bool(dimension.share) {
             continue;

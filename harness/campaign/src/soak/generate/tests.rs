@@ -707,9 +707,10 @@ fn a_theme_is_unsupported_only_if_it_concerns_the_subject_and_cannot_run() {
 fn a_light_plan_never_starts_kafka_and_the_next_plan_may() {
     let mut generator = Generator::new(&"client=sarama".parse().unwrap(), Shard::WHOLE).unwrap();
     let (mut experience, mut rng) = (Experience::default(), ChaCha8Rng::seed_from_u64(1));
-    for _ in 0..20 {
+    for _ in 0..40 {
         let plan = generator.light_plan(&experience, &mut rng).unwrap();
         experience.count_run(&plan.theme, []);
+        assert!(!plan.needs().iter().any(|it| it == "churn=topics"));
         assert!(!plan.settings.contains(Key::System), "{}", plan.theme);
     }
     // Transactions are now furthest behind their share.
