@@ -107,6 +107,7 @@ impl<'a> Analysis<'a> {
             .unwrap_or("The broker's own response to the client acknowledged the record.");
         match inference.component {
             Some(component) => component.because(evidence),
+            None if inference.evidence.is_some() => Component::Unknown.because(evidence),
             None => violation.attribution,
         }
         .through(mechanism)

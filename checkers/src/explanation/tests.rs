@@ -339,6 +339,7 @@ fn a_late_commit_explains_a_missing_record_only_if_the_producer_gave_up_before_i
         let history = run.history();
         let found = Analysis::new(&history, &run.transcript).attribute(run.cite(torn));
         assert_eq!(found.mechanism == Some(Mechanism::LateEndTxn), is_late);
+        assert_eq!(found.evidence.contains("never asked to commit"), is_late);
     }
 }
 

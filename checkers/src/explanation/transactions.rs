@@ -15,6 +15,8 @@ const TRANSACTIONAL: [Api; 6] = [
     Api::EndTxn,
 ];
 
+const EARLY_COMMIT: &str = "No broker acknowledged the record, and the producer never asked to commit this transaction. Its earlier commit request may have committed the other records.";
+
 /// Requests with their positions in the transcript.
 type Requests<'a> = Vec<(usize, &'a Request)>;
 
@@ -61,7 +63,10 @@ impl<'a> Transactions<'a> {
             _ => None,
         };
         let requests = span.abandoned.iter().chain(&span.own).map(|it| it.0);
-        (conclusion.is_some() || !is_missing).then(|| Inference::new(conclusion, requests))
+        (conclusion.is_some() || !is_missing).then(|| Inference {
+            evidence: is_missing.then_some(EARLY_COMMIT),
+            ..Inference::new(conclusion, requests)
+        })
     }
 
     /// Returns how far the blocked transaction that `invocation` began has come.

@@ -74,7 +74,7 @@ pub(super) struct Inference {
     /// The responsible component, if the requests single one out.
     pub component: Option<Component>,
     pub mechanism: Option<Mechanism>,
-    /// Why the component is responsible, unless the mechanism says so.
+    /// What the requests show beyond the mechanism. It replaces the evidence from the history.
     pub evidence: Option<&'static str>,
     /// The positions of the requests that took part.
     pub requests: Vec<usize>,

@@ -120,7 +120,7 @@ impl<'h> Transactions<'h> {
             None => (
                 self.find(txn, RecordState::Absent)?,
                 "is missing from",
-                "The record is not in the log. The client did not send it, or the broker lost it.",
+                "The record is not in the log. The client did not send it, or the broker rejected or lost it.",
             ),
         };
         let message = format!("{prefix} record {} {state} {}.", record.value, record.key);
