@@ -28,8 +28,8 @@ use super::timers::TimerKind;
 use super::{MS, Out, record};
 
 const CHECK_INTERVAL_MS: u64 = 20;
-/// How long the first step waits for leaders to be observed. Leaderless stores never have one.
-const FIRST_OBSERVATION_MS_MAX: u64 = 5_000;
+/// How long the first step and `assign` wait for leaders to be observed. Leaderless stores never have one.
+const LEADER_OBSERVATION_MS_MAX: u64 = 5_000;
 /// Added to the default timeout for controller elections and replica catch-up.
 const TIMEOUT_MARGIN_MS: u64 = 60_000;
 /// The same for an optional step.
@@ -111,7 +111,7 @@ impl ScriptRunner {
         if self.before_fault.is_none() {
             let view = context.cluster.view();
             let has_leaders = view.partitions.values().all(|it| it.leader.is_some());
-            if !has_leaders && faults.elapsed_ms(context) < FIRST_OBSERVATION_MS_MAX {
+            if !has_leaders && faults.elapsed_ms(context) < LEADER_OBSERVATION_MS_MAX {
                 return context.set_timer_in(TimerKind::Fault, CHECK_INTERVAL_MS * MS);
             }
             self.default_partition = view.harder_partition().cloned();
@@ -226,7 +226,12 @@ impl ScriptRunner {
                 context.cluster.is_idle = matches!(progress, Progress::CheckAgainInMs(_));
                 return Ok(progress);
             }
-            Action::Assign(roles) => self.assign(roles, context)?,
+            Action::Assign(roles) => match self.assign(roles, context) {
+                Err(_) if self.awaits_leaders(context) => {
+                    return Ok(Progress::CheckAgainInMs(CHECK_INTERVAL_MS));
+                }
+                outcome => outcome?,
+            },
             Action::ForEach(group, body) => self.unroll(&step.number, *group, body, context),
             Action::ForEachDependency(body) => {
                 let steps = std::iter::repeat_n(body, self.dependencies).flatten();
@@ -418,6 +423,14 @@ impl ScriptRunner {
         }
         self.roles.extend(assigned.clone());
         Ok(StepOutcome::Assigned { assign: assigned })
+    }
+
+    /// Returns whether a leader may yet be observed. A pause of the harness makes all polls time
+    /// out, which hides the leaders until the next poll.
+    fn awaits_leaders(&mut self, context: &FaultContext<'_>) -> bool {
+        let view = context.cluster.view();
+        let lacks_leader = view.partitions.values().any(|it| it.leader.is_none());
+        lacks_leader && self.step_elapsed_ms(context) < LEADER_OBSERVATION_MS_MAX
     }
 
     fn unroll(

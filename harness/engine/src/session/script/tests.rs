@@ -1,4 +1,6 @@
 use super::*;
+use crate::session::config::NodeInfo;
+use crate::session::messages::{NodeReport, ReplicaReport};
 use crate::session::{Cluster, Stats};
 
 /// Waits for consumers that reach partition `n` after `reached_s[n]` seconds. Returns the second at
@@ -95,6 +97,48 @@ fn a_flush_stops_the_workload_until_its_sends_end_or_it_times_out() {
             assert_eq!(cluster.is_idle, is_idle);
         }
         assert_eq!(runner.stall.is_some(), is_unrecovered);
+    }
+}
+
+#[test]
+fn an_assignment_outlasts_a_failed_poll_but_not_a_lasting_outage() {
+    let leader = TargetSelector::new(TargetRole::Leader, 0);
+    let step = Step {
+        number: String::new(),
+        action: Action::Assign([("A".to_owned(), leader)].into()),
+    };
+    let node = NodeInfo {
+        name: "n1".to_owned(),
+        id: 1,
+        is_broker: true,
+        ..NodeInfo::default()
+    };
+    let report = NodeReport {
+        node_id: 1,
+        partitions: vec![ReplicaReport {
+            topic: "t".into(),
+            leader: 1,
+            ..ReplicaReport::default()
+        }],
+        ..NodeReport::default()
+    };
+    for (next_poll, expected) in [(Some(report), Some("n1")), (None, None)] {
+        let mut runner = ScriptRunner::default();
+        let mut cluster = Cluster::new("t", 1, vec![node.clone()]);
+        for (now_ns, poll) in [(0, None), (LEADER_OBSERVATION_MS_MAX * MS, next_poll)] {
+            cluster.observe(0, poll, now_ns);
+            let mut context = FaultContext {
+                now_ns,
+                timers: &mut Default::default(),
+                cluster: &mut cluster,
+                stats: &mut Stats::default(),
+            };
+            let mut faults = ActiveFaults::default();
+            let progress = runner.run(&step, &mut faults, &mut context, &mut Vec::new());
+            let is_waiting = matches!(progress, Ok(Progress::CheckAgainInMs(_)));
+            assert_eq!(is_waiting, now_ns == 0);
+        }
+        assert_eq!(runner.roles.get("A").map(String::as_str), expected);
     }
 }
 
