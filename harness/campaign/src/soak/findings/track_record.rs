@@ -167,6 +167,13 @@ static BUGS: &[KnownBug] = &[
         ..library(Java)
     },
     KnownBug {
+        name: "The Java client's second epoch bump for an expired batch",
+        versions: ([3, 2, 1], [3, 5, 2]),
+        anomalies: &["duplicate"],
+        mechanisms: &[NewEpoch],
+        ..library(Java)
+    },
+    KnownBug {
         name: "KAFKA-14196",
         link: "https://issues.apache.org/jira/browse/KAFKA-14196",
         versions: ([3, 2, 1], [3, 2, 1]),
@@ -391,6 +398,23 @@ mod tests {
             ];
             let bug = KnownBug::recognize(&signature, &tested);
             assert_eq!(bug.map(|it| it.name), expected);
+        }
+    }
+
+    #[test]
+    fn a_java_duplicate_in_a_new_epoch_is_known_only_before_its_fix() {
+        let signature = Signature {
+            anomaly: "duplicate".to_owned(),
+            workload: "log".to_owned(),
+            mechanism: Some(NewEpoch),
+            component: Component::Client,
+            library: None,
+            damage: None,
+        };
+        for (version, is_known) in [("3.5.2", true), ("3.6.0", false)] {
+            let tested = [(Software::Client(Java), version.to_owned())];
+            let bug = KnownBug::recognize(&signature, &tested);
+            assert_eq!(bug.is_some(), is_known);
         }
     }
 
