@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::explanation::Explanation;
 use plimsoll_checkers::{StoredVerdict, Validity};
+use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_run::{ClientFacts, Finished};
 use plimsoll_spec::options::{Options, Overrides};
 use serde::{Deserialize, Serialize};
 
 use super::client_log::{ClientLogs, LogLine};
+use super::plan::{read_steps, write_steps};
 
 const SENTENCES_MAX: usize = 8;
 
@@ -93,13 +95,14 @@ impl Evidence {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Triage {
     pub signature: String,
-    /// The smallest scenario that hit, in the form of its file.
-    pub steps: Vec<toml::Table>,
+    /// The smallest scenario that hit.
+    #[serde(serialize_with = "write_steps", deserialize_with = "read_steps")]
+    pub steps: Vec<Step>,
     pub settings: Overrides,
     /// A seed with which it hit.
     pub seed: u64,
     pub original_steps: usize,
-    /// Further runs of that scenario, and those that hit.
+    /// Its conclusive runs after the one that made the finding, and those that hit.
     pub trials: u64,
     pub hits: u64,
     /// Empty unless a client library may be at fault.

@@ -21,11 +21,11 @@ pub struct Episode {
     pub steps: Vec<Step>,
 }
 
-fn write_steps<S: Serializer>(steps: &[Step], serializer: S) -> Result<S::Ok, S::Error> {
+pub fn write_steps<S: Serializer>(steps: &[Step], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(steps.iter().map(step_table))
 }
 
-fn read_steps<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Step>, D::Error> {
+pub fn read_steps<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Step>, D::Error> {
     let table = |step| match step {
         // Older soaks stored the text between the braces.
         toml::Value::String(fields) => format!("{{ {fields} }}").parse::<toml::Value>()?.try_into(),

@@ -407,6 +407,19 @@ pub(super) mod tests {
     }
 
     #[test]
+    fn a_triage_stores_its_steps_as_in_a_scenario_file() {
+        let text = "title = 't'\nsteps = [{inject='kill'}, {heal='all'}]";
+        let scenario = plimsoll_spec::scenario::Scenario::parse("t", text).unwrap();
+        let triage = Triage {
+            steps: scenario.steps,
+            ..Triage::default()
+        };
+        let json = serde_json::to_value(&triage).unwrap();
+        assert_eq!(json["steps"][1]["heal"], "all");
+        assert_eq!(serde_json::from_value::<Triage>(json).unwrap(), triage);
+    }
+
+    #[test]
     fn a_record_round_trips_through_json() {
         let record = passed(3, "a");
         let line = serde_json::to_string(&record).expect("serializable");

@@ -7,7 +7,7 @@
 use plimsoll_nemesis::schedule::script::Step;
 
 use crate::shrink::{episode_alone, reduce_steps, without_faults};
-use crate::soak::evidence::Replay;
+use crate::soak::evidence::{Replay, Triage};
 
 /// The runs that shrinking may spend on a scenario.
 #[derive(Clone, Copy)]
@@ -38,29 +38,15 @@ pub trait Trials {
     /// Returns whether a run shows the finding, or `None` if it is inconclusive.
     fn hits(&self, steps: &[Step], seed: u64) -> anyhow::Result<Option<bool>>;
     /// Runs the scenario on other subjects, if a client library may be at fault.
-    fn replay(&self, found: &Reproducer) -> anyhow::Result<Vec<Replay>>;
+    fn replay(&self, found: &Triage) -> anyhow::Result<Vec<Replay>>;
     /// Returns whether a run may still start.
     fn may_run(&self) -> bool;
     /// Reports that a scenario with fewer steps has hit.
     fn report(&self, steps: usize);
 }
 
-/// The smallest scenario so far that has shown a finding, and what its runs have shown.
-///
-/// Its methods keep what they achieved before an error.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Reproducer {
-    pub steps: Vec<Step>,
-    /// A seed with which it hit.
-    pub seed: u64,
-    /// Its conclusive runs after the one that made the finding, and those that hit.
-    pub trials: u64,
-    pub hits: u64,
-    pub replays: Vec<Replay>,
-    pub misses_without_faults: u64,
-}
-
-impl Reproducer {
+/// These methods keep what they achieved before an error.
+impl Triage {
     /// Repeats the finding, replays it, and tries it without faults.
     pub fn examine(
         &mut self,
@@ -166,7 +152,7 @@ mod tests {
             self.log.borrow_mut().push(numbers.concat());
             Ok((self.bug)(&numbers, seed))
         }
-        fn replay(&self, _: &Reproducer) -> anyhow::Result<Vec<Replay>> {
+        fn replay(&self, _: &Triage) -> anyhow::Result<Vec<Replay>> {
             self.log.borrow_mut().push("replay".to_owned());
             Ok(Vec::new())
         }
@@ -177,13 +163,13 @@ mod tests {
     }
 
     /// Triages three episodes of two steps, of which the last is suspected.
-    fn triage(runs_max: usize, bug: Bug) -> (Reproducer, Vec<String>) {
+    fn triage(runs_max: usize, bug: Bug) -> (Triage, Vec<String>) {
         let episodes =
             ["kill", "pause", "power"].map(|it| format!("{{inject='{it}'}}, {{heal='all'}}"));
         let text = format!("title = 't'\nsteps = [{}]", episodes.join(","));
-        let mut found = Reproducer {
+        let mut found = Triage {
             steps: Scenario::parse("t", &text).unwrap().steps,
-            ..Reproducer::default()
+            ..Triage::default()
         };
         let log = RefCell::default();
         let subject = Subject { bug, runs_max, log };

@@ -11,7 +11,7 @@ use plimsoll_report::text::{join, text_if};
 use plimsoll_run::{TRANSCRIPT_FILE, setting_label};
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Setting, shell_quote};
-use plimsoll_spec::scenario::{Scenario, parse_steps};
+use plimsoll_spec::scenario::Scenario;
 use plimsoll_systems::{DEFAULT_VERSION, PREVIOUS_VERSION};
 
 use super::{Finding, Findings, signature, wording};
@@ -37,11 +37,7 @@ impl Finding {
     /// Returns a scenario that repeats the finding without any other option, if it was generated.
     fn scenario(&self, manifest: &SoakManifest) -> Option<Scenario> {
         let (steps, settings, seed) = match self.triage.as_ref().filter(|it| !it.steps.is_empty()) {
-            Some(triage) => (
-                parse_steps(triage.steps.clone()).ok()?,
-                &triage.settings,
-                triage.seed,
-            ),
+            Some(triage) => (triage.steps.clone(), &triage.settings, triage.seed),
             None => {
                 let plan = self.first.plan.as_ref()?;
                 (

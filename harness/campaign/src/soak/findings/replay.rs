@@ -6,7 +6,7 @@
 use std::cmp::max_by_key;
 
 use plimsoll_spec::options::{Options, Overrides, Setting};
-use plimsoll_spec::scenario::{Scenario, parse_steps};
+use plimsoll_spec::scenario::Scenario;
 use plimsoll_systems::SystemChoice;
 use plimsoll_systems::client_library::ClientChoice;
 
@@ -33,7 +33,7 @@ pub(super) fn replay(
     let file = scratch.with_extension("toml");
     let scenario = Scenario {
         options: triage.settings.clone(),
-        steps: parse_steps(triage.steps.clone()).map_err(anyhow::Error::msg)?,
+        steps: triage.steps.clone(),
         ..Scenario::default()
     };
     std::fs::write(&file, scenario.to_toml())?;

@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 
 use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_spec::options::{Overrides, Setting};
-use plimsoll_spec::scenario::{Scenario, parse_steps, step_table};
+use plimsoll_spec::scenario::Scenario;
 
 use super::Finding;
-use super::minimize::{Effort, Reproducer, Trials};
+use super::minimize::{Effort, Trials};
 use super::replay::replay;
 use super::signature::{NO_RECOVERY, anomaly, is_same_bug};
 use crate::engine::millis;
@@ -60,7 +60,7 @@ impl Finding {
         let plan = self.first.plan.as_ref()?;
         Some(Triage {
             signature: self.signature.clone(),
-            steps: Vec::from_iter(self.steps_until_violation()?.iter().map(step_table)),
+            steps: self.steps_until_violation()?,
             settings: plan.settings.clone(),
             seed: self.first.seed,
             original_steps: plan.steps().count(),
@@ -169,15 +169,12 @@ impl<'a> TriageJob<'a> {
 
     pub fn execute(&self, runner: &Runner<'_>) -> Record {
         let start = Instant::now();
-        let mut triage = Triage {
-            awaits_shrinking: false,
-            ..self.earlier.clone()
-        };
+        let mut triage = self.earlier.clone();
         // What was achieved before an error is kept.
         let error = self.improve(&mut triage, runner).err();
         retention::remove(&self.scratch_dir(runner));
         Record {
-            triage: Some(triage),
+            triage: Some(self.conclude(triage)),
             finding: error.map_or_else(String::new, |it| format!("{it:#}")),
             wall_ms: millis(start.elapsed().saturating_sub(self.install_time())),
             ..Record::default()
@@ -196,33 +193,18 @@ impl<'a> TriageJob<'a> {
             true => Effort::SIMULATED,
             false => Effort::REAL,
         };
-        let mut found = Reproducer {
-            steps: parse_steps(triage.steps.clone()).map_err(anyhow::Error::msg)?,
-            seed: triage.seed,
-            trials: triage.trials,
-            hits: triage.hits,
-            replays: triage.replays.clone(),
-            misses_without_faults: triage.misses_without_faults,
-        };
         let trials = JobTrials { job: self, runner };
-        let result = match self.stage {
-            TriageStage::Examine => found.examine(self.suspect_step, effort, &trials),
-            TriageStage::Shrink => found.shrink(effort, &trials),
-        };
-        *triage = self.to_triage(&found);
-        result
+        match self.stage {
+            TriageStage::Examine => triage.examine(self.suspect_step, effort, &trials),
+            TriageStage::Shrink => triage.shrink(effort, &trials),
+        }
     }
 
-    fn to_triage(&self, found: &Reproducer) -> Triage {
+    /// Decides whether another stage follows this one.
+    fn conclude(&self, triage: Triage) -> Triage {
         Triage {
-            steps: found.steps.iter().map(step_table).collect(),
-            seed: found.seed,
-            trials: found.trials,
-            hits: found.hits,
-            replays: found.replays.clone(),
-            misses_without_faults: found.misses_without_faults,
-            awaits_shrinking: self.stage == TriageStage::Examine && found.hits > 0,
-            ..self.earlier.clone()
+            awaits_shrinking: self.stage == TriageStage::Examine && triage.hits > 0,
+            ..triage
         }
     }
 
@@ -263,15 +245,14 @@ impl Trials for JobTrials<'_> {
         self.job.hits(steps, seed, self.runner)
     }
 
-    fn replay(&self, found: &Reproducer) -> anyhow::Result<Vec<Replay>> {
+    fn replay(&self, found: &Triage) -> anyhow::Result<Vec<Replay>> {
         let job = self.job;
         if !job.suspects_client {
             return Ok(Vec::new());
         }
         let mut installer = Installer::default();
         let install = |options: &Overrides| job.exclude(installer.install(options));
-        let triage = job.to_triage(found);
-        replay(&triage, job.given, self.runner, &|| self.may_run(), install)
+        replay(found, job.given, self.runner, &|| self.may_run(), install)
     }
 
     fn may_run(&self) -> bool {
@@ -340,9 +321,9 @@ mod tests {
         for (hits, expected) in [(0, vec![Examine]), (1, vec![Examine, Shrink])] {
             let (mut finding, mut stages) = (finding("late"), Vec::new());
             while let Some(job) = TriageJob::new(&finding, &given, Duration::ZERO, false) {
-                let triage = job.to_triage(&Reproducer {
+                let triage = job.conclude(Triage {
                     hits,
-                    ..Reproducer::default()
+                    ..Triage::default()
                 });
                 assert!(finding.triage.iter().all(|it| triage.is_better_than(it)));
                 finding.triage = Some(triage);
