@@ -13,5 +13,7 @@ pub mod scenario;
 pub use capabilities::Capabilities;
 pub use invocation::Invocation;
 pub use planned_faults::PlannedFaults;
-pub use resolve::{STRICT_REQUIRES_ACKS, UP_OPTIONS, check_nodes, conflict, resolve};
+pub use resolve::{
+    STRICT_REQUIRES_ACKS, UP_OPTIONS, check_nodes, conflict, resolve, system_before_upgrade,
+};
 pub use run_spec::RunSpec;

@@ -60,6 +60,10 @@ impl Case {
         if options.simulate {
             overrides.set(Setting::Simulate(true));
         }
+        // An upgrade step may have implied the version, and shrinking can remove that step.
+        if options.system.names_version() {
+            overrides.set(Setting::System(options.system.clone()));
+        }
         Scenario {
             title: title.to_owned(),
             minimized: true,
@@ -162,4 +166,20 @@ impl Case {
 /// Returns the number in a node name, such as 2 for `n2`.
 fn node_number(name: &str) -> Option<u16> {
     name.strip_prefix('n')?.parse().ok()
+}
+
+#[cfg(test)]
+#[test]
+fn a_case_that_loses_its_upgrade_starts_on_the_same_version() {
+    let overrides: Overrides = "scenario=rolling-upgrade system=kafka".parse().unwrap();
+    let spec = plimsoll_clusters::resolve(&overrides).unwrap();
+    let case = Case {
+        options: spec.options().clone(),
+        faults: Vec::new(),
+        steps: Vec::new(),
+        seed: 1,
+        overrides,
+    };
+    let system = case.scenario("").options.options().system;
+    assert_eq!(system.kafka_version(), plimsoll_systems::PREVIOUS_VERSION);
 }

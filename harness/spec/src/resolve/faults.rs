@@ -10,7 +10,7 @@ use plimsoll_nemesis::schedule::script::{Action, Step, flatten};
 use plimsoll_systems::PREVIOUS_VERSION;
 
 use crate::capabilities::Capabilities;
-use crate::options::{Key, Options};
+use crate::options::{Key, Options, Setting};
 use crate::planned_faults::PlannedFaults;
 use crate::run_spec::RunSpec;
 use crate::scenario::{INCIDENTS, RunBounds, Scenario, selectors};
@@ -18,21 +18,16 @@ use crate::scenario::{INCIDENTS, RunBounds, Scenario, selectors};
 /// The smallest controller quorum that survives the loss of a voter.
 const TOLERANT_QUORUM: usize = 3;
 
-/// Starts the cluster on the previous major release if `steps` upgrade it and no option names a version.
-pub(super) fn start_before_upgrade(options: &mut Options, steps: &[Step]) {
+/// Returns the previous major release as the system, if `steps` upgrade it and no option names a version.
+pub fn system_before_upgrade(options: &Options, steps: &[Step]) -> Option<Setting> {
     let upgrades = flatten(steps).iter().any(|it| {
         matches!(&it.action, Action::Operate { operation, .. } if operation.kind == OperationKind::Upgrade)
     });
     let is_newest = options.system.properties.has_operations()
         && !options.system.names_version()
         && options.kafka_home.is_none();
-    if upgrades
-        && is_newest
-        && options.upgrade_to.is_none()
-        && let Ok(previous) = Key::System.parse(&format!("kafka:{PREVIOUS_VERSION}"))
-    {
-        options.set(previous);
-    }
+    (upgrades && is_newest && options.upgrade_to.is_none()).then_some(())?;
+    Key::System.parse(&format!("kafka:{PREVIOUS_VERSION}")).ok()
 }
 
 /// Returns a message if a fault does not fit the workload, or an option has no fault to apply to.

@@ -21,7 +21,7 @@ use plimsoll_systems::{Description, Protocol};
 use plimsoll_workloads::WorkloadChoice;
 
 pub use self::conflicts::STRICT_REQUIRES_ACKS;
-pub use self::faults::check_nodes;
+pub use self::faults::{check_nodes, system_before_upgrade};
 use self::layers::Layers;
 pub use self::up::UP_OPTIONS;
 use crate::capabilities::Capabilities;
@@ -49,8 +49,10 @@ pub fn resolve(
 ) -> anyhow::Result<RunSpec> {
     let mut layers = Layers::new(given);
     let mut scenario = layers.add_scenario(&capabilities(&layers.options))?;
-    if let Some(scenario) = &scenario {
-        faults::start_before_upgrade(&mut layers.options, &scenario.steps);
+    if let Some(scenario) = &scenario
+        && let Some(system) = system_before_upgrade(&layers.options, &scenario.steps)
+    {
+        layers.options.set(system);
     }
     layers.add_defaults(&capabilities(&layers.options).defaults);
     layers.add_defaults(&layers.options.timer_defaults());

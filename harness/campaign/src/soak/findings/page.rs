@@ -12,7 +12,6 @@ use plimsoll_run::{TRANSCRIPT_FILE, setting_label};
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Setting, shell_quote};
 use plimsoll_spec::scenario::Scenario;
-use plimsoll_systems::{DEFAULT_VERSION, PREVIOUS_VERSION};
 
 use super::{Finding, Findings, signature, wording};
 use crate::soak::evidence::{Evidence, ReplayResult, ReplayTarget, Triage};
@@ -247,7 +246,7 @@ impl Page<'_> {
             None => self.finding.steps_until_violation(),
         };
         let faults = steps.as_deref().map(wording::faults);
-        let need = need_for_faults(triage, !self.evidence.upgrade_version.is_empty());
+        let need = need_for_faults(triage);
         let text = match &faults {
             _ if self.finding.first.faults == Some(0) => NO_FAULT.to_owned(),
             Some(faults) if faults.is_empty() => NO_FAULT.to_owned(),
@@ -333,13 +332,8 @@ impl Page<'_> {
             Invocation::current().command("scenario"),
             shell_quote(&self.finding.file("toml"))
         );
-        // Shrinking may have removed the upgrade, and with it the older version.
-        let versions = format!(
-            "Unless it names a version, a scenario with an upgrade step starts on Kafka {PREVIOUS_VERSION}, and one without on {DEFAULT_VERSION}."
-        );
         vec![
             Block::Command("In the soak's directory".into(), command),
-            Block::Note(text_if(!self.evidence.upgrade_version.is_empty(), versions)),
             Block::Listing("The scenario".into(), scenario.to_toml()),
         ]
     }
@@ -353,10 +347,9 @@ impl Page<'_> {
     }
 }
 
-/// Says what the runs without faults showed. Their misses mean nothing if the runs with faults missed too,
-/// or if the scenario had an upgrade, without which it can start on another version.
-fn need_for_faults(triage: Option<&Triage>, has_upgrade: bool) -> String {
-    let comparable = triage.filter(|it| it.hits > 0 && !has_upgrade);
+/// Says what the runs without faults showed. Their misses mean nothing if the runs with faults missed too.
+fn need_for_faults(triage: Option<&Triage>) -> String {
+    let comparable = triage.filter(|it| it.hits > 0);
     match comparable.map_or(0, |it| it.misses_without_faults) {
         0 => "It is not known whether a fault is needed.".to_owned(),
         runs => format!(
@@ -440,15 +433,14 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
 
 #[cfg(test)]
 #[test]
-fn a_miss_without_faults_is_reported_only_if_the_same_cluster_hit_with_them() {
-    for (hits, has_upgrade, is_reported) in [(1, false, true), (0, false, false), (1, true, false)]
-    {
+fn a_miss_without_faults_is_reported_only_if_a_run_with_them_hit() {
+    for (hits, is_reported) in [(1, true), (0, false)] {
         let triage = Triage {
             hits,
             misses_without_faults: 1,
             ..Triage::default()
         };
-        let text = need_for_faults(Some(&triage), has_upgrade);
+        let text = need_for_faults(Some(&triage));
         assert_eq!(text.contains("did not recur"), is_reported, "{text}");
     }
 }

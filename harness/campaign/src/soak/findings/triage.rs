@@ -6,8 +6,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use plimsoll_nemesis::schedule::script::Step;
-use plimsoll_spec::options::{Overrides, Setting};
+use plimsoll_spec::options::{Key, Overrides, Setting};
 use plimsoll_spec::scenario::Scenario;
+use plimsoll_spec::system_before_upgrade;
 
 use super::Finding;
 use super::minimize::{Effort, Trials};
@@ -56,14 +57,21 @@ impl Finding {
     }
 
     /// Returns what the first run shows by itself.
-    fn initial_triage(&self) -> Option<Triage> {
+    fn initial_triage(&self, given: &Overrides) -> Option<Triage> {
         let plan = self.first.plan.as_ref()?;
+        let mut settings = plan.settings.clone();
+        let options = settings.clone().with_all(given).options();
+        let steps = Vec::from_iter(plan.steps().cloned());
+        // A scenario that loses its upgrade must still start on the older version.
+        if let Some(system) = system_before_upgrade(&options, &steps) {
+            settings.set(system);
+        }
         Some(Triage {
             signature: self.signature.clone(),
             steps: self.steps_until_violation()?,
-            settings: plan.settings.clone(),
+            settings,
             seed: self.first.seed,
-            original_steps: plan.steps().count(),
+            original_steps: steps.len(),
             ..Triage::default()
         })
     }
@@ -98,7 +106,7 @@ impl<'a> TriageJob<'a> {
         let earlier = finding.triage.clone();
         Some(Self {
             stage: finding.next_stage()?,
-            earlier: earlier.or_else(|| finding.initial_triage())?,
+            earlier: earlier.or_else(|| finding.initial_triage(given))?,
             theme: finding.first.plan.as_ref()?.theme.clone(),
             suspect_step: finding.violation_steps().suspect,
             suspects_client: finding.suspects_client(),
@@ -108,6 +116,12 @@ impl<'a> TriageJob<'a> {
             run: finding.first.run,
             violation: (!has_soak_failed).then(OnceLock::new),
         })
+    }
+
+    /// Returns the user's options. They override a scenario's, so they need its version of the system.
+    fn given(&self) -> Overrides {
+        let system = self.earlier.settings.get(Key::System).cloned();
+        system.into_iter().fold(self.given.clone(), Overrides::with)
     }
 
     /// Returns the time by which the soak's clock must be set back.
@@ -154,8 +168,7 @@ impl<'a> TriageJob<'a> {
             cell: self.theme.clone(),
             seed,
             replay: self
-                .given
-                .clone()
+                .given()
                 .with(Setting::Scenario(file))
                 .replay_command(seed),
             dir: retention::keep(dir, scratch, &label)?,
@@ -220,7 +233,7 @@ impl<'a> TriageJob<'a> {
         };
         let file = scratch.join(CANDIDATE);
         std::fs::write(&file, scenario.to_toml())?;
-        let overrides = self.given.clone().with(Setting::Scenario(file));
+        let overrides = self.given().with(Setting::Scenario(file));
         let is_stall =
             |it: &Record| !it.status.is_conclusive() && NO_RECOVERY.contains(&anomaly(signature));
         let record = runner.simulate(&overrides, seed).filter(|it| !is_stall(it));
@@ -252,7 +265,13 @@ impl Trials for JobTrials<'_> {
         }
         let mut installer = Installer::default();
         let install = |options: &Overrides| job.exclude(installer.install(options));
-        replay(found, job.given, self.runner, &|| self.may_run(), install)
+        replay(
+            found,
+            &job.given(),
+            self.runner,
+            &|| self.may_run(),
+            install,
+        )
     }
 
     fn may_run(&self) -> bool {
@@ -312,6 +331,27 @@ mod tests {
         ] {
             let job = TriageJob::new(&finding(signature), &given, Duration::ZERO, false).unwrap();
             assert_eq!((job.suspect_step, job.earlier.steps.len()), expected);
+        }
+    }
+
+    #[test]
+    fn a_scenario_that_loses_its_upgrade_starts_on_the_same_version() {
+        use plimsoll_systems::{DEFAULT_VERSION, PREVIOUS_VERSION};
+
+        let given: Overrides = "system=kafka".parse().unwrap();
+        for (step, version) in [
+            ("{operation='upgrade', target='n1'}", PREVIOUS_VERSION),
+            ("{inject='pause'}", DEFAULT_VERSION),
+        ] {
+            let text = format!("title = 't'\nsteps = [{step}]");
+            let mut finding = finding("early");
+            let episode = &mut finding.first.plan.as_mut().unwrap().episodes[0];
+            episode
+                .steps
+                .extend(Scenario::parse("t", &text).unwrap().steps);
+            let job = TriageJob::new(&finding, &given, Duration::ZERO, false).unwrap();
+            assert_eq!(job.earlier.steps.len(), 3);
+            assert_eq!(job.given().options().system.kafka_version(), version);
         }
     }
 
