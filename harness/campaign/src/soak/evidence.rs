@@ -105,6 +105,9 @@ pub struct Triage {
     /// Its conclusive runs after the one that made the finding, and those that hit.
     pub trials: u64,
     pub hits: u64,
+    /// The first of those runs, which ended with the hit for which these steps were adopted.
+    #[serde(default)]
+    pub selection_trials: u64,
     /// Empty unless a client library may be at fault.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replays: Vec<Replay>,
@@ -117,6 +120,15 @@ pub struct Triage {
 }
 
 impl Triage {
+    /// Returns the hits and the trials without those that selected the steps, which always have a hit.
+    pub fn hit_rate(&self) -> (u64, u64) {
+        let selection_hits = u64::from(self.selection_trials > 0);
+        (
+            self.hits.saturating_sub(selection_hits),
+            self.trials.saturating_sub(self.selection_trials),
+        )
+    }
+
     pub fn is_better_than(&self, other: &Self) -> bool {
         let rank = |it: &Self| (it.hits == 0, it.steps.len(), it.awaits_shrinking);
         rank(self) < rank(other)

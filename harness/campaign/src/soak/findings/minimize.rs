@@ -100,6 +100,7 @@ impl Triage {
         candidate.measure(effort.attempts, runs, |it| it.hits > 0)?;
         if candidate.hits > 0 {
             self.clone_from(&candidate);
+            self.selection_trials = candidate.trials;
             runs.report(steps.len());
         }
         Ok(candidate)
@@ -207,6 +208,16 @@ mod tests {
         let (found, log) = triage(99, |steps, seed| Some(steps.contains(&"5") && seed == 0));
         assert_eq!(log, ["56", "replay", "6", "56", "56"]);
         assert_eq!((found.hits, found.trials, found.seed), (1, 3, 0));
+    }
+
+    #[test]
+    fn the_hit_rate_leaves_out_the_run_that_selected_the_steps() {
+        let (once, _) = triage(99, |steps, seed| Some(steps.contains(&"5") && seed == 0));
+        assert_eq!(once.hit_rate(), (0, 2));
+        let (always, _) = triage(99, |steps, _| Some(steps.contains(&"5")));
+        assert_eq!(always.hit_rate(), (2, 2));
+        let (unshrunk, _) = triage(99, |steps, _| Some(steps.len() == 6));
+        assert_eq!(unshrunk.hit_rate(), (3, 3));
     }
 
     #[test]

@@ -135,8 +135,8 @@ impl Finding {
 
     /// Returns how often the scenario repeats the finding, such as `2 of 3`.
     pub fn hit_rate(&self) -> Option<String> {
-        let triage = self.triage.as_ref().filter(|it| it.trials > 0)?;
-        Some(format!("{} of {}", triage.hits, triage.trials))
+        let (hits, trials) = self.triage.as_ref()?.hit_rate();
+        (trials > 0).then(|| format!("{hits} of {trials}"))
     }
 }
 

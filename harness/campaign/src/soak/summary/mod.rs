@@ -161,19 +161,17 @@ fn caveats(ledger: &Ledger, valid: Validity) -> [String; 3] {
 pub fn progress(ledger: &Ledger, record: &Record) -> String {
     if let Some(triage) = &record.triage {
         let (before, after) = (triage.original_steps, triage.steps.len());
-        let result = match triage.trials {
+        let (hits, trials) = triage.hit_rate();
+        let result = match trials {
             _ if !record.finding.is_empty() => excerpt(&record.finding),
             0 => format!("{before} steps to {after}"),
-            trials if triage.hits == 0 => {
+            _ if triage.hits == 0 => {
                 format!(
                     "gave up, because {} did not repeat it",
                     counted(trials, "more run")
                 )
             }
-            trials => format!(
-                "{before} steps to {after}, which hit {} of {trials} times",
-                triage.hits
-            ),
+            _ => format!("{before} steps to {after}, which hit {hits} of {trials} times"),
         };
         return format!("       triage of {}: {result}", triage.signature);
     }

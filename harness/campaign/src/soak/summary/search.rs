@@ -178,6 +178,7 @@ pub fn coverage(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
 
 pub fn findings_json(ledger: &Ledger) -> Value {
     let describe = |finding: &Finding| {
+        let (hits, trials) = finding.triage.as_ref().map(|it| it.hit_rate()).unzip();
         json!({
             "signature": finding.signature,
             "signatures": finding.signatures,
@@ -188,8 +189,8 @@ pub fn findings_json(ledger: &Ledger) -> Value {
             "replays": finding.triage.as_ref().map(|it| &it.replays),
             "runs": finding.runs,
             "first_at_ms": finding.first.at_ms,
-            "hits": finding.triage.as_ref().map(|it| it.hits),
-            "trials": finding.triage.as_ref().map(|it| it.trials),
+            "hits": hits,
+            "trials": trials,
             "page": finding.file("md"),
             "scenario": finding.first.plan.as_ref().map(|_| finding.file("toml")),
         })
