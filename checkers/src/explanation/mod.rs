@@ -4,6 +4,7 @@
 //! received, which often shows whether the library or the broker is at fault. Nothing here changes
 //! whether a run is valid.
 
+mod calls;
 mod consumers;
 mod excerpt;
 mod membership;
@@ -21,6 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+pub use self::calls::CitedCall;
 pub use self::excerpt::CitedRequest;
 use self::produce::Records;
 pub use self::stall::{STALLED_CONSUMERS, STALLED_PRODUCER, scenario_stall};
@@ -57,6 +59,9 @@ pub struct Explanation {
     pub violation: Violation,
     /// The requests around it. Empty if there is no transcript.
     pub requests: Vec<CitedRequest>,
+    /// The calls of its members, if they ran random programs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub calls: Vec<CitedCall>,
     /// The exit of a client's process, if that is part of the violation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exit: Option<InstanceExit>,
@@ -197,6 +202,7 @@ fn cite(
     let last = violation.events(history).last();
     Explanation {
         requests: requests.unwrap_or_default(),
+        calls: calls::select(history, &violation),
         exit: last.and_then(InstanceExit::from_op),
         violation,
     }

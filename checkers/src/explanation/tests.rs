@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::*;
 use crate::attribution::Component::{Broker, Client, Unknown};
+use crate::history::calls::CallSettings;
 use crate::history::events::{
     InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone, StepOutcome,
 };
@@ -879,4 +880,37 @@ fn a_mechanism_has_one_name() {
     for name in Mechanism::NAMES {
         assert_eq!(json!(name.parse::<Mechanism>().unwrap()), json!(name));
     }
+}
+
+#[test]
+fn a_member_with_a_program_has_its_calls_listed_without_routine_polls() {
+    let mut run = Run::default();
+    run.read(&[(0, 1)]).read(&[(1, 2), (2, 3)]).read(&[]);
+    let seek = json!({"op": "seek", "offsets": {KEY: 1}});
+    run.event(OpType::Invoke, "seek", seek.into());
+    run.event(OpType::Ok, "seek", Value::None);
+    run.read(&[(3, 4), (7, 8)]).read(&[(8, 9)]);
+    let found = Violation {
+        ops: vec![7, 9],
+        ..violation("position-skip", &[], None)
+    };
+    let mut header = run.history().header().unwrap().clone();
+    header.instances = vec![CLIENT.to_owned()];
+    let select = |header| {
+        let history = History::new(Some(header), run.ops.clone()).unwrap();
+        calls::select(&history, &found)
+    };
+    assert!(select(header.clone()).is_empty());
+    header.group.as_mut().unwrap().calls = Some(CallSettings {
+        resets_to_end: false,
+    });
+    let cited = select(header);
+    let rows = cited.iter().map(|it| (it.result.as_str(), it.is_involved));
+    let expected = [
+        ("log-0 offsets 1 to 2", false),
+        ("ok", true),
+        ("log-0 offsets 3 to 3, log-0 offsets 7 to 7", true),
+    ];
+    assert_eq!(Vec::from_iter(rows), expected);
+    assert_eq!(cited[1].arguments, json!({"offsets": {KEY: 1}}));
 }

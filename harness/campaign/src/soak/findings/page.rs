@@ -127,6 +127,7 @@ impl Page<'_> {
         ];
         document.sections = vec![
             Section::new("Faults", self.faults()),
+            Section::new("Consumer calls", self.calls()),
             Section::new("Requests and responses", self.requests()),
             Section::new("Client settings", self.client_settings()),
             Section::new("Client log", self.client_log()),
@@ -256,6 +257,15 @@ impl Page<'_> {
         let faults = faults.filter(|_| self.finding.first.faults != Some(0));
         let items = faults.into_iter().flatten().map(Into::into);
         vec![Block::Paragraph(text), Block::List(items.collect())]
+    }
+
+    fn calls(&self) -> Vec<Block> {
+        let cited = self.explanation.map_or(&[][..], |it| &it.calls);
+        let note = "The calls in bold took part in the violation. Of the other polls in a row, only the last with records of the partition is shown.";
+        vec![
+            Block::Note(text_if(!cited.is_empty(), note)),
+            wording::calls(cited).into(),
+        ]
     }
 
     fn requests(&self) -> Vec<Block> {
@@ -396,11 +406,15 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         "anomaly": "client-crash", "key": "", "values": [], "ops": [], "time_ns": 0,
         "message": "app-2 exited.", "attribution": {"attribution": "client", "evidence": ""},
     });
+    let calls = json!([{
+        "time_ns": 0, "member": "app-2", "name": "unsubscribe", "arguments": null,
+        "result": "the client exited", "is_involved": true,
+    }]);
     let evidence = json!({
         "system": "Apache Kafka 4.4.0",
         "client": {"title": "confluent-kafka 2.10.0", "producer": {}, "consumer": {}, "logs": ""},
         "definitions": {"client-crash": "a process exited"},
-        "explanations": {CRASH: {"violation": violation, "requests": []}},
+        "explanations": {CRASH: {"violation": violation, "requests": [], "calls": calls}},
         "client_log": log("unrelated line"),
         "cited_logs": {CRASH: log("own line"), "other": log("unrelated line")},
         "last_lines": {CRASH: "assert: subscription"},
@@ -425,6 +439,7 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         "Finding: confluent-kafka 2.10.0: a process exited\n",
         "\nassert: subscription\n",
         "2x  own line\n",
+        "**unsubscribe**",
     ] {
         assert!(text.contains(expected), "{expected}: {text}");
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers::explanation::{
-    Api, BLOCKED_CLIENT, CitedRequest, Fields, Request, Response, STALLED_CONSUMERS,
+    Api, BLOCKED_CLIENT, CitedCall, CitedRequest, Fields, Request, Response, STALLED_CONSUMERS,
     STALLED_PRODUCER,
 };
 use plimsoll_nemesis::faults::{Fault, RequestAction, TargetRole};
@@ -12,13 +12,15 @@ use plimsoll_nemesis::schedule::script::{Action, Step};
 use plimsoll_report::document::{Cell, Table};
 use plimsoll_report::numbers::counted;
 use plimsoll_report::row;
-use plimsoll_report::text::{join, sentence, text_if};
+use plimsoll_report::text::{join, sentence, text_if, truncate};
 
 use super::signature::is_same_bug;
 use crate::soak::evidence::ReplayResult;
 
 /// A batch with more records is abbreviated.
 const VALUES_MAX: usize = 8;
+/// A longer result of a call is cut off.
+const RESULT_CHARS_MAX: usize = 300;
 
 /// Returns a headline for the anomalies whose definitions need plimsoll's terms, or that have none.
 pub fn title(anomaly: &str) -> Option<&'static str> {
@@ -143,6 +145,21 @@ pub fn replay(result: &ReplayResult, own: &BTreeSet<String>) -> String {
         ),
         ReplayResult::NotTried(reason) => format!("not tried, because {reason}"),
     }
+}
+
+/// Returns one row per call. Those that took part in the violation are highlighted.
+pub fn calls(cited: &[CitedCall]) -> Table {
+    let mut table = Table::new(&["began", "member", "call or callback", "result"]);
+    for call in cited {
+        let arguments = text_if(!call.arguments.is_null(), call.arguments.to_string());
+        table.push(row![
+            time(call.time_ns),
+            &call.member,
+            Cell::from(join([&call.name, &arguments], " ")).alert_if(call.is_involved),
+            truncate(&call.result, RESULT_CHARS_MAX),
+        ]);
+    }
+    table
 }
 
 /// Returns one row per request. Those that took part in the violation are highlighted.
