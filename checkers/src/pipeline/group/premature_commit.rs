@@ -17,7 +17,7 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Option<Anoma
     (cx.settings.commit == CommitMode::Auto).then_some(())?;
     let mut reached = 0;
     for (index, batch) in partition.batches.iter().enumerate() {
-        if let Some(reading) = covering_reading(partition, index, reached) {
+        if let Some(reading) = covering_reading(cx, partition, index, reached) {
             return Some(finding(partition, batch, reading));
         }
         reached = reached.max(batch.end_offset());
@@ -28,6 +28,7 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Option<Anoma
 /// Returns a reading from before the member's next poll that only the batch at `index` can explain. The
 /// earlier batches end at `reached`.
 fn covering_reading<'p, 'a>(
+    cx: &Context<'_>,
     partition: &'p Partition<'a>,
     index: usize,
     reached: i64,
@@ -44,11 +45,35 @@ fn covering_reading<'p, 'a>(
         let mut others = others.take_while(|it| it.poll.index < reading.op.index);
         others.any(|it| it.end_offset() >= reading.offset)
     };
+    let from = first.max(reached);
+    let covers = |it: &Reading<'_>| {
+        it.offset > from && (it.offset <= end || is_own_overshoot(cx, partition, batch, from, it))
+    };
     let start = (partition.readings).partition_point(|it| it.op.index < batch.poll.index);
     partition.readings[start..]
         .iter()
         .take_while(|it| it.op.index < next_poll.index)
-        .find(|it| it.offset > first.max(reached) && it.offset <= end && !has_other_source(it))
+        .find(|it| covers(it) && !has_other_source(it))
+}
+
+/// Returns whether a `reading` beyond `batch` covers a record at or after `from`, and only the member of
+/// that batch can have committed it.
+fn is_own_overshoot(
+    cx: &Context<'_>,
+    partition: &Partition<'_>,
+    batch: &Batch<'_>,
+    from: i64,
+    reading: &Reading<'_>,
+) -> bool {
+    // A correct position also moves past deleted records and markers, which have no rank.
+    let rank = partition.rank(reading.offset);
+    let mut later_owners = partition.assignments.iter().skip(batch.assignment + 1);
+    let may_cover = |offset: &i64| {
+        partition.rank(*offset).abs_diff(rank) as u64 <= cx.settings.max_poll_records
+    };
+    rank > partition.rank(from)
+        && later_owners.all(|it| it.start.index > reading.op.index)
+        && !partition.interrupted_polls.iter().any(may_cover)
 }
 
 fn finding(partition: &Partition<'_>, batch: &Batch<'_>, reading: &Reading<'_>) -> Anomaly {

@@ -431,6 +431,19 @@ fn auto_commit_may_cover_a_poll_only_once_its_member_polls_again_or_closes() {
 }
 
 #[test]
+fn auto_commit_must_not_cover_records_beyond_the_poll_either() {
+    let finish = |run: Run| run.op(A, "process").consume(A, 5..9);
+    let run = || start("auto").poll(A, 3..5);
+    finish(run().observe("n1", 6)).expect(&["premature-commit"], &[]);
+    // The next owner may have closed during a poll that the history does not show yet.
+    finish(run().assign(B, 2).observe("n1", 6)).expect(&[], &[]);
+    let closed = start("auto").op(A, "poll").timed_out().op(A, "disconnect");
+    let resumed = closed.assign(B, 2).consume(B, 3..4).poll(B, 4..5);
+    let late = resumed.observe("n1", 6).op(B, "process");
+    late.consume(B, 5..9).expect(&[], &[]);
+}
+
+#[test]
 fn a_partition_must_deliver_while_only_another_has_no_leader() {
     let during = |partition, play: fn(Run) -> Run| {
         let mut run = start("after");
