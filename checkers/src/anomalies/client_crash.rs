@@ -45,18 +45,31 @@ mod tests {
     use super::*;
     use crate::history::{Header, History, Observation};
 
+    fn count_crashes(exit: serde_json::Value) -> usize {
+        let exit: InstanceExit = serde_json::from_value(exit).unwrap();
+        let header: Header = serde_json::from_value(json!({"plimsoll": 1})).unwrap();
+        let history = History::new(Some(header), vec![exit.to_op()]).unwrap();
+        let findings = crate::check::check(&history).findings;
+        findings.iter().filter(|it| it.anomaly == NAME).count()
+    }
+
+    #[test]
+    fn an_exit_code_is_a_crash_only_with_a_stack_trace_of_the_library() {
+        for (is_library, crashes) in [(true, 1), (false, 0)] {
+            let exit = json!({
+                "instance": "local", "code": 2, "expected": false, "is_library_crash": is_library,
+            });
+            assert_eq!(count_crashes(exit), crashes);
+        }
+    }
+
     #[test]
     fn only_a_signal_that_a_process_brings_on_itself_is_a_crash() {
         for (signal, expected, crashes) in
             [(11, false, 1), (6, false, 1), (9, false, 0), (6, true, 0)]
         {
             let exit = json!({"instance": "local", "signal": signal, "expected": expected});
-            let exit: InstanceExit = serde_json::from_value(exit).unwrap();
-            let header: Header = serde_json::from_value(json!({"plimsoll": 1})).unwrap();
-            let history = History::new(Some(header), vec![exit.to_op()]).unwrap();
-            let findings = crate::check::check(&history).findings;
-            let found = findings.iter().filter(|it| it.anomaly == NAME);
-            assert_eq!(found.count(), crashes, "signal {signal}");
+            assert_eq!(count_crashes(exit), crashes, "signal {signal}");
         }
     }
 }

@@ -173,6 +173,9 @@ pub struct InstanceExit {
     /// The size of its log file after an unexpected exit. The next process appends to that file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log_bytes: Option<u64>,
+    /// Whether a stack trace showed that a producer's library panicked or threw an uncaught exception.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_library_crash: bool,
 }
 
 impl InstanceExit {
@@ -181,7 +184,7 @@ impl InstanceExit {
         // SIGILL, SIGABRT, SIGFPE and SIGSEGV, which a process brings on itself. A full disk can cause SIGBUS.
         const SIGNALS: [i32; 4] = [4, 6, 8, 11];
         let (_, signal) = self.code_and_signal();
-        !self.expected && signal.is_some_and(|it| SIGNALS.contains(&it))
+        !self.expected && (self.is_library_crash || signal.is_some_and(|it| SIGNALS.contains(&it)))
     }
 
     /// Returns the exit code and the signal, which older histories have only as text.

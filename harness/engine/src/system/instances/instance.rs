@@ -303,6 +303,7 @@ impl Instance {
                 expected: is_stopping,
                 shutdown_ms: terminated_at.and_then(|it| it.elapsed().as_millis().try_into().ok()),
                 log_bytes: log.filter(|_| !is_stopping).map(|it| it.len()),
+                is_library_crash: false,
             }),
         );
         Ok(true)

@@ -9,6 +9,7 @@ mod child;
 mod log;
 mod open;
 mod process;
+mod stack_trace;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

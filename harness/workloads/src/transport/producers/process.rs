@@ -15,6 +15,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::child::LibraryChild;
 use super::open::{OpenSends, Order};
+use super::stack_trace::is_library_crash;
 use super::{EXIT_TIMEOUT, LibraryPlan};
 use crate::clients::library::{Lines, ProducerMessage, SendLine, parse_line};
 
@@ -132,7 +133,8 @@ impl Process {
         let status = self.child.process.try_wait().ok()??;
         self.child.stderr.drain();
         self.child.log.redact_file();
-        let log = std::fs::metadata(&self.child.log.path).ok();
+        let log = std::fs::read(&self.child.log.path).ok();
+        let stderr = String::from_utf8_lossy(log.as_deref().unwrap_or_default());
         let exit = InstanceExit {
             instance: self.name.clone(),
             incarnation: 1,
@@ -141,7 +143,8 @@ impl Process {
             signal: status.signal(),
             expected: false,
             shutdown_ms: None,
-            log_bytes: log.map(|it| it.len()),
+            log_bytes: log.as_ref().map(|it| it.len() as u64),
+            is_library_crash: is_library_crash(status.code(), &stderr),
         };
         exit.is_crash().then(|| {
             Event::Instance(InstanceEvent {
