@@ -18,7 +18,7 @@ const STEP_NS: u64 = 100_000_000;
 pub(super) struct TestRun {
     pub header: Header,
     pub ops: Vec<Op>,
-    input_end: i64,
+    pub input_end: i64,
 }
 
 impl TestRun {

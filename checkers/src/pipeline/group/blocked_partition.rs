@@ -3,7 +3,7 @@
 use super::partition::Partition;
 use super::replay::Group;
 use super::stuck_partition::{self, first_readable};
-use super::{Context, MILLISECOND_NS, SECOND_NS, at, member};
+use super::{Context, MILLISECOND_NS, SECOND_NS, accepting_ns, at, member};
 use crate::history::member::CONNECT;
 use crate::history::{Op, OpType};
 use crate::pipeline::{fencing, leaderless};
@@ -44,7 +44,11 @@ fn check_during(
     let (offset, acked) = first_readable(cx, partition, partition.rank(end))?;
     let deliveries = delivered().map(|it| it.poll.time);
     let since_ns = deliveries.fold(calm_since(cx, group, fault, poll), u64::max);
-    let waited_ns = poll.time.checked_sub(since_ns.max(acked.time))?;
+    let wait_ns = since_ns.max(acked.time)..=poll.time;
+    // A leader can also be lost without a fault, so only the time in which it accepted records counts.
+    let inputs = cx.facts.inputs.iter();
+    let acks = inputs.filter(|it| it.partition == partition.key && it.offset.is_some());
+    let waited_ns = accepting_ns(acks.map(|it| it.op.time).filter(|ns| wait_ns.contains(ns)));
     (waited_ns / MILLISECOND_NS >= cx.settings.assignment_limit_ms).then_some(())?;
     let message = format!(
         "{} had not received offset {offset} of {} after {} s, at {}, although the only fault was that other partitions had no leader.",

@@ -34,6 +34,9 @@ use crate::{Anomaly, CheckError};
 
 const MILLISECOND_NS: u64 = 1_000_000;
 const SECOND_NS: u64 = 1_000_000_000;
+/// The rest of a longer gap between acknowledgments does not count. The partition may have had no leader,
+/// or may not have existed.
+const ACK_GAP_NS: u64 = 2 * SECOND_NS;
 
 /// The name and definition of each anomaly.
 const ANOMALIES: [(&str, &str); 10] = [
@@ -116,6 +119,13 @@ fn check_offsets(cx: &Context<'_>, group: &Group<'_>, partition: &Partition<'_>)
     findings.extend(stuck_partition::check(cx, group, partition));
     findings.extend(blocked_partition::check(cx, group, partition));
     findings
+}
+
+/// Returns for how long a partition was accepting records, from the times of its acknowledgments.
+fn accepting_ns(acks_ns: impl Iterator<Item = u64> + Clone) -> u64 {
+    let pairs = acks_ns.clone().zip(acks_ns.skip(1));
+    let gaps = pairs.map(|(earlier_ns, later_ns)| later_ns.saturating_sub(earlier_ns));
+    gaps.map(|ns| ns.min(ACK_GAP_NS)).sum()
 }
 
 /// Returns the instance that recorded `op`.

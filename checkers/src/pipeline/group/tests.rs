@@ -117,9 +117,19 @@ impl Run {
         (0..10 * seconds).fold(self, |run, _| run.push(tick()))
     }
 
+    /// Waits while the partition accepts records.
+    fn feed(mut self, seconds: u64) -> Self {
+        for _ in 0..5 * seconds {
+            let id = self.0.input_end + 1;
+            self.0.feed(&[id]);
+        }
+        self
+    }
+
     #[track_caller]
     fn expect(mut self, violations: &[&str], permitted: &[&str]) -> ModelVerdict {
-        let verdict = self.0.drain(true).read(KEY, &IDS).check();
+        let ids = Vec::from_iter(1..=self.0.input_end);
+        let verdict = self.0.drain(true).read(KEY, &ids).check();
         assert_eq!(
             (&verdict.violations[..], &verdict.permitted[..]),
             (violations, permitted),
@@ -449,7 +459,7 @@ fn a_partition_must_deliver_while_only_another_has_no_leader() {
         let mut run = start("after");
         run.0.reject(None, "LEADER_NOT_AVAILABLE", partition);
         let heal = run.0.ops.pop().unwrap();
-        play(run.wait(6)).poll(A, 0..0).push(heal)
+        play(run.feed(6)).poll(A, 0..0).push(heal)
     };
     during(1, |run| run).expect(&["stuck-partition"], &[]);
     during(0, |run| run).expect(&[], &[]);
@@ -459,11 +469,20 @@ fn a_partition_must_deliver_while_only_another_has_no_leader() {
 }
 
 #[test]
+fn a_partition_that_lost_its_own_leader_without_a_fault_is_not_blocked() {
+    let mut run = start("after");
+    run.0.reject(None, "LEADER_NOT_AVAILABLE", 1);
+    let heal = run.0.ops.pop().unwrap();
+    let run = run.feed(1).wait(6).feed(1);
+    run.poll(A, 0..0).push(heal).expect(&[], &[]);
+}
+
+#[test]
 fn a_stall_beside_a_leaderless_partition_cites_the_end_of_its_assignment() {
     let mut run = start("after");
     run.0.reject(None, "LEADER_NOT_AVAILABLE", 1);
     let heal = run.0.ops.pop().unwrap();
-    let run = run.event(A, "revoked", None).wait(6);
+    let run = run.event(A, "revoked", None).feed(6);
     let run = run.poll(A, 0..0).push(heal);
     let verdict = run.expect(&["stuck-partition"], &[]);
     assert_eq!(verdict.anomalies[0].ops.len(), 2);

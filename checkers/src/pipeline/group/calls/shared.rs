@@ -13,7 +13,9 @@ use crate::history::member::{CommitMode, GroupSettings};
 use crate::pipeline::Facts;
 use crate::pipeline::group::disturbances::{Disturbances, Effect};
 use crate::pipeline::group::replay::SLOW_NS;
-use crate::pipeline::group::{MILLISECOND_NS, SECOND_NS, at, member, unowned_partition};
+use crate::pipeline::group::{
+    MILLISECOND_NS, SECOND_NS, accepting_ns, at, member, unowned_partition,
+};
 use crate::pipeline::input::is_compacted;
 use crate::{Anomaly, CheckError, Component, Mechanism};
 
@@ -22,8 +24,6 @@ use crate::{Anomaly, CheckError, Component, Mechanism};
 const STALE_NS: u64 = 6 * SECOND_NS;
 /// This many acknowledged records show that a partition, and the harness, were working.
 const ACKS_MIN: usize = 20;
-/// The rest of a longer gap between acknowledgments does not count. The partition may not have existed.
-const ACK_GAP_NS: u64 = 2 * SECOND_NS;
 const REORDERED_EVIDENCE: &str =
     "The library must send one member's commits in the order of the calls.";
 const LOST_EVIDENCE: &str =
@@ -315,8 +315,7 @@ impl<'a> Shared<'a> {
     /// that is long enough for any library to recover.
     pub fn overdue_seconds(&self, key: &str, since_ns: u64, now: &Op) -> Option<u64> {
         let acks = (self.sends).acks(key, self.calm_since(since_ns, now), now.time);
-        let gaps = acks.windows(2).map(|it| it[1].0.saturating_sub(it[0].0));
-        let span_ns: u64 = gaps.map(|ns| ns.min(ACK_GAP_NS)).sum();
+        let span_ns = accepting_ns(acks.iter().map(|it| it.0));
         let is_overdue = span_ns / MILLISECOND_NS >= self.settings.assignment_limit_ms;
         (is_overdue && acks.len() >= ACKS_MIN).then_some(span_ns / SECOND_NS)
     }
