@@ -10,7 +10,7 @@ use crate::history::events::{
 };
 use crate::history::member::CONNECT;
 use crate::history::pipeline::CommittedOffsets;
-use crate::history::txn::{EMPTY_TXN, PLANNED_ABORT, TXN};
+use crate::history::txn::{EMPTY_TXN, TXN, is_planned_abort};
 use crate::history::{History, Observation, Op, OpType};
 
 /// The name under which such a wait is explained.
@@ -102,11 +102,10 @@ fn startup_ns(history: &History, since_ns: u64, end: &Op) -> u64 {
 fn is_due_to_planned_aborts(history: &History, end: &Op) -> bool {
     let since_ns = wait_start_ns(history, end);
     let midpoint_ns = since_ns.midpoint(end.time);
-    let is_planned = |txn: &Op| txn.error.as_deref() == Some(PLANNED_ABORT);
     let is_excused = |key: &String| {
         let mut txns = transactions_of(history, key, end);
         txns.retain(|txn| txn.time >= since_ns);
-        txns.iter().copied().all(is_planned) && txns.iter().any(|txn| txn.time > midpoint_ns)
+        txns.iter().copied().all(is_planned_abort) && txns.iter().any(|txn| txn.time > midpoint_ns)
     };
     let before = committed_offsets(history, since_ns);
     let mut stalled = committed_offsets(history, end.time);

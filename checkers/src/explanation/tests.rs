@@ -12,7 +12,7 @@ use crate::history::member::{
     COMMIT, CONNECT, CommitMode, GroupSettings, RebalanceProtocol, commit_value,
 };
 use crate::history::pipeline::{CommittedOffsets, GroupMember, GroupState};
-use crate::history::txn::{EMPTY_TXN, PLANNED_ABORT, TXN};
+use crate::history::txn::{EMPTY_TXN, TXN, mark_planned_abort};
 use crate::history::{Observation, Op, OpType, Process, SendMop, Value};
 
 const KEY: &str = "log-0";
@@ -688,8 +688,8 @@ fn members_without_a_limit_stall_only_if_they_ran_for_most_of_the_wait() {
 }
 
 /// Returns whether a wait is a stall, in which the partitions in `stalled` get no commit. The
-/// transactions of `KEY` fail with `errors`, and then nothing happens for `silence_ns`.
-fn is_stall_after_aborts(stalled: &[&str], errors: &[&str], silence_ns: u64) -> bool {
+/// transactions of `KEY` fail, on purpose if `planned`, and then nothing happens for `silence_ns`.
+fn is_stall_after_aborts(stalled: &[&str], planned: &[bool], silence_ns: u64) -> bool {
     let offsets = |advance: i64| {
         let mut read = CommittedOffsets::default();
         for key in [KEY, "log-1"] {
@@ -703,11 +703,13 @@ fn is_stall_after_aborts(stalled: &[&str], errors: &[&str], silence_ns: u64) -> 
         step: "1".to_owned(),
         outcome: StepOutcome::Slept { slept_ms: 1 },
     });
-    for (error, value) in errors.iter().zip(1..) {
+    for (is_planned, value) in planned.iter().zip(1..) {
         run.read(&[(0, 1)])
             .report(TXN, value, OpType::Invoke, None)
             .report(TXN, value, OpType::Fail, None);
-        run.ops.last_mut().unwrap().error = Some((*error).to_owned());
+        if *is_planned {
+            mark_planned_abort(run.ops.last_mut().unwrap());
+        }
     }
     run.now_ns += silence_ns;
     run.observe(&offsets(1)).time_out(Stall::Consumers);
@@ -716,17 +718,17 @@ fn is_stall_after_aborts(stalled: &[&str], errors: &[&str], silence_ns: u64) -> 
 
 #[test]
 fn a_partition_whose_transactions_the_workload_aborted_has_not_stalled() {
-    assert!(!is_stall_after_aborts(&[KEY], &[PLANNED_ABORT; 2], 0));
+    assert!(!is_stall_after_aborts(&[KEY], &[true; 2], 0));
 }
 
 #[test]
 fn planned_aborts_do_not_hide_a_stall() {
     // The partition is not delivered again.
-    assert!(is_stall_after_aborts(&[KEY], &[PLANNED_ABORT], 1000));
+    assert!(is_stall_after_aborts(&[KEY], &[true], 1000));
     // Its other transactions fail.
-    assert!(is_stall_after_aborts(&[KEY], &["error", PLANNED_ABORT], 0));
+    assert!(is_stall_after_aborts(&[KEY], &[false, true], 0));
     // Another partition is never delivered.
-    assert!(is_stall_after_aborts(&[KEY, "log-1"], &[PLANNED_ABORT], 0));
+    assert!(is_stall_after_aborts(&[KEY, "log-1"], &[true], 0));
 }
 
 #[test]

@@ -5,12 +5,14 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Op;
+
 /// A transaction. Its value lists its sends, and its `attempts` are its calls to commit.
 pub const TXN: &str = "txn";
 /// A transaction without records. Its value is `{"dropped": [ID, ...]}`: the inputs whose offsets it commits.
 pub const EMPTY_TXN: &str = "empty-txn";
-/// The `error` of a transaction that wrote everything, and that the workload then chose to abort.
-pub const PLANNED_ABORT: &str = "aborted on purpose";
+/// The field that [`mark_planned_abort`] adds.
+const PLANNED_ABORT: &str = "planned_abort";
 /// A second producer initializes the transactional id of an open transaction, which tries to commit
 /// afterward. The value is the first output of that transaction.
 pub const FENCE: &str = "fence";
@@ -27,6 +29,19 @@ pub const READ_UNCOMMITTED: &str = "read_uncommitted";
 pub const INPUT_ID_LIMIT: i64 = 1_000_000_000;
 /// The input id of an output whose transaction has no offsets.
 pub const NO_INPUT: i64 = INPUT_ID_LIMIT - 1;
+
+/// Records that a transaction wrote everything, and that the workload then chose to abort it.
+pub fn mark_planned_abort(completion: &mut Op) {
+    completion.error = Some("aborted on purpose".to_owned());
+    completion
+        .extra
+        .insert(PLANNED_ABORT.to_owned(), true.into());
+}
+
+/// Returns whether the `completion` of a transaction has that mark.
+pub(crate) fn is_planned_abort(completion: &Op) -> bool {
+    completion.extra.contains_key(PLANNED_ABORT)
+}
 
 /// Returns the value of the output with this serial number. Its last nine digits are the input id.
 ///

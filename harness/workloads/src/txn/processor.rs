@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use plimsoll_checkers::history::txn::{EMPTY_TXN, EXPIRE, FENCE, PLANNED_ABORT, TXN};
+use plimsoll_checkers::history::txn::{EMPTY_TXN, EXPIRE, FENCE, TXN, mark_planned_abort};
 use plimsoll_checkers::history::{Outcome, Value};
 use plimsoll_engine::session::Phase;
 use plimsoll_engine::tasks::ClientProcess;
@@ -108,10 +108,11 @@ async fn transact(
             op.value = Value::Send(txn.sends);
         }
         op.attempts = Some(txn.attempts);
-        op.error = match &result {
-            Ok(committed) => (!committed).then(|| PLANNED_ABORT.to_owned()),
-            Err(error) => Some(error.message.clone()),
-        };
+        match &result {
+            Ok(true) => {}
+            Ok(false) => mark_planned_abort(op),
+            Err(error) => op.error = Some(error.message.clone()),
+        }
     });
     match result {
         // After an indeterminate commit, only a new producer can safely resolve the transaction.
