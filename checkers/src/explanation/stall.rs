@@ -193,10 +193,9 @@ fn violation(anomaly: &str, end: &Op, message: String, attribution: Attribution)
 
 /// A single commit, on whichever partition, leaves the mechanism open.
 fn mechanism(history: &History, end: &Op) -> Option<Mechanism> {
-    let mut steps = history.observations::<StepDone>();
-    let (start, _) = steps.rfind(|(op, _)| op.index < end.index)?;
+    let since_ns = wait_start_ns(history, end);
     let ops = history.ops().iter();
-    let ops = ops.filter(|op| op.f == TXN && (start.index..end.index).contains(&op.index));
+    let ops = ops.filter(|op| op.f == TXN && op.time >= since_ns && op.index < end.index);
     let has = |kind: OpType| ops.clone().any(|op| op.kind == kind);
     let have_failed = !has(OpType::Ok) && (has(OpType::Fail) || has(OpType::Info));
     have_failed.then_some(Mechanism::FailedTransactions)
