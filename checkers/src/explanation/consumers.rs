@@ -1,5 +1,6 @@
 //! Compares what the members of a group saw with their requests for records and offsets.
 
+use super::error_code::OFFSET_OUT_OF_RANGE;
 use super::transcript::{Api, Request, Response, Transcript};
 use super::violation::{Inference, Violation};
 use super::{membership, rewind};
@@ -7,8 +8,6 @@ use crate::attribution::Component::Client;
 use crate::attribution::Mechanism;
 use crate::history::History;
 use crate::history::member::{COMMIT, commit_offsets};
-
-const OFFSET_OUT_OF_RANGE: i16 = 1;
 
 /// Returns `None` unless the requests explain `violation`.
 pub(super) fn infer(

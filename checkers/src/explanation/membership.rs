@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use serde::Deserialize;
 
+use super::error_code;
 use super::transcript::{Api, Request, Response, Transcript};
 use super::violation::Inference;
 use crate::attribution::Mechanism;
@@ -12,8 +13,12 @@ use crate::history::member::Connected;
 
 const HEARTBEATS: [Api; 2] = [Api::Heartbeat, Api::ConsumerGroupHeartbeat];
 const CHANGES: [Api; 3] = [Api::JoinGroup, Api::SyncGroup, Api::LeaveGroup];
-/// ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID and FENCED_MEMBER_EPOCH.
-const FENCING_ERRORS: [i16; 4] = [22, 25, 82, 110];
+const FENCING_ERRORS: [i16; 4] = [
+    error_code::ILLEGAL_GENERATION,
+    error_code::UNKNOWN_MEMBER_ID,
+    error_code::FENCED_INSTANCE_ID,
+    error_code::FENCED_MEMBER_EPOCH,
+];
 
 /// Looks for what the evicted member itself did between the two descriptions of its group.
 pub(super) fn eviction(transcript: &Transcript, events: &[&Op]) -> Option<Inference> {

@@ -6,6 +6,7 @@
 
 mod calls;
 mod consumers;
+mod error_code;
 mod excerpt;
 mod membership;
 mod metadata;

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::error_code::DUPLICATE_SEQUENCE_NUMBER;
 use super::transcript::{Api, Request, Response, Transcript};
 use super::violation::{Inference, Violation};
 use crate::anomalies::producer_order;
@@ -10,9 +11,6 @@ use crate::attribution::Mechanism;
 use crate::changing_topics;
 use crate::history::txn::TXN;
 use crate::history::{History, OpType};
-
-/// A client may take this error for a success, because the broker says that it has the batch.
-const DUPLICATE_SEQUENCE_NUMBER: i16 = 46;
 
 /// A partition and a record's value.
 type RecordId<'a> = (&'a str, i64);
@@ -40,6 +38,7 @@ impl<'a> Attempt<'a> {
 
     /// Returns whether the client got a response that it may report as a success.
     fn is_acknowledged(&self) -> bool {
+        // With a duplicate sequence number, the broker says that it has the batch.
         let is_success = |response: &Response| {
             matches!(
                 response.error_code(),

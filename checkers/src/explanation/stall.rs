@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::error_code;
 use super::transcript::Transcript;
 use super::violation::Violation;
 use crate::attribution::{Attribution, Component, Mechanism};
@@ -20,19 +21,19 @@ pub const STALLED_PRODUCER: &str = "stalled-producer";
 
 /// The errors after which an idempotent or transactional producer may give up.
 const FATAL_ERRORS: [i16; 13] = [
-    29, // TOPIC_AUTHORIZATION_FAILED
-    30, // GROUP_AUTHORIZATION_FAILED
-    31, // CLUSTER_AUTHORIZATION_FAILED
-    35, // UNSUPPORTED_VERSION
-    43, // UNSUPPORTED_FOR_MESSAGE_FORMAT
-    45, // OUT_OF_ORDER_SEQUENCE_NUMBER
-    46, // DUPLICATE_SEQUENCE_NUMBER
-    47, // INVALID_PRODUCER_EPOCH
-    48, // INVALID_TXN_STATE
-    49, // INVALID_PRODUCER_ID_MAPPING
-    53, // TRANSACTIONAL_ID_AUTHORIZATION_FAILED
-    59, // UNKNOWN_PRODUCER_ID
-    90, // PRODUCER_FENCED
+    error_code::TOPIC_AUTHORIZATION_FAILED,
+    error_code::GROUP_AUTHORIZATION_FAILED,
+    error_code::CLUSTER_AUTHORIZATION_FAILED,
+    error_code::UNSUPPORTED_VERSION,
+    error_code::UNSUPPORTED_FOR_MESSAGE_FORMAT,
+    error_code::OUT_OF_ORDER_SEQUENCE_NUMBER,
+    error_code::DUPLICATE_SEQUENCE_NUMBER,
+    error_code::INVALID_PRODUCER_EPOCH,
+    error_code::INVALID_TXN_STATE,
+    error_code::INVALID_PRODUCER_ID_MAPPING,
+    error_code::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+    error_code::UNKNOWN_PRODUCER_ID,
+    error_code::PRODUCER_FENCED,
 ];
 
 /// Returns the wait for consumers that ended the scenario, if one did.
