@@ -345,7 +345,7 @@ pub fn draw(
     let all = DIMENSIONS.iter().chain(background);
     // While Kafka is busy, its dimensions wait for a later run. The built-in broker would end an
     // idempotent producer's run on a recreated topic, because it is stricter about sequence numbers.
-    let is_kafka_busy = !subject.may_move_to_kafka && !subject.is_apache_kafka();
+    let is_kafka_busy = !subject.may_move_to_kafka() && !subject.is_apache_kafka();
     let is_allowed =
         |it: &&Dimension| (may_expire || !it.expires) && !(is_kafka_busy && it.prefers_kafka);
     for dimension in all.filter(is_allowed) {

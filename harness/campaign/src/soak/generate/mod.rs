@@ -69,6 +69,14 @@ pub fn theme_refusal<'e>(name: &str, experience: &'e Experience) -> Option<&'e s
 
 /// Generates scenarios for one system.
 pub struct Generator {
+    planner: Planner,
+    /// The same, but it keeps a library on the built-in broker.
+    light_planner: Planner,
+}
+
+/// Draws the scenarios of one [`Subject`].
+#[derive(Clone)]
+struct Planner {
     subject: Subject,
     themes: Vec<Candidate>,
     /// The themes that this shard runs first, so that short shards together try them all.
@@ -82,24 +90,53 @@ impl Generator {
         let themes = subject.candidates();
         let own = (0..).map_while(|nth| themes.get(usize::try_from(shard.run(nth)).ok()?));
         let own_themes = own.map(|it| it.theme.name).collect();
-        Ok(Self {
+        let planner = Planner {
             subject,
             themes,
             own_themes,
+        };
+        let light_planner = Planner {
+            subject: planner.subject.clone().without_moves_to_kafka(),
+            ..planner.clone()
+        };
+        Ok(Self {
+            planner,
+            light_planner,
         })
     }
 
     /// Returns the resolved options if the user named a library. Any other client can change from run to run.
     pub fn library_options(&self) -> Option<&Options> {
-        self.subject.names_client().then_some(&self.subject.options)
+        let subject = &self.planner.subject;
+        subject.names_client().then_some(&subject.options)
     }
 
     /// Leaves out the settings that need a feature which `library` lacks.
     pub fn for_library(mut self, library: Option<Ready>) -> Self {
-        self.subject.library = library;
+        self.light_planner.subject.library.clone_from(&library);
+        self.planner.subject.library = library;
         self
     }
 
+    /// Returns whether every theme that the system accepts has had a run.
+    pub fn has_tried_all(&self, experience: &Experience) -> bool {
+        let mut themes = self.planner.themes.iter().map(|it| it.theme);
+        themes.all(|it| experience.runs(it.name) > 0 || it.refusal(experience).is_some())
+    }
+
+    /// Returns the next scenario, unless the system has refused every theme.
+    pub fn plan(&mut self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<Plan> {
+        self.planner.plan(experience, rng)
+    }
+
+    /// Like [`Self::plan`], but a library stays on the built-in broker unless every other theme was refused.
+    pub fn light_plan(&mut self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<Plan> {
+        let plan = self.light_planner.plan(experience, rng);
+        plan.or_else(|| self.plan(experience, rng))
+    }
+}
+
+impl Planner {
     /// Returns the theme that is furthest behind its share, so that each comes once before any comes twice.
     ///
     /// The themes of a library share the time, and others the runs. A library's runs differ tenfold in
@@ -107,7 +144,7 @@ impl Generator {
     fn theme(&mut self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<&'static Theme> {
         let mut themes = Vec::from_iter(&self.themes);
         themes.retain(|it| it.theme.refusal(experience).is_none());
-        if !self.subject.may_move_to_kafka {
+        if !self.subject.may_move_to_kafka() {
             themes.retain(|it| self.subject.base(it.theme).is_some());
         }
         // Until an unknown system has run the plainest theme, a failure says nothing about the others.
@@ -130,22 +167,7 @@ impl Generator {
         themes.into_iter().min_by_key(lag).map(|it| it.theme)
     }
 
-    /// Returns whether every theme that the system accepts has had a run.
-    pub fn has_tried_all(&self, experience: &Experience) -> bool {
-        let mut themes = self.themes.iter().map(|it| it.theme);
-        themes.all(|it| experience.runs(it.name) > 0 || it.refusal(experience).is_some())
-    }
-
-    /// Like [`Self::plan`], but a library stays on the built-in broker unless every other theme was refused.
-    pub fn light_plan(&mut self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<Plan> {
-        self.subject.may_move_to_kafka = false;
-        let plan = self.plan(experience, rng);
-        self.subject.may_move_to_kafka = true;
-        plan.or_else(|| self.plan(experience, rng))
-    }
-
-    /// Returns the next scenario, unless the system has refused every theme.
-    pub fn plan(&mut self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<Plan> {
+    fn plan(&mut self, experience: &Experience, rng: &mut ChaCha8Rng) -> Option<Plan> {
         let theme = self.theme(experience, rng)?;
         let is_mutation =
             experience.runs(theme.name) >= FRESH_RUNS && rng.random_bool(MUTATED_SHARE);

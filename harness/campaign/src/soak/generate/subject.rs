@@ -54,6 +54,7 @@ const DISCOVERED: [&[Key]; 3] = [SHAPE, TIMERS, &[Key::UncleanElections, Key::Fl
 const KIND_SHARE: f64 = 0.6;
 
 /// The system under test, with the options that the user gave.
+#[derive(Clone)]
 pub struct Subject {
     given: Overrides,
     pub options: Options,
@@ -61,8 +62,8 @@ pub struct Subject {
     has_leaders: bool,
     /// What the user's library says that it supports, if it was asked.
     pub library: Option<Ready>,
-    /// Whether the next run may move from the built-in broker to Apache Kafka.
-    pub may_move_to_kafka: bool,
+    /// Whether a run may move from the built-in broker to Apache Kafka.
+    may_move_to_kafka: bool,
     /// The result of adding settings to the given options, by their flags.
     resolved: BTreeMap<String, Option<Options>>,
 }
@@ -80,6 +81,18 @@ impl Subject {
             may_move_to_kafka: true,
             resolved: BTreeMap::new(),
         })
+    }
+
+    /// Returns the same subject, whose runs stay on the system that the options select.
+    pub fn without_moves_to_kafka(self) -> Self {
+        Self {
+            may_move_to_kafka: false,
+            ..self
+        }
+    }
+
+    pub fn may_move_to_kafka(&self) -> bool {
+        self.may_move_to_kafka
     }
 
     pub fn is_apache_kafka(&self) -> bool {

@@ -289,7 +289,7 @@ fn the_runs_of_a_library_draw_every_dimension_with_the_steps_that_it_needs() {
         assert_eq!(text.contains("idle = "), expires, "{text}");
         assert_eq!(text.contains("kafka:3"), text.contains("\"upgrade\""));
         assert!(
-            can_be_drawn(&mut generator.subject, &plan.settings),
+            can_be_drawn(&mut generator.planner.subject, &plan.settings),
             "{text}"
         );
         all.push(text);
@@ -320,7 +320,9 @@ fn a_steady_group_begins_with_the_newest_protocol_of_its_library() {
         generator = generator.for_library(Some(library));
         let theme = THEMES.iter().find(|it| it.name == "steady group").unwrap();
         let mut rng = ChaCha8Rng::seed_from_u64(1);
-        let settings = generator.settings(theme, &Experience::default(), &mut rng);
+        let settings = generator
+            .planner
+            .settings(theme, &Experience::default(), &mut rng);
         let protocol = settings.get(Key::Rebalance).map(Setting::text);
         assert_eq!(protocol.as_deref(), expected);
     }

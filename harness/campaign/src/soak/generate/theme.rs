@@ -497,6 +497,7 @@ impl Theme {
 }
 
 /// A theme that the options allow.
+#[derive(Clone)]
 pub struct Candidate {
     pub theme: &'static Theme,
     /// Its relative share.
