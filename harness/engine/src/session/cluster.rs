@@ -389,6 +389,15 @@ impl Cluster {
             .map(|partition| (partition, self.key(partition)))
     }
 
+    /// Returns the last recorded high watermark of each partition, which outlasts a failed poll.
+    pub(super) fn high_watermarks(&self) -> BTreeMap<String, i64> {
+        let highest = |(number, key): (i32, String)| {
+            let offsets = self.nodes.iter().filter_map(|it| it.offsets.get(&number));
+            Some((key, offsets.map(|(_, hw)| *hw).max()?))
+        };
+        self.partitions().filter_map(highest).collect()
+    }
+
     /// Returns the partition's current state, or `None` if no running broker reports it.
     pub fn partition_state(&self, partition: i32) -> Option<PartitionState> {
         let all = self.replicas_of(partition);

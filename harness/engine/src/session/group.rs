@@ -155,6 +155,15 @@ impl GroupTracker {
         self.commits.get(partition)?.advanced_ns
     }
 
+    /// Returns how many offsets below `ends` the group has yet to commit.
+    pub fn uncommitted_below(&self, ends: &BTreeMap<String, i64>) -> i64 {
+        let left = ends.iter().map(|(partition, end)| {
+            let committed = self.commits.get(partition).map_or(0, |it| it.offset.max(0));
+            end.saturating_sub(committed).max(0)
+        });
+        left.fold(0, i64::saturating_add)
+    }
+
     pub fn instances(&self) -> Vec<String> {
         self.instances.keys().cloned().collect()
     }

@@ -47,9 +47,12 @@ struct RunningStep {
     acked_before: u64,
     /// The target of its condition.
     nodes: Vec<String>,
-    /// How many partitions the consumers have yet to reach.
-    unconsumed: Option<usize>,
-    /// How long the step had run when that number last fell.
+    /// The high watermark of each partition when the step began.
+    ends: BTreeMap<String, i64>,
+    /// The fewest partitions that the consumers had yet to reach, and then the fewest uncommitted
+    /// records below `ends`.
+    least_left: Option<(usize, i64)>,
+    /// How long the step had run when that last fell.
     progress_ms: u64,
 }
 
@@ -497,10 +500,12 @@ impl ScriptRunner {
         let suspect = suspect(wait, &observation);
         let waited_ms = running.elapsed_ms(context);
         // A consumer works through a backlog one partition after another, which is not a stall.
+        // Newer records do not count, or a healthy partition would hide a stuck one forever.
         if wait.condition == Condition::Consumed && wait.timeout.is_none() && !wait.is_optional {
-            let left = observation.unconsumed().count();
-            if running.unconsumed.replace(left) > Some(left) {
-                running.progress_ms = waited_ms;
+            let backlog = context.cluster.group.uncommitted_below(&running.ends);
+            let left = (observation.unconsumed().count(), backlog);
+            if running.least_left.is_none_or(|least| left < least) {
+                (running.least_left, running.progress_ms) = (Some(left), waited_ms);
             }
         }
         let stalled_ms = waited_ms - running.progress_ms;
@@ -637,7 +642,8 @@ impl RunningStep {
             since_ns: context.now_ns,
             acked_before: context.stats.acked,
             nodes,
-            unconsumed: None,
+            ends: context.cluster.high_watermarks(),
+            least_left: None,
             progress_ms: 0,
         }
     }

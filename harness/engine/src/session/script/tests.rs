@@ -1,5 +1,6 @@
 use super::*;
 use crate::session::config::NodeInfo;
+use crate::session::group::GroupReport;
 use crate::session::messages::{NodeReport, ReplicaReport};
 use crate::session::{Cluster, Stats};
 
@@ -42,6 +43,60 @@ fn consumers_that_work_through_a_backlog_have_recovered() {
 fn a_stuck_partition_times_out_although_the_others_keep_advancing() {
     assert_eq!(wait_for_consumers([1, 5, u64::MAX], None), (65, true));
     assert_eq!(wait_for_consumers([u64::MAX; 3], None), (60, true));
+}
+
+/// Waits for a group that commits five records of `t-0` each second, of which 1,000 are a backlog.
+/// It reaches `t-1` after `reached_s` seconds. Returns the same as [`wait_for_consumers`].
+fn wait_for_slow_group(reached_s: i64) -> (i64, bool) {
+    let wait = Wait {
+        condition: Condition::Consumed,
+        partition: None,
+        timeout: None,
+        is_optional: false,
+    };
+    let replica = |partition| ReplicaReport {
+        topic: "t".into(),
+        partition,
+        hw: 1_000,
+        ..ReplicaReport::default()
+    };
+    let report = NodeReport {
+        partitions: vec![replica(0), replica(1)],
+        ..NodeReport::default()
+    };
+    let mut runner = ScriptRunner::default();
+    let mut cluster = Cluster::new("t", 2, vec![NodeInfo::default()]);
+    cluster.observe(0, Some(report), 0);
+    cluster.observe(0, None, 0);
+    let has_ended = |second: &i64| {
+        let now_ns = second.unsigned_abs() * 1_000 * MS;
+        let committed = [
+            ("t-0".to_owned(), 5 * second),
+            ("t-1".to_owned(), i64::from(*second >= reached_s)),
+        ];
+        let group = GroupReport {
+            coordinator: Some(1),
+            committed: committed.into(),
+            ..GroupReport::default()
+        };
+        cluster.observe_group(group, now_ns);
+        let context = FaultContext {
+            now_ns,
+            timers: &mut Default::default(),
+            cluster: &mut cluster,
+            stats: &mut Stats::default(),
+        };
+        let progress = runner.wait(&wait, &ActiveFaults::default(), &context);
+        !matches!(progress, Ok(Progress::CheckAgainInMs(_)))
+    };
+    let second = (0..1_000).find(has_ended).unwrap();
+    (second, runner.stall.is_some())
+}
+
+#[test]
+fn the_backlog_of_one_partition_excuses_the_others_until_it_is_committed() {
+    assert_eq!(wait_for_slow_group(210), (210, false));
+    assert_eq!(wait_for_slow_group(i64::MAX), (260, true));
 }
 
 #[test]
