@@ -230,7 +230,7 @@ impl ScriptRunner {
                 return Ok(progress);
             }
             Action::Assign(roles) => match self.assign(roles, context) {
-                Err(_) if self.awaits_leaders(context) => {
+                Err(_) if self.awaits_leaders(faults, context) => {
                     return Ok(Progress::CheckAgainInMs(CHECK_INTERVAL_MS));
                 }
                 outcome => outcome?,
@@ -429,11 +429,15 @@ impl ScriptRunner {
     }
 
     /// Returns whether a leader may yet be observed. A pause of the harness makes all polls time
-    /// out, which hides the leaders until the next poll.
-    fn awaits_leaders(&mut self, context: &FaultContext<'_>) -> bool {
+    /// out, which hides the leaders until one succeeds. Only a fault explains a silent broker.
+    fn awaits_leaders(&mut self, faults: &ActiveFaults, context: &FaultContext<'_>) -> bool {
         let view = context.cluster.view();
         let lacks_leader = view.partitions.values().any(|it| it.leader.is_none());
-        lacks_leader && self.step_elapsed_ms(context) < LEADER_OBSERVATION_MS_MAX
+        let limit_ms = match faults.by_id.is_empty() && !context.cluster.are_all_serving() {
+            true => TIMEOUT_MARGIN_MS,
+            false => LEADER_OBSERVATION_MS_MAX,
+        };
+        lacks_leader && self.step_elapsed_ms(context) < limit_ms
     }
 
     fn unroll(

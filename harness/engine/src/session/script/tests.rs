@@ -156,7 +156,7 @@ fn a_flush_stops_the_workload_until_its_sends_end_or_it_times_out() {
 }
 
 #[test]
-fn an_assignment_outlasts_a_failed_poll_but_not_a_lasting_outage() {
+fn an_assignment_outlasts_failed_polls_but_not_a_lasting_outage() {
     let leader = TargetSelector::new(TargetRole::Leader, 0);
     let step = Step {
         number: String::new(),
@@ -180,7 +180,8 @@ fn an_assignment_outlasts_a_failed_poll_but_not_a_lasting_outage() {
     for (next_poll, expected) in [(Some(report), Some("n1")), (None, None)] {
         let mut runner = ScriptRunner::default();
         let mut cluster = Cluster::new("t", 1, vec![node.clone()]);
-        for (now_ns, poll) in [(0, None), (LEADER_OBSERVATION_MS_MAX * MS, next_poll)] {
+        let end_ns = TIMEOUT_MARGIN_MS * MS;
+        for (now_ns, poll) in [(0, None), (end_ns / 2, None), (end_ns, next_poll)] {
             cluster.observe(0, poll, now_ns);
             let mut context = FaultContext {
                 now_ns,
@@ -191,7 +192,7 @@ fn an_assignment_outlasts_a_failed_poll_but_not_a_lasting_outage() {
             let mut faults = ActiveFaults::default();
             let progress = runner.run(&step, &mut faults, &mut context, &mut Vec::new());
             let is_waiting = matches!(progress, Ok(Progress::CheckAgainInMs(_)));
-            assert_eq!(is_waiting, now_ns == 0);
+            assert_eq!(is_waiting, now_ns < end_ns);
         }
         assert_eq!(runner.roles.get("A").map(String::as_str), expected);
     }
