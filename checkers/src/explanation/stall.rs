@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::Deserialize;
+
 use super::error_code;
 use super::transcript::Transcript;
 use super::violation::Violation;
@@ -9,7 +11,7 @@ use crate::attribution::{Attribution, Component, Mechanism};
 use crate::history::events::{
     InstanceExit, InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone,
 };
-use crate::history::member::CONNECT;
+use crate::history::member::{CONNECT, Connected};
 use crate::history::pipeline::CommittedOffsets;
 use crate::history::txn::{EMPTY_TXN, TXN, is_planned_abort};
 use crate::history::{History, Observation, Op, OpType};
@@ -39,7 +41,7 @@ const FATAL_ERRORS: [i16; 13] = [
 /// Returns the wait for consumers that ended the scenario, if one did.
 pub(super) fn find(history: &History) -> Option<Violation> {
     let (end, reason) = ended_by(history, Stall::Consumers)?;
-    if is_due_to_startup(history, end) || is_due_to_planned_aborts(history, end) {
+    if is_due_to_delays(history, end) || is_due_to_planned_aborts(history, end) {
         return None;
     }
     let message = format!("The scenario gave up on the consumers: {reason}.");
@@ -56,44 +58,69 @@ fn wait_start_ns(history: &History, end: &Op) -> u64 {
     step.map_or(0, |(op, _)| op.time)
 }
 
-/// Returns whether instances spent so much of the wait on starting that the rest is too short for a stall.
+/// Returns whether instances spent so much of the wait on starting, or on handing records to the
+/// harness, that the rest is too short for a stall.
 ///
 /// Only the time before `end` counts, because the harness's own restart or drain can end a real stall.
-fn is_due_to_startup(history: &History, end: &Op) -> bool {
+fn is_due_to_delays(history: &History, end: &Op) -> bool {
     // An application reports neither connections nor polls.
     if history.ok_operations(CONNECT).next().is_none() {
         return false;
     }
     let since_ns = wait_start_ns(history, end);
-    let startup_ns = startup_ns(history, since_ns, end);
-    let running_ns = end.time.saturating_sub(since_ns + startup_ns);
+    let delay_ns = delay_ns(history, since_ns, end);
+    let running_ns = end.time.saturating_sub(since_ns + delay_ns);
     let group = history.header().and_then(|it| it.group);
     let limit_ns = group.map(|it| it.assignment_limit_ms.saturating_mul(1_000_000));
     // Transactional members declare no limit, so they must have run for most of the wait.
-    startup_ns > 0 && running_ns < limit_ns.unwrap_or(startup_ns)
+    delay_ns > 0 && running_ns < limit_ns.unwrap_or(delay_ns)
 }
 
-/// Returns for how long, from `since_ns` to `end`, some running instance had yet to complete a poll.
-fn startup_ns(history: &History, since_ns: u64, end: &Op) -> u64 {
-    let mut starting = BTreeSet::new();
+/// Returns for how long, from `since_ns` to `end`, some running instance had yet to complete its
+/// first poll or a late one.
+fn delay_ns(history: &History, since_ns: u64, end: &Op) -> u64 {
+    let late_polls = late_polls(history, end);
+    let mut delayed = BTreeSet::new();
     let (mut total_ns, mut previous_ns) = (0, since_ns);
     for op in history.ops().iter().take_while(|op| op.index <= end.index) {
-        if !starting.is_empty() {
+        if !delayed.is_empty() {
             total_ns += op.time.saturating_sub(previous_ns);
         }
         previous_ns = previous_ns.max(op.time);
         if let Some(start) = InstanceStart::from_op(op) {
-            starting.insert(start.instance);
+            delayed.insert(start.instance);
         } else if let Some(exit) = InstanceExit::from_op(op) {
-            starting.remove(&exit.instance);
+            delayed.remove(&exit.instance);
+        } else if late_polls.contains(&op.index) {
+            delayed.extend(op.client.clone());
         } else if op.f == "poll"
             && op.kind != OpType::Invoke
             && let Some(client) = &op.client
         {
-            starting.remove(client);
+            delayed.remove(client);
         }
     }
     total_ns
+}
+
+/// Returns the invocations of the polls that returned records before `end`, but so late that their
+/// member could be evicted. A busy harness takes that long to read megabytes from an adapter.
+fn late_polls(history: &History, end: &Op) -> BTreeSet<u64> {
+    let connect = history.ok_operations(CONNECT).next();
+    let connected = connect.and_then(|it| Connected::deserialize(it.output().as_ref()).ok());
+    let Some(patience_ms) = connected.and_then(|it| it.patience_ms) else {
+        return BTreeSet::new();
+    };
+    let has_delivered = |op: &Op| {
+        let records = op.value.polled();
+        op.index < end.index && records.is_some_and(|it| it.values().any(|it| !it.is_empty()))
+    };
+    let polls = history.ok_operations("poll");
+    polls
+        .filter(|it| it.latency_ns() > Some(patience_ms.saturating_mul(1_000_000)))
+        .filter(|it| it.completion.is_some_and(has_delivered))
+        .map(|it| it.invocation.index)
+        .collect()
 }
 
 /// Returns whether every partition without a new commit was delivered, and the workload itself

@@ -687,6 +687,33 @@ fn members_without_a_limit_stall_only_if_they_ran_for_most_of_the_wait() {
     }
 }
 
+#[test]
+fn only_a_poll_that_is_late_with_its_records_excuses_a_stall() {
+    let long_ns = 2 * LIMIT_MS * 1_000_000;
+    for (patience_ms, records, ends_in_time, is_stall) in [
+        (LIMIT_MS, vec![(0, 1)], true, false),
+        (LIMIT_MS, vec![(0, 1)], false, true),
+        (LIMIT_MS, vec![], true, true),
+        (3 * LIMIT_MS, vec![(0, 1)], true, true),
+    ] {
+        let mut run = Run::default();
+        let connected = json!({"patience_ms": patience_ms});
+        run.event(OpType::Invoke, CONNECT, Value::None);
+        run.event(OpType::Ok, CONNECT, connected.into());
+        run.event(OpType::Invoke, "poll", Value::Poll(None));
+        run.now_ns += long_ns;
+        if !ends_in_time {
+            run.time_out(Stall::Consumers);
+        }
+        let records = [(KEY.to_owned(), records)].into_iter().collect();
+        run.event(OpType::Ok, "poll", Value::Poll(Some(records)));
+        if ends_in_time {
+            run.time_out(Stall::Consumers);
+        }
+        assert_eq!(stall::find(&run.history()).is_some(), is_stall);
+    }
+}
+
 /// Returns whether a wait is a stall, in which the partitions in `stalled` get no commit. The
 /// transactions of `KEY` fail, on purpose if `planned`, and then nothing happens for `silence_ns`.
 fn is_stall_after_aborts(stalled: &[&str], planned: &[bool], silence_ns: u64) -> bool {
