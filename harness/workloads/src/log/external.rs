@@ -5,14 +5,12 @@
 
 use plimsoll_checkers::history::Observation;
 use plimsoll_checkers::history::events::ReplicaUnread;
-use plimsoll_engine::session::{ClientId, NodeIndex, Phase, TimerKind};
+use plimsoll_engine::session::{ClientId, NodeIndex, Phase};
 
 use super::{Cx, LogWorkload, MS};
 
 /// How long the reads of a follower must fail before it is left out.
 const UNREADABLE_NS: u64 = 5_000 * MS;
-/// How long the final read may make no progress once the settle limit has passed.
-const PROGRESS_LIMIT_NS: u64 = 30_000 * MS;
 
 impl LogWorkload {
     /// Adapts the end of the run to a cluster that the harness did not start.
@@ -20,15 +18,6 @@ impl LogWorkload {
     pub fn on_external_cluster(mut self) -> Self {
         self.is_external = true;
         self
-    }
-
-    /// Gives the final read more time, because no fixed limit suits a watch of many hours.
-    pub(super) fn extend_deadline(&mut self, cx: &mut Cx) {
-        let deadline_ns = cx.now_ns + PROGRESS_LIMIT_NS;
-        if self.is_external && deadline_ns > self.final_phases.deadline_ns {
-            self.final_phases.deadline_ns = deadline_ns;
-            cx.timers.set(TimerKind::Phase, deadline_ns);
-        }
     }
 
     /// Starts to read the in-sync replicas of a cluster that has not settled, if every partition has

@@ -1,6 +1,7 @@
 //! Coordinates the last phases of a run: settling, barriers and the final read.
 //!
-//! The settle limit bounds all three. Replicas that have not been read by then remain unverified.
+//! The settle limit bounds all three, unless the read is still advancing. Replicas that have not been
+//! read by then remain unverified.
 
 use std::collections::BTreeMap;
 
@@ -11,6 +12,8 @@ use super::seek::SeekingFetch;
 use super::{Cx, LogWorkload, MS, Reply, record};
 
 const RETRY_NS: u64 = 100 * MS;
+/// How long the final read may make no progress once the settle limit has passed.
+const PROGRESS_LIMIT_NS: u64 = 30_000 * MS;
 
 /// A barrier send or final poll in flight.
 #[derive(Clone, Copy, Debug)]
@@ -24,6 +27,8 @@ pub(super) struct PendingOp {
 #[derive(Clone, Debug, Default)]
 pub(super) struct FinalRead {
     pub(super) position: i64,
+    /// The highest position so far. A corrupt offset can send a read in circles.
+    pub(super) furthest: i64,
     /// The poll in progress.
     pub(super) poll: Option<SeekingFetch>,
     pub(super) done: bool,
@@ -106,6 +111,19 @@ impl LogWorkload {
             (Phase::Settle, (partition, None)) => self.send_barrier(partition, cx),
             (Phase::FinalRead, (_, Some(_))) => self.poll_replica(client, cx),
             _ => {}
+        }
+    }
+
+    /// Gives the final read more time, because no fixed limit suits every log and machine.
+    pub(super) fn extend_deadline(&mut self, cx: &mut Cx) {
+        let extension_ns = match self.is_external {
+            true => PROGRESS_LIMIT_NS,
+            false => PROGRESS_LIMIT_NS.min(cx.settings.settle_limit_ms * MS),
+        };
+        let deadline_ns = cx.now_ns + extension_ns;
+        if deadline_ns > self.final_phases.deadline_ns {
+            self.final_phases.deadline_ns = deadline_ns;
+            cx.timers.set(TimerKind::Phase, deadline_ns);
         }
     }
 

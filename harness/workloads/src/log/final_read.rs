@@ -136,9 +136,9 @@ impl LogWorkload {
         };
         let barrier = self.final_phases.barriers.get(&partition);
         let done = barrier.is_some_and(|barrier| next > *barrier);
-        let previous = std::mem::replace(&mut read.position, next);
-        (read.done, read.failing_since) = (done, None);
-        if next > previous {
+        (read.position, read.done, read.failing_since) = (next, done, None);
+        if next > read.furthest {
+            read.furthest = next;
             self.extend_deadline(cx);
         }
         if !done && cx.now_ns < self.final_phases.deadline_ns {

@@ -29,6 +29,8 @@ struct FakeCluster {
     reads_only_leaders: bool,
     /// The number of Produce requests after which every log loses its second half.
     truncate_after: Option<u64>,
+    /// If set, a fetch takes 50 ms and returns one record. This maps its offset to the next one.
+    slow_reads: Option<fn(i64) -> i64>,
     sequences: Vec<(i64, i32)>,
 }
 
@@ -42,6 +44,7 @@ impl FakeCluster {
             settles: true,
             reads_only_leaders: false,
             truncate_after: None,
+            slow_reads: None,
             sequences: vec![],
         }
     }
@@ -105,12 +108,16 @@ impl FakeCluster {
             }
             Request::Fetch(read) => {
                 let log = self.logs.entry(read.partition).or_default();
-                let records: Vec<(i64, i64)> = (0..)
+                let mut records: Vec<(i64, i64)> = (0..)
                     .zip(log.iter().copied())
                     .filter(|(o, _)| *o >= read.offset)
                     .collect();
                 let end = i64::try_from(log.len()).expect("small");
-                let (high_watermark, next_offset) = (end, end.max(read.offset));
+                let (high_watermark, mut next_offset) = (end, end.max(read.offset));
+                if let Some(next) = self.slow_reads.filter(|_| !records.is_empty()) {
+                    records.truncate(1);
+                    next_offset = next(read.offset);
+                }
                 let fetched = Fetched {
                     high_watermark,
                     log_start: 0,
@@ -272,8 +279,10 @@ fn drive_until(
                 Command::Send {
                     client, request, ..
                 } => {
-                    let result = fake.respond(request.downcast_ref().unwrap());
-                    put(&mut queue, now + MS, Event::reply(client, result));
+                    let request: &Request = request.downcast_ref().unwrap();
+                    let is_slow = fake.slow_reads.is_some() && matches!(request, Request::Fetch(_));
+                    let at = now + if is_slow { 50 * MS } else { MS };
+                    put(&mut queue, at, Event::reply(client, fake.respond(request)));
                 }
                 Command::Inject { planned, view } => {
                     let Fault::Kill(kill) = &planned.fault else {
@@ -339,6 +348,30 @@ fn healthy_run_records_a_valid_history_and_final_read() {
         .count();
     assert_eq!(barriers, 2);
     History::new(None, ops).expect("the journal validates");
+}
+
+/// Returns how many final reads of a slow cluster reach their barrier, and when the run ends.
+fn read_slowly(next_offset: fn(i64) -> i64) -> (usize, u64) {
+    let mut fake = FakeCluster {
+        slow_reads: Some(next_offset),
+        ..FakeCluster::healthy()
+    };
+    let ops = run(config(0, false), &mut fake);
+    let polls = ops.iter().filter_map(|op| op.value.polled());
+    let records = polls.flat_map(|it| it.values().flatten());
+    let barriers = records.filter(|(_, value)| *value < 0).count();
+    (barriers, ops.last().unwrap().time)
+}
+
+#[test]
+fn a_final_read_outlasts_the_settle_limit_only_while_it_advances() {
+    let limits_ns = (settings().time_limit_ms + settings().settle_limit_ms) * MS;
+    let (barriers, end_ns) = read_slowly(|offset| offset + 1);
+    assert_eq!(barriers, 6);
+    assert!(end_ns > limits_ns);
+    let (barriers, end_ns) = read_slowly(|offset| (offset + 1) % 10);
+    assert_eq!(barriers, 0);
+    assert!(end_ns < 2 * limits_ns);
 }
 
 #[test]
