@@ -42,8 +42,8 @@ pub fn capabilities(options: &Options) -> Capabilities {
         options.app_service.is_some() && matches!(options.fault_plane, Plane::All | Plane::Client);
     cluster.refuse_options(
         &[
+            Key::Sites,
             Key::Controllers,
-            Key::Racks,
             Key::Isolation,
             Key::BrokerConfig,
         ],

@@ -60,6 +60,7 @@ fn a_spec_crosses_a_process_boundary_unchanged() {
         "system=kafka:3.9.2 workload=group commit=async faults=hold-request=Produce/EndTxn",
         "bootstrap-server=[::1]:1,a:2 topic-config=cleanup.policy=[compact,delete] record-size=1KiB",
         "system=compose:x.yml faults=none",
+        "sites=east=n1+n2+c1,west=n3+c2,third=c3",
     ].map(str::to_owned));
     for line in lines {
         let spec = parse(&line).expect(&line);
@@ -75,6 +76,23 @@ fn a_spec_crosses_a_process_boundary_unchanged() {
         );
         assert!(!text.contains("hunter2"));
     }
+}
+
+#[test]
+fn a_list_of_sites_implies_the_nodes_over_a_scenario_and_a_system() {
+    for other in ["simulate", "scenario=rack-outage", "system=kafka-zookeeper"] {
+        let spec = parse(&format!("sites=east=n1+n2,west=n3+n4,third=c1 {other}")).expect(other);
+        assert_eq!((spec.options().nodes, spec.options().controllers), (4, 1));
+    }
+    assert_refused(
+        "sites=east=n1+n2,west=n3+n4",
+        &[
+            ("nodes=3", "--nodes 3 contradicts --sites, which names 4"),
+            ("controllers=3", "remove --controllers"),
+            ("system=kafka-zookeeper", "no ZooKeeper server"),
+            ("system=compose:x.yml", "--sites does not apply"),
+        ],
+    );
 }
 
 #[test]
@@ -249,9 +267,9 @@ fn a_fault_that_could_not_work_is_refused_with_the_reason() {
         "",
         &[
             ("faults=recreate", "compose:FILE"),
-            ("fault-target=rack", "--set racks=N"),
+            ("fault-target=rack", "--sites N"),
             ("racks=4", "exceeds --nodes"),
-            ("system=compose:x.yml racks=3", "`racks` does not apply"),
+            ("system=compose:x.yml racks=3", "--sites does not apply"),
             ("system=compose:x.yml faults=clock-jump", "host's clock"),
             ("scenario=replace-broker system=builtin", "--system kafka"),
             ("upgrade-to=4.1.0", "upgrade step"),

@@ -1,5 +1,6 @@
 //! Formats the settings of a run for its report.
 
+use plimsoll_engine::system::Sites;
 use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_nemesis::faults::Plane;
 use plimsoll_spec::options::{Key, Options, Setting};
@@ -190,11 +191,9 @@ fn faults(options: &Options) -> String {
     )
 }
 
-/// Returns the rows for racks, storage and an upgrade, as far as the run has them.
+/// Returns the rows for sites, storage and an upgrade, as far as the run has them.
 fn machine_rows(run: Run<'_>) -> impl Iterator<Item = (&'static str, String)> {
-    let nodes = run.cluster.layout.nodes.iter();
-    let racks = nodes.filter_map(|node| Some(format!("{} in {}", node.name, node.rack.as_ref()?)));
-    let racks = Some(Vec::from_iter(racks).join(", ")).filter(|racks| !racks.is_empty());
+    let sites = Sites::of(&run.cluster.layout).map(|it| it.to_string());
     let torn = if run.options.torn_writes {
         ", torn writes"
     } else {
@@ -205,7 +204,7 @@ fn machine_rows(run: Run<'_>) -> impl Iterator<Item = (&'static str, String)> {
     let uses_fuse = run.cluster.capabilities.uses_fuse(&run.effective.faults());
     let upgrade = run.cluster.system.upgrade.as_ref();
     let rows = [
-        (setting_label(Key::Racks), racks),
+        (setting_label(Key::Sites), sites),
         ("storage", uses_fuse.then_some(storage)),
         (
             "upgrade to",

@@ -43,6 +43,6 @@ impl PlannedFaults {
         let spares = u16::try_from(added.take(50).count()).unwrap_or(0);
         Layout::new(options.nodes + spares, options.controllers)
             .with_spares(spares)
-            .in_racks(options.racks)
+            .in_sites(options.sites.as_ref())
     }
 }

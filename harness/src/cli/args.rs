@@ -269,7 +269,7 @@ pub(super) mod tests {
             ("--acks 1 --set acks=all", "plimsoll compare"),
             ("--min-insync 1,2", "expected a number"),
             ("--set concurrency", "write concurrency=VALUE"),
-            ("--set raks=2", "did you mean racks?"),
+            ("--set sits=2", "did you mean sites?"),
         ] {
             let error = parse(line).expect_err(line);
             assert!(error.contains(hint), "{error}");

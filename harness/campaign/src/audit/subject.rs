@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use plimsoll_clusters::{capabilities, resolve};
+use plimsoll_engine::system::Sites;
 use plimsoll_engine::usage::{UsageError, not_applicable, unsupported, usage_error};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_run::ClusterFacts;
@@ -72,7 +73,7 @@ pub fn defaults(options: &Options) -> Vec<Setting> {
     let mut defaults = Vec::from_iter(options.kafka_timers().iter().cloned());
     // The built-in broker does not spread replicas over racks, so each needs its own.
     if options.system == SystemChoice::BUILTIN && options.nodes == BUILTIN_RACKS {
-        defaults.push(Setting::Racks(BUILTIN_RACKS));
+        defaults.push(Setting::Sites(Sites::Count(BUILTIN_RACKS)));
     } else if defaults.is_empty() && capabilities(options).is_discovered {
         defaults.push(Setting::ClusterDefaults(true));
     }

@@ -40,7 +40,7 @@ const RELEVANT: [(Key, &[&str]); 10] = [
     (Key::Flush, &[LAGGING_FOLLOWERS, POWER_OUTAGE]),
     (Key::BrokerSessionTimeout, &["long-pause"]),
     (Key::Controllers, &[catalog::CONTROLLER_LOSS]),
-    (Key::Racks, &[RACK_OUTAGE]),
+    (Key::Sites, &[RACK_OUTAGE]),
 ];
 
 /// One combination of settings.

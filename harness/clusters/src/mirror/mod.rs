@@ -73,7 +73,10 @@ pub fn read(given: &Overrides, topic: &str) -> anyhow::Result<Mirror> {
 impl Mirror {
     fn of(live: &LiveCluster, given: &Overrides) -> Result<Mirror, UsageError> {
         let mut mirror = Mirror {
-            options: given.clone().without(&CONNECTION_OPTIONS),
+            options: given
+                .clone()
+                .without(&CONNECTION_OPTIONS)
+                .with_implied_nodes(),
             not_mirrored: Vec::new(),
             source: format!(
                 "The audit ran on a local copy of cluster {} ({}), with a topic like {} ({}, replication factor {}). The live cluster was only read.",

@@ -74,7 +74,8 @@ fn copies_default_timers_topic_overrides_and_the_actual_offsets_topic() {
     let timers = (options.session_timeout.ms, options.replica_lag_time_max.ms);
     assert_eq!(timers, (9000, 30_000));
     let size = (options.nodes, options.controllers, options.partitions);
-    assert_eq!((size, options.racks), ((3, 0, 6), Some(3)));
+    assert_eq!(size, (3, 0, 6));
+    assert_eq!(options.sites, Some("3".parse().unwrap()));
     assert_eq!((options.min_insync, options.elr), (Some(2), Some(true)));
     assert_eq!(
         options.broker_config.to_string(),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use plimsoll_engine::system::Sites;
 use plimsoll_workloads::clients::PartitionMetadata;
 
 use super::Mirror;
@@ -67,7 +68,8 @@ fn racks(live: &LiveCluster, nodes: usize, mirror: &mut Mirror) {
     if racks == 0 {
         return;
     }
-    scale(mirror, Setting::Racks, "racks", racks, racks.min(nodes));
+    let sites = |count| Setting::Sites(Sites::Count(count));
+    scale(mirror, sites, "racks", racks, racks.min(nodes));
     let is_clustered = |partition: &&PartitionMetadata| {
         let used = partition.replicas.iter().map(|id| live.racks.get(id));
         let used: Option<BTreeSet<_>> = used.collect();

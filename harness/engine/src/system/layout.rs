@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use plimsoll_nemesis::faults::PlanePorts;
 use plimsoll_nemesis::lab::{Lab, LabError};
 
+use super::sites::Sites;
 use crate::session::NodeInfo;
 
 /// Counts this process's loopback clusters, so that concurrent ones try different addresses.
@@ -137,15 +138,15 @@ impl Layout {
         self
     }
 
-    /// Spreads the brokers, and separately the dedicated controllers, over the racks `r1` to `rN`.
-    pub fn in_racks(mut self, racks: Option<u16>) -> Layout {
+    /// Gives each node its site as its rack.
+    pub fn in_sites(mut self, sites: Option<&Sites>) -> Layout {
         for is_broker in [true, false] {
             let nodes = self
                 .nodes
                 .iter_mut()
                 .filter(|node| node.is_broker == is_broker);
-            for (node, rack) in nodes.zip((1..=racks.unwrap_or(0)).cycle()) {
-                node.rack = Some(format!("r{rack}"));
+            for (index, node) in nodes.enumerate() {
+                node.rack = sites.and_then(|sites| sites.site_of(node, index));
             }
         }
         self
@@ -245,7 +246,9 @@ mod tests {
 
     #[test]
     fn racks_share_brokers_and_controllers_evenly() {
-        let layout = Layout::new(4, 3).with_spares(1).in_racks(Some(3));
+        let layout = Layout::new(4, 3)
+            .with_spares(1)
+            .in_sites(Some(&Sites::Count(3)));
         let racks = layout.nodes.iter().filter_map(|node| node.rack.as_deref());
         assert_eq!(
             Vec::from_iter(racks),

@@ -11,6 +11,7 @@ mod machine;
 mod node_set;
 mod process;
 mod process_group;
+mod sites;
 mod supervisor;
 
 pub use bounded_log::BoundedLog;
@@ -22,4 +23,5 @@ pub use log_tail::{LogNews, excerpt, exit_cause, log_tail};
 pub use machine::{DISK_SERVER, MachineSetup, disk_server};
 pub use node_set::{AttachedNode, NodeSet, RunningNodes};
 pub use process::Node;
+pub use sites::{Site, Sites};
 pub use supervisor::{Reaction, Supervisor};

@@ -10,6 +10,7 @@ use plimsoll_checkers::history::pipeline::OutputsPerInput;
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::forward::Forwards;
 use plimsoll_engine::session::Placement;
+use plimsoll_engine::system::Sites;
 
 use plimsoll_nemesis::faults::{Plane, TargetRole};
 use plimsoll_systems::client_library::ClientChoice;
@@ -43,8 +44,9 @@ declare_options! {
         Nodes nodes: u16 = "3" => "nodes", number::<u16>(1..=50), value("N").common().generic();
         /// Number of dedicated controllers. With 0, the brokers are also controllers
         Controllers controllers: u16 = "0" => "controllers", number::<u16>(0..=9), value("N");
-        /// Spread the nodes over this many racks, named r1, r2 and so on. Sets broker.rack
-        Racks racks: u16 => "racks", number::<u16>(1..=50), value("N").generic().tuning();
+        /// Sites of the nodes, which set broker.rack. Either a number of sites, named r1, r2 and so on,
+        /// or a list such as east=n1+n2+c1,west=n3+n4+c2,third=c3, which implies --nodes and --controllers
+        Sites sites: Sites => "sites", Sites::from_str, value("N|SITE=NODES,...").word_or_pairs().generic();
         /// Run nodes in rootless namespaces (the lab), or as plain processes, which support no
         /// network faults
         Isolation isolation: Isolation = "namespaces"
@@ -323,12 +325,16 @@ impl FromStr for Key {
     type Err = String;
 
     fn from_str(name: &str) -> Result<Self, String> {
+        // Stored runs and scenarios use the earlier name.
+        if name == "racks" {
+            return Ok(Key::Sites);
+        }
         let key = Key::ALL.iter().find(|key| key.name() == name);
         key.copied().ok_or_else(|| Key::unknown(name))
     }
 }
 
-/// Names the option in a message: `--acks`, or `` `racks` `` for one without a flag.
+/// Names the option in a message: `--acks`, or `` `topic` `` for one without a flag.
 impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.info().has_flag {

@@ -22,13 +22,16 @@ pub fn equivalent_option(name: &str) -> Option<Key> {
 }
 
 impl Setting {
-    /// Returns whether this sets the option `key`, directly or through a Kafka setting.
+    /// Returns whether this sets the option `key`, directly or through a Kafka setting or a list of sites.
     pub fn sets(&self, key: Key) -> bool {
         match self {
             _ if self.key() == key => true,
             Self::BrokerConfig(config) | Self::TopicConfig(config) => config
                 .iter()
                 .any(|(name, _)| equivalent_option(name) == Some(key)),
+            Self::Sites(sites) => {
+                matches!(key, Key::Nodes | Key::Controllers) && sites.node_counts().is_some()
+            }
             Self::ClientConfig(config) => {
                 let mut config = config.clone();
                 // An unreadable file is reported when the options are resolved.

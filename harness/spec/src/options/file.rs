@@ -228,7 +228,7 @@ impl Node {
             .elements()
             .iter()
             .all(|it| matches!(it, Node::Scalar(_)));
-        let values = match key.info().syntax == Syntax::List && is_flat {
+        let values = match key.info().syntax_of(&self.text()) == Syntax::List && is_flat {
             true => {
                 self.refuse_joined_lists(key)?;
                 std::slice::from_ref(self)
@@ -337,6 +337,12 @@ mod tests {
         for (text, flags) in [
             ("acks = [1, 'all']", " --acks 1 --acks all"),
             ("seed = 0xff", " --seed 255"),
+            ("racks = [2, 3]", " --sites 2 --sites 3"),
+            ("sites = ['a=n1+c1', 'b=n2']", " --sites a=n1+c1,b=n2"),
+            (
+                "sites = [['a=n1', 'b=n2'], ['a=n1+n2']]",
+                " --sites a=n1,b=n2 --sites a=n1+n2",
+            ),
             ("app = ['a,b', 'c']", " --app a,b --app c"),
             ("faults = ['kill', 'pause']", " --faults kill,pause"),
             ("faults = ['kill,pause']", " --faults kill,pause"),

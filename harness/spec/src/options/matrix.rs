@@ -101,7 +101,7 @@ impl Key {
     /// Parses values to compare, such as `1,2,3`. Returns `None` if the commas are part of one value,
     /// as in `kill,pause` or `quorum:W=2,R=2`.
     pub fn split_values(self, text: &str) -> Option<Vec<Setting>> {
-        if self.info().syntax != Syntax::Word || PER_RUN_OPTIONS.contains(&self) {
+        if self.info().syntax_of(text) != Syntax::Word || PER_RUN_OPTIONS.contains(&self) {
             return None;
         }
         text.split(',').map(|it| self.parse(it).ok()).collect()

@@ -33,6 +33,8 @@ pub(super) enum Syntax {
     List,
     /// Free text, which may contain commas.
     Text,
+    /// A list if the value has `NAME=VALUE` pairs, and otherwise a word.
+    WordOrPairs,
 }
 
 /// Describes a boolean option, which is written `--name` or `--name=BOOL`.
@@ -65,6 +67,15 @@ impl OptionInfo {
         self.value_name.is_none()
     }
 
+    /// Returns the form of the value `text`.
+    pub(super) fn syntax_of(&self, text: &str) -> Syntax {
+        match self.syntax {
+            Syntax::WordOrPairs if text.contains('=') => Syntax::List,
+            Syntax::WordOrPairs => Syntax::Word,
+            syntax => syntax,
+        }
+    }
+
     pub(super) const fn one_of(mut self, choices: &'static [&'static str]) -> Self {
         self.choices = choices;
         self
@@ -77,6 +88,11 @@ impl OptionInfo {
 
     pub(super) const fn text(mut self) -> Self {
         self.syntax = Syntax::Text;
+        self
+    }
+
+    pub(super) const fn word_or_pairs(mut self) -> Self {
+        self.syntax = Syntax::WordOrPairs;
         self
     }
 

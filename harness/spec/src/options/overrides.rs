@@ -92,6 +92,23 @@ impl Overrides {
         self
     }
 
+    /// Adds the numbers of nodes that a list of sites implies, unless they are set.
+    #[must_use]
+    pub fn with_implied_nodes(mut self) -> Self {
+        let counts = match self.get(Key::Sites) {
+            Some(Setting::Sites(sites)) => sites.node_counts(),
+            _ => None,
+        };
+        if let Some((brokers, controllers)) = counts {
+            for setting in [Setting::Nodes(brokers), Setting::Controllers(controllers)] {
+                if !self.contains(setting.key()) {
+                    self.set(setting);
+                }
+            }
+        }
+        self
+    }
+
     /// Returns the declared defaults with these settings, without a scenario or any validation.
     pub fn options(&self) -> Options {
         self.iter().cloned().collect()
@@ -182,7 +199,7 @@ impl FromStr for Overrides {
 
 /// Quotes an argument for a POSIX shell, if necessary.
 pub fn shell_quote(arg: &str) -> String {
-    let is_safe = |c: char| c.is_ascii_alphanumeric() || "-_=./,:@".contains(c);
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || "-_=./,:@+".contains(c);
     if !arg.is_empty() && arg.chars().all(is_safe) {
         return arg.to_owned();
     }

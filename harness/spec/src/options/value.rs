@@ -36,7 +36,7 @@ option_values! {
     clients::registers::ReadLevel, group::Churn, txn::AfterAbort, txn::TxnFaults,
     plimsoll_checkers::guarantees::Delivery, plimsoll_engine::forward::Forwards,
     plimsoll_engine::session::Placement, plimsoll_systems::SystemChoice,
-    plimsoll_workloads::WorkloadChoice,
+    plimsoll_engine::system::Sites, plimsoll_workloads::WorkloadChoice,
     plimsoll_workloads::transport::Bootstrap => |it| it.to_string();
     Plane => |it| format!("{it:?}").to_lowercase();
     ClientChoice => |it| match it {

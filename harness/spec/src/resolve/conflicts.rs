@@ -1,6 +1,7 @@
 //! Detects invalid combinations of options. Each message says how to fix the conflict.
 
 use plimsoll_engine::duration::Duration;
+use plimsoll_engine::system::Sites;
 use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::Library;
 use plimsoll_workloads::DataType;
@@ -32,6 +33,9 @@ fn is_literal_secret(name: &str, value: &str) -> bool {
 impl Options {
     /// Returns a message for the first conflict between these options, if there is one.
     pub(super) fn conflict(&self) -> Option<String> {
+        if let Some(reason) = self.site_conflict() {
+            return Some(reason);
+        }
         let (nodes, factor) = (self.nodes, self.replication_factor);
         if factor > nodes {
             return Some(format!(
@@ -63,7 +67,6 @@ impl Options {
             .or_else(|| self.system_conflict())
             .or_else(|| self.client_conflict())
             .or_else(|| self.duration_conflict())
-            .or_else(|| self.rack_conflict())
     }
 
     fn workload_conflict(&self) -> Option<String> {
@@ -190,11 +193,26 @@ impl Options {
         ))
     }
 
-    fn rack_conflict(&self) -> Option<String> {
-        let racks = self.racks.filter(|racks| *racks > self.nodes)?;
-        Some(format!(
-            "racks={racks} exceeds --nodes {}; raise --nodes or lower `racks`",
-            self.nodes
-        ))
+    fn site_conflict(&self) -> Option<String> {
+        let (sites, nodes) = (self.sites.as_ref()?, self.nodes);
+        if matches!(sites, Sites::Count(count) if *count > nodes) {
+            return Some(format!(
+                "--sites {sites} exceeds --nodes {nodes}; raise --nodes or lower --sites"
+            ));
+        }
+        let (brokers, controllers) = sites.node_counts()?;
+        for (key, value, listed) in [
+            (Key::Nodes, nodes, brokers),
+            (Key::Controllers, self.controllers, controllers),
+        ] {
+            if value != listed {
+                return Some(format!(
+                    "{key} {value} contradicts --sites, which names {listed}; remove {key}"
+                ));
+            }
+        }
+        let kafka = self.system.properties.kafka;
+        (controllers == 0 && kafka.is_some_and(|it| it.uses_zookeeper))
+            .then(|| "--sites names no ZooKeeper server; add c1, c2 and so on".to_owned())
     }
 }

@@ -190,7 +190,7 @@ fn check_racks(
     let visits_racks = scenario.is_some_and(Scenario::visits_racks);
     if racks.is_empty() && (visits_racks || faults.0.iter().any(|(_, role)| role.is_rack())) {
         return Err(not_applicable(
-            "faults target a rack, but no node has one; add --set racks=N, or set broker.rack in the compose file",
+            "faults target a rack, but no node has one; add --sites N, or set broker.rack in the compose file",
         ));
     }
     // A controller that no outage hits would keep a quorum alive that the real outage destroys.

@@ -13,7 +13,7 @@ use crate::scenario::{self, Scenario};
 
 /// Scenario options that a discovered cluster determines. The steps adapt to the cluster instead.
 const DISCOVERED: [Key; 5] = [
-    Key::Racks,
+    Key::Sites,
     Key::Nodes,
     Key::Controllers,
     Key::BrokerSessionTimeout,
@@ -38,9 +38,10 @@ pub(super) struct Layers<'a> {
 
 impl<'a> Layers<'a> {
     pub fn new(given: &'a Overrides) -> Self {
+        let explicit = given.clone().with_implied_nodes();
         Self {
-            options: given.options(),
-            explicit: given.clone(),
+            options: explicit.options(),
+            explicit,
             given,
             defaults: Overrides::default(),
         }
@@ -62,7 +63,10 @@ impl<'a> Layers<'a> {
         {
             scenario.options = scenario.options.without(&[Key::Simulate]);
         }
-        self.add(&scenario.options);
+        // The user's sites replace the scenario's, and so does what they imply.
+        let replaced = Vec::from_iter(self.given.first_of(&[Key::Sites]));
+        let options = scenario.options.clone().without(&replaced);
+        self.add(&options.with_implied_nodes());
         Ok(Some(scenario))
     }
 

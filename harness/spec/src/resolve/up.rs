@@ -10,7 +10,7 @@ use crate::options::{Key, Overrides};
 /// The options that `plimsoll up` takes.
 #[rustfmt::skip]
 pub const UP_OPTIONS: [Key; 31] = [
-    Key::System, Key::Nodes, Key::Controllers, Key::Racks, Key::Isolation, Key::KafkaHome,
+    Key::System, Key::Nodes, Key::Controllers, Key::Sites, Key::Isolation, Key::KafkaHome,
     Key::ComposeOverride, Key::CommandConfig, Key::Bug, Key::MinInsync, Key::ReplicationFactor,
     Key::Partitions, Key::UncleanElections, Key::Flush, Key::DefaultTimers, Key::ReplicaLagTimeMax,
     Key::BrokerSessionTimeout, Key::BrokerConfig, Key::TopicConfig, Key::AllowUnknownConfig, Key::Elr,

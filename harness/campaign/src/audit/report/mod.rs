@@ -53,7 +53,7 @@ const NARROW_COLUMNS: [&str; 7] = [
 pub const SETTINGS: [Key; 17] = [
     Key::Nodes,
     Key::Controllers,
-    Key::Racks,
+    Key::Sites,
     Key::Partitions,
     Key::ReplicationFactor,
     Key::MinInsync,
@@ -70,7 +70,7 @@ pub const SETTINGS: [Key; 17] = [
     Key::Expect,
 ];
 const APP_SETTINGS: [Key; 4] = [Key::App, Key::Expect, Key::Nodes, Key::Partitions];
-const STORE_SETTINGS: [Key; 3] = [Key::Nodes, Key::Racks, Key::Workload];
+const STORE_SETTINGS: [Key; 3] = [Key::Nodes, Key::Sites, Key::Workload];
 
 /// The format that a document is built for.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -200,7 +200,7 @@ static DIMENSIONS: [Dimension; 19] = [
         applies: |it| consumes(it) && kafka_is_at_least(it, (2, 4)),
         prefers_kafka: true,
         choices: &[
-            "nodes=3 replication-factor=3 racks=3 client-config=client.rack=r2 \
+            "nodes=3 replication-factor=3 sites=3 client-config=client.rack=r2 \
              broker-config=replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
         ],
         ..ANY

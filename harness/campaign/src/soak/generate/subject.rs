@@ -25,7 +25,7 @@ const SHAPE: &[Key] = &[
     Key::Controllers,
     Key::ReplicationFactor,
     Key::MinInsync,
-    Key::Racks,
+    Key::Sites,
 ];
 const GUARANTEES: &[Key] = &[
     Key::Acks,

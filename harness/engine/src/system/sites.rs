@@ -1,0 +1,248 @@
+//! Which node is in which site. A site is a rack, as in Kafka's `broker.rack`.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::str::FromStr;
+
+use plimsoll_nemesis::faults::TargetRole;
+
+use super::layout::{Layout, NodeSpec};
+
+const SITES_MAX: u16 = 50;
+const BROKER: Role = Role {
+    prefix: 'n',
+    count_max: 50,
+};
+const CONTROLLER: Role = Role {
+    prefix: 'c',
+    count_max: 9,
+};
+
+/// How the nodes of one role are named.
+struct Role {
+    prefix: char,
+    count_max: u16,
+}
+
+/// The value of the `sites` option.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Sites {
+    /// The sites `r1` to `rN`, over which the brokers, and separately the dedicated controllers, are
+    /// spread evenly.
+    Count(u16),
+    /// Sites that name all nodes of the cluster, as in `east=n1+n2+c1,west=n3+n4+c2,third=c3`.
+    List(Vec<Site>),
+}
+
+/// A site and its nodes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Site {
+    /// The name, which is also the rack of its nodes.
+    pub name: String,
+    /// The names of its brokers and dedicated controllers.
+    pub nodes: Vec<String>,
+}
+
+impl Sites {
+    /// Lists the sites of `layout` without its spares, or returns `None` if it has none.
+    ///
+    /// The nodes keep their names, so the list of a discovered cluster may not be a valid option.
+    pub fn of(layout: &Layout) -> Option<Sites> {
+        let mut sites: Vec<Site> = Vec::new();
+        for node in layout.nodes.iter().filter(|node| !node.is_spare) {
+            let Some(rack) = &node.rack else { continue };
+            match sites.iter_mut().find(|site| site.name == *rack) {
+                Some(site) => site.nodes.push(node.name.clone()),
+                None => sites.push(Site {
+                    name: rack.clone(),
+                    nodes: vec![node.name.clone()],
+                }),
+            }
+        }
+        (!sites.is_empty()).then_some(Sites::List(sites))
+    }
+
+    /// Returns the numbers of brokers and of dedicated controllers that a list names.
+    pub fn node_counts(&self) -> Option<(u16, u16)> {
+        match self {
+            Sites::Count(_) => None,
+            Sites::List(sites) => Some((BROKER.count(sites), CONTROLLER.count(sites))),
+        }
+    }
+
+    /// Returns the site of `node`, which has this `index` among the nodes of its role.
+    pub(super) fn site_of(&self, node: &NodeSpec, index: usize) -> Option<String> {
+        match self {
+            Sites::Count(count) => {
+                let number = index.checked_rem(usize::from(*count))? + 1;
+                Some(format!("r{number}"))
+            }
+            Sites::List(sites) => {
+                let named = sites.iter().find(|site| site.nodes.contains(&node.name));
+                // A list does not name spares. They go to the sites that have brokers, in turn.
+                let with_brokers = sites.iter().filter(|site| site.has_brokers());
+                let site = named.or_else(|| with_brokers.cycle().nth(index))?;
+                Some(site.name.clone())
+            }
+        }
+    }
+}
+
+impl Site {
+    fn has_brokers(&self) -> bool {
+        self.nodes.iter().any(|node| BROKER.number(node).is_some())
+    }
+
+    fn parse(text: &str) -> Result<Site, String> {
+        let (name, nodes) = text
+            .split_once('=')
+            .ok_or_else(|| format!("`{text}` has no nodes; write a site as in east=n1+n2+c1"))?;
+        let name = name.trim();
+        let is_legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+        if name.is_empty() || !name.chars().all(is_legal) {
+            return Err(format!(
+                "`{name}` cannot name a site; use letters, digits, '.', '_' or '-'"
+            ));
+        }
+        if name == TargetRole::LEADER_RACK {
+            return Err(format!(
+                "rack:{name} is the target for the leader's site; choose another name"
+            ));
+        }
+        let nodes = Vec::from_iter(nodes.split('+').map(|node| node.trim().to_owned()));
+        let is_node = |node: &str| BROKER.number(node).or(CONTROLLER.number(node)).is_some();
+        if let Some(unknown) = nodes.iter().find(|node| !is_node(node.as_str())) {
+            return Err(format!(
+                "`{unknown}` is not a node; brokers are n1 to n{}, and dedicated controllers c1 to c{}",
+                BROKER.count_max, CONTROLLER.count_max
+            ));
+        }
+        Ok(Site {
+            name: name.to_owned(),
+            nodes,
+        })
+    }
+}
+
+impl Role {
+    fn name(&self, number: u16) -> String {
+        format!("{}{number}", self.prefix)
+    }
+
+    fn number(&self, node: &str) -> Option<u16> {
+        (1..=self.count_max).find(|number| self.name(*number) == node)
+    }
+
+    /// Returns the highest number of this role in `sites`.
+    fn count(&self, sites: &[Site]) -> u16 {
+        let nodes = sites.iter().flat_map(|site| &site.nodes);
+        let numbers = nodes.filter_map(|node| self.number(node));
+        numbers.max().unwrap_or(0)
+    }
+}
+
+/// Checks that `sites` name each node of a cluster exactly once.
+fn check_list(sites: &[Site]) -> Result<(), String> {
+    let (mut names, mut nodes) = (BTreeSet::new(), BTreeSet::new());
+    for site in sites {
+        if !names.insert(&site.name) {
+            return Err(format!(
+                "the site {} is named twice; join its nodes with +",
+                site.name
+            ));
+        }
+        for node in &site.nodes {
+            if !nodes.insert(node) {
+                return Err(format!("{node} is named twice; a node is in one site"));
+            }
+        }
+    }
+    for role in [BROKER, CONTROLLER] {
+        let mut expected = (1..=role.count(sites)).map(|number| role.name(number));
+        if let Some(missing) = expected.find(|node| !nodes.contains(node)) {
+            return Err(format!(
+                "{missing} is in no site; number the nodes from 1 without a gap"
+            ));
+        }
+    }
+    match BROKER.count(sites) {
+        0 => Err("no site has a broker; add n1".to_owned()),
+        _ => Ok(()),
+    }
+}
+
+impl FromStr for Sites {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Sites, String> {
+        if text.contains('=') {
+            let sites: Vec<Site> = text.split(',').map(Site::parse).collect::<Result<_, _>>()?;
+            check_list(&sites)?;
+            return Ok(Sites::List(sites));
+        }
+        match text.parse::<u16>() {
+            Ok(count @ 1..=SITES_MAX) => Ok(Sites::Count(count)),
+            _ => Err(format!(
+                "expected a number from 1 to {SITES_MAX}, or a list such as east=n1+n2,west=n3+n4"
+            )),
+        }
+    }
+}
+
+/// Formats the sites in the syntax of the option.
+impl fmt::Display for Sites {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let entry = |site: &Site| format!("{}={}", site.name, site.nodes.join("+"));
+        match self {
+            Sites::Count(count) => write!(f, "{count}"),
+            Sites::List(sites) => f.write_str(&Vec::from_iter(sites.iter().map(entry)).join(",")),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const STRETCH: &str = "east=n1+n2+c1,west=n3+n4+c2,third=c3";
+
+    #[test]
+    fn a_list_survives_its_text_and_its_layout() {
+        let sites: Sites = STRETCH.parse().unwrap();
+        assert_eq!(sites.to_string(), STRETCH);
+        assert_eq!(sites.node_counts(), Some((4, 3)));
+        let layout = Layout::new(4, 3).in_sites(Some(&sites));
+        assert_eq!(Sites::of(&layout), Some(sites));
+        assert_eq!(Sites::of(&Layout::new(4, 3)), None);
+    }
+
+    #[test]
+    fn a_spare_joins_a_site_that_has_brokers() {
+        let sites: Sites = STRETCH.parse().unwrap();
+        let layout = Layout::new(6, 3).with_spares(2).in_sites(Some(&sites));
+        let spares = layout.nodes.iter().filter(|node| node.is_spare);
+        let racks = Vec::from_iter(spares.filter_map(|node| node.rack.as_deref()));
+        assert_eq!(racks, ["east", "west"]);
+        assert_eq!(Sites::of(&layout), Some(sites));
+    }
+
+    #[test]
+    fn an_error_names_the_node_or_the_site() {
+        for (text, hint) in [
+            ("a=n1+n2,b=n2", "n2 is named twice"),
+            ("a=n1,a=n2", "the site a is named twice"),
+            ("a=n1,b=n3", "n2 is in no site"),
+            ("a=n1+c2", "c1 is in no site"),
+            ("a=c1", "no site has a broker"),
+            ("a=n1,n2", "`n2` has no nodes"),
+            ("a=n01", "`n01` is not a node"),
+            ("a=n1+c10", "`c10` is not a node"),
+            ("a b=n1", "cannot name a site"),
+            ("leader=n1", "choose another name"),
+            ("0", "from 1 to 50"),
+        ] {
+            let error = text.parse::<Sites>().unwrap_err();
+            assert!(error.contains(hint), "{text}: {error}");
+        }
+    }
+}
