@@ -72,6 +72,7 @@ impl BenchSession<'_> {
                 partitions: self.partitions,
                 replication_factor: i16::try_from(self.layout.nodes.len()).unwrap_or(1),
                 configs: Vec::new(),
+                broker_racks: Vec::new(),
             },
             send: SendPolicy {
                 format: RecordFormat::default(),

@@ -78,6 +78,7 @@ static KAFKA_REQUESTS: LazyLock<[Request; 22]> = LazyLock::new(|| {
             partitions: 1,
             replication_factor: 3,
             configs: Vec::new(),
+            broker_racks: Vec::new(),
         }),
         Request::InitProducerId,
         Request::Produce(Produce {

@@ -109,24 +109,6 @@ fn a_rack_outage_needs_the_rack_of_every_node_unless_none_has_one() {
 }
 
 #[test]
-fn a_rack_outage_is_not_tested_if_a_placement_that_ignores_racks_would_decide_it() {
-    for (options, is_tested) in [
-        ("nodes=6 racks=3", false),
-        ("nodes=6 racks=6", true),
-        ("nodes=3 racks=2", true),
-        ("nodes=6 racks=3 system=kafka", true),
-    ] {
-        match parse(&format!("scenario=audit-rack-outage {options}")) {
-            Ok(_) => assert!(is_tested, "{options}"),
-            Err(error) => {
-                assert!(!is_tested && error.is::<Unsupported>(), "{error}");
-                assert!(error.to_string().contains("--system kafka"), "{error}");
-            }
-        }
-    }
-}
-
-#[test]
 fn only_a_request_that_the_cluster_cannot_serve_is_unsupported() {
     for (line, is_unsupported) in [
         ("scenario=audit-rack-outage", true),

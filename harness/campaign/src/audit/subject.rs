@@ -71,7 +71,7 @@ pub fn with_audit_defaults(given: &Overrides) -> anyhow::Result<Overrides> {
 pub fn defaults(options: &Options) -> Vec<Setting> {
     // The short timeouts of a test would understate the downtime.
     let mut defaults = Vec::from_iter(options.kafka_timers().iter().cloned());
-    // The built-in broker does not spread replicas over racks, so each needs its own.
+    // With a rack for each node, the default audit includes the rack outage.
     if options.system == SystemChoice::BUILTIN && options.nodes == BUILTIN_RACKS {
         defaults.push(Setting::Sites(Sites::Count(BUILTIN_RACKS)));
     } else if defaults.is_empty() && capabilities(options).is_discovered {

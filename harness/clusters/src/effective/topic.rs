@@ -1,5 +1,6 @@
 //! The run's topic: the settings that it is created with, its records and its cleanup policy.
 
+use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 
 use plimsoll_checkers::history::Cleanup;
@@ -51,7 +52,28 @@ impl Effective<'_> {
                 .filter(|(name, _)| given.iter().all(|(other, _)| other != name))
                 .chain(given.iter().cloned())
                 .collect(),
+            broker_racks: self.broker_racks(),
         }
+    }
+
+    /// Returns the id and rack of each broker, if the cluster could otherwise give a rack more
+    /// replicas of a partition than Kafka would.
+    fn broker_racks(&self) -> Vec<(i32, String)> {
+        if !self.options.system.properties.ignores_racks {
+            return Vec::new();
+        }
+        let nodes = self.faults().layout(&self.options).nodes.into_iter();
+        let brokers = nodes.filter(|node| node.is_broker);
+        let mut brokers = Vec::from_iter(brokers.filter_map(|node| Some((node.id, node.rack?))));
+        let racks = BTreeSet::from_iter(brokers.iter().map(|(_, rack)| rack)).len();
+        let is_partial = |count: usize| (2..brokers.len()).contains(&count);
+        if !is_partial(racks) || !is_partial(self.options.replication_factor.into()) {
+            return Vec::new();
+        }
+        // As in Kafka, any broker may lead the first partition.
+        let first = usize::try_from(self.seed).unwrap_or(0) % brokers.len();
+        brokers.rotate_left(first);
+        brokers
     }
 
     /// Returns the size, keys and compression of the records.

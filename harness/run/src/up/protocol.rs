@@ -128,6 +128,7 @@ impl TopicRequest {
                 .replication_factor
                 .map_or(defaults.replication_factor, |it| it.get().into()),
             configs: configs.into_iter().collect(),
+            broker_racks: defaults.broker_racks.clone(),
         }
     }
 

@@ -170,16 +170,6 @@ fn check_voting_leader(
     Ok(())
 }
 
-/// Returns whether a rack may get more replicas of a partition than Kafka would give it.
-fn may_misplace_replicas(options: &Options, layout: &Layout) -> bool {
-    let brokers = Vec::from_iter(layout.nodes.iter().filter(|node| node.is_broker));
-    let racks = BTreeSet::from_iter(brokers.iter().map(|node| &node.rack));
-    let is_partial = |count: usize| (2..brokers.len()).contains(&count);
-    options.system.properties.ignores_racks
-        && is_partial(racks.len())
-        && is_partial(options.replication_factor.into())
-}
-
 fn check_racks(
     options: &Options,
     scenario: Option<&Scenario>,
@@ -201,11 +191,6 @@ fn check_racks(
             "the rack of {} is unknown; in the compose file, give each node broker.rack or the label plimsoll.rack",
             unplaced.join(", ")
         )));
-    }
-    if visits_racks && may_misplace_replicas(options, layout) {
-        return Err(unsupported(
-            "the built-in broker ignores racks when it places replicas, which would decide the result; use --system kafka, or give each broker its own rack",
-        ));
     }
     for (_, role) in &faults.0 {
         if let TargetRole::NamedRack(name) = role

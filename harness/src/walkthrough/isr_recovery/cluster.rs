@@ -116,6 +116,7 @@ impl Cluster {
             partitions: 1,
             replication_factor: 3,
             configs: vec![("min.insync.replicas".to_owned(), "1".to_owned())],
+            broker_racks: Vec::new(),
         });
         let deadline = Instant::now() + SETUP_TIMEOUT;
         for node in (0..self.names.len()).cycle() {

@@ -8,6 +8,7 @@ pub mod groups;
 pub mod kafka;
 pub mod library;
 pub mod outcome;
+mod placement;
 mod record_format;
 pub mod records;
 pub mod registers;
@@ -42,6 +43,9 @@ pub struct NewTopic {
     pub replication_factor: i16,
     /// Topic-level settings as `(name, value)` pairs.
     pub configs: Vec<(String, String)>,
+    /// The id and rack of each broker, if the client must spread the replicas over the racks. If it
+    /// is empty, the cluster places them.
+    pub broker_racks: Vec<(i32, String)>,
 }
 
 /// Returns whether the topic setting `name` decides which records retention or compaction removes.

@@ -15,6 +15,8 @@ const MISSING_NS: u64 = 3_000_000_000;
 const TIMEOUT_MS: u64 = 3000;
 /// A controller's response to CreateTopics for a new topic while too few brokers are registered.
 const INVALID_REPLICATION_FACTOR: i16 = 38;
+/// The same, if the request assigns the replicas.
+const INVALID_REPLICA_ASSIGNMENT: i16 = 39;
 
 impl LogWorkload {
     /// Sends CreateTopics if the topic has been missing for long enough.
@@ -51,7 +53,7 @@ impl LogWorkload {
         let was_absent = matches!(
             result,
             Ok(Response::TopicCreated {
-                code: 0 | INVALID_REPLICATION_FACTOR,
+                code: 0 | INVALID_REPLICATION_FACTOR | INVALID_REPLICA_ASSIGNMENT,
                 ..
             })
         );

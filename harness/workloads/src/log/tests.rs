@@ -166,6 +166,7 @@ fn config(retries: u32, idempotent: bool) -> LogConfig {
             partitions: 2,
             replication_factor: 3,
             configs: Vec::new(),
+            broker_racks: Vec::new(),
         },
         send: SendPolicy {
             format: RecordFormat::default(),

@@ -6,8 +6,9 @@ use crate::clients::{Response, outcome};
 
 /// The code with which a client reports that the topic exists.
 pub const TOPIC_ALREADY_EXISTS: i16 = 36;
-/// INVALID_REPLICATION_FACTOR (brokers are still registering) and NOT_CONTROLLER.
-const NOT_READY: [i16; 2] = [38, 41];
+/// INVALID_REPLICATION_FACTOR and INVALID_REPLICA_ASSIGNMENT (brokers are still registering), and
+/// NOT_CONTROLLER.
+const NOT_READY: [i16; 3] = [38, 39, 41];
 /// INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS, INVALID_CONFIG and POLICY_VIOLATION.
 const INVALID_OPTIONS: [i16; 4] = [17, 37, 40, 44];
 /// The two authorization errors, UNSUPPORTED_VERSION and INVALID_REQUEST.

@@ -44,6 +44,7 @@ impl CompactedTopic {
             configs: SETTINGS
                 .map(|(name, value)| (name.into(), value.into()))
                 .into(),
+            broker_racks: cx.config.input.broker_racks.clone(),
         };
         let (topic, mut problem) = (cx.input.sibling(&new.name, 1), String::new());
         // With ZooKeeper, only the controller accepts the request.

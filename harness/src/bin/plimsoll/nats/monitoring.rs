@@ -142,6 +142,7 @@ mod tests {
                 partitions: 1,
                 replication_factor: 3,
                 configs: Vec::new(),
+                broker_racks: Vec::new(),
             },
             nodes: Layout::new(3, 0).nodes,
             client_port: 4222,

@@ -108,6 +108,7 @@ impl Fixture {
             partitions: 2,
             replication_factor: 1,
             configs: Vec::new(),
+            broker_racks: Vec::new(),
         };
         let client = KafkaClient::new(&self.layout, PORT, &name);
         let mut connection = client.connect(&self.layout.nodes[0]).await.expect("a node");

@@ -364,6 +364,7 @@ fn create_request() -> Request {
         partitions: 2,
         replication_factor: 3,
         configs: vec![("min.insync.replicas".to_owned(), "2".to_owned())],
+        broker_racks: Vec::new(),
     })
 }
 

@@ -1,7 +1,8 @@
 //! CreateTopics: creates a single topic (KIP-4).
 
+use kafka_protocol::messages::BrokerId;
 use kafka_protocol::messages::create_topics_request::{
-    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -17,10 +18,25 @@ pub fn request(new: &NewTopic) -> CreateTopicsRequest {
             .with_name(StrBytes::from_string(name.clone()))
             .with_value(Some(StrBytes::from_string(value.clone())))
     });
+    let assignment = new.assignment();
+    // A request has either an assignment or a size.
+    let (partitions, replication_factor) = match assignment.is_empty() {
+        true => (new.partitions, new.replication_factor),
+        false => (-1, -1),
+    };
+    let assignments = assignment
+        .into_iter()
+        .zip(0..)
+        .map(|(replicas, partition)| {
+            CreatableReplicaAssignment::default()
+                .with_partition_index(partition)
+                .with_broker_ids(replicas.into_iter().map(BrokerId).collect())
+        });
     let topic = CreatableTopic::default()
         .with_name(topic_name(&new.name))
-        .with_num_partitions(new.partitions)
-        .with_replication_factor(new.replication_factor)
+        .with_num_partitions(partitions)
+        .with_replication_factor(replication_factor)
+        .with_assignments(assignments.collect())
         .with_configs(configs.collect());
     CreateTopicsRequest::default()
         .with_topics(vec![topic])
