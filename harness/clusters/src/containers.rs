@@ -8,7 +8,7 @@ use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::session::Placement;
 use plimsoll_engine::system::{Instances, NodeSet};
-use plimsoll_engine::usage::UsageError;
+use plimsoll_engine::usage::{UsageError, unsupported};
 use plimsoll_nemesis::faults::{FaultKind, Need, Plane, TargetRole};
 use plimsoll_spec::options::{Key, Options, Setting};
 use plimsoll_spec::{Capabilities, RunSpec};
@@ -20,6 +20,7 @@ use crate::compose::{AppService, ClusterOptions, ComposeCluster};
 use crate::effective::{Effective, disk_config};
 use crate::info::{ClusterInfo, INSTANCE_LOG_DIR};
 use crate::live::LiveNodes;
+use crate::site_latency;
 
 /// Fields are dropped in this order, so the containers outlive their users.
 struct Containers {
@@ -210,6 +211,13 @@ impl Cluster for Containers {
         if self.compose.was_running && !is_named {
             options.topic = format!("plimsoll-{}", self.compose.run_id);
         }
+        if options.has_site_latency()
+            && let Some(reason) = self.compose.topology.network_bypass()
+        {
+            return Err(unsupported(format!(
+                "{reason}; change the compose file or remove --site-latency"
+            )));
+        }
         plimsoll_spec::conflict(options)?;
         plimsoll_spec::check_nodes(options, spec.scenario(), Some(layout))
     }
@@ -226,8 +234,13 @@ impl Cluster for Containers {
             self.attach(&effective.options, dir)?;
         }
         self.live.nemeses = plimsoll_nemesis::inject::process_nemeses();
-        if effective.faults().any(FaultKind::affects_links) {
-            self.live.nemeses.push(self.compose.network_nemesis()?);
+        let has_link_faults = effective.faults().any(FaultKind::affects_links);
+        let latency = site_latency::for_switch(&effective.options, &self.info.layout);
+        if has_link_faults || latency.is_some() {
+            self.compose.build_overlay(latency)?;
+        }
+        if has_link_faults {
+            self.live.nemeses.push(self.compose.network_nemesis());
         }
         if effective.faults().any(FaultKind::affects_dependency) {
             self.live.nemeses.push(self.compose.dependency_nemesis()?);

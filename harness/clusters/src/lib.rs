@@ -24,6 +24,7 @@ mod processes;
 mod proxy;
 mod select;
 mod simulator;
+mod site_latency;
 mod system;
 #[cfg(test)]
 mod tests;

@@ -21,6 +21,7 @@ use crate::cluster::{BoundWorkload, Cluster, Execution};
 use crate::effective::Effective;
 use crate::evidence;
 use crate::info::ClusterInfo;
+use crate::site_latency;
 use crate::system::ResolvedSystem;
 
 /// Separates the cluster's random stream from the others derived from the same seed.
@@ -119,11 +120,10 @@ impl Simulator {
             .iter()
             .map(|node| self.config(node, effective));
         let configs = configs.collect::<anyhow::Result<Vec<_>>>()?;
-        Ok(simulation::Cluster::new(
-            effective.seed ^ STREAM_CLUSTER,
-            timing(),
-            configs,
-        ))
+        let seed = effective.seed ^ STREAM_CLUSTER;
+        let mut cluster = simulation::Cluster::new(seed, timing(), configs);
+        site_latency::simulate(&effective.options, &self.info.layout, &mut cluster);
+        Ok(cluster)
     }
 
     /// Runs `workload` on new nodes, and records its operations in `journal`.

@@ -96,6 +96,24 @@ fn a_list_of_sites_implies_the_nodes_over_a_scenario_and_a_system() {
 }
 
 #[test]
+fn a_site_latency_is_refused_where_it_would_have_no_effect() {
+    assert_refused(
+        "site-latency=20ms",
+        &[
+            ("simulate", "--site-latency requires sites"),
+            ("sites=2 isolation=none", "it requires the lab"),
+            ("bootstrap-server=a:1", "does not control its nodes"),
+        ],
+    );
+    let spec = parse("site-latency=20ms sites=2 controllers=1").unwrap();
+    let mut layout = spec.faults().layout(spec.options());
+    layout.nodes[3].rack = None;
+    let error = plimsoll_spec::check_nodes(spec.options(), None, Some(&layout)).unwrap_err();
+    assert!(error.to_string().contains("the rack of c1 is unknown"));
+    assert!(parse("site-latency=20 sites=2").is_err());
+}
+
+#[test]
 fn a_rack_outage_needs_the_rack_of_every_node_unless_none_has_one() {
     let no_racks = parse("scenario=audit-rack-outage").unwrap_err();
     assert!(no_racks.is::<NotApplicable>());

@@ -11,9 +11,10 @@ use plimsoll_workloads::WorkloadChoice;
 use crate::context::Run;
 
 /// The label of each option that a report may list, in display order.
-const ROWS: [(&str, Key); 48] = [
+const ROWS: [(&str, Key); 49] = [
     ("nodes", Key::Nodes),
     ("controllers", Key::Controllers),
+    ("site latency", Key::SiteLatency),
     ("mode", Key::Mode),
     ("partitions", Key::Partitions),
     ("replication factor", Key::ReplicationFactor),
@@ -135,6 +136,7 @@ fn value(run: Run<'_>, options: &Options, scenario: Option<&Scenario>, key: Key)
     Some(match key {
         _ if !options.applies_to_workload(key) => return None,
         Key::Controllers if options.controllers == 0 => "combined".to_owned(),
+        Key::SiteLatency if !options.has_site_latency() => return None,
         Key::MinInsync => options.min_insync().to_string(),
         Key::ReplicaLagMaxMessages => or("off"),
         Key::BrokerConfig => options.broker_config.to_string(),

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use super::error::InjectError;
 use super::nemesis::{HealReport, ImpairedLink, Injection, Nemesis, VerifiedFault, wrong_kind};
-use super::probe::{ProbePath, Probes};
+use super::probe::{ProbePath, Probes, VERIFY_TIMEOUT};
 use super::target::Targets;
 use super::topology::{Selection, Topology};
 use crate::faults::impairment::ProbeLog;
@@ -15,10 +15,6 @@ use crate::lab::Lab;
 use crate::links::{Link, Links};
 use crate::schedule::PlannedFault;
 use crate::switch::{LinkReport, SwitchControl};
-
-/// Long enough to observe the lowest impairment rate on a busy machine.
-const VERIFY_TIMEOUT: Duration = Duration::from_secs(15);
-const ROUND: Duration = Duration::from_micros(500);
 
 /// The nemesis for link impairments.
 pub struct ImpairmentNemesis {
@@ -64,12 +60,14 @@ impl ImpairmentNemesis {
         let probing = |e| InjectError::io("probing links", e);
         let bytes = impairment.behavior().probe_bytes();
         let mut batch = Probes::open(&self.topology.namespaces, paths, bytes)?;
+        self.switch
+            .rules()
+            .map(|rules| batch.exclude_delays(|from, to| rules.base_delay(from, to)))
+            .map_err(probing)?;
         let deadline = Instant::now() + VERIFY_TIMEOUT;
         loop {
             let wanted = |log: &ProbeLog| evidence(log).map_or_else(|| probes(log), |_| 0);
-            batch.send(wanted).map_err(probing)?;
-            std::thread::sleep(ROUND);
-            batch.receive().map_err(probing)?;
+            batch.run_round(wanted).map_err(probing)?;
             let silent = batch.paths().find(|(_, log)| evidence(log).is_none());
             match silent {
                 None => return Ok(Ok(batch.paths().filter_map(|(_, s)| evidence(s)).collect())),

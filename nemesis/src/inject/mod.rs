@@ -23,6 +23,7 @@ mod per_node;
 mod probe;
 mod process_tree;
 mod rescale;
+mod site_latency;
 mod target;
 mod topology;
 
@@ -43,6 +44,7 @@ pub use pause::PauseNemesis;
 pub use per_node::{FaultResult, NodeFault, PerNode, TargetNode};
 pub use process_tree::process_tree;
 pub use rescale::RescaleNemesis;
+pub use site_latency::SiteLatency;
 pub use target::{DataDestroyed, Erase, Storage, Target, Targets};
 
 /// Returns the built-in nemeses that need no isolated network.

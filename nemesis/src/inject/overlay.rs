@@ -6,6 +6,7 @@ use super::error::InjectError;
 use super::impairment::ImpairmentNemesis;
 use super::nemesis::{HealReport, Injection, Nemesis};
 use super::partition::PartitionNemesis;
+use super::site_latency::SiteLatency;
 use super::target::Targets;
 use super::topology::Topology;
 use crate::faults::{ClusterView, Fault, PlanePorts};
@@ -45,6 +46,15 @@ impl OverlayFaults {
         result
     }
 
+    /// Like [`SiteLatency::install`].
+    ///
+    /// # Errors
+    /// If traffic bypasses the overlay, or probes do not show the delay.
+    pub fn delay_sites(&mut self, latency: &SiteLatency) -> Result<(), InjectError> {
+        self.verify_routes()?;
+        latency.install(&self.overlay.switch(), self.overlay.namespaces())
+    }
+
     /// Like [`Nemesis::start`].
     ///
     /// # Errors
@@ -67,8 +77,7 @@ impl OverlayFaults {
         planned: &PlannedFault,
         view: &ClusterView,
     ) -> Result<Injection, InjectError> {
-        let verified = self.overlay.verify_routes();
-        verified.map_err(|e| InjectError::io("verifying routes", e))?;
+        self.verify_routes()?;
         self.nemesis(planned)
             .inject(planned, view, &mut Targets::new())
     }
@@ -80,6 +89,11 @@ impl OverlayFaults {
     pub fn heal(&mut self, id: u64) -> Result<HealReport, InjectError> {
         self.partitions.heal(id, &mut Targets::new())?;
         self.impairments.heal(id, &mut Targets::new())
+    }
+
+    fn verify_routes(&mut self) -> Result<(), InjectError> {
+        let verified = self.overlay.verify_routes();
+        verified.map_err(|e| InjectError::io("verifying routes", e))
     }
 
     fn nemesis(&mut self, planned: &PlannedFault) -> &mut dyn Nemesis {

@@ -8,7 +8,7 @@ use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
 use nix::sys::socket::{
@@ -17,7 +17,7 @@ use nix::sys::socket::{
 };
 
 use super::error::InjectError;
-use crate::faults::impairment::{Arrival, ProbeLog};
+use crate::faults::impairment::ProbeLog;
 use crate::lab::Netns;
 use crate::links::{Link, Links};
 
@@ -27,6 +27,11 @@ const MARKER: [u8; 8] = *b"plimsoll";
 /// The marker is followed by the batch ID and the sequence number.
 const HEAD_BYTES: usize = TCP_HEADER_BYTES + MARKER.len() + 8 + 8;
 const RECEIVE_BYTES: usize = 4 << 20;
+const ANY_PORT: u16 = 9;
+/// The time between sending probes and looking for them.
+const ROUND: Duration = Duration::from_micros(500);
+/// Long enough to observe the lowest impairment rate on a busy machine.
+pub(super) const VERIFY_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Batch IDs distinguish current probes from earlier ones that are still in flight.
 static NEXT_BATCH: AtomicU64 = AtomicU64::new(0);
@@ -39,9 +44,16 @@ pub(super) struct ProbePath {
 }
 
 impl ProbePath {
+    /// Returns a path between two addresses, on a port of no plane.
+    pub fn between(from: Ipv4Addr, to: Ipv4Addr) -> ProbePath {
+        ProbePath {
+            from: SocketAddrV4::new(from, ANY_PORT),
+            to: SocketAddrV4::new(to, ANY_PORT),
+        }
+    }
+
     /// Returns one path for each directed pair of addresses, using an affected port.
     pub fn from_links(links: &Links) -> Vec<ProbePath> {
-        const ANY_PORT: u16 = 9;
         let path = |link: &Link, from_port, to_port| {
             let path = ProbePath {
                 from: SocketAddrV4::new(link.from, from_port),
@@ -108,8 +120,22 @@ impl Probes {
         self.paths.iter()
     }
 
+    /// Makes the logs exclude each path's delay without faults, which `delay` returns.
+    pub fn exclude_delays(&mut self, delay: impl Fn(Ipv4Addr, Ipv4Addr) -> Duration) {
+        for (path, log) in &mut self.paths {
+            log.base_delay = delay(*path.from.ip(), *path.to.ip());
+        }
+    }
+
+    /// Sends the probes that each path wants, waits briefly, and records those that have arrived.
+    pub fn run_round(&mut self, wanted: impl Fn(&ProbeLog) -> usize) -> io::Result<()> {
+        self.send(wanted)?;
+        std::thread::sleep(ROUND);
+        self.receive()
+    }
+
     /// Sends the number of probes that `wanted` returns for each path.
-    pub fn send(&mut self, wanted: impl Fn(&ProbeLog) -> usize) -> io::Result<()> {
+    fn send(&mut self, wanted: impl Fn(&ProbeLog) -> usize) -> io::Result<()> {
         for (path, log) in &mut self.paths {
             let Some(socket) = self.sockets.get(path.from.ip()) else {
                 continue;
@@ -131,7 +157,7 @@ impl Probes {
     }
 
     /// Records all probes that have arrived, without blocking.
-    pub fn receive(&mut self) -> io::Result<()> {
+    fn receive(&mut self) -> io::Result<()> {
         for (addr, socket) in &self.sockets {
             loop {
                 let buffer = &mut self.buffer;
@@ -154,7 +180,7 @@ impl Probes {
                     if *segment != build_segment(path, (self.batch, number), self.data_bytes) {
                         log.corrupted += 1;
                     } else if let Ok(number) = usize::try_from(number) {
-                        log.arrivals.push(Arrival { number, at });
+                        log.record_arrival(number, at);
                     }
                 }
             }

@@ -86,6 +86,8 @@ fn links_to_unpinned(targets: &[String], grudge: &Grudge) -> Grudge {
     links
 }
 
-fn by_address<'a>(namespaces: impl Iterator<Item = &'a Netns>) -> BTreeMap<Ipv4Addr, Netns> {
+pub(super) fn by_address<'a>(
+    namespaces: impl Iterator<Item = &'a Netns>,
+) -> BTreeMap<Ipv4Addr, Netns> {
     namespaces.map(|it| (it.addr(), it.clone())).collect()
 }

@@ -1,8 +1,8 @@
-//! The switch's partition and impairment rules, and their counters.
+//! The switch's partition and impairment rules, their counters, and the base delays of links.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use rand::rngs::ChaCha8Rng;
 use rand::{Rng, SeedableRng};
@@ -46,6 +46,8 @@ pub struct LinkReport {
 pub(crate) struct Rules {
     drop_counts: DropCounts,
     impaired: BTreeMap<u64, ImpairmentRule>,
+    /// The delays that apply without any fault, by source and destination.
+    base_delays: BTreeMap<(Ipv4Addr, Ipv4Addr), Duration>,
 }
 
 #[derive(Debug)]
@@ -78,6 +80,17 @@ impl Rules {
     /// Returns the number of packets dropped on each blocked link.
     pub fn drop_counts(&self) -> &DropCounts {
         &self.drop_counts
+    }
+
+    /// Delays all segments from one address to another, in addition to any impairment.
+    pub fn set_base_delay(&mut self, from: Ipv4Addr, to: Ipv4Addr, delay: Duration) {
+        self.base_delays.insert((from, to), delay);
+    }
+
+    /// Returns the delay from one address to another without any fault.
+    pub fn base_delay(&self, from: Ipv4Addr, to: Ipv4Addr) -> Duration {
+        let delay = self.base_delays.get(&(from, to));
+        delay.copied().unwrap_or_default()
     }
 
     /// Impairs `links` for fault `id`. Each directed pair of addresses gets a separate random
@@ -143,6 +156,7 @@ impl Rules {
                 state.decide(bytes, now, &mut action);
             }
         }
+        action.due += self.base_delay(segment.from, segment.to);
         action
     }
 

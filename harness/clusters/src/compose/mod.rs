@@ -29,7 +29,7 @@ use plimsoll_engine::system::{AttachedNode, InstanceProcess, Layout, NodeSpec};
 use plimsoll_engine::usage::{caused_by, usage_error};
 use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_nemesis::faults::{FaultGroup, instance_name};
-use plimsoll_nemesis::inject::Nemesis;
+use plimsoll_nemesis::inject::{Nemesis, SiteLatency};
 use plimsoll_nemesis::lab::Attachment;
 use plimsoll_workloads::transport::Security;
 use serde_json::json;
@@ -295,12 +295,11 @@ impl ComposeCluster {
         Ok(port)
     }
 
-    /// Routes the traffic between nodes through the helper, and returns the nemesis that controls
-    /// it.
+    /// Routes the traffic between nodes through the helper, which adds any `latency`.
     ///
     /// # Errors
-    /// If a node has exited or the helper cannot build the overlay network.
-    pub fn network_nemesis(&self) -> anyhow::Result<Box<dyn Nemesis>> {
+    /// If a node has exited, the helper cannot build the overlay network, or it does not show the latency.
+    pub fn build_overlay(&self, latency: Option<SiteLatency>) -> anyhow::Result<()> {
         let attached = |it: &Container| Some((it.name().to_owned(), it.attachment()?));
         let mut nodes: Vec<_> = self
             .containers
@@ -319,8 +318,16 @@ impl ComposeCluster {
         self.helper
             .call::<()>(Request::BuildOverlay(nodes, ports))
             .context("preparing the containers for network faults")?;
+        if let Some(latency) = latency {
+            self.helper.call::<()>(Request::DelaySites(latency))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the nemesis for network faults, which requires [`Self::build_overlay`].
+    pub fn network_nemesis(&self) -> Box<dyn Nemesis> {
         let kinds = FaultGroup::Network.kinds();
-        Ok(Box::new(RemoteFaults(self.helper.clone(), kinds)))
+        Box::new(RemoteFaults(self.helper.clone(), kinds))
     }
 
     /// Relays the connections to the application's dependencies through the helper, and returns the

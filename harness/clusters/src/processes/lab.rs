@@ -3,7 +3,7 @@
 use anyhow::Context;
 use plimsoll_engine::runner::{HarnessError, RunOutcome};
 use plimsoll_engine::session::Placement;
-use plimsoll_engine::system::Instances;
+use plimsoll_engine::system::{Instances, Layout};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::inject::{
     ImpairmentNemesis, Nemesis, Nftables, PartitionBackend, PartitionNemesis, usable_fabric,
@@ -12,7 +12,9 @@ use plimsoll_nemesis::lab::{Fabric, Lab, LabError, LabPlan, Step};
 
 use crate::effective::Effective;
 use crate::info::ClusterInfo;
+use crate::site_latency;
 use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::Options;
 
 /// Builds the network for the nodes and clients of `spec`.
 pub fn build(spec: &RunSpec) -> Result<Lab, LabError> {
@@ -24,8 +26,9 @@ pub fn build(spec: &RunSpec) -> Result<Lab, LabError> {
             .into_iter()
             .flat_map(Instances::names),
     );
-    // Only the switch can impair links, and a bridge needs nftables to block them.
-    if faults.any(FaultKind::is_impairment) || usable_fabric().0 == Fabric::Switch {
+    // Only the switch can impair or delay links, and a bridge needs nftables to block them.
+    let needs_switch = faults.any(FaultKind::is_impairment) || options.has_site_latency();
+    if needs_switch || usable_fabric().0 == Fabric::Switch {
         return Lab::build(&plan, Fabric::Switch);
     }
     match Lab::build(&plan, Fabric::Bridge) {
@@ -35,6 +38,17 @@ pub fn build(spec: &RunSpec) -> Result<Lab, LabError> {
         }
         other => other,
     }
+}
+
+/// Delays the links between the sites of `layout`, if the options have a latency, and measures them.
+pub fn delay_sites(lab: &Lab, options: &Options, layout: &Layout) -> anyhow::Result<()> {
+    let Some(latency) = site_latency::for_switch(options, layout) else {
+        return Ok(());
+    };
+    let switch = lab
+        .switch()
+        .context("--site-latency requires the lab's switch")?;
+    Ok(latency.install(&switch, lab.namespaces())?)
 }
 
 /// Builds the nemeses for the run's faults. Network faults require a lab.

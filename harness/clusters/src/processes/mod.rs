@@ -49,7 +49,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
     }
     if options.isolation == Isolation::None {
         let reason = "it requires the lab; set `isolation` to namespaces";
-        cluster.refuse_options(&[Key::AppForward], reason);
+        cluster.refuse_options(&[Key::AppForward, Key::SiteLatency], reason);
         cluster.refuse_faults(needs_lab, reason);
     }
     cluster
@@ -75,7 +75,10 @@ pub fn open(mut request: OpenRequest<'_>) -> anyhow::Result<Opened> {
     let lab = entered.or_else(|error| fall_back(spec, &mut capabilities, error).map(|()| None))?;
     let layout = spec.faults().layout(options);
     let (layout, network) = match &lab {
-        Some(lab) => (layout.in_lab(lab)?, lab.fabric().name()),
+        Some(lab) => {
+            lab::delay_sites(lab, options, &layout)?;
+            (layout.in_lab(lab)?, lab.fabric().name())
+        }
         None => {
             let layout = layout.on_loopback(&request.system.description.ports);
             (layout.map_err(anyhow::Error::msg)?, "host loopback")
@@ -99,7 +102,10 @@ fn fall_back(
     error: anyhow::Error,
 ) -> anyhow::Result<()> {
     let failed_step = error.downcast_ref().and_then(LabError::failed_step);
-    if failed_step.is_none() || spec.is_set(Key::AppForward) || spec.is_set(Key::Isolation) {
+    let asks_for_lab = spec.is_set(Key::AppForward)
+        || spec.is_set(Key::Isolation)
+        || spec.options().has_site_latency();
+    if failed_step.is_none() || asks_for_lab {
         return Err(error);
     }
     cluster.refuse_faults(needs_lab, error.to_string());

@@ -152,6 +152,13 @@ impl Layout {
         self
     }
 
+    /// Returns the sender and the receiver of each link between nodes of different sites.
+    pub fn links_between_sites(&self) -> Vec<(&NodeSpec, &NodeSpec)> {
+        let placed = || self.nodes.iter().filter(|node| node.rack.is_some());
+        let links = placed().flat_map(|from| placed().map(move |to| (from, to)));
+        links.filter(|(from, to)| from.rack != to.rack).collect()
+    }
+
     /// Gives each node a subdirectory of `parent`.
     pub fn in_dir(mut self, parent: &Path) -> Layout {
         for node in &mut self.nodes {
@@ -256,6 +263,14 @@ mod tests {
         );
         let spares = layout.nodes.iter().filter(|node| node.is_spare);
         assert_eq!(Vec::from_iter(spares.map(|node| &node.name)), ["n4"]);
+    }
+
+    #[test]
+    fn only_nodes_of_different_sites_have_a_link_between_sites() {
+        let layout = Layout::new(3, 0).in_sites(Some(&Sites::Count(2)));
+        let links = layout.links_between_sites().into_iter();
+        let ids = Vec::from_iter(links.map(|(from, to)| (from.id, to.id)));
+        assert_eq!(ids, [(1, 2), (2, 1), (2, 3), (3, 2)]);
     }
 
     #[test]

@@ -47,6 +47,8 @@ declare_options! {
         /// Sites of the nodes, which set broker.rack. Either a number of sites, named r1, r2 and so on,
         /// or a list such as east=n1+n2+c1,west=n3+n4+c2,third=c3, which implies --nodes and --controllers
         Sites sites: Sites => "sites", Sites::from_str, value("N|SITE=NODES,...").word_or_pairs().generic();
+        /// One-way delay between nodes of different sites, such as 20ms. Clients are not delayed
+        SiteLatency site_latency: Duration = "0s" => "site-latency", parse::site_latency, value("TIME").generic();
         /// Run nodes in rootless namespaces (the lab), or as plain processes, which support no
         /// network faults
         Isolation isolation: Isolation = "namespaces"

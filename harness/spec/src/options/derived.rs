@@ -22,6 +22,11 @@ impl Options {
             .unwrap_or_else(|| self.replication_factor.min(2))
     }
 
+    /// Returns whether the links between sites are delayed.
+    pub fn has_site_latency(&self) -> bool {
+        self.site_latency.ms > 0
+    }
+
     /// Returns the workload that an application or a key-value store needs.
     pub fn implied_workload(&self, protocol: Protocol) -> Option<WorkloadChoice> {
         match self.app.is_some() || self.app_service.is_some() {

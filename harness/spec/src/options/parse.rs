@@ -15,6 +15,7 @@ use plimsoll_workloads::pipeline::{InputChoice, OutputChoice};
 /// The smallest record value, in bytes, that can hold the record's number.
 const SIZE_MIN: u32 = 10;
 const SIZE_MAX: u32 = 4 << 20;
+const SITE_LATENCY_MS_MAX: u64 = 1000;
 
 /// Returns a parser for numbers in `range`.
 pub(super) fn number<T: FromStr + PartialOrd + Display>(
@@ -161,6 +162,16 @@ pub(super) fn time_limit(text: &str) -> Result<Duration, String> {
             ms: UNTIL_STOPPED_MS,
         }),
         _ => parse_duration(text),
+    }
+}
+
+pub(super) fn site_latency(text: &str) -> Result<Duration, String> {
+    let latency = parse_duration(text)?;
+    match latency.ms <= SITE_LATENCY_MS_MAX {
+        true => Ok(latency),
+        false => Err(format!(
+            "expected up to {SITE_LATENCY_MS_MAX}ms, such as 20ms; a number without a unit is seconds"
+        )),
     }
 }
 

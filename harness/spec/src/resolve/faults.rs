@@ -183,10 +183,15 @@ fn check_racks(
             "faults target a rack, but no node has one; add --sites N, or set broker.rack in the compose file",
         ));
     }
-    // A controller that no outage hits would keep a quorum alive that the real outage destroys.
+    if racks.is_empty() && options.has_site_latency() {
+        return Err(unsupported(
+            "--site-latency requires sites; add --sites N, or set broker.rack in the compose file",
+        ));
+    }
+    // A controller in no site would survive every outage, and be close to every site.
     let unplaced = layout.nodes.iter().filter(|node| node.rack.is_none());
     let unplaced = Vec::from_iter(unplaced.map(|node| node.name.as_str()));
-    if visits_racks && !unplaced.is_empty() {
+    if (visits_racks || options.has_site_latency()) && !unplaced.is_empty() {
         return Err(unsupported(format!(
             "the rack of {} is unknown; in the compose file, give each node broker.rack or the label plimsoll.rack",
             unplaced.join(", ")

@@ -9,13 +9,13 @@ use crate::options::{Key, Overrides};
 
 /// The options that `plimsoll up` takes.
 #[rustfmt::skip]
-pub const UP_OPTIONS: [Key; 31] = [
+pub const UP_OPTIONS: [Key; 32] = [
     Key::System, Key::Nodes, Key::Controllers, Key::Sites, Key::Isolation, Key::KafkaHome,
     Key::ComposeOverride, Key::CommandConfig, Key::Bug, Key::MinInsync, Key::ReplicationFactor,
     Key::Partitions, Key::UncleanElections, Key::Flush, Key::DefaultTimers, Key::ReplicaLagTimeMax,
     Key::BrokerSessionTimeout, Key::BrokerConfig, Key::TopicConfig, Key::AllowUnknownConfig, Key::Elr,
     Key::Faults, Key::EnableFaults, Key::FaultInterval, Key::FaultTarget, Key::FaultPlane,
-    Key::TornWrites, Key::SettleLimit, Key::Seed, Key::Strict, Key::Out,
+    Key::TornWrites, Key::SettleLimit, Key::Seed, Key::Strict, Key::Out, Key::SiteLatency,
 ];
 /// The run's own topic stays empty. It shows when a broker has loaded its replicas.
 const DEFAULTS: &str = "topic=_plimsoll partitions=1 time-limit=none client-placement=everywhere";

@@ -19,7 +19,7 @@ pub(crate) use behavior::{Packet, PacketAction};
 pub use delay::Delay;
 pub use flapping::Flapping;
 pub use packet_share::{Corrupt, Duplicate, Loss};
-pub(crate) use probe_log::{Arrival, ProbeLog};
+pub(crate) use probe_log::ProbeLog;
 pub use reorder::Reorder;
 
 use std::fmt;

@@ -23,6 +23,8 @@ pub(crate) struct ProbeLog {
     pub arrivals: Vec<Arrival>,
     /// The number of corrupted probes. Their sequence numbers are unreliable.
     pub corrupted: usize,
+    /// The delay of the path without any fault. Arrival times and ages exclude it.
+    pub base_delay: Duration,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -32,6 +34,12 @@ pub(crate) struct Arrival {
 }
 
 impl ProbeLog {
+    /// Records an intact probe that was received at `now`.
+    pub fn record_arrival(&mut self, number: usize, now: Instant) {
+        let at = now.checked_sub(self.base_delay).unwrap_or(now);
+        self.arrivals.push(Arrival { number, at });
+    }
+
     pub fn since_last(&self, now: Instant) -> Duration {
         self.sent.last().map_or(Duration::MAX, |sent| now - *sent)
     }
@@ -61,7 +69,8 @@ impl ProbeLog {
 
     /// Returns the number of probes that count as lost, or `None` if it is zero.
     pub fn missing(&self, now: Instant) -> Option<usize> {
-        let (arrived, age) = (self.arrived(), |sent| now.saturating_duration_since(sent));
+        let arrived = self.arrived();
+        let age = |sent: Instant| now.saturating_duration_since(sent + self.base_delay);
         let lost = match (arrived.last(), self.sent.get(SILENT_PROBES_MIN - 1)) {
             (Some(latest), _) => {
                 let before = self.sent.iter().take(*latest).enumerate();

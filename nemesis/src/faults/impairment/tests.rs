@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::probe_log::{SILENCE, SILENT_PROBES_MIN};
+use super::probe_log::{Arrival, SILENCE, SILENT_PROBES_MIN};
 use super::*;
 
 #[test]
@@ -52,6 +52,7 @@ fn log(start: Instant, arrived: &[(usize, u64, bool)]) -> ProbeLog {
         arrivals: arrivals.collect(),
         corrupted: arrived.iter().filter(|(_, _, intact)| !*intact).count(),
         sent,
+        base_delay: Duration::ZERO,
     }
 }
 
@@ -110,4 +111,23 @@ fn silence_counts_as_loss_only_after_a_timeout() {
             .evidence(&silent, start + SILENCE)
             .is_some()
     );
+}
+
+#[test]
+fn the_base_delay_of_a_path_is_no_evidence_of_a_fault() {
+    let (start, base_delay) = (Instant::now(), 2 * SILENCE);
+    let mut log = ProbeLog {
+        sent: vec![start; SILENT_PROBES_MIN],
+        base_delay,
+        ..ProbeLog::default()
+    };
+    assert_eq!(log.missing(start + base_delay), None);
+    assert!(log.missing(start + base_delay + SILENCE).is_some());
+
+    let impairment = Impairment::parse(FaultKind::Delay, "50ms").expect("a strength");
+    let delay = impairment.behavior();
+    log.record_arrival(0, start + base_delay);
+    assert!(delay.is_healed(&log) && delay.evidence(&log, start).is_none());
+    log.record_arrival(1, start + base_delay + Duration::from_millis(50));
+    assert!(delay.evidence(&log, start).is_some());
 }

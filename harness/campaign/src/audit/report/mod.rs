@@ -50,10 +50,11 @@ const NARROW_COLUMNS: [&str; 7] = [
     "trials",
 ];
 /// The settings of a run's report that decide what an incident costs.
-pub const SETTINGS: [Key; 17] = [
+pub const SETTINGS: [Key; 18] = [
     Key::Nodes,
     Key::Controllers,
     Key::Sites,
+    Key::SiteLatency,
     Key::Partitions,
     Key::ReplicationFactor,
     Key::MinInsync,
@@ -70,7 +71,7 @@ pub const SETTINGS: [Key; 17] = [
     Key::Expect,
 ];
 const APP_SETTINGS: [Key; 4] = [Key::App, Key::Expect, Key::Nodes, Key::Partitions];
-const STORE_SETTINGS: [Key; 3] = [Key::Nodes, Key::Sites, Key::Workload];
+const STORE_SETTINGS: [Key; 4] = [Key::Nodes, Key::Sites, Key::SiteLatency, Key::Workload];
 
 /// The format that a document is built for.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 use plimsoll_engine::forward::DependencyNemesis;
 use plimsoll_engine::mutex::lock;
 use plimsoll_nemesis::faults::{ClusterView, PlanePorts};
-use plimsoll_nemesis::inject::{Nemesis, OverlayFaults, Targets};
+use plimsoll_nemesis::inject::{Nemesis, OverlayFaults, SiteLatency, Targets};
 use plimsoll_nemesis::lab::{Attachment, Overlay};
 use plimsoll_nemesis::schedule::PlannedFault;
 use serde::{Deserialize, Serialize};
@@ -45,6 +45,8 @@ pub enum Request {
     ForwardTermination(i32),
     /// Routes the traffic between these nodes through the helper.
     BuildOverlay(Vec<(String, Attachment)>, Vec<PlanePorts>),
+    /// Delays links of the overlay for as long as it exists, and measures them.
+    DelaySites(SiteLatency),
     /// Reconnects a restarted node to the overlay, if there is one.
     Reattach(String, Attachment),
     RemoveOverlay,
@@ -125,6 +127,14 @@ fn execute(request: Request, faults: &Faults) -> anyhow::Result<Value> {
         }
         Request::BuildOverlay(nodes, ports) => {
             *lock(&faults.network) = Some(OverlayFaults::new(Overlay::build(&nodes)?, ports));
+            Value::Null
+        }
+        Request::DelaySites(latency) => {
+            let mut network = lock(&faults.network);
+            network
+                .as_mut()
+                .context(NO_OVERLAY)?
+                .delay_sites(&latency)?;
             Value::Null
         }
         Request::Reattach(name, attachment) => {
