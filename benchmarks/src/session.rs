@@ -84,6 +84,7 @@ impl BenchSession<'_> {
             },
             starts_settled: self.wait_for_replicas,
             topic_exists: false,
+            client_rack: None,
         }
     }
 

@@ -64,6 +64,7 @@ static KAFKA_REQUESTS: LazyLock<[Request; 22]> = LazyLock::new(|| {
         leader_epoch: 0,
         any_replica: false,
         exact_replica: false,
+        rack: None,
         max_wait_ms: 0,
         max_bytes: 1,
     };

@@ -114,6 +114,18 @@ fn a_site_latency_is_refused_where_it_would_have_no_effect() {
 }
 
 #[test]
+fn client_rack_is_refused_by_the_built_in_broker_and_accepted_by_kafka() {
+    let rack = "sites=3 client-config=client.rack=r2";
+    for other in ["", "simulate", "client=java", "workload=group"] {
+        assert_refused(rack, &[(other, "never sends a consumer to a follower")]);
+    }
+    for other in ["", "client=java", "workload=group"] {
+        let spec = parse(&format!("{rack} system=kafka {other}")).expect(other);
+        assert_eq!(spec.options().client_config.rack(), Some("r2"));
+    }
+}
+
+#[test]
 fn a_rack_outage_needs_the_rack_of_every_node_unless_none_has_one() {
     let no_racks = parse("scenario=audit-rack-outage").unwrap_err();
     assert!(no_racks.is::<NotApplicable>());

@@ -83,6 +83,8 @@ pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
     let shared = |spec: &RunSpec| spec.given().clone().without(&PER_TOPIC);
     // The first test's topic settings become the brokers' defaults, which `next` must not inherit.
     let is_inherited = |key: &Key| first.is_set(*key) && !next.is_set(*key);
+    // Only a cluster that was started for a consumer with a rack has a replica selector.
+    let has_rack = |spec: &RunSpec| spec.options().client_config.rack().is_some();
     let changes_cluster = |kind: FaultKind| {
         kind.affects_clock()
             || kind.is_impairment()
@@ -95,6 +97,7 @@ pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
         && Description::load(&options.system).is_ok_and(|it| it.speaks == Protocol::Kafka)
         && shared(first) == shared(next)
         && !PER_TOPIC.iter().any(is_inherited)
+        && has_rack(first) == has_rack(next)
         && first.options().flush == next.options().flush
         && cluster.uses_fuse(&first.faults()) == cluster.uses_fuse(&next.faults())
         && !first.faults().any(changes_cluster)

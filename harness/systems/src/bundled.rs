@@ -29,7 +29,7 @@ pub struct SystemProperties {
     pub has_consumer_protocol: bool,
     /// Whether it can add partitions to a topic (KIP-195), if it has a log.
     pub adds_partitions: bool,
-    /// Whether it places replicas without regard to racks, unlike Kafka (KIP-36).
+    /// Whether it ignores racks, which Kafka uses to place replicas (KIP-36) and to serve reads (KIP-392).
     pub ignores_racks: bool,
     /// Whether the simulator can run it.
     pub can_be_simulated: bool,

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::binary::{assert_exit_code, stdout_json};
+use crate::prerequisites::require_java;
 use crate::sandbox::Sandbox;
 
 const TWO_SITES: &str = "east=n1+n2+c1+c2,west=n3+n4+c3";
@@ -80,4 +81,35 @@ fn the_latency_between_real_nodes_outlasts_a_packet_fault() {
     ));
     assert_eq!(verdict["faults"], 1);
     assert!(median_latency_ms(&verdict) > 35.0, "{verdict:#}");
+}
+
+/// Runs consumers in the site `west` on Kafka, and returns the report.
+fn read_in_the_west(options: &str) -> String {
+    require_java();
+    let (_, report) = run_valid(&format!(
+        "--system kafka --sites {THREE_SITES} --client-config client.rack=west {options}"
+    ));
+    report
+}
+
+#[test]
+#[ignore = "nightly: requires Java and Maven"]
+fn nightly_consumers_with_a_rack_read_from_followers() {
+    for options in [
+        "--site-latency 10ms --faults kill,partition",
+        "--workload group --faults none --time-limit 20",
+    ] {
+        let report = read_in_the_west(options);
+        assert!(report.contains("Followers served"), "{report}");
+    }
+}
+
+#[test]
+#[ignore = "nightly: requires Java and Maven"]
+fn nightly_the_report_says_if_no_follower_served_a_read() {
+    require_java();
+    let (_, report) = run_valid(
+        "--system kafka --sites 3 --client-config client.rack=elsewhere --faults none --time-limit 5",
+    );
+    assert!(report.contains("No follower was seen"), "{report}");
 }

@@ -254,6 +254,16 @@ pub struct LogEnd {
     pub end: i64,
 }
 
+/// Which replicas served the consumers that have `client.rack` (KIP-392). It is recorded once.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct FollowerReads {
+    /// The number of fetches that returned records.
+    pub reads: u64,
+    /// How many of them a follower is known to have served.
+    pub from_followers: u64,
+}
+
 /// A replica that the final read left out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaUnread {

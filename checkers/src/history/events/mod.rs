@@ -82,6 +82,7 @@ super::observation::observations! {
     FetchSent = "fetch-sent",
     RequestSent = "request-sent",
     RecordsRemoved = "records-removed",
+    FollowerReads = "follower-reads",
     ReplicaUnread = "replica-unread",
     ReplicaValues = "replica",
     Disagreement = "disagree",

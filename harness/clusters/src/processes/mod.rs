@@ -27,6 +27,9 @@ use crate::info::{ClusterInfo, INSTANCE_LOG_DIR};
 use crate::live::LiveNodes;
 use crate::missing_features::MissingFeatureFiles;
 
+/// Without a selector, a leader serves every consumer itself, whatever its `client.rack`.
+const RACK_AWARE_SELECTOR: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+
 /// Fields are dropped in this order, so the lab outlives everything inside it.
 struct Processes {
     live: LiveNodes,
@@ -238,6 +241,9 @@ fn cluster_settings(effective: &Effective<'_>, info: &ClusterInfo) -> ClusterSet
             // `up` has no topic of its own for the option to describe.
             defaults += &format!("num.partitions={}\n", options.partitions);
         }
+    }
+    if options.client_config.rack().is_some() && options.system.properties.kafka.is_some() {
+        defaults += &format!("replica.selector.class={RACK_AWARE_SELECTOR}\n");
     }
     ClusterSettings {
         replica_lag_time_max_ms: options.replica_lag_time_max.ms,

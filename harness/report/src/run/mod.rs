@@ -244,6 +244,7 @@ impl<'h> RunReport<'h> {
             storage::section(context),
             storage::clocks(context),
             racks::section(context),
+            racks::follower_reads(context),
         ];
         sections.splice(position..position, shared);
         headline::add_run_details(&mut document, context);

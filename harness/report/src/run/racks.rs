@@ -1,9 +1,12 @@
-//! Says which racks a run with rack faults never hit.
+//! Says which racks a run with rack faults never hit, and what `client.rack` did.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers::history::events::FollowerReads;
+
 use super::context::Context;
 use crate::document::{Block, Section};
+use crate::numbers::{count, counted};
 use crate::text::and_list;
 
 /// Builds the section, which is empty unless a kind of random rack fault missed a rack.
@@ -31,6 +34,30 @@ fn missed<'p>(placement: &'p BTreeMap<String, String>, hit: &BTreeSet<&str>) -> 
     racks.into_iter().collect()
 }
 
+/// Builds the section that says which replicas served the consumers with `client.rack`.
+pub(super) fn follower_reads(context: &Context<'_>) -> Section {
+    let all = context.events.all::<FollowerReads>();
+    let blocks = all.map(|(_, it)| Block::Paragraph(describe(it, context.is_pipeline())));
+    Section::new("Follower reads", blocks.collect())
+}
+
+/// `is_lower_bound` says that the reads of a client library around a leader change may be missing.
+fn describe(observed: FollowerReads, is_lower_bound: bool) -> String {
+    let reads = counted(observed.reads, "read");
+    let bound = if is_lower_bound { "at least " } else { "" };
+    match (observed.reads, observed.from_followers) {
+        (0, _) => "No consumer with client.rack read a record.".to_owned(),
+        (_, 0) => format!(
+            "No follower was seen to serve any of the {reads} with client.rack. A follower does so only if it is \
+             in that rack, the leader is not, and the brokers have replica.selector.class."
+        ),
+        (_, served) => format!(
+            "Followers served {bound}{} of the {reads} with client.rack.",
+            count(served)
+        ),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -43,5 +70,21 @@ mod tests {
             .into();
         assert_eq!(missed(placement, &["n2"].into()), ["r1"]);
         assert!(missed(placement, &["n2", "n3"].into()).is_empty());
+    }
+
+    #[test]
+    fn a_rack_without_effect_is_reported_with_its_possible_causes() {
+        let text = |from_followers| {
+            let observed = FollowerReads {
+                reads: 90,
+                from_followers,
+            };
+            describe(observed, false)
+        };
+        assert!(text(0).contains("replica.selector.class"));
+        assert_eq!(
+            text(60),
+            "Followers served 60 of the 90 reads with client.rack."
+        );
     }
 }

@@ -67,6 +67,7 @@ fn log_config(run: Run<'_>) -> LogConfig {
         topic: run.effective.topic(),
         topic_exists: run.effective.topic_created,
         starts_settled: run.cluster.system.description.state == State::Protocol,
+        client_rack: options.client_config.rack().map(str::to_owned),
         send: SendPolicy {
             mode: match run.cluster.system.library {
                 None => SendMode::Direct,

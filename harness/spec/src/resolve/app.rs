@@ -18,7 +18,7 @@ impl Options {
     /// Returns whether a proxy records the subject's requests. A compose service bypasses it.
     pub fn is_traced(&self) -> bool {
         // Only its requests show whether a member with a rack fetches from followers.
-        let has_rack = self.client_config.settings().contains_key("client.rack");
+        let has_rack = self.client_config.rack().is_some();
         self.is_app() && self.app_service.is_none()
             || has_rack && self.workload.properties().runs_consumer
     }

@@ -15,7 +15,7 @@ mod up;
 use std::time::Duration;
 
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
-use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_systems::{Description, Protocol};
 use plimsoll_workloads::WorkloadChoice;
@@ -125,6 +125,11 @@ pub fn conflict(options: &Options) -> Result<(), UsageError> {
 fn validate(spec: &RunSpec, cluster: &Capabilities) -> anyhow::Result<()> {
     let options = spec.options();
     conflict(options)?;
+    if options.client_config.rack().is_some() && options.system.properties.ignores_racks {
+        return Err(unsupported(
+            "the built-in broker never sends a consumer to a follower; remove client.rack from --client-config, or use --system kafka",
+        ));
+    }
     if options.time_limit.ms == UNTIL_STOPPED_MS
         && !cluster.is_shared
         && !options.workload.is_external()

@@ -84,6 +84,8 @@ pub struct Fetch {
     /// Whether the records must come from the node that receives the request. Kafka brokers always
     /// serve their own replica, but other systems forward reads.
     pub exact_replica: bool,
+    /// The consumer's `client.rack`. The leader may then name a follower instead of returning records.
+    pub rack: Option<String>,
     /// How long the broker may wait for records, in milliseconds.
     pub max_wait_ms: i32,
     /// The response size limit in bytes.
@@ -270,6 +272,8 @@ pub struct Fetched {
     pub next_offset: i64,
     /// Whether the records may have come from another node than the one that responded.
     pub is_replica_unknown: bool,
+    /// The broker ID of the follower that the consumer should read from instead (KIP-392).
+    pub preferred_replica: Option<i32>,
 }
 
 /// A node's response to a [`Request`]. The [`outcome`] module interprets the error codes.

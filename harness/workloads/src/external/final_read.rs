@@ -136,6 +136,7 @@ async fn read_partition(
             leader_epoch,
             any_replica: node != leader,
             exact_replica: true,
+            rack: None,
             max_wait_ms: 50,
             max_bytes: 1 << 20,
         };

@@ -41,4 +41,6 @@ pub struct LogConfig {
     pub send: SendPolicy,
     /// Whether clients start only when every replica is in sync.
     pub starts_settled: bool,
+    /// The consumers' `client.rack`, with which they read from a follower if the leader names one.
+    pub client_rack: Option<String>,
 }

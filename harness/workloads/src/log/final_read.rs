@@ -58,6 +58,7 @@ impl LogWorkload {
             leader_epoch,
             any_replica: node != leader,
             exact_replica: true,
+            rack: None,
             max_wait_ms: READ_WAIT_MS,
             max_bytes: READ_BYTES,
         };

@@ -8,6 +8,7 @@ mod config;
 mod external;
 mod final_phases;
 mod final_read;
+mod follower_reads;
 mod generator;
 mod metadata;
 mod missing_topic;
@@ -28,6 +29,7 @@ use std::collections::BTreeMap;
 pub use companion::Companion;
 pub use config::{LogConfig, SendMode, SendPolicy};
 use plimsoll_checkers::history::Header;
+use plimsoll_checkers::history::events::FollowerReads;
 use plimsoll_checkers::{Checker, LogChecker};
 use plimsoll_engine::session::{
     self, ClientId, NodeIndex, Phase, Role, SessionSettings, Side, TimerKind, key,
@@ -65,6 +67,7 @@ pub struct LogWorkload {
     final_phases: FinalPhases,
     /// By partition, the last offset whose batch header a consumer has recorded.
     batches_recorded: BTreeMap<i32, i64>,
+    follower_reads: FollowerReads,
     /// Whether the harness did not start the cluster.
     is_external: bool,
     companion: Option<Box<dyn Companion>>,
@@ -112,7 +115,10 @@ impl Workload for LogWorkload {
             }
             Phase::WarmUp => self.start_clients(cx),
             Phase::Heal => self.stop_clients(cx),
-            Phase::Settle => self.settle(cx),
+            Phase::Settle => {
+                self.record_follower_reads(cx);
+                self.settle(cx);
+            }
             Phase::Faults | Phase::FinalRead | Phase::Done => {}
         }
     }
@@ -206,6 +212,7 @@ impl LogWorkload {
             setup: setup::Setup::default(),
             final_phases: FinalPhases::default(),
             batches_recorded: BTreeMap::new(),
+            follower_reads: FollowerReads::default(),
             is_external: false,
             companion: None,
         }

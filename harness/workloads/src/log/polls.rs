@@ -53,13 +53,26 @@ impl LogWorkload {
             leader_epoch,
             any_replica,
             exact_replica: false,
+            rack: None,
             max_wait_ms: MAX_WAIT_MS,
             max_bytes: record_size
                 .saturating_mul(RECORDS_PER_POLL)
                 .clamp(MAX_BYTES, MAX_BYTES_LARGE),
         };
-        let read = SeekingFetch::new(fetch.clone());
-        self.send_poll(worker, PollOp { node, read }, Request::Fetch(fetch), cx);
+        let mut op = PollOp {
+            node,
+            fallback: None,
+            read: SeekingFetch::new(fetch),
+        };
+        if !any_replica {
+            self.route_by_rack(worker, &mut op, cx);
+        }
+        self.send_fetch(worker, op, cx);
+    }
+
+    fn send_fetch(&mut self, worker: usize, op: PollOp, cx: &mut Cx) {
+        let request = Request::Fetch(op.read.fetch.clone());
+        self.send_poll(worker, op, request, cx);
     }
 
     fn send_poll(&mut self, worker: usize, op: PollOp, request: Request, cx: &mut Cx) {
@@ -90,11 +103,14 @@ impl LogWorkload {
     }
 
     pub(super) fn poll_reply(&mut self, worker: usize, mut op: PollOp, result: Reply, cx: &mut Cx) {
+        if self.reroute(worker, &mut op, &result, cx) {
+            return self.send_fetch(worker, op, cx);
+        }
         let result = match op.read.step(result) {
             ControlFlow::Continue(request) => return self.send_poll(worker, op, request, cx),
             ControlFlow::Break(result) => result,
         };
-        let fetch = op.read.fetch;
+        let fetch = &op.read.fetch;
         let may_be_misrouted = match &result {
             Ok(Response::Fetched { code, .. }) => !matches!(*code, 0 | OFFSET_OUT_OF_RANGE),
             other => other.is_err(),
@@ -106,13 +122,14 @@ impl LogWorkload {
             Ok(fetched) => fetched,
             Err(error) => return self.fail_poll(worker, Some(op.node), error, cx),
         };
+        self.count_read(&op, &fetched);
         let positions = &mut self.workers[worker].positions;
         if positions.insert(fetch.partition, fetched.next_offset) > Some(fetch.offset) {
             cx.cluster.truncated(fetch.partition, fetch.offset);
         }
         cx.cluster
             .delivered(fetch.partition, fetched.next_offset, cx.now_ns);
-        let mut read = self.read_info(op.node, &fetch, &fetched, false, cx);
+        let mut read = self.read_info(op.node, fetch, &fetched, false, cx);
         self.keep_new_batches(fetch.partition, &mut read);
         let actor = self.actor(worker, Some(op.node), cx);
         let key = self.key(fetch.partition);

@@ -131,6 +131,7 @@ mod tests {
             leader_epoch: 0,
             any_replica: false,
             exact_replica: false,
+            rack: None,
             max_wait_ms: 0,
             max_bytes: 1,
         }

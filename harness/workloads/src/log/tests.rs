@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::history::{History, Op, OpType, Process, Value};
+use plimsoll_checkers::history::{History, Observation, Op, OpType, Process, Value};
 use plimsoll_engine::session::{
     Command, Driver, Event, FaultStep, NodeInfo, NodeReport, Placement, ReplicaReport, Session,
     plan_clients,
@@ -32,6 +32,10 @@ struct FakeCluster {
     /// If set, a fetch takes 50 ms and returns one record. This maps its offset to the next one.
     slow_reads: Option<fn(i64) -> i64>,
     sequences: Vec<(i64, i32)>,
+    /// The broker that the leader names for a consumer with a rack.
+    preferred_replica: Option<i32>,
+    /// The error code with which followers respond to a consumer that the leader has sent there.
+    follower_error: Option<i16>,
 }
 
 impl FakeCluster {
@@ -46,6 +50,23 @@ impl FakeCluster {
             truncate_after: None,
             slow_reads: None,
             sequences: vec![],
+            preferred_replica: None,
+            follower_error: None,
+        }
+    }
+
+    fn respond_at(&mut self, node: NodeIndex, request: &Request) -> Reply {
+        let Request::Fetch(read) = request else {
+            return self.respond(request);
+        };
+        let fetched = Fetched {
+            preferred_replica: self.preferred_replica.filter(|_| read.rack.is_some()),
+            ..Fetched::default()
+        };
+        match self.follower_error {
+            Some(code) if node > 0 && !read.any_replica => Ok(Response::Fetched { code, fetched }),
+            _ if fetched.preferred_replica.is_some() => Ok(Response::Fetched { code: 0, fetched }),
+            _ => self.respond(request),
         }
     }
 
@@ -125,6 +146,7 @@ impl FakeCluster {
                     batches: Vec::new(),
                     next_offset,
                     is_replica_unknown: false,
+                    preferred_replica: None,
                 };
                 Response::Fetched { code: 0, fetched }
             }
@@ -178,6 +200,7 @@ fn config(retries: u32, idempotent: bool) -> LogConfig {
         },
         topic_exists: false,
         starts_settled: false,
+        client_rack: None,
     }
 }
 
@@ -278,12 +301,16 @@ fn drive_until(
         for command in out.drain(..) {
             match command {
                 Command::Send {
-                    client, request, ..
+                    client,
+                    node,
+                    request,
+                    ..
                 } => {
                     let request: &Request = request.downcast_ref().unwrap();
                     let is_slow = fake.slow_reads.is_some() && matches!(request, Request::Fetch(_));
                     let at = now + if is_slow { 50 * MS } else { MS };
-                    put(&mut queue, at, Event::reply(client, fake.respond(request)));
+                    let result = fake.respond_at(node, request);
+                    put(&mut queue, at, Event::reply(client, result));
                 }
                 Command::Inject { planned, view } => {
                     let Fault::Kill(kill) = &planned.fault else {
@@ -390,6 +417,50 @@ fn consumers_resume_after_a_truncation_and_the_loss_is_still_found() {
     assert!((200..=201).contains(&findings.measures.lost_acked));
     let has = |name| findings.findings.iter().any(|it| it.anomaly == name);
     assert!(has("lost-write") && has("vanished-read"));
+}
+
+/// Runs consumers with a rack, which must cause no finding and fail no poll.
+fn read_with_rack(preferred_replica: Option<i32>, follower_error: Option<i16>) -> FollowerReads {
+    let mut fake = FakeCluster {
+        preferred_replica,
+        follower_error,
+        ..FakeCluster::healthy()
+    };
+    let config = LogConfig {
+        client_rack: Some("west".to_owned()),
+        ..config(0, false)
+    };
+    let history = History::new(None, run(config, &mut fake)).unwrap();
+    assert!(history.operations().all(|it| it.is_ok()));
+    assert!(plimsoll_checkers::check_full(&history).findings.is_empty());
+    let counted = history
+        .ops()
+        .iter()
+        .find_map(FollowerReads::from_op)
+        .unwrap();
+    assert!(counted.reads > 50, "{counted:?}");
+    counted
+}
+
+#[test]
+fn a_consumer_with_a_rack_reads_from_the_follower_that_the_leader_names() {
+    let counted = read_with_rack(Some(3), None);
+    assert_eq!(counted.from_followers, counted.reads);
+}
+
+#[test]
+fn the_leader_serves_a_consumer_whose_follower_is_missing_or_behind() {
+    const OFFSET_NOT_AVAILABLE: i16 = 78;
+    for (preferred_replica, follower_error) in [
+        (None, None),
+        (Some(1), None),
+        (Some(9), None),
+        (Some(3), Some(seek::OFFSET_OUT_OF_RANGE)),
+        (Some(3), Some(OFFSET_NOT_AVAILABLE)),
+    ] {
+        let counted = read_with_rack(preferred_replica, follower_error);
+        assert_eq!(counted.from_followers, 0);
+    }
 }
 
 fn not_created(code: i16) -> Reply {

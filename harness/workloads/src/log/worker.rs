@@ -38,6 +38,8 @@ impl SendOp {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PollOp {
     pub node: NodeIndex,
+    /// The partition's leader, while `node` is the follower that it prefers for this consumer.
+    pub fallback: Option<NodeIndex>,
     pub read: SeekingFetch,
 }
 
@@ -100,6 +102,8 @@ pub struct Worker {
     pub identity: Option<Identity>,
     /// The next offset to read in each partition.
     pub positions: BTreeMap<i32, i64>,
+    /// By partition, the broker ID of the follower that the leader told this consumer to read from.
+    pub preferred_replicas: BTreeMap<i32, i32>,
 }
 
 impl Worker {
@@ -112,6 +116,7 @@ impl Worker {
             state: WorkerState::Paused,
             identity,
             positions,
+            preferred_replicas: BTreeMap::new(),
         }
     }
 

@@ -113,13 +113,14 @@ impl PipelineWorkload {
         routing::spawn(cx);
         startup::await_cluster(cx).await?;
         group_observer::spawn(cx);
+        let mut fetches = None;
         if self.config.kind == PipelineKind::App {
             supervision::spawn(cx);
             trace::spawn(cx);
             reference::record(cx);
             other_topics::exclude_existing(cx).await?;
         } else {
-            followers::spawn(cx);
+            fetches = followers::spawn(cx);
         }
         self.subject.prepare(cx).await?;
         cx.instances.start(Rc::clone(&self.subject).start(cx)?)?;
@@ -151,6 +152,9 @@ impl PipelineWorkload {
         }
         drain::run(cx, &mut feeder).await?;
         self.subject.after_drain(cx).await?;
+        if let Some(fetches) = fetches {
+            cx.tasks.record(fetches.borrow().total().to_op());
+        }
         cx.tasks.begin_final_read();
         final_read::run(cx, &feeder).await?;
         if self.config.kind == PipelineKind::App {

@@ -126,6 +126,7 @@ async fn fetch(topic: &Topic, node: NodeIndex, partition: i32, offset: i64) -> R
         leader_epoch: -1,
         any_replica: topic.leader(partition) != Some(node),
         exact_replica: true,
+        rack: None,
         max_wait_ms: 50,
         max_bytes: 1 << 20,
     });

@@ -110,6 +110,12 @@ impl ClientConfig {
         self.millis(names::CANCEL_AFTER)
     }
 
+    /// Returns `client.rack`, with which consumers read from a follower in that rack (KIP-392).
+    pub fn rack(&self) -> Option<&str> {
+        let rack = self.settings.get("client.rack").map(String::as_str);
+        rack.filter(|it| !it.is_empty())
+    }
+
     /// Returns the values to redact from a client's output.
     pub fn secrets(&self) -> Vec<String> {
         let settings = self.settings.iter();

@@ -12,11 +12,11 @@ pub const MAX_IN_FLIGHT: &str = "max.in.flight.requests.per.connection";
 pub const CANCEL_AFTER: &str = "cancel.after.ms";
 
 const EVERY_CLIENT: &str = "\
-    acks compression.type enable.idempotence max.in.flight.requests.per.connection
+    acks client.rack compression.type enable.idempotence max.in.flight.requests.per.connection
     request.timeout.ms retries";
 
 const BOTH_LIBRARIES: &str = "\
-    batch.size client.dns.lookup client.id client.rack connections.max.idle.ms delivery.timeout.ms
+    batch.size client.dns.lookup client.id connections.max.idle.ms delivery.timeout.ms
     enable.metrics.push linger.ms metadata.max.age.ms metadata.recovery.rebootstrap.trigger.ms
     metadata.recovery.strategy reconnect.backoff.max.ms reconnect.backoff.ms retry.backoff.max.ms
     retry.backoff.ms socket.connection.setup.timeout.ms transaction.timeout.ms";
@@ -42,8 +42,7 @@ const LIBRDKAFKA: &str = "\
     topic.metadata.refresh.sparse";
 
 /// The producer settings that every adapter without Kafka's property names translates.
-const TRANSLATED: &str =
-    "client.id client.rack metadata.max.age.ms retry.backoff.ms transaction.timeout.ms";
+const TRANSLATED: &str = "client.id metadata.max.age.ms retry.backoff.ms transaction.timeout.ms";
 
 const EVERY_CONSUMER: &str = "\
     auto.commit.interval.ms auto.offset.reset enable.auto.commit

@@ -73,6 +73,7 @@ fn fetch_request(offset: i64) -> Request {
         leader_epoch: 3,
         any_replica: true,
         exact_replica: false,
+        rack: Some("east".to_owned()),
         max_wait_ms: 0,
         max_bytes: 1024,
     })
@@ -146,6 +147,21 @@ fn fetch_skips_records_before_the_requested_offset() {
             assert_eq!((fetched.high_watermark, fetched.next_offset), (12, 12));
         },
     );
+}
+
+#[test]
+fn decodes_the_preferred_read_replica() {
+    let request = fetch_request(0);
+    let version = newest(&request);
+    for (id, expected) in [(-1, None), (0, Some(0))] {
+        let mut response = fetch_response(Vec::new());
+        response.responses[0].partitions[0].preferred_read_replica = BrokerId(id);
+        let decoded = decode(&request, version, "log", 7, &framed(&response, version));
+        let Ok(Response::Fetched { fetched, .. }) = decoded else {
+            panic!("not a Fetch response");
+        };
+        assert_eq!(fetched.preferred_replica, expected);
+    }
 }
 
 #[test]

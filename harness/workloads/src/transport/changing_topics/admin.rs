@@ -136,6 +136,7 @@ impl TopicAdmin {
                 leader_epoch: -1,
                 any_replica: false,
                 exact_replica: true,
+                rack: None,
                 max_wait_ms: 0,
                 max_bytes: FETCH_BYTES,
             });

@@ -6,6 +6,7 @@
 use bytes::Bytes;
 use kafka_protocol::messages::BrokerId;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchRequest, FetchTopic};
+use kafka_protocol::protocol::StrBytes;
 
 use super::{Versions, topic_name};
 use crate::clients::kafka::batch::read_entries;
@@ -30,6 +31,8 @@ pub fn request(
 ) -> FetchRequest {
     let as_debugger =
         read.any_replica && (follower_fetch_rejected || version < FOLLOWERS_SERVE_CONSUMERS);
+    let names_rack = version >= FOLLOWERS_SERVE_CONSUMERS;
+    let rack = read.rack.clone().filter(|_| names_rack);
     let partition = FetchPartition::default()
         .with_partition(read.partition)
         .with_current_leader_epoch(read.leader_epoch)
@@ -48,6 +51,7 @@ pub fn request(
         .with_max_wait_ms(read.max_wait_ms)
         .with_min_bytes(1)
         .with_max_bytes(read.max_bytes)
+        .with_rack_id(StrBytes::from_string(rack.unwrap_or_default()))
         .with_session_epoch(-1)
         .with_topics(vec![topic])
 }
@@ -92,6 +96,7 @@ struct Partition<'a> {
     high_watermark: i64,
     last_stable: i64,
     log_start: i64,
+    preferred_replica: Option<i32>,
     records: &'a [u8],
 }
 
@@ -104,9 +109,10 @@ fn partition<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Partition<'a>,
     for _ in 0..reader.count(16)? {
         let _aborted_transaction = reader.take(16)?;
     }
-    if version >= 11 {
-        let _preferred_read_replica = reader.i32()?;
-    }
+    let preferred_replica = match version >= FOLLOWERS_SERVE_CONSUMERS {
+        true => Some(reader.i32()?).filter(|id| *id >= 0),
+        false => None,
+    };
     let records = reader.bytes()?;
     Ok(Partition {
         partition,
@@ -114,6 +120,7 @@ fn partition<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Partition<'a>,
         high_watermark,
         last_stable,
         log_start,
+        preferred_replica,
         records,
     })
 }
@@ -131,6 +138,7 @@ pub fn response(
         fetched: Fetched {
             high_watermark: partition.high_watermark,
             log_start: partition.log_start,
+            preferred_replica: partition.preferred_replica,
             ..read_batches(&records, query.offset)?
         },
     })
