@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::causes::Permission;
 use crate::guarantees::{Guarantees, Scope};
-use crate::measures::{Latency, Measures};
+use crate::measures::{Latency, Measures, lost_ms};
 
 /// Counts, availability and latency of one run. `None` (JSON `null`) means not measured, never zero.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
@@ -20,6 +20,9 @@ pub struct Totals {
     /// Acknowledged writes that were proved lost. For registers and counters this is a lower bound.
     /// `None` if no loss was found and the final read did not finish.
     pub lost_acked: Option<u64>,
+    /// The length of the time in which those writes were acknowledged, in milliseconds. It is 0 only if
+    /// none was lost.
+    pub lost_ms: Option<u64>,
     /// Acknowledged records that could not be checked, for example because retention removed them unread.
     pub unverified: Option<u64>,
     /// Whether every loss was permitted or, if there was none, whether the configuration can permit one.
@@ -61,6 +64,7 @@ impl Totals {
             failed: Some(measures.failed),
             indeterminate: Some(measures.indeterminate),
             lost_acked: measured(measures.lost_acked, was_read),
+            lost_ms: lost_ms(measures),
             unverified: Some(measures.unverified),
             loss_permitted: match loss {
                 None => Some(guarantees.permits("lost-write", Scope::Any).is_some()),

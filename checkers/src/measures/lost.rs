@@ -1,7 +1,10 @@
 //! Lists the lost records with the broker that acknowledged each.
 
+use std::collections::BTreeMap;
+
 use serde::{Serialize, Serializer};
 
+use super::Measures;
 use crate::anomalies;
 use crate::causes::{Timeline, Trace};
 use crate::facts::records::Send;
@@ -27,7 +30,7 @@ pub struct LostRecord {
     pub replaced_by: Option<i64>,
     /// Whether the replacing record is the barrier.
     pub replaced_by_barrier: bool,
-    /// An index into [`Measures::causes`](crate::Measures::causes), set by [`evaluate`](crate::evaluate).
+    /// An index into [`Measures::causes`], set by [`evaluate`](crate::evaluate).
     pub cause: usize,
     /// Index of the acknowledging op.
     pub op: u64,
@@ -86,5 +89,57 @@ fn record(
         cause: 0,
         op: ack.index,
         trace,
+    }
+}
+
+/// Returns the length of the time in which the lost records were acknowledged. They must have their causes.
+pub(crate) fn lost_ms(measures: &Measures) -> Option<u64> {
+    if measures.lost_acked == 0 {
+        return (!measures.final_read_incomplete).then_some(0);
+    }
+    // A proxy does not know the times of an earlier run's records, and another tool may record none.
+    let has_times = !measures.is_from_proxy && measures.lost.iter().any(|it| it.acked_ns > 0);
+    let acks = measures.lost.iter();
+    let acks = acks.map(|it| ((it.key.as_str(), it.cause), it.acked_ns));
+    has_times.then(|| covered_ns(acks).div_ceil(1_000_000).max(1))
+}
+
+/// Each loss covers the time from its first acknowledgment to its last. The time between two losses does
+/// not count, and time that several share counts once.
+fn covered_ns<Loss: Ord>(acks: impl Iterator<Item = (Loss, u64)>) -> u64 {
+    let mut spans: BTreeMap<Loss, (u64, u64)> = BTreeMap::new();
+    for (loss, time_ns) in acks {
+        let span = spans.entry(loss).or_insert((time_ns, time_ns));
+        *span = (span.0.min(time_ns), span.1.max(time_ns));
+    }
+    let mut spans = Vec::from_iter(spans.into_values());
+    spans.sort_unstable();
+    let (mut total_ns, mut counted_until_ns) = (0, 0);
+    for (from_ns, to_ns) in spans {
+        total_ns += to_ns.saturating_sub(from_ns.max(counted_until_ns));
+        counted_until_ns = to_ns.max(counted_until_ns);
+    }
+    total_ns
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn overlapping_losses_count_once_and_the_time_between_losses_does_not_count() {
+        let acks = [(1, 10), (2, 15), (1, 20), (2, 30), (3, 100), (3, 105)];
+        assert_eq!(covered_ns(acks.into_iter()), 25);
+    }
+
+    #[test]
+    fn no_time_is_lost_only_if_the_final_read_shows_that() {
+        for (final_read_incomplete, expected) in [(false, Some(0)), (true, None)] {
+            let measures = Measures {
+                final_read_incomplete,
+                ..Measures::default()
+            };
+            assert_eq!(lost_ms(&measures), expected);
+        }
     }
 }

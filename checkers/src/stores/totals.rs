@@ -29,6 +29,7 @@ pub(super) fn measure(
         failed: Some(count(AccessOutcome::Fail) + count(AccessOutcome::Mismatch)),
         indeterminate: Some(count(AccessOutcome::Unknown)),
         lost_acked: measured(analysis.lost_adds.unwrap_or(analysis.lost), has_final_read),
+        lost_ms: None,
         unverified: None,
         loss_permitted: permits_loss,
         duplicates: measured(analysis.findings.count(&["duplicate"]), shows_duplicates),

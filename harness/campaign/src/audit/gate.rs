@@ -64,6 +64,8 @@ pub struct Summary {
     pub failed_trials: usize,
     pub acked: Option<u64>,
     pub lost: Option<u64>,
+    /// The length of the time in which the lost records were acknowledged.
+    pub lost_ms: Option<u64>,
     /// The records that were sent with acks=0 and are not in the log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missing: Option<u64>,
@@ -120,6 +122,7 @@ impl Summary {
             failed_trials: records.iter().filter(has_failed).count(),
             acked: sum(|it| it.totals.acked),
             lost: sum(|it| it.totals.lost_acked),
+            lost_ms: max(|it| it.totals.lost_ms),
             missing: sum(|it| it.detail.missing_unacknowledged),
             duplicated: sum(|it| it.totals.duplicates),
             reordered: sum(|it| it.reordered),

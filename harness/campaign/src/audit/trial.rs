@@ -136,6 +136,7 @@ impl Measurements {
         detail.missing_unacknowledged.take_if(|_| !was_read);
         if detail.unacknowledged.is_some() {
             (totals.lost_acked, totals.latency_ms) = (None, Latency::default());
+            totals.lost_ms = None;
         }
         Ok(Self {
             valid: verdict.valid,
