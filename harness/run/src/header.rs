@@ -105,15 +105,17 @@ fn client_info(run: Run<'_>, client: &ClientPlan) -> ClientInfo {
         Role::Producer => "producer",
         Role::Consumer => "consumer",
     };
-    let location = match client.side {
-        Side::Everywhere => UNPINNED_NETNS,
-        Side::With(node) => run.cluster.layout.nodes.get(node).map_or("", |it| &it.name),
+    let node = match client.side {
+        Side::Everywhere => None,
+        Side::With(node) => run.cluster.layout.nodes.get(node),
     };
+    let location = node.map_or(UNPINNED_NETNS, |it| it.name.as_str());
     // Producers in the same network namespace share one instance of the client library.
     let has_instance = client.role == Role::Producer && run.cluster.system.library.is_some();
     ClientInfo {
         role: Some(role.to_owned()),
         location: Some(location.to_owned()),
+        site: node.and_then(|it| it.rack.clone()),
         producer: has_instance.then(|| location.to_owned()),
         ..ClientInfo::default()
     }

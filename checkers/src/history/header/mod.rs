@@ -226,6 +226,9 @@ pub struct ClientInfo {
     /// Where the client runs. Older histories call the field `place`.
     #[serde(alias = "place", skip_serializing_if = "Option::is_none")]
     pub location: Option<String>,
+    /// The site whose side of a network partition the client shares.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
     /// The instance of a client library that sends for the client.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub producer: Option<String>,

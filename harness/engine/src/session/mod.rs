@@ -35,7 +35,7 @@ pub use membership::MemberEvent;
 pub use messages::{
     ClientId, Command, Event, FaultStep, NodeReport, Payload, ReplicaReport, StepResult,
 };
-pub use placement::{ClientPlan, Placement, Role, Side, plan_clients};
+pub use placement::{ClientPlan, Placement, Role, Side, plan_clients, spread_over_sites};
 pub use plimsoll_checkers::history::events::Phase;
 pub use stats::Stats;
 pub use timers::{TimerKind, Timers};

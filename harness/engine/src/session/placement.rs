@@ -3,6 +3,8 @@
 
 use plimsoll_checkers::choice_enum;
 
+use super::config::NodeInfo;
+
 choice_enum! {
     /// The position of clients in the network.
     Placement {
@@ -61,6 +63,21 @@ pub fn plan_clients(count: usize, placement: Placement, brokers: usize) -> Vec<C
         .collect()
 }
 
+/// Moves the pinned clients so that every site gets one before any gets a second.
+pub fn spread_over_sites(clients: &mut [ClientPlan], nodes: &[NodeInfo]) {
+    let is_serving = |index: &usize| nodes[*index].is_broker && !nodes[*index].is_spare;
+    let mut brokers = Vec::from_iter((0..nodes.len()).filter(is_serving));
+    brokers.sort_by_key(|index| {
+        let earlier = nodes[..*index].iter();
+        earlier.filter(|it| it.rack == nodes[*index].rack).count()
+    });
+    for client in clients {
+        if let Side::With(node) = &mut client.side {
+            *node = brokers.get(*node).copied().unwrap_or(*node);
+        }
+    }
+}
+
 fn assign_side(position: usize, placement: Placement, brokers: usize) -> Side {
     let pinned = |i: usize| Side::With(i % brokers.max(1));
     match placement {
@@ -95,5 +112,18 @@ mod tests {
     #[test]
     fn there_is_always_a_producer_and_a_consumer() {
         assert_eq!(plan_clients(1, Placement::Everywhere, 3).len(), 2);
+    }
+
+    #[test]
+    fn a_few_clients_cover_every_site() {
+        let nodes = ["east", "east", "west", "west"].map(|site| NodeInfo {
+            is_broker: true,
+            rack: Some(site.to_owned()),
+            ..NodeInfo::default()
+        });
+        let mut clients = plan_clients(4, Placement::Pinned, nodes.len());
+        spread_over_sites(&mut clients, &nodes);
+        let sides = Vec::from_iter(clients.iter().map(|it| it.side));
+        assert_eq!(sides, [0, 2, 0, 2].map(Side::With));
     }
 }

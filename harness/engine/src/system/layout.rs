@@ -1,6 +1,7 @@
 //! The names, ids, roles and addresses of a cluster's nodes. Each node has a separate IP address,
 //! so all nodes use the same ports.
 
+use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -185,6 +186,11 @@ impl Layout {
     /// Returns the node names.
     pub fn names(&self) -> Vec<String> {
         self.nodes.iter().map(|node| node.name.clone()).collect()
+    }
+
+    /// Returns the number of racks that have a node.
+    pub fn site_count(&self) -> usize {
+        BTreeSet::from_iter(self.nodes.iter().filter_map(|node| node.rack.as_ref())).len()
     }
 
     /// Iterates over each node's id and its socket address for `port`.

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use plimsoll_clusters::BoundWorkload;
 use plimsoll_engine::runner::real::{ClientPool, role_monitor};
-use plimsoll_engine::session::{ClientPlan, Session, SessionSettings, plan_clients};
+use plimsoll_engine::session::{
+    ClientPlan, Placement, Session, SessionSettings, plan_clients, spread_over_sites,
+};
 use plimsoll_engine::tasks::{self, AsyncWorkload};
 use plimsoll_engine::{Client, Workload};
 use plimsoll_workloads::WorkloadChoice;
@@ -79,12 +81,18 @@ pub fn session_settings(run: Run<'_>) -> SessionSettings {
 }
 
 pub fn clients(run: Run<'_>) -> Vec<ClientPlan> {
-    let options = run.options;
+    let (options, layout) = (run.options, &run.cluster.layout);
+    // Each site needs a producer and a consumer.
+    let count_min = match options.client_placement {
+        Placement::Pinned => 2 * layout.site_count(),
+        Placement::Everywhere | Placement::Mixed => 0,
+    };
     let mut clients = plan_clients(
-        usize::from(options.concurrency),
+        usize::from(options.concurrency).max(count_min),
         options.client_placement,
         usize::from(options.nodes),
     );
+    spread_over_sites(&mut clients, &layout.node_infos());
     // A custom workload has no producers and consumers.
     if matches!(options.workload, WorkloadChoice::Custom) {
         for (client, number) in clients.iter_mut().zip(1..) {
