@@ -50,10 +50,12 @@ pub fn capabilities(options: &Options) -> Capabilities {
         ],
         "the compose file defines the nodes, their settings and their network; edit it instead",
     );
-    cluster.refuse_options(
-        &[Key::ClientPlacement, Key::AppForward],
-        "its clients run outside the lab; remove the option",
-    );
+    let outside_lab = "its clients run outside the lab; remove the option";
+    cluster.refuse_options(&[Key::AppForward], outside_lab);
+    // Only this workload's clients can use the gateway ports of their nodes.
+    if !options.workload.is_log() {
+        cluster.refuse_options(&[Key::ClientPlacement], outside_lab);
+    }
     cluster.refuse_faults(
         FaultKind::affects_clock,
         "containers share the host's clock; use --system kafka",
@@ -79,6 +81,12 @@ fn discovered_capabilities(spec: &RunSpec, compose: &ComposeCluster) -> Capabili
         let reason =
             "a command shares the host's network, so only an --app-service can be isolated";
         cluster.refuse_faults(FaultKind::affects_links, reason);
+    }
+    if spec.options().client_placement != Placement::Everywhere {
+        cluster.refuse_faults(
+            |kind| kind.is_impairment() || kind.affects_requests(),
+            "only network partitions reach the pinned clients of containers; remove client-placement",
+        );
     }
     let advise = |reason| format!("{reason}; change the compose file to include this fault");
     if let Some(reason) = compose
@@ -232,6 +240,11 @@ impl Cluster for Containers {
         dir.write_json("containers.json", &self.compose.to_json())?;
         if !self.live.is_started() {
             self.attach(&effective.options, dir)?;
+        }
+        let pins_clients = effective.options.client_placement != Placement::Everywhere;
+        if pins_clients && self.info.pinned_ports.is_empty() {
+            let has_library = self.info.system.library.is_some();
+            self.info.pinned_ports = self.compose.open_pinned_gateways(has_library)?;
         }
         self.live.nemeses = plimsoll_nemesis::inject::process_nemeses();
         let has_link_faults = effective.faults().any(FaultKind::affects_links);

@@ -44,6 +44,8 @@ pub struct ClusterInfo {
     pub proxy: Option<Proxy>,
     /// The proxy through which the user's own clients connect. It serves all runs on this cluster.
     pub host_proxy: Option<HostProxy>,
+    /// The port that the clients pinned to each broker must use. Empty if they have network namespaces.
+    pub pinned_ports: Vec<u16>,
     /// The prefix of Kafka's variables in each compose service that takes its settings from them.
     pub services: BTreeMap<String, String>,
     /// Where built-in brokers that run as local processes report what they lack.
@@ -71,6 +73,7 @@ impl ClusterInfo {
             dependencies: Vec::new(),
             proxy: None,
             host_proxy: None,
+            pinned_ports: Vec::new(),
             services: BTreeMap::new(),
             missing_features: MissingFeatureFiles::default(),
             remote: None,
@@ -129,10 +132,15 @@ impl ClusterInfo {
     /// Like [`Self::bootstrap_servers`], but bypasses the proxy.
     pub fn direct_bootstrap_servers(&self) -> String {
         let Some(remote) = &self.remote else {
-            return brokers(&self.layout, self.client_port());
+            return self.bootstrap_servers_at(self.client_port());
         };
         let brokers = remote.brokers().iter().map(address);
         Vec::from_iter(brokers.chain([remote.bootstrap().to_string()])).join(",")
+    }
+
+    /// Returns `bootstrap.servers` for clients that reach the brokers on `port`.
+    pub fn bootstrap_servers_at(&self, port: u16) -> String {
+        brokers(&self.layout, port)
     }
 
     /// Returns the TLS and SASL settings that clients need.

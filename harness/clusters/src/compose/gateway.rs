@@ -17,6 +17,7 @@ use plimsoll_workloads::transport::Io;
 use tokio::io::Interest;
 use tokio::net::{TcpListener, TcpStream};
 
+use super::client_cuts::ClientLink;
 use super::container::Container;
 use super::discovery::Route;
 use super::helper::Helper;
@@ -65,13 +66,27 @@ impl Upstream {
     }
 
     /// Forwards connections forever. With `endpoints`, broker addresses in responses are replaced.
-    pub async fn serve(self, listener: TcpListener, endpoints: Option<Endpoints>) {
-        let shared = Arc::new((self, endpoints));
+    /// Pinned clients have a `link`, which network partitions cut.
+    pub async fn serve(
+        self,
+        listener: TcpListener,
+        endpoints: Option<Endpoints>,
+        link: Option<ClientLink>,
+    ) {
+        let shared = Arc::new((self, endpoints, link));
         loop {
             let client = accept(&listener).await;
             let shared = Arc::clone(&shared);
             // The client sees any error as a closed connection.
-            tokio::spawn(async move { shared.0.forward(client, shared.1.as_ref()).await });
+            tokio::spawn(async move {
+                let (upstream, endpoints, link) = &*shared;
+                let Some(link) = link else {
+                    return upstream.forward(client, endpoints.as_ref()).await;
+                };
+                link.admit(&client).await?;
+                link.carry(upstream.forward(client, endpoints.as_ref()))
+                    .await
+            });
         }
     }
 

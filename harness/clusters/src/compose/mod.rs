@@ -5,6 +5,7 @@
 //! to them, `helper` injects network faults, `storage` mounts file systems, and `guard` cleans up. All of it goes through the
 //! `docker` command, so access to the Docker socket is the only privilege needed.
 
+mod client_cuts;
 mod container;
 mod dependencies;
 mod discovery;
@@ -35,6 +36,7 @@ use plimsoll_workloads::transport::Security;
 use serde_json::json;
 use tokio::runtime::Runtime;
 
+use self::client_cuts::ClientCuts;
 pub use self::container::Container;
 use self::container::Supervision;
 use self::dependencies::find_dependencies;
@@ -104,6 +106,7 @@ pub struct ComposeCluster {
     pub dependencies: Vec<(String, Vec<i32>)>,
     /// The containers of the application's service.
     instances: Vec<Container>,
+    client_cuts: ClientCuts,
     helper: Helper,
     guard: Arc<Guard>,
     runtime: Runtime,
@@ -188,6 +191,7 @@ impl ComposeCluster {
             interrupt,
             dependencies,
             instances,
+            client_cuts: ClientCuts::default(),
             helper,
             guard,
             runtime,
@@ -259,9 +263,9 @@ impl ComposeCluster {
     /// If no loopback port can be bound.
     pub fn open_gateway(&self, rewrite_addresses: bool) -> anyhow::Result<Description> {
         let mut description = Description::parse("containers", DESCRIPTION)?;
-        description.ports.client = self
-            .runtime
-            .block_on(self.forward(Member::kafka_route, rewrite_addresses))?;
+        description.ports.client =
+            self.runtime
+                .block_on(self.forward(Member::kafka_route, rewrite_addresses, None))?;
         description.state = State::Protocol;
         let admin = |member: &Member| member.route(member.server.admin_port?, &Security::default());
         if self
@@ -269,17 +273,38 @@ impl ComposeCluster {
             .members()
             .all(|member| admin(member).is_some())
         {
-            description.ports.admin = Some(self.runtime.block_on(self.forward(admin, false))?);
+            description.ports.admin =
+                Some(self.runtime.block_on(self.forward(admin, false, None))?);
             description.state = State::Admin;
         }
         Ok(description)
     }
 
-    /// Forwards one gateway port, which is returned, to the chosen listener of each node.
+    /// Opens a gateway port for the clients that are pinned to each broker, and returns the ports in
+    /// node order.
+    ///
+    /// # Errors
+    /// If no loopback port can be bound.
+    pub fn open_pinned_gateways(&self, rewrite_addresses: bool) -> anyhow::Result<Vec<u16>> {
+        let open = |home: &NodeSpec| {
+            let port = self.forward(
+                Member::kafka_route,
+                rewrite_addresses,
+                Some(home.name.as_str()),
+            );
+            self.runtime.block_on(port)
+        };
+        let nodes = self.topology.nodes.iter().map(|(spec, _)| spec);
+        nodes.filter(|it| it.is_broker).map(open).collect()
+    }
+
+    /// Forwards one gateway port, which is returned, to the chosen listener of each node. Its clients
+    /// share the side of the node `home` in a network partition.
     async fn forward(
         &self,
         route: impl Fn(&Member) -> Option<Route>,
         rewrite_addresses: bool,
+        home: Option<&str>,
     ) -> anyhow::Result<u16> {
         let layout = self.layout();
         let (port, listeners) = socket::bind(&layout, 0).context("listening on loopback")?;
@@ -289,7 +314,8 @@ impl ComposeCluster {
         {
             if let Some(route) = route(member) {
                 let upstream = Upstream::new(container.clone(), self.helper.clone(), route).await;
-                tokio::spawn(upstream.serve(listener.try_into()?, endpoints.clone()));
+                let link = home.map(|home| self.client_cuts.link(home, container.name()));
+                tokio::spawn(upstream.serve(listener.try_into()?, endpoints.clone(), link));
             }
         }
         Ok(port)
@@ -327,7 +353,8 @@ impl ComposeCluster {
     /// Returns the nemesis for network faults, which requires [`Self::build_overlay`].
     pub fn network_nemesis(&self) -> Box<dyn Nemesis> {
         let kinds = FaultGroup::Network.kinds();
-        Box::new(RemoteFaults(self.helper.clone(), kinds))
+        let nodes = Box::new(RemoteFaults(self.helper.clone(), kinds));
+        self.client_cuts.following(nodes)
     }
 
     /// Relays the connections to the application's dependencies through the helper, and returns the

@@ -1,9 +1,12 @@
 //! Configures a client library, and adopts the defaults that it reports.
 
+use std::collections::BTreeMap;
+
 use anyhow::Context;
 use plimsoll_clusters::{Effective, ResolvedSystem};
-use plimsoll_engine::session::{ClientPlan, Role};
+use plimsoll_engine::session::{ClientId, ClientPlan, Role, Side};
 use plimsoll_engine::usage::{caused_by, unsupported};
+use plimsoll_nemesis::lab::pinned_netns;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{
     Acks, Key, MAX_IN_FLIGHT, Options, producer_config, report_limit, security_settings,
@@ -11,7 +14,7 @@ use plimsoll_spec::options::{
 use plimsoll_systems::client_library::AdapterProgram;
 use plimsoll_workloads::clients::library::{Feature, Hello, PROTOCOL, Ready};
 use plimsoll_workloads::group::{Churn, GroupConfig};
-use plimsoll_workloads::transport::LibraryPlan;
+use plimsoll_workloads::transport::{LibraryPlan, PinnedProducer};
 
 use crate::context::Run;
 
@@ -177,5 +180,22 @@ pub fn library_plan(run: Run<'_>, clients: &[ClientPlan]) -> Option<LibraryPlan>
         one_attempt: run.effective.retries() == 0,
         logs: run.record.dir.path().join(PRODUCER_LOG_DIR),
         clients: producers.map(|(client, _)| client).collect(),
+        pinned: pinned_producers(run, clients),
     })
+}
+
+/// Returns the process of each client that is pinned by its port instead of a network namespace.
+fn pinned_producers(run: Run<'_>, clients: &[ClientPlan]) -> BTreeMap<ClientId, PinnedProducer> {
+    let cluster = run.cluster;
+    let pinned = |(id, client): (ClientId, &ClientPlan)| {
+        let Side::With(node) = client.side else {
+            return None;
+        };
+        let producer = PinnedProducer {
+            bootstrap_servers: cluster.bootstrap_servers_at(*cluster.pinned_ports.get(node)?),
+            name: pinned_netns(&cluster.layout.nodes.get(node)?.name),
+        };
+        Some((id, producer))
+    };
+    clients.iter().enumerate().filter_map(pinned).collect()
 }

@@ -7,6 +7,7 @@ mod pipeline;
 mod timers;
 
 use plimsoll_clusters::BoundWorkload;
+use plimsoll_engine::session::Side;
 use plimsoll_systems::State;
 use plimsoll_workloads::WorkloadChoice;
 use plimsoll_workloads::log::{LogConfig, LogWorkload, SendMode, SendPolicy};
@@ -44,7 +45,12 @@ fn kafka_log(run: Run<'_>, codec: KafkaCodec) -> BoundWorkload {
     let mut transport = LogTransport::new(client.clone(), library::library_plan(run, &clients));
     if let Some(proxy) = &run.cluster.proxy {
         let proxied = KafkaClient::new(proxy.layout(), proxy.port(), topic);
-        transport = transport.with_workers(proxied, clients.len());
+        transport = transport.with_workers(proxied, (0..clients.len()).collect());
+    }
+    for (node, port) in run.cluster.pinned_ports.iter().enumerate() {
+        let ids = (0..clients.len()).filter(|id| clients[*id].side == Side::With(node));
+        let pinned = KafkaClient::new(&run.cluster.layout, *port, topic);
+        transport = transport.with_workers(pinned, ids.collect());
     }
     let mut workload = log(run);
     if run.options.changes_topics() {

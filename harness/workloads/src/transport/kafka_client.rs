@@ -137,8 +137,8 @@ async fn call_remote(
 /// in the order of their invocations.
 pub struct LogTransport {
     pool: ClientPool<KafkaClient>,
-    /// A separate pool for the clients whose ids are below the given number.
-    workers: Option<(ClientPool<KafkaClient>, usize)>,
+    /// Separate pools, each with the ids of its clients.
+    workers: Vec<(ClientPool<KafkaClient>, Vec<ClientId>)>,
     library: Option<LibraryPlan>,
     producers: Producers,
     changing_topics: Option<(ChangingTopics, KafkaClient)>,
@@ -150,7 +150,7 @@ impl LogTransport {
         let nodes = client.nodes.clone();
         Self {
             pool: ClientPool::new(Arc::new(client), nodes),
-            workers: None,
+            workers: Vec::new(),
             library,
             producers: Producers::default(),
             changing_topics: None,
@@ -164,12 +164,13 @@ impl LogTransport {
         self
     }
 
-    /// Makes the `count` producers and consumers use `client`, such as one that connects to a proxy.
+    /// Makes the producers and consumers with these `ids` use `client`, such as one for a proxy.
     /// Setup, metadata requests and the final read keep the original client.
     #[must_use]
-    pub fn with_workers(mut self, client: KafkaClient, count: usize) -> Self {
+    pub fn with_workers(mut self, client: KafkaClient, ids: Vec<ClientId>) -> Self {
         let nodes = client.nodes.clone();
-        self.workers = Some((ClientPool::new(Arc::new(client), nodes), count));
+        let pool = ClientPool::new(Arc::new(client), nodes);
+        self.workers.push((pool, ids));
         self
     }
 }
@@ -189,7 +190,7 @@ impl Transport for LogTransport {
                     spawn_supervised(messages.clone(), topics.run(client, queue, library.format));
                 }
             }
-            if let Some((pool, _)) = &mut self.workers {
+            for (pool, _) in &mut self.workers {
                 pool.start(network, messages).await?;
             }
             self.pool.start(network, messages).await
@@ -201,9 +202,9 @@ impl Transport for LogTransport {
             Some(Request::Produce(produce)) if self.producers.serves(client) => {
                 self.producers.send(client, produce.clone())
             }
-            _ => match &mut self.workers {
-                Some((pool, count)) if client < *count => pool.send(client, node, request, timeout),
-                _ => self.pool.send(client, node, request, timeout),
+            _ => match self.workers.iter_mut().find(|it| it.1.contains(&client)) {
+                Some((pool, _)) => pool.send(client, node, request, timeout),
+                None => self.pool.send(client, node, request, timeout),
             },
         }
     }

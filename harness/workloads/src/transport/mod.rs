@@ -34,7 +34,7 @@ pub use key_value_client::KeyValueClient;
 pub use known_nodes::KnownNodes;
 
 pub(crate) use producers::LibraryChild;
-pub use producers::LibraryPlan;
+pub use producers::{LibraryPlan, PinnedProducer};
 pub use registers::RegisterConnection;
 pub use remote::{RemoteCluster, RunningTopicMonitor, TopicMonitor, broker_name};
 pub use security::{AclResource, Security};

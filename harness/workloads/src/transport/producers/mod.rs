@@ -1,4 +1,4 @@
-//! Manages producer processes, one per client network namespace.
+//! Manages producer processes, one per location of clients.
 //!
 //! Each process has one instance of the client library and many sends in flight. If it crashes or
 //! reports a fatal error, that is recorded and the run stops early. If it exits otherwise, violates the
@@ -52,6 +52,30 @@ pub struct LibraryPlan {
     pub logs: PathBuf,
     /// The clients whose records the library sends.
     pub clients: Vec<ClientId>,
+    /// The process of each client that is pinned to a node without having a network namespace.
+    pub pinned: BTreeMap<ClientId, PinnedProducer>,
+}
+
+/// A producer process that reaches the brokers at addresses of its own.
+#[derive(Clone, Debug)]
+pub struct PinnedProducer {
+    /// Its name. Clients share the process if they have the same one.
+    pub name: String,
+    /// Its `bootstrap.servers`.
+    pub bootstrap_servers: String,
+}
+
+impl LibraryPlan {
+    /// Returns the plan of the process that sends for `client`.
+    fn for_client(&self, client: ClientId) -> Self {
+        let mut plan = self.clone();
+        if let Some(pinned) = self.pinned.get(&client) {
+            let servers = pinned.bootstrap_servers.clone();
+            let config = &mut plan.hello.config;
+            config.insert("bootstrap.servers".to_owned(), servers);
+        }
+        plan
+    }
 }
 
 /// The way to one producer process.
@@ -73,17 +97,21 @@ impl Producers {
         messages: &Messages,
     ) -> Result<Producers, String> {
         let mut producers = Producers::default();
-        let mut queue_by_namespace = BTreeMap::<String, UnboundedSender<_>>::new();
+        let mut queue_by_name = BTreeMap::<String, UnboundedSender<_>>::new();
         let mut started = Vec::new();
         for client in &plan.clients {
             let netns = network.netns(*client);
-            let name = netns.map_or("local", |netns| netns.name());
-            if !queue_by_namespace.contains_key(name) {
+            let name = match plan.pinned.get(client) {
+                Some(pinned) => pinned.name.as_str(),
+                None => netns.map_or("local", |netns| netns.name()),
+            };
+            if !queue_by_name.contains_key(name) {
                 let (queue, receiver) = unbounded_channel();
-                started.push((Process::start(plan, name, netns)?, receiver));
-                queue_by_namespace.insert(name.to_owned(), queue);
+                let process = Process::start(&plan.for_client(*client), name, netns)?;
+                started.push((process, receiver));
+                queue_by_name.insert(name.to_owned(), queue);
             }
-            let queue = queue_by_namespace[name].clone();
+            let queue = queue_by_name[name].clone();
             producers.queues.insert(*client, queue);
         }
         let deadline = Instant::now() + READY_TIMEOUT;
