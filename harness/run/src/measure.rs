@@ -11,7 +11,6 @@ use plimsoll_checkers::{FaultWindow, Latency, quantile};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::schedule::script::{Condition, NodeGroup};
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 
 const MS: u64 = 1_000_000;
 /// The part of the reference incident's warm-up that counts. A JVM is slow at first.
@@ -44,8 +43,8 @@ impl ScenarioMeasures {
     pub(crate) fn new(history: &History) -> Self {
         Self {
             healthy_latency_ms: healthy_latency(history),
-            writes_stalled_ms: stalled_ms(history, &Condition::Writes),
-            consumers_stalled_ms: stalled_ms(history, &Condition::Consumed),
+            writes_stalled_ms: stalled_ms(history, Condition::awaits_writes),
+            consumers_stalled_ms: stalled_ms(history, |it| *it == Condition::Consumed),
             stalled_rack: stalled_rack(history),
             incident_ms: until_recovery_ms(history, first_fault_ns(history)),
             active_ms: until_recovery_ms(history, first_action_ns(history)),
@@ -102,10 +101,10 @@ pub(crate) fn fault_kinds(history: &History) -> BTreeMap<String, bool> {
     injected_kinds(requested, &FaultWindow::from_ops(history.ops().iter()))
 }
 
-/// Returns the longest wait for `awaited` that timed out during a fault. A timeout before the
+/// Returns the longest wait that `is_awaited` and timed out during a fault. A timeout before the
 /// first fault shows that the subject never meets it, as with an application that does not commit.
-fn stalled_ms(history: &History, awaited: &Condition) -> Option<u64> {
-    let (awaited, mut has_fault, mut longest) = (json!(awaited), false, None);
+fn stalled_ms(history: &History, is_awaited: fn(&Condition) -> bool) -> Option<u64> {
+    let (mut has_fault, mut longest) = (false, None);
     for (_, step) in history.observations::<StepDone>() {
         match step.outcome {
             StepOutcome::Injected { .. } => has_fault = true,
@@ -114,7 +113,7 @@ fn stalled_ms(history: &History, awaited: &Condition) -> Option<u64> {
                 waited_ms,
                 timed_out: Some(_),
                 ..
-            } if condition == awaited => {
+            } if Condition::deserialize(&condition).is_ok_and(|it| is_awaited(&it)) => {
                 if !has_fault {
                     return None;
                 }

@@ -120,7 +120,7 @@ impl TargetSelector {
                     .ok_or_else(|| format!("the leader {leader} has no rack"))
             }
             TargetRole::NamedRack(name) => {
-                let nodes = view.racks.get(name).cloned();
+                let nodes = view.racks.get(view.rack_name(name)?).cloned();
                 nodes.ok_or_else(|| format!("no node is in the rack {name}"))
             }
             TargetRole::Node(name)

@@ -38,6 +38,9 @@ pub struct ClusterView {
 }
 
 impl ClusterView {
+    /// The name that stands for [`Self::minority_rack`].
+    pub const MINORITY_RACK: &str = "minority";
+
     /// Iterates over the topic and number of each partition that has no leader.
     pub fn offline_partitions(&self) -> impl Iterator<Item = (&str, i32)> {
         let offline = self.partitions.iter().filter(|(_, it)| it.leader.is_none());
@@ -58,6 +61,43 @@ impl ClusterView {
         let mut kinds = BTreeSet::new();
         racks.retain(|(_, nodes)| kinds.insert(self.rack_kind(nodes)));
         racks.into_iter().map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Returns `name`, or the rack that [`Self::MINORITY_RACK`] stands for.
+    ///
+    /// # Errors
+    /// Returns the reason if it stands for none.
+    pub fn rack_name<'a>(&'a self, name: &'a str) -> Result<&'a str, String> {
+        match name {
+            Self::MINORITY_RACK => self.minority_rack().map(String::as_str),
+            _ => Ok(name),
+        }
+    }
+
+    /// Returns the rack whose loss puts the most records at risk, among those that the controller quorum
+    /// outlives. It leads a partition, and has the most replicas of one that it leads.
+    ///
+    /// # Errors
+    /// Returns the reason if there is no such rack.
+    pub fn minority_rack(&self) -> Result<&String, String> {
+        let count =
+            |rack: &[String], nodes: &[String]| nodes.iter().filter(|it| rack.contains(it)).count();
+        let mut racks = Vec::from_iter(&self.racks);
+        racks.retain(|(_, rack)| {
+            count(rack, &self.brokers) > 0 && 2 * count(rack, &self.voters) < self.voters.len()
+        });
+        if racks.is_empty() {
+            return Err("the loss of any site with brokers would also destroy the controller quorum, which no election repairs; put a controller in a third site".to_owned());
+        }
+        let led_replicas = racks.into_iter().filter_map(|(name, rack)| {
+            let partitions = self.partitions.values();
+            let led = partitions.filter(|it| count(rack, it.leader.as_slice()) > 0);
+            Some((led.map(|it| count(rack, &it.replicas)).max()?, name))
+        });
+        let (_, name) = led_replicas.max().ok_or(
+            "no site whose loss leaves a controller quorum leads a partition; raise --partitions to the number of brokers",
+        )?;
+        Ok(name)
     }
 
     fn rack_kind(&self, rack: &[String]) -> [usize; 4] {
@@ -132,6 +172,26 @@ mod tests {
         let mut view = view(&["n1", "n2", "n3"], "", &["n1 n2 n3"]);
         view.coordinator = Some("n3".to_owned());
         assert_eq!(view.distinct_racks(), ["a", "c"]);
+    }
+
+    #[test]
+    fn the_minority_rack_leaves_a_quorum_and_leads_a_partition() {
+        let two = ["n1 n2 c1 c2", "n3 n4 c3"];
+        let three = ["n1 n2 c1", "n3 c2", "c3"];
+        let (both, first) = (["n1 n2 n3", "n3 n1 n2"], ["n1 n2 n3"]);
+        for (racks, voters, partitions, expected) in [
+            (&two[..], "c1 c2 c3", &both[..], Ok("b")),
+            (&three[..], "c1 c2 c3", &both[..], Ok("a")),
+            (&two[..], "c1 c2 c3", &first[..], Err("--partitions")),
+            (&two[..], "n1 n2 n3 n4", &both[..], Err("third site")),
+        ] {
+            let view = view(racks, voters, partitions);
+            match (view.minority_rack(), expected) {
+                (Ok(found), Ok(rack)) => assert_eq!(found, rack),
+                (Err(reason), Err(hint)) => assert!(reason.contains(hint), "{reason}"),
+                other => panic!("{other:?}"),
+            }
+        }
     }
 
     #[test]

@@ -132,6 +132,8 @@ pub enum Condition {
     IsrFull,
     /// The first partition's ISR is not full, and has at most this many members.
     IsrShrinks(Option<usize>),
+    /// No partition's ISR has members both among the nodes and outside them.
+    IsrSplits(TargetRole),
     /// The nodes are in the first partition's ISR.
     InIsr(TargetRole),
     /// The nodes are not in the first partition's ISR.
@@ -148,6 +150,8 @@ pub enum Condition {
     Acknowledged(u64),
     /// Every partition has acknowledged a write since the step began.
     Writes,
+    /// The same for the clients that are pinned to the nodes, or for those pinned to the other nodes.
+    SideWrites(TargetRole),
     /// Every send of the log workload has a result. It begins no new one during the wait.
     Flushed,
     /// Consumers have advanced on every partition since the step began: a group by committing, and
@@ -184,10 +188,17 @@ pub enum ApplicationState {
 }
 
 impl Condition {
+    /// Returns whether the condition is that writes succeed on every partition.
+    pub fn awaits_writes(&self) -> bool {
+        matches!(self, Self::Writes | Self::SideWrites(_))
+    }
+
     /// Returns the role that the condition refers to, if any.
     pub fn target(&self) -> Option<&TargetRole> {
         match self {
             Self::Serving(role)
+            | Self::IsrSplits(role)
+            | Self::SideWrites(role)
             | Self::InIsr(role)
             | Self::OutOfIsr(role)
             | Self::CatchingUp(role)
@@ -214,6 +225,7 @@ impl fmt::Display for Condition {
             Self::IsrFull => write!(f, "the ISR to be full"),
             Self::IsrShrinks(None) => write!(f, "the ISR to shrink"),
             Self::IsrShrinks(Some(size)) => write!(f, "the ISR to shrink to {size}"),
+            Self::IsrSplits(role) => write!(f, "each ISR to be inside or outside {role}"),
             Self::InIsr(role) => write!(f, "{role} to be in the ISR"),
             Self::OutOfIsr(role) => write!(f, "{role} to leave the ISR"),
             Self::CatchingUp(role) => write!(f, "{role} to copy records from the leader"),
@@ -233,6 +245,9 @@ impl fmt::Display for Condition {
                 ApplicationState::Idle => "the application to be idle",
             }),
             Self::Writes => write!(f, "writes on every partition"),
+            Self::SideWrites(role) => {
+                write!(f, "writes on every partition from inside or outside {role}")
+            }
             Self::Flushed => write!(f, "the results of all sends"),
             Self::Consumed => write!(f, "consumers to advance on every partition"),
             Self::Acknowledged(1) => write!(f, "an acknowledged write"),

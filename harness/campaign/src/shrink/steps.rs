@@ -74,6 +74,7 @@ fn involves_fault(step: &Step) -> bool {
         Action::Wait(wait) => matches!(
             wait.condition,
             Condition::IsrShrinks(_)
+                | Condition::IsrSplits(_)
                 | Condition::OutOfIsr(_)
                 | Condition::CatchingUp(_)
                 | Condition::LeaderChanges

@@ -12,6 +12,7 @@ use super::group::{ApplicationOrders, ApplicationReport};
 use super::group::{GroupReport, GroupTracker};
 use super::membership::MemberEvent;
 use super::messages::{NodeReport, ReplicaReport};
+use super::placement::Side;
 use crate::client::{ClientError, NodeRole};
 
 /// The minimum interval between recorded observations that differ only in offsets.
@@ -124,6 +125,8 @@ pub struct Cluster {
     pub has_stalled_early: bool,
     /// The time of the last acknowledged write, by partition number.
     pub(super) last_ack_ns: BTreeMap<i32, u64>,
+    /// The same for the clients that are pinned to each node.
+    pinned_ack_ns: BTreeMap<(i32, NodeIndex), u64>,
     /// The highest position of any consumer and the time that it was reached, by partition number.
     pub(super) deliveries: BTreeMap<i32, (i64, u64)>,
 }
@@ -142,6 +145,7 @@ impl Cluster {
             open_sends: 0,
             has_stalled_early: false,
             last_ack_ns: BTreeMap::new(),
+            pinned_ack_ns: BTreeMap::new(),
             deliveries: BTreeMap::new(),
         }
     }
@@ -245,6 +249,20 @@ impl Cluster {
     /// Records that `partition` has acknowledged a write.
     pub fn acknowledged(&mut self, partition: i32, now_ns: u64) {
         self.last_ack_ns.insert(partition, now_ns);
+    }
+
+    /// Records that `partition` has acknowledged a write of a client on this `side`.
+    pub fn acknowledged_to(&mut self, side: Side, partition: i32, now_ns: u64) {
+        self.acknowledged(partition, now_ns);
+        if let Side::With(node) = side {
+            self.pinned_ack_ns.insert((partition, node), now_ns);
+        }
+    }
+
+    /// Iterates over the nodes whose clients `partition` has acknowledged, with the last such time.
+    pub(super) fn pinned_acks(&self, partition: i32) -> impl Iterator<Item = (&str, u64)> {
+        let acks = (self.pinned_ack_ns).range((partition, 0)..=(partition, NodeIndex::MAX));
+        acks.map(|((_, node), time_ns)| (self.name(*node), *time_ns))
     }
 
     /// Marks nodes as permanently lost, so that settling does not wait for them.

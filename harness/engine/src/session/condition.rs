@@ -55,6 +55,8 @@ impl Observation<'_> {
                 .idle(|partition, _| self.cluster.last_ack_ns.get(&partition).copied())
                 .next()
                 .map(|key| format!("{key} acknowledged no write")),
+            Condition::SideWrites(_) => (!self.has_writes(true) && !self.has_writes(false))
+                .then(|| "neither side wrote to every partition".to_owned()),
             Condition::Flushed => {
                 let count = self.cluster.open_sends;
                 (count > 0).then(|| format!("{count} had none"))
@@ -80,6 +82,9 @@ impl Observation<'_> {
             Condition::IsrShrinks(size) => first(&|state| {
                 state.isr.len() < state.replicas && size.is_none_or(|size| state.isr.len() <= size)
             }),
+            Condition::IsrSplits(_) => {
+                every(&|state| state.isr.iter().all(is_target) || !state.isr.iter().any(is_target))
+            }
             Condition::InIsr(_) => {
                 first(&|state| self.nodes.iter().all(|node| state.isr.contains(node)))
             }
@@ -99,6 +104,16 @@ impl Observation<'_> {
             }
             Condition::NotLeader(_) => every(&|state| !state.leader.iter().any(is_target)),
         }
+    }
+
+    /// Returns whether every partition has acknowledged the clients inside, or outside, the target since
+    /// the step began.
+    fn has_writes(&self, is_inside: bool) -> bool {
+        let is_on_side = |node: &str| self.nodes.iter().any(|it| it == node) == is_inside;
+        self.cluster.partitions().all(|(partition, _)| {
+            let mut acks = self.cluster.pinned_acks(partition);
+            acks.any(|(node, time_ns)| time_ns > self.since_ns && is_on_side(node))
+        })
     }
 
     /// Returns the partitions on which no consumer has advanced since the step began.

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use plimsoll_engine::session::key;
 use plimsoll_engine::system::Layout;
 use plimsoll_engine::usage::{not_applicable, unsupported};
-use plimsoll_nemesis::faults::{FaultKind, Need, OperationKind, Plane, TargetRole, instance_name};
+use plimsoll_nemesis::faults::{
+    ClusterView, FaultKind, Need, OperationKind, Plane, TargetRole, instance_name,
+};
 use plimsoll_nemesis::schedule::script::{Action, Step, flatten};
 use plimsoll_systems::PREVIOUS_VERSION;
 
@@ -197,9 +199,12 @@ fn check_racks(
             unplaced.join(", ")
         )));
     }
+    if visits_racks && racks.len() == 1 && faults.contains(FaultKind::Partition) {
+        return Err(not_applicable("all nodes are in one site"));
+    }
     for (_, role) in &faults.0 {
         if let TargetRole::NamedRack(name) = role
-            && name != TargetRole::LEADER_RACK
+            && ![TargetRole::LEADER_RACK, ClusterView::MINORITY_RACK].contains(&name.as_str())
             && !racks.contains(name.as_str())
         {
             let known = Vec::from_iter(racks).join(", ");

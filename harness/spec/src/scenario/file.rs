@@ -192,10 +192,12 @@ impl Scenario {
         })
     }
 
-    /// Returns whether the steps have a loop over racks.
+    /// Returns whether the steps have a loop over racks, or choose one.
     pub(crate) fn visits_racks(&self) -> bool {
-        let mut steps = self.steps.iter();
-        steps.any(|it| matches!(it.action, Action::ForEach(NodeGroup::Racks, _)))
+        self.steps.iter().any(|step| match &step.action {
+            Action::Assign(roles) => roles.contains_key(NodeGroup::Racks.variable()),
+            action => matches!(action, Action::ForEach(NodeGroup::Racks, _)),
+        })
     }
 
     /// Returns the kind of every fault and operation, in file order.

@@ -24,8 +24,8 @@ pub(super) const ACTIONS: [&str; 12] = [
     "for-each-dependency",
     "feed",
 ];
-const CONDITIONS: &str = "serving, isr-full, isr-shrinks, in-isr, out-of-isr, catching-up, \
-                          leader-changes, leader, not-leader, acknowledged, writes, flushed, consumed, operations, \
+const CONDITIONS: &str = "serving, isr-full, isr-shrinks, isr-splits, in-isr, out-of-isr, catching-up, \
+                          leader-changes, leader, not-leader, acknowledged, writes, side-writes, flushed, consumed, operations, \
                           processing, progress, rebalancing, rebalanced, before-commit, commit-interval, \
                           slowest-commit, backlog-fetched, idle";
 /// The value of `heal` that means every active fault.
@@ -194,10 +194,12 @@ fn operation(kind: OperationKind, fields: &mut Fields) -> Result<Operation, Stri
 
 fn assign(roles: BTreeMap<String, String>, partition: Option<&str>) -> Result<Action, String> {
     let role = |(name, node): (String, String)| {
-        if !matches!(target(&name), TargetRole::Node(_) | TargetRole::Broker) {
-            return Err(format!("the name \"{name}\" is reserved"));
-        }
-        let mut selector = TargetSelector::new(single_node(&name, target(&node))?, 0);
+        let role = match (target(&name), target(&node)) {
+            (TargetRole::Rack, rack @ TargetRole::NamedRack(_)) => rack,
+            (TargetRole::Node(_) | TargetRole::Broker, role) => single_node(&name, role)?,
+            _ => return Err(format!("the name \"{name}\" is reserved")),
+        };
+        let mut selector = TargetSelector::new(role, 0);
         selector.partition = partition.map(str::to_owned);
         Ok((name, selector))
     };
@@ -210,6 +212,7 @@ fn condition(name: &str, fields: &mut Fields) -> Result<Condition, String> {
         "serving" => Condition::Serving(fields.target()?),
         "isr-full" => Condition::IsrFull,
         "isr-shrinks" => Condition::IsrShrinks(fields.take("size")?),
+        "isr-splits" => Condition::IsrSplits(fields.target()?),
         "in-isr" => Condition::InIsr(fields.target()?),
         "out-of-isr" => Condition::OutOfIsr(fields.target()?),
         "catching-up" => Condition::CatchingUp(fields.target()?),
@@ -217,6 +220,7 @@ fn condition(name: &str, fields: &mut Fields) -> Result<Condition, String> {
         "leader" => Condition::Leader(fields.target()?),
         "not-leader" => Condition::NotLeader(fields.target()?),
         "writes" => Condition::Writes,
+        "side-writes" => Condition::SideWrites(fields.target()?),
         "flushed" => Condition::Flushed,
         "consumed" => Condition::Consumed,
         "operations" => Condition::OperationsDone,

@@ -135,7 +135,8 @@ impl LogWorkload {
         cx.stats.count_send(outcome);
         cx.cluster.open_sends = cx.cluster.open_sends.saturating_sub(1);
         if outcome == Outcome::Ok {
-            cx.cluster.acknowledged(op.partition, cx.now_ns);
+            let side = self.workers[worker].plan.side;
+            cx.cluster.acknowledged_to(side, op.partition, cx.now_ns);
         }
         self.after_send(worker, op.partition, outcome, cx);
     }

@@ -14,7 +14,7 @@ use plimsoll_checkers::history::events::{
     FaultPlan, ScenarioIncomplete, Stall, StepDone, StepOutcome,
 };
 use plimsoll_nemesis::faults::{ClusterView, Fault, Operation, TargetRole, TargetSelector};
-use plimsoll_nemesis::faults::{FaultKind, OperationKind};
+use plimsoll_nemesis::faults::{FaultKind, GrudgeShape, OperationKind};
 use plimsoll_nemesis::schedule::script::{
     Action, ApplicationState, Condition, NodeGroup, Script, Span, Step, Wait,
 };
@@ -419,7 +419,13 @@ impl ScriptRunner {
         let mut assigned = BTreeMap::new();
         for (name, selector) in roles {
             let nodes = match &selector.role {
-                TargetRole::NamedRack(rack) => vec![rack.clone()],
+                TargetRole::NamedRack(rack) => {
+                    let view = context.cluster.view();
+                    let rack = view.rack_name(rack);
+                    let rack =
+                        rack.map_err(|reason| format!("could not choose a site: {reason}"))?;
+                    vec![rack.to_owned()]
+                }
                 role => self.resolve(role, selector.partition.as_ref(), context)?,
             };
             assigned.extend(nodes.into_iter().map(|node| (name.clone(), node)));
@@ -451,7 +457,7 @@ impl ScriptRunner {
         let (nodes, role): (_, fn(String) -> TargetRole) = match group {
             NodeGroup::Brokers => (view.brokers, TargetRole::Node),
             NodeGroup::All => (view.nodes, TargetRole::Node),
-            NodeGroup::Racks => (view.distinct_racks(), TargetRole::NamedRack),
+            NodeGroup::Racks => (racks_to_visit(&view, body), TargetRole::NamedRack),
         };
         let rest = std::mem::take(&mut self.steps);
         for node in &nodes {
@@ -534,7 +540,7 @@ impl ScriptRunner {
             }
             _ => return Ok(Progress::CheckAgainInMs(CHECK_INTERVAL_MS)),
         };
-        if wait.condition == Condition::Writes {
+        if wait.condition.awaits_writes() {
             self.lacks_writes = timed_out.is_some();
         }
         Ok(Progress::Done(StepOutcome::Waited {
@@ -567,7 +573,10 @@ impl ScriptRunner {
             .saturating_add(timers.replica_lag_time_max_ms);
         let default_ms = both_ms.saturating_mul(2).saturating_add(TIMEOUT_MARGIN_MS);
         let client_ms = match wait.condition {
-            Condition::Writes
+            // An ISR shrinks only after a write, and a library's producers may all be waiting.
+            Condition::IsrSplits(_)
+            | Condition::Writes
+            | Condition::SideWrites(_)
             | Condition::Flushed
             | Condition::Consumed
             | Condition::Acknowledged(_) => self.client_delay_ms,
@@ -601,6 +610,22 @@ impl ScriptRunner {
             (None, _) => default_ms.saturating_add(client_ms),
         }
     }
+}
+
+/// Returns the racks of a loop with this `body`. To isolate either of two racks is the same cut.
+fn racks_to_visit(view: &ClusterView, body: &[Step]) -> Vec<String> {
+    let mut isolations = body.iter().filter_map(|step| match &step.action {
+        Action::Inject { fault, .. } => Some(matches!(
+            fault,
+            Fault::Partition(it) if it.shape == GrudgeShape::IsolateGroup
+        )),
+        _ => None,
+    });
+    let mut racks = view.distinct_racks();
+    if view.racks.len() == 2 && (isolations.next(), isolations.next()) == (Some(true), None) {
+        racks.truncate(1);
+    }
+    racks
 }
 
 /// Returns whether any healthy system meets the condition of `wait` within its timeout.

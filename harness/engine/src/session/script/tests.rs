@@ -2,7 +2,7 @@ use super::*;
 use crate::session::config::NodeInfo;
 use crate::session::group::GroupReport;
 use crate::session::messages::{NodeReport, ReplicaReport};
-use crate::session::{Cluster, Stats};
+use crate::session::{Cluster, NodeInfo, Side, Stats};
 
 /// Waits for consumers that reach partition `n` after `reached_s[n]` seconds. Returns the second at
 /// which the step ended, and whether it counts as a failure to recover.
@@ -238,5 +238,34 @@ fn only_an_open_script_delays_a_heal_for_the_first_hit() {
             ..ScriptRunner::default()
         };
         assert_eq!(runner.awaits_hit(None, &faults, &context), is_open);
+    }
+}
+
+#[test]
+fn writes_from_a_side_count_only_if_that_side_reaches_every_partition() {
+    let wait = Wait {
+        condition: Condition::SideWrites(TargetRole::Node("n1".to_owned())),
+        partition: None,
+        timeout: None,
+        is_optional: false,
+    };
+    let nodes = ["n1", "n2", "n3"].map(|name| NodeInfo {
+        name: name.to_owned(),
+        is_broker: true,
+        ..NodeInfo::default()
+    });
+    for (writers, holds) in [([0, 0], true), ([1, 2], true), ([0, 1], false)] {
+        let mut cluster = Cluster::new("t", 2, nodes.to_vec());
+        for (partition, node) in (0..).zip(writers) {
+            cluster.acknowledged_to(Side::With(node), partition, MS);
+        }
+        let context = FaultContext {
+            now_ns: 0,
+            timers: &mut Default::default(),
+            cluster: &mut cluster,
+            stats: &mut Stats::default(),
+        };
+        let progress = ScriptRunner::default().wait(&wait, &ActiveFaults::default(), &context);
+        assert_eq!(matches!(progress, Ok(Progress::Done(_))), holds);
     }
 }
