@@ -16,8 +16,8 @@ mod test_suite;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use plimsoll_checkers::AnyVerdict;
 use plimsoll_checkers::history::{ChangedTimer, History};
+use plimsoll_checkers::{AnyVerdict, SiteMeasures};
 use serde::Serialize;
 use thiserror::Error;
 
@@ -27,6 +27,7 @@ use crate::events::RunEvents;
 use crate::losses::LossReport;
 use crate::meta::RunMeta;
 use crate::render::{self, Screen};
+use crate::sites::site_section;
 use crate::timers::ChangedTimers;
 use context::{Context, Medium};
 pub use log::ORDER_ANOMALIES;
@@ -38,6 +39,9 @@ const FIGURE_CSS: &str = concat!(
     include_str!("../../assets/witness.css")
 );
 
+/// The rows about faults on sites that a terminal shows.
+const SITE_ROWS_MAX: usize = 8;
+
 /// The reports of one run. The history is analyzed once, and each format is rendered on request.
 pub struct RunReport<'h> {
     history: &'h History,
@@ -46,6 +50,8 @@ pub struct RunReport<'h> {
     meta: RunMeta,
     /// Empty unless the workload is a log.
     losses: LossReport,
+    /// The same.
+    sites: SiteMeasures,
     /// The path of the HTML page, once it has been written.
     page: String,
 }
@@ -76,6 +82,8 @@ struct VerdictFile<'a> {
 struct LogFields<'a> {
     time_limit_ms: Option<u64>,
     loss_report: &'a LossReport,
+    #[serde(flatten)]
+    sites: &'a SiteMeasures,
 }
 
 impl<'h> RunReport<'h> {
@@ -88,12 +96,17 @@ impl<'h> RunReport<'h> {
             AnyVerdict::Log(log) => LossReport::new(history, &events, log, meta.disks.as_ref()),
             _ => LossReport::default(),
         };
+        let sites = match &verdict {
+            AnyVerdict::Log(_) => SiteMeasures::measure(history),
+            _ => SiteMeasures::default(),
+        };
         Self {
             history,
             events,
             verdict,
             meta,
             losses,
+            sites,
             page: String::new(),
         }
     }
@@ -111,6 +124,7 @@ impl<'h> RunReport<'h> {
             log: matches!(self.verdict, AnyVerdict::Log(_)).then_some(LogFields {
                 time_limit_ms: self.meta.time_limit_ms,
                 loss_report: &self.losses,
+                sites: &self.sites,
             }),
         });
         // Verdicts always serialize. If that changes, scripts must not see a valid result.
@@ -240,6 +254,7 @@ impl<'h> RunReport<'h> {
         let position = sections.iter().position(|it| it.title == findings::TITLE);
         let position = position.unwrap_or(sections.len());
         let shared = [
+            site_section([&self.sites], context.max_rows(SITE_ROWS_MAX)),
             steps::section(context),
             storage::section(context),
             storage::clocks(context),
