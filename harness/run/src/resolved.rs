@@ -1,6 +1,8 @@
 //! Values derived from the cluster's configuration. The options alone do not determine them, so
 //! `test.json` records them for `shrink`.
 
+use std::collections::BTreeMap;
+
 use plimsoll_nemesis::schedule::PlannedFault;
 use plimsoll_report::ChangedTimers;
 use serde::{Deserialize, Serialize};
@@ -31,6 +33,9 @@ pub struct ClusterFacts {
     pub brokers: u16,
     /// Number of dedicated controllers.
     pub controllers: u16,
+    /// Number of sites that have a node.
+    #[serde(default)]
+    pub site_count: usize,
     /// Number of replicas per partition.
     pub replication_factor: u16,
     /// The topic's `min.insync.replicas`.
@@ -63,6 +68,9 @@ pub struct ClusterFacts {
     pub transaction_replication_factor: Option<u16>,
     /// The same for `transaction.state.log.min.isr`.
     pub transaction_min_insync: Option<u16>,
+    /// The data directories of each compose service that are not on a named volume or a bind mount.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub volatile_dirs: BTreeMap<String, Vec<String>>,
 }
 
 impl ClusterFacts {
@@ -72,6 +80,7 @@ impl ClusterFacts {
         Self {
             brokers: options.nodes,
             controllers: options.controllers,
+            site_count: run.cluster.layout.site_count(),
             replication_factor: options.replication_factor,
             min_insync: options.min_insync(),
             acks_all: options.acks == Acks::All || options.workload.is_pipeline(),
@@ -87,6 +96,7 @@ impl ClusterFacts {
             transaction_replication_factor: reported("transaction.state.log.replication.factor"),
             transaction_min_insync: reported("transaction.state.log.min.isr"),
             changed_timers: changed_timers(run),
+            volatile_dirs: run.cluster.volatile_dirs.clone(),
         }
     }
 }

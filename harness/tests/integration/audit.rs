@@ -14,7 +14,7 @@ use crate::wait::poll;
 
 const SIMULATED: &str = "--simulate --seed 1 --rate 100 --partitions 2";
 
-fn audit(sandbox: &Sandbox, options: &str, code: i32) -> Value {
+pub fn audit(sandbox: &Sandbox, options: &str, code: i32) -> Value {
     let output = sandbox.run(&format!("audit --format json {options}"));
     assert_exit_code(&output, code);
     stdout_json(&output)
@@ -76,7 +76,7 @@ fn the_verified_changes_make_the_whole_audit_pass() {
         &format!("{SIMULATED} --seed 2 --elr --flush batch --skip coordinator-loss"),
         0,
     );
-    assert_eq!(with_status(&fixed, "survived").len(), 12);
+    assert_eq!(with_status(&fixed, "survived").len(), 14);
 }
 
 #[test]

@@ -41,6 +41,7 @@ mod search;
 mod security;
 mod shards;
 mod simulation;
+mod site_incidents;
 mod sites;
 mod summaries;
 mod third_party_brokers;

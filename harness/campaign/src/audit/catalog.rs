@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
+use plimsoll_clusters::capabilities;
 use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_spec::PlannedFaults;
 use plimsoll_spec::options::Options;
 use plimsoll_spec::scenario::{self, INCIDENT_PREFIX};
 
@@ -23,23 +25,34 @@ pub const LAGGING_FOLLOWERS: &str = "lagging-followers";
 pub const POWER_OUTAGE: &str = "power-outage";
 /// The incident that needs `broker.rack`.
 pub const RACK_OUTAGE: &str = "rack-outage";
+/// The incident that has clients on both sides of a cut between sites.
+pub const LINK_CUT: &str = "link-cut";
+/// The incident in which the ISR shrinks to one site, which is then lost for good.
+pub const SITE_DESTROYED: &str = "site-destroyed";
+/// The incidents that need a link between sites.
+pub const BETWEEN_SITES: [&str; 2] = [LINK_CUT, SITE_DESTROYED];
+/// The incident that needs a compose cluster.
+pub const RECREATED_CONTAINERS: &str = "recreated-containers";
 
 /// Each name with its typical duration relative to the others, in execution order. Incidents that
 /// can share a cluster are adjacent, and those most likely to end a series come last in it.
-const CATALOG: [(&str, u32); 13] = [
+const CATALOG: [(&str, u32); 16] = [
     (REFERENCE, 5),
     ("long-pause", 2),
     ("isolated-leader", 2),
     (CONTROLLER_LOSS, 3),
     ("rolling-restart", 5),
     (RACK_OUTAGE, 2),
+    (LINK_CUT, 4),
     (COORDINATOR_LOSS, 5),
     ("disk-replacement", 5),
     (FORCED_ELECTION, 7),
+    (SITE_DESTROYED, 7),
     ("full-disk", 3),
     ("power-loss", 3),
     (LAGGING_FOLLOWERS, 6),
     (POWER_OUTAGE, 3),
+    (RECREATED_CONTAINERS, 3),
 ];
 
 /// Returns the names of the incidents for clusters, in execution order.
@@ -62,7 +75,26 @@ pub fn defaults(options: &Options) -> Vec<&'static str> {
             .map(|it| it.name)
             .filter(|it| !application::OPTIONAL.contains(it))
             .collect(),
-        false => incident_names().collect(),
+        false => incident_names()
+            .filter(|it| may_apply(it, options))
+            .collect(),
+    }
+}
+
+/// Returns `false` for an incident of a kind of cluster that `options` rule out.
+fn may_apply(incident: &str, options: &Options) -> bool {
+    let has_sites = || {
+        PlannedFaults::new(options, None)
+            .layout(options)
+            .site_count()
+            > 1
+    };
+    match incident {
+        LINK_CUT | SITE_DESTROYED => {
+            options.workload.is_log() && (capabilities(options).is_discovered || has_sites())
+        }
+        RECREATED_CONTAINERS => options.system.compose_file().is_some(),
+        _ => true,
     }
 }
 

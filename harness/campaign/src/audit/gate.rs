@@ -1,6 +1,6 @@
 //! Decides whether a setup survived an incident.
 
-use plimsoll_checkers::Validity;
+use plimsoll_checkers::{SiteMeasures, Validity};
 use plimsoll_report::numbers::{count, counted, duration_ms, sum_measured};
 use serde::{Deserialize, Serialize};
 
@@ -75,6 +75,9 @@ pub struct Summary {
     pub consumer_downtime_ms: Option<u64>,
     pub latency_p50_ms: Option<f64>,
     pub latency_p99_ms: Option<f64>,
+    /// The writes during faults on sites, in the trial that decided the status.
+    #[serde(flatten)]
+    pub sites: SiteMeasures,
     /// The report of the trial that decided the status, relative to the audit's directory.
     pub evidence: Option<String>,
     pub wall_ms: u64,
@@ -114,6 +117,7 @@ impl Summary {
         let slowest = |get: fn(&Measurements) -> Option<f64>| {
             runs.iter().filter_map(|it| get(it)).reduce(f64::max)
         };
+        let decisive_run = decisive.and_then(|it| it.measurements());
         Self {
             status,
             reason,
@@ -130,6 +134,9 @@ impl Summary {
             consumer_downtime_ms: max(|it| it.totals.reads_unavailable_ms),
             latency_p50_ms: slowest(|it| it.totals.latency_ms.p50),
             latency_p99_ms: slowest(|it| it.totals.latency_ms.p99),
+            sites: decisive_run
+                .map(|it| it.detail.sites.clone())
+                .unwrap_or_default(),
             evidence: decisive.and_then(|it| it.report()),
             wall_ms: records.iter().map(|it| it.wall_ms).sum(),
         }
@@ -231,7 +238,9 @@ impl Thresholds {
         let duplicates = duplicates
             .filter(|(found, limit)| found > limit)
             .map(|(found, _)| format!("{} duplicated", counted(found, "record")));
+        let sites = &run.detail.sites;
         let fault = match &run.stalled_rack {
+            Some(rack) if !sites.sides.is_empty() => format!("site {rack} was cut off"),
             Some(rack) => format!("rack {rack} was down"),
             None => "the fault lasted".to_owned(),
         };
@@ -241,7 +250,9 @@ impl Thresholds {
                 time(ms?)
             ))
         };
-        let writes = stopped("writes", run.writes_stalled_ms);
+        // To refuse writes without the destroyed site is the price of not losing any.
+        let may_stall = !sites.destroyed_sites.is_empty();
+        let writes = stopped("writes", run.writes_stalled_ms.filter(|_| !may_stall));
         // Without writes there is nothing to consume.
         let consumers = stopped(
             "consumers",

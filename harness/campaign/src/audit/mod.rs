@@ -106,7 +106,7 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
     }
     let manifest = AuditManifest {
         header: Header::new(Shard::default()),
-        incidents: catalog::select(&options.incidents, &options.skip, &given)?,
+        incidents: catalog::select(&options.incidents, &options.skip, &overrides.options())?,
         are_required: !options.incidents.is_empty(),
         seed: given.seed.unwrap_or_else(random_seed),
         overrides,

@@ -1,12 +1,14 @@
 //! Proposes the changes that may fix a failed incident, cheapest first.
 
 use plimsoll_clusters::capabilities;
+use plimsoll_report::text::and_list;
 use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::Options;
 use plimsoll_systems::{SystemChoice, check_version};
 
 use super::catalog::{
-    COORDINATOR_LOSS, FORCED_ELECTION, LAGGING_FOLLOWERS, POWER_OUTAGE, RACK_OUTAGE,
+    COORDINATOR_LOSS, FORCED_ELECTION, LAGGING_FOLLOWERS, LINK_CUT, POWER_OUTAGE, RACK_OUTAGE,
+    RECREATED_CONTAINERS, SITE_DESTROYED,
 };
 use super::change::Change;
 use super::gate::{FailureKind, Summary, Thresholds};
@@ -55,6 +57,9 @@ pub struct Problem<'a> {
 impl Problem<'_> {
     /// Returns the changes to try. Each attempt adds the next one to those before it.
     pub fn changes(&self) -> Vec<Change> {
+        if self.lacks_volume() {
+            return Vec::new();
+        }
         let has = |kind| self.summary.has(kind);
         let mut changes = Vec::new();
         if has(FailureKind::Duplicates)
@@ -90,7 +95,24 @@ impl Problem<'_> {
     }
 
     /// Returns advice that no rerun can verify, for a failure that no change fixed.
-    pub fn advice(&self) -> &'static str {
+    pub fn advice(&self) -> String {
+        if !self.lacks_volume() {
+            return self.general_advice().to_owned();
+        }
+        let services = self.facts.volatile_dirs.iter();
+        let dirs = services.map(|(service, dirs)| format!("{} of {service}", and_list(dirs)));
+        format!(
+            "Mount a named volume at {}. Without one, a new container starts empty.",
+            and_list(&Vec::from_iter(dirs))
+        )
+    }
+
+    /// No Kafka setting keeps a directory that is removed with its container.
+    fn lacks_volume(&self) -> bool {
+        self.incident == RECREATED_CONTAINERS && !self.facts.volatile_dirs.is_empty()
+    }
+
+    fn general_advice(&self) -> &'static str {
         let facts = self.facts;
         let voters = match facts.controllers {
             0 => facts.brokers,
@@ -102,6 +124,10 @@ impl Problem<'_> {
             "Run at least three brokers and three controllers, so that a majority outlives one failure."
         } else if has_stopped && self.incident == RACK_OUTAGE {
             "Check that no rack has a majority of the controllers, or several replicas of one partition."
+        } else if has_stopped && self.incident == LINK_CUT {
+            "Check that one side of every cut has a majority of the controllers, and min.insync.replicas replicas of each partition."
+        } else if has(FailureKind::Loss) && self.incident == SITE_DESTROYED {
+            "Set min.insync.replicas higher than the number of replicas in any one site."
         } else if self.options.workload.is_pipeline() && has(FailureKind::Violation) {
             "Check the report for how the application commits offsets and handles failed writes."
         } else if has(FailureKind::Loss) && self.incident == LAGGING_FOLLOWERS && !facts.elr {
@@ -123,7 +149,7 @@ impl Problem<'_> {
                 .filter(|_| facts.replication_factor == 1),
         );
         let is_lagging = self.incident == LAGGING_FOLLOWERS;
-        let shrinks_isr = is_lagging || self.incident == FORCED_ELECTION;
+        let shrinks_isr = is_lagging || [FORCED_ELECTION, SITE_DESTROYED].contains(&self.incident);
         if shrinks_isr && facts.min_insync == 1 && facts.brokers >= REPLICAS {
             changes.extend(self.more_replicas());
             changes.push(Change::MinInsync(2));

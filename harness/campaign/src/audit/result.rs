@@ -8,7 +8,7 @@ use plimsoll_report::text::and_list;
 use plimsoll_spec::options::Options;
 use serde::Serialize;
 
-use super::catalog::{self, REFERENCE};
+use super::catalog::{self, BETWEEN_SITES, REFERENCE};
 use super::change::{self, Change, Scope};
 use super::cost::{self, Cost};
 use super::findings::{self, Finding};
@@ -103,7 +103,7 @@ pub struct Recommendation {
     #[serde(serialize_with = "as_properties")]
     pub changes: Vec<Change>,
     /// Advice that was not rerun.
-    pub advice: Option<&'static str>,
+    pub advice: Option<String>,
     /// The reruns in order. The last one survived if the recommendation is verified.
     pub attempts: Vec<Attempt>,
     /// How the changes make a broker crash fail, if it did not fail like that before.
@@ -175,6 +175,13 @@ pub fn evaluate(manifest: &AuditManifest, records: &[TrialRecord]) -> (AuditResu
     }
     let planned = || records.iter().filter(|it| manifest.plans(&it.trial));
     let setup = planned().find_map(TrialRecord::measurements).cloned();
+    // The sites of a compose cluster are known only now. One row is enough to say that it has none.
+    if !manifest.are_required && setup.as_ref().is_some_and(|it| it.facts.site_count < 2) {
+        incidents.retain(|it| {
+            let is_moot = it.summary.status == Status::NotApplicable && !it.fails_audit;
+            !is_moot || !BETWEEN_SITES.contains(&it.name.as_str())
+        });
+    }
     let verified = incidents.iter().flat_map(|it| &it.recommendation);
     let verified = verified.filter(|it| it.verified).flat_map(|it| &it.changes);
     let (costly, fixes): (Vec<Change>, Vec<Change>) = verified.partition(|it| it.price().is_some());

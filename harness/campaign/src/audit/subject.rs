@@ -18,7 +18,8 @@ use plimsoll_workloads::{DataType, PipelineKind, WorkloadChoice};
 
 use super::application;
 use super::catalog::{
-    self, CONTROLLER_LOSS, COORDINATOR_LOSS, FORCED_ELECTION, LAGGING_FOLLOWERS, REFERENCE,
+    self, CONTROLLER_LOSS, COORDINATOR_LOSS, FORCED_ELECTION, LAGGING_FOLLOWERS, LINK_CUT,
+    RECREATED_CONTAINERS, REFERENCE, SITE_DESTROYED,
 };
 
 /// The options of `plimsoll test` that choose faults, which an audit takes from its catalog.
@@ -117,11 +118,16 @@ pub fn for_incident(
     let has_groups = protocol == Protocol::Kafka && workload.properties().uses_topics;
     let has_isr = has_groups && options.mode.properties.has_isr;
     let has_followers = facts.map_or(options.replication_factor, |it| it.replication_factor) > 1;
+    let lacks_sites = facts.is_some_and(|it| it.site_count < 2);
     let name = catalog::scenario_name(incident);
     let faults = scenario::find(Path::new(&name))?.fault_kinds();
     let mut test = setup.clone().with(Setting::Scenario(name.into()));
     if !faults.contains(&FaultKind::Power) {
         test = test.without(&[Key::TornWrites]);
+    }
+    // Without its own placement, the incident would have no clients in the sites.
+    if incident == LINK_CUT {
+        test = test.without(&[Key::ClientPlacement]);
     }
     if let Some(incident) = application::find(incident) {
         return incident.adapt(test);
@@ -135,13 +141,20 @@ pub fn for_incident(
             unsupported("consumer groups cannot be simulated; remove --simulate")
         }
         COORDINATOR_LOSS if workload.is_log() => return with_consumer_group(test),
-        FORCED_ELECTION | LAGGING_FOLLOWERS if !has_isr => {
+        RECREATED_CONTAINERS if options.system.compose_file().is_none() => {
+            not_applicable("it requires a compose cluster")
+        }
+        LINK_CUT | SITE_DESTROYED if lacks_sites => not_applicable("it requires two sites"),
+        LINK_CUT if !workload.is_log() => unsupported(
+            "only the log workload measures each side of a cut; use --workload log, or `plimsoll cap` for a key-value store",
+        ),
+        FORCED_ELECTION | SITE_DESTROYED | LAGGING_FOLLOWERS if !has_isr => {
             not_applicable("it requires a log with an ISR")
         }
-        FORCED_ELECTION | LAGGING_FOLLOWERS if !has_followers => {
+        FORCED_ELECTION | SITE_DESTROYED | LAGGING_FOLLOWERS if !has_followers => {
             not_applicable("the topic has one replica, so it has no followers")
         }
-        FORCED_ELECTION if workload.is_pipeline() => {
+        FORCED_ELECTION | SITE_DESTROYED if workload.is_pipeline() => {
             unsupported("only the log workload can check a forced election; use --workload log")
         }
         _ => {

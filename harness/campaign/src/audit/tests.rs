@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::diagnosis::{Diagnosed, Diagnosis};
 use plimsoll_checkers::history::pipeline::Reference;
-use plimsoll_checkers::{Totals, Validity};
+use plimsoll_checkers::{DestroyedSite, Totals, Validity};
 use plimsoll_clusters::resolve;
 use plimsoll_engine::usage::{NotApplicable, Unsupported};
 use plimsoll_run::ClusterFacts;
@@ -196,6 +196,9 @@ fn an_incident_that_cannot_be_injected_differs_from_one_that_cannot_happen() {
         ("simulate workload=set", "coordinator-loss", false),
         ("replication-factor=1", "lagging-followers", false),
         ("system=kafka", "rack-outage", false),
+        ("system=kafka", "link-cut", false),
+        ("system=kafka racks=1", "site-destroyed", false),
+        ("system=kafka", "recreated-containers", false),
         ("system=kafka", "zombie", false),
     ] {
         let test = subject::for_incident(&overrides(setup), incident, None);
@@ -696,4 +699,67 @@ fn a_loss_without_faults_fails_an_audit_whose_incidents_were_all_survived() {
             (valid, reference.losses.len())
         );
     }
+}
+
+#[test]
+fn the_defaults_leave_out_the_incidents_of_other_kinds_of_cluster() {
+    for (setup, has_sites, has_containers) in [
+        ("system=kafka", false, false),
+        ("system=kafka racks=2", true, false),
+        ("racks=3 workload=set", false, false),
+        ("system=compose:x.yml", true, true),
+    ] {
+        let incidents = catalog::defaults(&overrides(setup).options());
+        let found = ["link-cut", "site-destroyed", "recreated-containers"]
+            .map(|it| incidents.contains(&it));
+        assert_eq!(found, [has_sites, has_sites, has_containers], "{setup}");
+    }
+}
+
+#[test]
+fn a_cluster_that_turns_out_to_have_no_sites_gets_one_row_for_them() {
+    let mut manifest = manifest(&["broker-crash", "rack-outage", "link-cut", "site-destroyed"]);
+    let outcome = |trial: &Trial| match trial.incident.as_str() {
+        "broker-crash" => losing(0),
+        _ => Outcome::NotApplicable(String::new()),
+    };
+    assert_eq!(audit(&manifest, outcome).count(Status::NotApplicable), 1);
+    manifest.are_required = true;
+    assert_eq!(audit(&manifest, outcome).count(Status::NotApplicable), 3);
+}
+
+#[test]
+fn writes_may_stop_until_a_destroyed_site_is_replaced_but_none_may_be_lost() {
+    for (lost, status) in [(0, Status::Survived), (5, Status::Failed)] {
+        let result = audit(&manifest(&["site-destroyed"]), |_| {
+            run(|it| {
+                (it.facts.site_count, it.totals.lost_acked) = (2, Some(lost));
+                it.writes_stalled_ms = Some(10_000);
+                it.detail.sites.destroyed_sites = vec![DestroyedSite {
+                    site: "west".to_owned(),
+                    writes: None,
+                }];
+            })
+        });
+        assert_eq!(result.incidents[0].summary.status, status);
+    }
+}
+
+#[test]
+fn the_advice_for_recreated_containers_names_the_directory_without_a_volume() {
+    let result = audit(&manifest(&["recreated-containers"]), |_| {
+        run(|it| {
+            it.totals.lost_acked = Some(100);
+            it.facts.volatile_dirs = [("quorum".to_owned(), vec!["/tmp/kraft".to_owned()])].into();
+        })
+    });
+    let advice = recommendation(&result, 0);
+    assert!(advice.attempts.is_empty());
+    assert!(
+        advice
+            .advice
+            .as_ref()
+            .unwrap()
+            .contains("/tmp/kraft of quorum")
+    );
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers::diagnosis::Diagnosed;
 use plimsoll_checkers::models::Unit;
 use plimsoll_checkers::pipeline::{MALFORMED_COUNT, MISSED_COUNT};
-use plimsoll_checkers::{Latency, StoredVerdict, Totals, Validity};
+use plimsoll_checkers::{Latency, SiteMeasures, StoredVerdict, Totals, Validity};
 use plimsoll_report::ORDER_ANOMALIES;
 use plimsoll_run::{ClusterFacts, Finished, Situation};
 use serde::{Deserialize, Serialize};
@@ -102,6 +102,8 @@ pub struct WorkloadFigures {
     pub diagnoses: Vec<Diagnosed>,
     /// The `acks` of the application's outputs, if the proxy saw another value than `all`.
     pub output_acks: Option<u64>,
+    #[serde(flatten)]
+    pub sites: SiteMeasures,
 }
 
 /// A measurement of the `app`, `group` and `txn` workloads, such as consumer lag.

@@ -19,6 +19,7 @@ mod interrupt;
 mod project;
 mod storage;
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
@@ -104,6 +105,8 @@ pub struct ComposeCluster {
     pub interrupt: Interrupt,
     /// The other services that the application uses, each with the main processes of its containers.
     pub dependencies: Vec<(String, Vec<i32>)>,
+    /// The data directories of each service that a new container would not have.
+    pub volatile_dirs: BTreeMap<String, Vec<String>>,
     /// The containers of the application's service.
     instances: Vec<Container>,
     client_cuts: ClientCuts,
@@ -182,6 +185,7 @@ impl ComposeCluster {
             Some(project) => find_dependencies(&project.named_by_app, &names, &topology)?,
             None => Vec::new(),
         };
+        let volatile_dirs = storage::volatile_paths(&dirs);
         let containers = supervise(&topology, &helper, &guard, project, dirs);
         Ok(ComposeCluster {
             run_id,
@@ -190,6 +194,7 @@ impl ComposeCluster {
             containers,
             interrupt,
             dependencies,
+            volatile_dirs,
             instances,
             client_cuts: ClientCuts::default(),
             helper,
@@ -234,7 +239,7 @@ impl ComposeCluster {
     }
 
     /// Returns the prefix of Kafka's variables in each service that takes its settings from them.
-    pub fn setting_prefixes(&self) -> std::collections::BTreeMap<String, String> {
+    pub fn setting_prefixes(&self) -> BTreeMap<String, String> {
         let prefix = |it: &Member| {
             Some((
                 it.container.service().to_owned(),

@@ -72,6 +72,16 @@ pub fn node_dirs(topology: &Topology) -> NodeDirs {
     topology.members().map(dirs).collect()
 }
 
+/// Returns the paths of the directories that are not persistent, for each service that has any.
+pub fn volatile_paths(dirs: &NodeDirs) -> BTreeMap<String, Vec<String>> {
+    let paths = |(service, dirs): (&String, &Vec<NodeDir>)| {
+        let volatile = dirs.iter().filter(|dir| !dir.is_persistent);
+        let paths = Vec::from_iter(volatile.map(|dir| dir.path.clone()));
+        (!paths.is_empty()).then(|| (service.clone(), paths))
+    };
+    dirs.iter().filter_map(paths).collect()
+}
+
 /// Mounts a file system under each of `dirs`, and starts new containers for the nodes.
 pub fn attach(
     project: &mut DisposableProject,

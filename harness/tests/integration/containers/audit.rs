@@ -5,6 +5,7 @@ use serde_json::json;
 use super::fixture::{Fixture, run_valid, wait_until};
 use crate::audit::{assert_stopped_without, incident};
 use crate::binary::{assert_exit_code, plimsoll, stdout_json};
+use crate::site_incidents::{assert_destroyed, assert_only_one_side_writes};
 
 const AUDIT: &str = "audit --system compose:compose.yml --replication-factor 3 --format json \
                      --set default-timers=false                      --incident coordinator-loss,lagging-followers";
@@ -64,6 +65,39 @@ fn nightly_a_rack_outage_fails_unless_no_zone_has_a_majority() {
         if let Some(rack) = failed_rack {
             assert_stopped_without(&stdout_json(&output), rack);
         }
+    }
+}
+
+fn audit_once(fixture: &Fixture, options: &str, code: i32) -> serde_json::Value {
+    let line = format!("audit --system compose:compose.yml --no-reruns --format json {options}");
+    let output = plimsoll(&fixture.path(""), &line);
+    assert_exit_code(&output, code);
+    stdout_json(&output)
+}
+
+#[test]
+#[ignore = "nightly: requires Docker, FUSE, Java and Maven"]
+fn nightly_two_data_centers_survive_a_cut_and_lose_a_site_safely_only_with_three_in_sync() {
+    let fixture = Fixture::kafka("two-data-centers.yml", "4.4.0");
+    for client in ["raw", "java"] {
+        let options = format!("--incident link-cut --client {client}");
+        assert_only_one_side_writes(&audit_once(&fixture, &options, 0), "dc-a", "dc-b");
+    }
+    for (min_insync, has_loss) in [(2, true), (3, false)] {
+        let options = format!("--incident site-destroyed --min-insync {min_insync}");
+        let audit = audit_once(&fixture, &options, has_loss.into());
+        assert_destroyed(&audit, "dc-b", has_loss);
+    }
+}
+
+#[test]
+#[ignore = "nightly: requires Docker, Java and Maven"]
+fn nightly_recreated_containers_lose_records_only_without_a_volume() {
+    for (file, code) in [("two-zones.yml", 0), ("separate-controllers.yml", 1)] {
+        let fixture = Fixture::kafka(file, "4.4.0");
+        let audit = audit_once(&fixture, "--incident recreated-containers", code);
+        let advice = incident(&audit, "recreated-containers")["recommendation"].to_string();
+        assert_eq!(advice.contains(" of quorum-0"), code == 1, "{audit:#}");
     }
 }
 

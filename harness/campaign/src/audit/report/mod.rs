@@ -12,7 +12,7 @@ use plimsoll_checkers::{Coverage, Validity};
 use plimsoll_report::document::{self, Block, Cell, Document, Fact, Item, Section, Table};
 use plimsoll_report::numbers::{count, outage_ms};
 use plimsoll_report::text::{capitalize, text_if};
-use plimsoll_report::{Screen, diagnosis, render};
+use plimsoll_report::{Screen, diagnosis, render, site_section};
 use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
 use plimsoll_spec::options::{Options, Setting, shell_quote};
@@ -142,7 +142,9 @@ impl Report<'_> {
                 Section::new("Results", results),
             ];
         }
+        let sites = self.result.incidents.iter().map(|it| &it.summary.sites);
         document.sections.extend([
+            site_section(sites, usize::MAX),
             Section::new("Recommendations", self.recommendations(medium)),
             Section::new("Changes with a price", self.costly_changes(medium)),
             Section::new("For a new cluster", self.new_cluster()),

@@ -67,7 +67,7 @@ impl Report<'_> {
         medium: Medium,
     ) -> Vec<Block> {
         let (name, changes) = (&incident.name, self.describe(&advice.changes));
-        let heading = match (advice.verified, advice.advice) {
+        let heading = match (advice.verified, &advice.advice) {
             (true, _) if advice.is_costly() => {
                 format!("{name}: survives with {changes} (verified)")
             }
@@ -118,6 +118,7 @@ impl Report<'_> {
         notes.extend(
             advice
                 .advice
+                .as_ref()
                 .map(|text| format!("Advice, not rerun: {text}")),
         );
         let caveats = advice.changes.iter().filter_map(|change| change.caveat());

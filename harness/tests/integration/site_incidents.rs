@@ -1,0 +1,103 @@
+//! The incidents of a cluster that spans sites.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::audit::{audit, incident};
+use crate::prerequisites::require_java;
+use crate::sandbox::Sandbox;
+
+const SIMULATED: &str = "--simulate --seed 2 --rate 100 --no-reruns";
+/// Two brokers in each site. Two of the three controllers are in r1.
+const STRETCHED: &str = "--sites 2 --nodes 4 --controllers 3 --replication-factor 4";
+
+/// Asserts that the clients in `majority` wrote again during the cut, and that no write from `minority`
+/// was acknowledged.
+pub fn assert_only_one_side_writes(audit: &Value, majority: &str, minority: &str) {
+    let sides = incident(audit, "link-cut")["sides"].as_array().unwrap();
+    let writes = |site: &str| {
+        let side = sides.iter().find(|it| it["sites"] == json!([site]));
+        side.unwrap()["writes"].clone()
+    };
+    assert_eq!(sides.len(), 2, "{sides:?}");
+    assert!(writes(majority)["resumed_ms"].is_u64(), "{sides:?}");
+    assert!(writes(minority)["resumed_ms"].is_null(), "{sides:?}");
+    assert_eq!(writes(minority)["acked"], 0, "{sides:?}");
+}
+
+/// Asserts that `site` was destroyed, and that either records were lost or writes stopped.
+pub fn assert_destroyed(audit: &Value, site: &str, has_loss: bool) {
+    let result = incident(audit, "site-destroyed");
+    let failures = result["failures"].as_array().unwrap().iter();
+    let kinds = Vec::from_iter(failures.map(|it| it["kind"].as_str().unwrap()));
+    assert_eq!(
+        kinds,
+        Vec::from_iter(has_loss.then_some("loss")),
+        "{result:#}"
+    );
+    assert_eq!(result["lost_ms"].as_u64().unwrap() > 0, has_loss);
+    let destroyed = &result["destroyed_sites"][0];
+    assert_eq!(destroyed["site"], site);
+    assert_eq!(destroyed["writes"]["resumed_ms"].is_u64(), has_loss);
+}
+
+#[test]
+fn only_the_side_with_the_quorum_takes_writes_during_a_cut() {
+    let sandbox = Sandbox::new();
+    let options = format!("{SIMULATED} {STRETCHED} --min-insync 2 --incident link-cut --out cut");
+    assert_only_one_side_writes(&audit(&sandbox, &options, 0), "r1", "r2");
+    for file in ["cut/audit.md", "cut/link-cut/report.md"] {
+        let report = fs::read_to_string(sandbox.path().join(file)).unwrap();
+        assert!(report.contains("not during the cut"), "{report}");
+    }
+}
+
+#[test]
+fn a_cut_fails_if_it_loses_records_or_no_side_takes_writes() {
+    for (setting, kind) in [("--acks 1", "loss"), ("--min-insync 3", "writes-stopped")] {
+        let options = format!("{SIMULATED} {STRETCHED} {setting} --incident link-cut");
+        let result = audit(&Sandbox::new(), &options, 1);
+        assert_eq!(incident(&result, "link-cut")["failures"][0]["kind"], kind);
+    }
+}
+
+fn destroy_a_site(options: &str) {
+    for (min_insync, has_loss) in [(2, true), (3, false)] {
+        let options =
+            format!("{options} {STRETCHED} --min-insync {min_insync} --incident site-destroyed");
+        let result = audit(&Sandbox::new(), &options, has_loss.into());
+        assert_destroyed(&result, "r2", has_loss);
+    }
+}
+
+#[test]
+fn a_destroyed_site_loses_records_only_if_it_can_acknowledge_them_alone() {
+    destroy_a_site(SIMULATED);
+    destroy_a_site(&format!("{SIMULATED} --elr"));
+}
+
+#[test]
+fn no_site_is_destroyed_if_the_quorum_would_go_with_it() {
+    let layout = "--sites 2 --nodes 4 --replication-factor 4";
+    let options = format!("{SIMULATED} {layout} --incident site-destroyed");
+    let result = audit(&Sandbox::new(), &options, 2);
+    let reason = incident(&result, "site-destroyed")["reason"].to_string();
+    assert!(reason.contains("controller quorum"), "{reason}");
+}
+
+#[test]
+#[ignore = "nightly: requires Java and Maven"]
+fn nightly_a_destroyed_site_of_kafka_loses_records_only_if_it_can_acknowledge_them_alone() {
+    require_java();
+    destroy_a_site("--system kafka --no-reruns");
+}
+
+#[test]
+#[ignore = "nightly: requires Java and Maven"]
+fn nightly_the_java_client_writes_only_on_the_side_with_the_quorum() {
+    require_java();
+    let options =
+        format!("--system kafka --client java {STRETCHED} --min-insync 2 --incident link-cut");
+    assert_only_one_side_writes(&audit(&Sandbox::new(), &options, 0), "r1", "r2");
+}
