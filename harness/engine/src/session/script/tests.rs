@@ -1,5 +1,4 @@
 use super::*;
-use crate::session::config::NodeInfo;
 use crate::session::group::GroupReport;
 use crate::session::messages::{NodeReport, ReplicaReport};
 use crate::session::{Cluster, NodeInfo, Side, Stats};
