@@ -1,4 +1,4 @@
-//! The availability of a log while a site is cut off or destroyed.
+//! The availability of a log while a site is down, cut off or destroyed.
 //!
 //! Only a write that began after the fault was verified shows that writes have resumed. A write that
 //! is lost later counts as acknowledged.
@@ -17,12 +17,24 @@ const MS: u64 = 1_000_000;
 /// What the faults on whole sites did to writes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SiteMeasures {
+    /// The sites whose nodes were all stopped, and later restarted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub down_sites: Vec<DownSite>,
     /// Both sides of each cut between sites, if clients belong to sites.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sides: Vec<SideAvailability>,
     /// The sites that were destroyed with their data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub destroyed_sites: Vec<DestroyedSite>,
+}
+
+/// A site that was down for a while.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DownSite {
+    /// Its name.
+    pub site: String,
+    /// The writes of all clients until it returned. `None` if there were none to measure.
+    pub writes: Option<SiteWrites>,
 }
 
 /// One side of a cut that separated a site from all others.
@@ -71,9 +83,14 @@ impl SiteMeasures {
                 continue;
             };
             let fault = SiteFault::new(history, header, &window);
-            if window.description.stops_node() && window.description.data_loss == DataLoss::Any {
+            if window.description.stops_node() {
                 let (site, writes) = (site.clone(), fault.writes(|_| true));
-                (measures.destroyed_sites).push(DestroyedSite { site, writes });
+                match window.description.data_loss {
+                    DataLoss::Any => {
+                        (measures.destroyed_sites).push(DestroyedSite { site, writes })
+                    }
+                    _ => measures.down_sites.push(DownSite { site, writes }),
+                }
             } else if has_site_clients && isolates_targets(&window, racks.len()) {
                 let others = BTreeSet::from_iter(racks.values().filter(|it| *it != site));
                 let sides = [vec![site.clone()], others.into_iter().cloned().collect()];
@@ -268,6 +285,20 @@ mod tests {
         .sides;
         assert_eq!(figures(sides[0].writes), Some((1, 0, None)));
         assert_eq!(sides[1].writes, None);
+    }
+
+    #[test]
+    fn a_site_that_keeps_its_data_is_down_and_not_destroyed() {
+        let writes = [
+            ("p1", "log-0", 110, 120, OpType::Ok),
+            ("p1", "log-1", 110, 160, OpType::Ok),
+        ];
+        let measures = measure("kill", "rack:west", &writes);
+        assert_eq!(
+            figures(measures.down_sites[0].writes),
+            Some((2, 2, Some(60)))
+        );
+        assert!(measures.destroyed_sites.is_empty());
     }
 
     #[test]
