@@ -96,6 +96,20 @@ fn a_list_of_sites_implies_the_nodes_over_a_scenario_and_a_system() {
 }
 
 #[test]
+fn only_two_sites_with_several_brokers_each_default_to_four_replicas() {
+    for (line, factor) in [
+        ("sites=east=n1+n2,west=n3+n4+n5,third=c1", 4),
+        ("sites=east=n1+n2,west=n3+n4 replication-factor=2", 2),
+        ("sites=east=n1+n2+n3,west=n4", 3),
+        ("sites=east=n1+n2,west=n3+n4,north=n5+n6", 3),
+        ("sites=2 nodes=4", 3),
+    ] {
+        let spec = parse(line).expect(line);
+        assert_eq!(spec.options().replication_factor, factor, "{line}");
+    }
+}
+
+#[test]
 fn a_site_latency_is_refused_where_it_would_have_no_effect() {
     assert_refused(
         "site-latency=20ms",

@@ -204,7 +204,10 @@ fn default_timers_restore_every_timer_of_the_bundled_descriptions() {
 fn the_harness_places_replicas_only_where_ignoring_racks_would_matter() {
     for (line, brokers) in [
         ("nodes=6 sites=3", 6),
-        ("sites=east=n1+n2,west=n3+n4,third=c1", 4),
+        (
+            "sites=east=n1+n2,west=n3+n4,third=c1 replication-factor=3",
+            4,
+        ),
         ("nodes=6 sites=6", 0),
         ("nodes=3 sites=2", 0),
         ("nodes=6", 0),

@@ -9,6 +9,8 @@ use plimsoll_nemesis::faults::TargetRole;
 use super::layout::{Layout, NodeSpec};
 
 const SITES_MAX: u16 = 50;
+/// Stands in place of the nodes of a site that has a backup cluster and a mirror.
+const MIRROR: &str = "mirror";
 const BROKER: Role = Role {
     prefix: 'n',
     count_max: 50,
@@ -70,6 +72,30 @@ impl Sites {
         }
     }
 
+    /// Returns the replication factor that a list implies, if it implies one.
+    ///
+    /// Two sites usually have two replicas each. With three in all, one site would have a single one.
+    pub fn replication_factor(&self) -> Option<u16> {
+        let Sites::List(sites) = self else {
+            return None;
+        };
+        let counts = sites.iter().map(Site::broker_count);
+        let counts = Vec::from_iter(counts.filter(|count| *count > 0));
+        (counts.len() == 2 && counts.iter().all(|count| *count >= 2)).then_some(4)
+    }
+
+    /// Names a list without its nodes, as in `east + west`.
+    pub fn short_name(&self) -> Option<String> {
+        let Sites::List(sites) = self else {
+            return None;
+        };
+        let name = |site: &Site| match site.nodes == [MIRROR] {
+            true => format!("{MIRROR} in {}", site.name),
+            false => site.name.clone(),
+        };
+        Some(Vec::from_iter(sites.iter().map(name)).join(" + "))
+    }
+
     /// Returns the site of `node`, which has this `index` among the nodes of its role.
     pub(super) fn site_of(&self, node: &NodeSpec, index: usize) -> Option<String> {
         match self {
@@ -80,7 +106,7 @@ impl Sites {
             Sites::List(sites) => {
                 let named = sites.iter().find(|site| site.nodes.contains(&node.name));
                 // A list does not name spares. They go to the sites that have brokers, in turn.
-                let with_brokers = sites.iter().filter(|site| site.has_brokers());
+                let with_brokers = sites.iter().filter(|site| site.broker_count() > 0);
                 let site = named.or_else(|| with_brokers.cycle().nth(index))?;
                 Some(site.name.clone())
             }
@@ -89,8 +115,9 @@ impl Sites {
 }
 
 impl Site {
-    fn has_brokers(&self) -> bool {
-        self.nodes.iter().any(|node| BROKER.number(node).is_some())
+    fn broker_count(&self) -> usize {
+        let nodes = self.nodes.iter();
+        nodes.filter_map(|node| BROKER.number(node)).count()
     }
 
     fn parse(text: &str) -> Result<Site, String> {
@@ -224,6 +251,17 @@ mod tests {
         let racks = Vec::from_iter(spares.filter_map(|node| node.rack.as_deref()));
         assert_eq!(racks, ["east", "west"]);
         assert_eq!(Sites::of(&layout), Some(sites));
+    }
+
+    #[test]
+    fn a_short_name_has_the_sites_and_says_which_is_a_mirror() {
+        let site = |name: &str, node: &str| Site {
+            name: name.to_owned(),
+            nodes: vec![node.to_owned()],
+        };
+        let sites = Sites::List(vec![site("east", "n1"), site("west", MIRROR)]);
+        assert_eq!(sites.short_name().unwrap(), "east + mirror in west");
+        assert_eq!(Sites::Count(2).short_name(), None);
     }
 
     #[test]

@@ -45,7 +45,8 @@ declare_options! {
         /// Number of dedicated controllers. With 0, the brokers are also controllers
         Controllers controllers: u16 = "0" => "controllers", number::<u16>(0..=9), value("N");
         /// Sites of the nodes, which set broker.rack. Either a number of sites, named r1, r2 and so on,
-        /// or a list such as east=n1+n2+c1,west=n3+n4+c2,third=c3, which implies --nodes and --controllers
+        /// or a list such as east=n1+n2+c1,west=n3+n4+c2,third=c3, which implies --nodes and --controllers.
+        /// Two listed sites with several brokers each have --replication-factor 4 by default
         Sites sites: Sites => "sites", Sites::from_str, value("N|SITE=NODES,...").word_or_pairs().generic();
         /// One-way delay between nodes of different sites, such as 20ms. Clients are not delayed
         SiteLatency site_latency: Duration = "0s" => "site-latency", parse::site_latency, value("TIME").generic();

@@ -2,6 +2,7 @@
 
 use plimsoll_broker::core::metadata::configs::KEYS;
 use plimsoll_broker::server::BrokerSetting;
+use plimsoll_engine::system::Sites;
 use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
 use plimsoll_systems::{Description, Protocol, SystemChoice};
 use plimsoll_workloads::WorkloadChoice;
@@ -129,6 +130,13 @@ impl<'a> Layers<'a> {
             .filter(|it| !self.explicit.contains(it.key()));
         unset.for_each(|it| self.options.set(it.clone()));
         self.defaults = std::mem::take(&mut self.defaults).with_all(defaults);
+    }
+
+    /// Replaces the default replication factor by the one that a list of sites implies.
+    pub fn add_site_defaults(&mut self) {
+        let sites = self.options.sites.as_ref();
+        let factor = sites.and_then(Sites::replication_factor);
+        self.add_defaults(&factor.map(Setting::ReplicationFactor).into_iter().collect());
     }
 
     /// Validates the broker, topic and client settings, and applies the options that they imply.

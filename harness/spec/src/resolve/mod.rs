@@ -56,6 +56,7 @@ pub fn resolve(
     }
     layers.add_defaults(&capabilities(&layers.options).defaults);
     layers.add_defaults(&layers.options.timer_defaults());
+    layers.add_site_defaults();
     let description =
         Description::load(&layers.options.system).map_err(|error| UsageError(error.0))?;
     layers.imply_workload(&description);
