@@ -148,6 +148,7 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
         has_kafka_jar,
         is_disposable: !compose.was_running,
         services: compose.setting_prefixes(),
+        node_services: compose.node_services(),
         volatile_dirs: compose.volatile_dirs.clone(),
         dependencies: Vec::from_iter(compose.dependencies.iter().map(|it| it.0.clone())),
         ..ClusterInfo::new(system, compose.layout(), "container network", capabilities)

@@ -48,6 +48,8 @@ pub struct ClusterInfo {
     pub pinned_ports: Vec<u16>,
     /// The prefix of Kafka's variables in each compose service that takes its settings from them.
     pub services: BTreeMap<String, String>,
+    /// The compose service of each node that has one, by node name.
+    pub node_services: BTreeMap<String, String>,
     /// The data directories of each compose service that are not on a named volume or a bind mount.
     pub volatile_dirs: BTreeMap<String, Vec<String>>,
     /// Where built-in brokers that run as local processes report what they lack.
@@ -77,6 +79,7 @@ impl ClusterInfo {
             host_proxy: None,
             pinned_ports: Vec::new(),
             services: BTreeMap::new(),
+            node_services: BTreeMap::new(),
             volatile_dirs: BTreeMap::new(),
             missing_features: MissingFeatureFiles::default(),
             remote: None,

@@ -30,7 +30,7 @@ mod system;
 mod tests;
 
 pub use cluster::{BoundWorkload, Cluster, Execution, OpenRequest, Opened};
-pub use compose::{parse_docker_inspect, serve_guard, serve_helper};
+pub use compose::{declares_racks, parse_docker_inspect, serve_guard, serve_helper};
 pub use effective::{Effective, random_seed};
 pub use existing::{GUARD_COMMAND, WATCH_OPTIONS, guard_heals, heal};
 pub use info::{ClusterInfo, INSTANCE_LOG_DIR};

@@ -32,7 +32,7 @@ mod run;
 pub mod say;
 mod scenario;
 pub mod secret;
-mod sites;
+pub mod sites;
 #[cfg(test)]
 mod tests;
 pub mod text;
@@ -44,5 +44,4 @@ pub use losses::{LOSS_REPORT, TO_FIRST_ACK, event_sequence, unmeasured_by_stream
 pub use meta::RunMeta;
 pub use render::Screen;
 pub use run::{FUSE_LATENCY_NOTE, ORDER_ANOMALIES, RunReport, WriteError};
-pub use sites::site_section;
 pub use timers::{ChangedTimers, RAW_CLIENT_TIMER, RAW_CONSUMER_TIMER, RAW_PRODUCER_TIMER};

@@ -22,6 +22,7 @@ use crate::measure::{ScenarioMeasures, fault_kinds};
 use crate::report_settings::{applies, settings};
 use crate::resolved::ClusterFacts;
 use crate::result::Finished;
+use crate::site_map::site_map;
 use crate::streamed::check_if_large;
 use plimsoll_spec::options::{Format, Key};
 
@@ -160,6 +161,7 @@ pub fn finished(
         client: ClientFacts::new(run),
         explanations: explain(report.verdict(), history, transcript.as_ref()),
         facts: ClusterFacts::new(run),
+        site_map: site_map(run, history),
         tests_application: applies(run, Key::Expect),
         tests_producer: applies(run, Key::Idempotent),
         settings: settings(run).into_iter().collect(),

@@ -29,6 +29,7 @@ mod resolved;
 mod result;
 mod schedule;
 pub mod simulated;
+mod site_map;
 mod situation;
 mod streamed;
 mod up;

@@ -11,6 +11,7 @@ use plimsoll_checkers::explanation::Explanation;
 use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_engine::exit::error_chain;
 use plimsoll_engine::usage::{Culprits, NotApplicable, Unsupported, UsageError};
+use plimsoll_report::sites::SiteMap;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -57,6 +58,8 @@ pub struct Finished {
     pub explanations: Vec<Explanation>,
     /// The settings that were in force.
     pub facts: ClusterFacts,
+    /// The nodes and replicas of each site, if the cluster has sites.
+    pub site_map: Option<SiteMap>,
     /// Whether the subject is the user's application.
     pub tests_application: bool,
     /// Whether the producer's options apply. The input of a consumer group is written without them.

@@ -31,6 +31,8 @@ pub const LINK_CUT: &str = "link-cut";
 pub const SITE_DESTROYED: &str = "site-destroyed";
 /// The incidents that need a link between sites.
 pub const BETWEEN_SITES: [&str; 2] = [LINK_CUT, SITE_DESTROYED];
+/// The incidents that hit a whole site.
+pub const SITE_INCIDENTS: [&str; 3] = [RACK_OUTAGE, LINK_CUT, SITE_DESTROYED];
 /// The incident that needs a compose cluster.
 pub const RECREATED_CONTAINERS: &str = "recreated-containers";
 

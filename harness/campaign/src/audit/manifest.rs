@@ -22,6 +22,9 @@ pub struct AuditManifest {
     /// The options that describe the setup.
     #[serde(rename = "options")]
     pub overrides: Overrides,
+    /// Whether only the audit's defaults give the cluster sites, so that its report is not about them.
+    #[serde(default)]
+    pub has_default_racks: bool,
     pub incidents: Vec<String>,
     /// Whether the user named the incidents, so that one that does not apply prevents a pass.
     pub are_required: bool,

@@ -39,7 +39,7 @@ use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_run::{read_reference, record_reference};
-use plimsoll_spec::options::{Format, Overrides, shell_quote};
+use plimsoll_spec::options::{Format, Key, Overrides, shell_quote};
 
 pub use self::catalog::{all_incident_names, incident_names};
 use self::execute::AuditPlan;
@@ -104,8 +104,10 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
     if given.expect == Delivery::AtMostOnce {
         thresholds.max_lost = u64::MAX;
     }
+    let site_option = options.overrides.first_of(&[Key::Sites, Key::SiteLatency]);
     let manifest = AuditManifest {
         header: Header::new(Shard::default()),
+        has_default_racks: overrides.contains(Key::Sites) && site_option.is_none(),
         incidents: catalog::select(&options.incidents, &options.skip, &overrides.options())?,
         are_required: !options.incidents.is_empty(),
         seed: given.seed.unwrap_or_else(random_seed),

@@ -39,6 +39,7 @@ pub fn publish(
     json["started_utc"] = json!(manifest.header.started_utc);
     json["system"] = json!(result.setup.as_ref().map(|it| &it.system));
     json["settings"] = json!(result.setup.as_ref().map(|it| &it.facts));
+    json["site_map"] = json!(result.setup.as_ref().map(|it| &it.site_map));
     json["notes"] = json!(manifest.notes);
     json["replay"] = json!(report.replay());
     let json = format!("{json:#}");

@@ -32,6 +32,7 @@ fn manifest(incidents: &[&str]) -> AuditManifest {
         header: Header::new(Default::default()),
         overrides: overrides("system=kafka"),
         incidents: incidents.iter().map(|it| (*it).to_owned()).collect(),
+        has_default_racks: false,
         are_required: false,
         seed: 1,
         trials: 1,
@@ -73,6 +74,7 @@ pub fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
             offsets_replication_factor: Some(1),
             ..ClusterFacts::default()
         },
+        site_map: None,
         tests_producer: false,
         settings: BTreeMap::new(),
         services: BTreeMap::new(),

@@ -7,6 +7,7 @@ use plimsoll_checkers::models::Unit;
 use plimsoll_checkers::pipeline::{MALFORMED_COUNT, MISSED_COUNT};
 use plimsoll_checkers::{Latency, SiteMeasures, StoredVerdict, Totals, Validity};
 use plimsoll_report::ORDER_ANOMALIES;
+use plimsoll_report::sites::SiteMap;
 use plimsoll_run::{ClusterFacts, Finished, Situation};
 use serde::{Deserialize, Serialize};
 
@@ -72,6 +73,9 @@ pub struct Measurements {
     /// The system's name and version.
     pub system: String,
     pub facts: ClusterFacts,
+    /// The nodes and replicas of each site, if the cluster has sites.
+    #[serde(default)]
+    pub site_map: Option<SiteMap>,
     /// Whether the producer's options apply to the workload.
     #[serde(default)]
     pub tests_producer: bool,
@@ -155,6 +159,7 @@ impl Measurements {
             incident_ms: steps.map_or(0, |it| it.incident_ms),
             system: run.system,
             facts: run.facts,
+            site_map: run.site_map,
             tests_producer: run.tests_producer,
             settings: run.settings,
             services: run.services,

@@ -17,6 +17,7 @@ mod inspect;
 mod instance;
 mod interrupt;
 mod project;
+mod racks;
 mod storage;
 
 use std::collections::BTreeMap;
@@ -52,6 +53,7 @@ use self::instance::ContainerInstance;
 pub use self::interrupt::Interrupt;
 pub use self::project::AppService;
 use self::project::DisposableProject;
+pub use self::racks::declares_racks;
 use self::storage::NodeDirs;
 use crate::proxy::rewrite::Endpoints;
 use crate::proxy::socket;
@@ -247,6 +249,14 @@ impl ComposeCluster {
             ))
         };
         self.topology.members().filter_map(prefix).collect()
+    }
+
+    /// Returns the service of each node, by node name.
+    pub fn node_services(&self) -> BTreeMap<String, String> {
+        let entry = |(spec, member): &(NodeSpec, Member)| {
+            (spec.name.clone(), member.container.service().to_owned())
+        };
+        self.topology.nodes.iter().map(entry).collect()
     }
 
     /// Returns the discovered topology as JSON, for the run directory.

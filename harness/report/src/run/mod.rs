@@ -27,7 +27,6 @@ use crate::events::RunEvents;
 use crate::losses::LossReport;
 use crate::meta::RunMeta;
 use crate::render::{self, Screen};
-use crate::sites::site_section;
 use crate::timers::ChangedTimers;
 use context::{Context, Medium};
 pub use log::ORDER_ANOMALIES;
@@ -254,7 +253,7 @@ impl<'h> RunReport<'h> {
         let position = sections.iter().position(|it| it.title == findings::TITLE);
         let position = position.unwrap_or(sections.len());
         let shared = [
-            site_section([&self.sites], context.max_rows(SITE_ROWS_MAX)),
+            crate::sites::section(&self.sites, context.max_rows(SITE_ROWS_MAX)),
             steps::section(context),
             storage::section(context),
             storage::clocks(context),

@@ -4,6 +4,7 @@ mod application;
 pub(super) mod headline;
 mod recipes;
 mod recommendations;
+mod sites;
 
 use std::path::Path;
 
@@ -12,7 +13,7 @@ use plimsoll_checkers::{Coverage, Validity};
 use plimsoll_report::document::{self, Block, Cell, Document, Fact, Item, Section, Table};
 use plimsoll_report::numbers::{count, outage_ms};
 use plimsoll_report::text::{capitalize, text_if};
-use plimsoll_report::{Screen, diagnosis, render, site_section};
+use plimsoll_report::{Screen, diagnosis, render};
 use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
 use plimsoll_spec::options::{Options, Setting, shell_quote};
@@ -133,18 +134,21 @@ impl Report<'_> {
             Block::Note(self.legend(medium)),
             Block::List(self.explanations()),
         ];
-        if self.result.findings.is_empty() {
-            document.summary = results;
-        } else {
+        let sites = self.sites(medium);
+        if !self.result.findings.is_empty() {
             document.stylesheet = diagnosis::STYLESHEET;
             document.sections = vec![
                 Section::new("Findings", self.findings(medium)),
                 Section::new("Results", results),
             ];
+        } else if !sites.is_empty() {
+            document.stylesheet = plimsoll_report::sites::STYLESHEET;
+            document.summary = sites;
+            document.sections = vec![Section::new("Results", results)];
+        } else {
+            document.summary = results;
         }
-        let sites = self.result.incidents.iter().map(|it| &it.summary.sites);
         document.sections.extend([
-            site_section(sites, usize::MAX),
             Section::new("Recommendations", self.recommendations(medium)),
             Section::new("Changes with a price", self.costly_changes(medium)),
             Section::new("For a new cluster", self.new_cluster()),

@@ -1,0 +1,87 @@
+//! The opening of the report on a cluster with sites: its layout, and what each site incident cost.
+
+use plimsoll_report::document::{Block, Cell, Table};
+use plimsoll_report::numbers::{NOT_MEASURED, after_ms, measured};
+use plimsoll_report::sites::{SiteMap, SiteRecovery};
+use plimsoll_report::text::{join, text_if};
+
+use super::{Medium, Report};
+use crate::audit::application::is_subject;
+use crate::audit::catalog::SITE_INCIDENTS;
+use crate::audit::gate::{Status, Summary};
+
+const COLUMNS: [&str; 5] = [
+    "site incident",
+    "result",
+    "records lost",
+    "seconds of data lost",
+    "writes resume",
+];
+const LEGEND: &str = "Seconds of data lost is the time in which the lost records were acknowledged. Writes have resumed once every partition accepts them. If they did not, the fault's duration is in parentheses.";
+const TRIALS_LEGEND: &str = "Records are summed over the trials, seconds are those of the worst trial, and writes those of the one that decided the result.";
+
+impl Medium {
+    /// Returns `map` as a drawing, or else as a table.
+    pub fn site_map(self, map: &SiteMap) -> Vec<Block> {
+        match self {
+            Self::Html => map.drawing(),
+            _ => map.listing(),
+        }
+    }
+
+    /// Joins the lines of a table cell. One in Markdown cannot have several.
+    pub fn cell_lines(self, lines: impl IntoIterator<Item = String>) -> String {
+        join(lines, if self == Self::Markdown { "; " } else { "\n" })
+    }
+}
+
+impl Report<'_> {
+    /// Returns no blocks unless the subject is a cluster whose sites the user chose.
+    pub(super) fn sites(&self, medium: Medium) -> Vec<Block> {
+        let setup = self.result.setup.as_ref();
+        let map = setup.and_then(|it| it.site_map.as_ref());
+        let is_chosen = !self.manifest.has_default_racks && !is_subject(self.options);
+        let Some(map) = map.filter(|_| is_chosen) else {
+            return Vec::new();
+        };
+        let mut incidents = Vec::from_iter(&self.result.incidents);
+        incidents.retain(|it| SITE_INCIDENTS.contains(&it.name.as_str()));
+        let mut table = Table::new(&COLUMNS).align_right(2..4);
+        for incident in &incidents {
+            table.push(cells(&incident.name, &incident.summary, medium));
+        }
+        let legend = [
+            LEGEND.to_owned(),
+            text_if(self.manifest.trials > 1, TRIALS_LEGEND),
+        ];
+        let legend = text_if(!incidents.is_empty(), join(legend, " "));
+        let mut blocks = medium.site_map(map);
+        blocks.extend([Block::Table(table), Block::Note(legend)]);
+        blocks
+    }
+}
+
+fn cells(name: &str, summary: &Summary, medium: Medium) -> Vec<Cell> {
+    let status = Cell::from(summary.status.label()).alert_if(summary.status == Status::Failed);
+    if summary.status == Status::NotApplicable {
+        return row![name, status];
+    }
+    let has_loss = summary.lost > Some(0);
+    let lost_time = match summary.lost_ms {
+        None => NOT_MEASURED.to_owned(),
+        Some(0) if !has_loss => "0 s".to_owned(),
+        Some(ms) => after_ms(ms),
+    };
+    let recoveries = SiteRecovery::all(&summary.sites);
+    let resumed = match recoveries.is_empty() {
+        true => NOT_MEASURED.to_owned(),
+        false => medium.cell_lines(recoveries.iter().map(SiteRecovery::describe)),
+    };
+    row![
+        name,
+        status,
+        Cell::from(measured(summary.lost)).alert_if(has_loss),
+        Cell::from(lost_time).alert_if(has_loss),
+        resumed,
+    ]
+}

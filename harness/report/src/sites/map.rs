@@ -1,0 +1,145 @@
+//! The sites, nodes and replicas that a run observed, and their form as text.
+
+use serde::{Deserialize, Serialize};
+
+use crate::document::{Block, Table};
+use crate::numbers::duration_ms;
+use crate::row;
+use crate::text::{and_list, join, text_if};
+
+/// More partitions would make a map unreadable, and repeat the pattern of the first ones.
+pub(super) const PARTITIONS_MAX: u16 = 12;
+
+/// Where the nodes and replicas of a run were before its first fault.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SiteMap {
+    /// The sites, including that of a backup cluster.
+    pub sites: Vec<MappedSite>,
+    /// The names of the nodes that have no site.
+    pub unplaced: Vec<String>,
+    /// The one-way delay that was added between any two sites, in milliseconds.
+    pub latency_ms: u64,
+    /// Present if one of the sites has a cluster of its own.
+    pub mirror: Option<MirrorLink>,
+}
+
+/// A mirror that copies records from the other sites to a backup cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MirrorLink {
+    /// The mirror's name, such as that of its compose service.
+    pub name: String,
+    /// The site whose nodes belong to the backup cluster.
+    pub backup_site: String,
+}
+
+/// A site and its nodes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MappedSite {
+    /// Its name.
+    pub name: String,
+    /// Its nodes.
+    pub nodes: Vec<MappedNode>,
+}
+
+/// A node and its replicas of the run's topic.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MappedNode {
+    /// Its name in reports, such as `n1`.
+    pub name: String,
+    /// Its compose service.
+    pub service: Option<String>,
+    /// What it does.
+    pub role: SiteRole,
+    /// The numbers of the partitions that it leads.
+    pub leads: Vec<u16>,
+    /// The numbers of the other partitions of which it has a replica.
+    pub follows: Vec<u16>,
+}
+
+/// What a node of a site does.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SiteRole {
+    /// It stores partitions.
+    Broker,
+    /// It is a dedicated controller.
+    Controller,
+    /// It is both a broker and a controller.
+    Combined,
+    /// It is a ZooKeeper server.
+    #[serde(rename = "zookeeper")]
+    ZooKeeper,
+    /// It belongs to a system that does not have Kafka's roles.
+    #[default]
+    Server,
+}
+
+impl SiteRole {
+    pub(super) fn label(self) -> &'static str {
+        match self {
+            Self::Broker => "broker",
+            Self::Controller => "controller",
+            Self::Combined => "broker and controller",
+            Self::ZooKeeper => "ZooKeeper",
+            Self::Server => "server",
+        }
+    }
+}
+
+impl SiteMap {
+    /// Returns a table with a row for each node, for the formats that have no drawing.
+    pub fn listing(&self) -> Vec<Block> {
+        let mut table = Table::new(&["site", "node", "role", "leads partitions", "follows"]);
+        table.key_columns = 2;
+        for site in &self.sites {
+            for node in &site.nodes {
+                let name = match &node.service {
+                    Some(service) => format!("{} ({service})", node.name),
+                    None => node.name.clone(),
+                };
+                let (leads, follows) = (numbers(&node.leads), numbers(&node.follows));
+                table.push(row![&site.name, name, node.role.label(), leads, follows]);
+            }
+        }
+        let latency = format!("Between sites: {}.", self.latency());
+        let latency = text_if(self.sites.len() > 1, latency);
+        let mirror = self.mirror.as_ref().map(|it| {
+            let (name, site) = (&it.name, &it.backup_site);
+            format!("{site} has a backup cluster, to which {name} copies the records.")
+        });
+        let note = join([latency, mirror.unwrap_or_default(), self.omissions()], " ");
+        vec![table.into(), Block::Note(note)]
+    }
+
+    pub(super) fn latency(&self) -> String {
+        match self.latency_ms {
+            0 => "no added latency".to_owned(),
+            ms => format!("{} one way", duration_ms(ms as f64)),
+        }
+    }
+
+    /// Returns the number of partitions, as far as a replica of the last one was observed.
+    pub(super) fn partition_count(&self) -> u16 {
+        let nodes = self.sites.iter().flat_map(|site| &site.nodes);
+        let partitions = nodes.flat_map(|node| node.leads.iter().chain(&node.follows));
+        partitions.max().map_or(0, |last| last.saturating_add(1))
+    }
+
+    /// Says what the map does not show.
+    pub(super) fn omissions(&self) -> String {
+        let count = self.partition_count();
+        let partitions =
+            format!("Only the first {PARTITIONS_MAX} of {count} partitions are shown.");
+        let unplaced = format!("In no site: {}.", and_list(&self.unplaced));
+        let sentences = [
+            text_if(count > PARTITIONS_MAX, partitions),
+            text_if(!self.unplaced.is_empty(), unplaced),
+        ];
+        join(sentences, " ")
+    }
+}
+
+fn numbers(partitions: &[u16]) -> String {
+    let shown = partitions.iter().filter(|it| **it < PARTITIONS_MAX);
+    join(shown.map(u16::to_string), ", ")
+}

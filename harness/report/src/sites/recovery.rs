@@ -1,0 +1,164 @@
+//! Says whether and when writes resumed during each fault on a whole site.
+
+use plimsoll_checkers::{SiteMeasures, SiteWrites};
+
+use crate::document::{Section, Table};
+use crate::numbers::{NOT_MEASURED, after_ms, share};
+use crate::row;
+use crate::text::and_list;
+
+/// The writes of some clients during one fault on a site.
+#[derive(Clone, Copy, Debug)]
+pub struct SiteRecovery<'a> {
+    site: &'a str,
+    fault: Fault<'a>,
+    writes: Option<SiteWrites>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Fault<'a> {
+    Down,
+    /// The clients are in these sites.
+    CutOff(&'a [String]),
+    Destroyed,
+}
+
+impl<'a> SiteRecovery<'a> {
+    /// Returns one for each site that was down or destroyed, and one for each side of a cut.
+    pub fn all(measures: &'a SiteMeasures) -> Vec<Self> {
+        let new = |site: &'a str, fault: Fault<'a>, writes: Option<SiteWrites>| Self {
+            site,
+            fault,
+            writes,
+        };
+        let mut all = Vec::new();
+        for it in &measures.down_sites {
+            all.push(new(&it.site, Fault::Down, it.writes));
+        }
+        for it in &measures.sides {
+            all.push(new(&it.cut_site, Fault::CutOff(&it.sites), it.writes));
+        }
+        for it in &measures.destroyed_sites {
+            all.push(new(&it.site, Fault::Destroyed, it.writes));
+        }
+        all
+    }
+
+    /// Says when writes resumed, as in "in west: not during the cut (21.0 s)".
+    pub fn describe(&self) -> String {
+        let case = self.side().unwrap_or_else(|| self.fault_name());
+        format!("{case}: {}", self.outcome())
+    }
+
+    /// Says the same for a narrow column, as in "in west: no".
+    pub fn abbreviate(&self) -> String {
+        let case = self.side().unwrap_or_else(|| format!("{} down", self.site));
+        let outcome = match self.writes.map(|it| (it.resumed_ms, it.acked)) {
+            None => NOT_MEASURED.to_owned(),
+            Some((Some(ms), _)) => after_ms(ms),
+            Some((None, 0)) => "no".to_owned(),
+            Some((None, _)) => "partly".to_owned(),
+        };
+        format!("{case}: {outcome}")
+    }
+
+    /// Returns a phrase such as "in west during the cut", if writes were seen not to resume.
+    pub fn outage(&self) -> Option<String> {
+        self.writes.filter(|it| it.resumed_ms.is_none())?;
+        Some(match self.fault {
+            Fault::Down => format!("while {} was down", self.site),
+            Fault::CutOff(_) => format!("{} during the cut", self.side()?),
+            Fault::Destroyed => format!("until {} was replaced", self.site),
+        })
+    }
+
+    fn side(&self) -> Option<String> {
+        match self.fault {
+            Fault::CutOff([only]) => Some(format!("in {only}")),
+            Fault::CutOff(_) => Some(format!("outside {}", self.site)),
+            Fault::Down | Fault::Destroyed => None,
+        }
+    }
+
+    fn fault_name(&self) -> String {
+        let state = match self.fault {
+            Fault::Down => "down",
+            Fault::CutOff(_) => "cut off",
+            Fault::Destroyed => "destroyed",
+        };
+        format!("{} {state}", self.site)
+    }
+
+    fn outcome(&self) -> String {
+        let Some(writes) = self.writes else {
+            return NOT_MEASURED.to_owned();
+        };
+        if let Some(ms) = writes.resumed_ms {
+            return format!("after {}", after_ms(ms));
+        }
+        let never = match self.fault {
+            _ if writes.acked > 0 => "not on every partition",
+            Fault::Down => "not while the site was down",
+            Fault::CutOff(_) => "not during the cut",
+            Fault::Destroyed => "not until replaced",
+        };
+        format!("{never} ({})", after_ms(writes.fault_ms))
+    }
+}
+
+/// Builds a run's section with at most `rows_max` rows. It is empty if no fault hit a site.
+pub(crate) fn section(measures: &SiteMeasures, rows_max: usize) -> Section {
+    let mut table =
+        Table::new(&["fault", "clients", "writes resume", "acknowledged"]).align_right(3..);
+    table.key_columns = 2;
+    for it in SiteRecovery::all(measures).iter().take(rows_max) {
+        let clients = match it.fault {
+            Fault::CutOff(sites) => format!("in {}", and_list(sites)),
+            Fault::Down | Fault::Destroyed => "all".to_owned(),
+        };
+        let acked = it.writes.map(|it| share(it.acked, it.attempted));
+        let acked = acked.as_deref().unwrap_or(NOT_MEASURED);
+        table.push(row![it.fault_name(), clients, it.outcome(), acked]);
+    }
+    Section::new("Writes during site faults", vec![table.into()])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn writes_that_were_not_measured_neither_resumed_nor_failed() {
+        let writes = |acked, resumed_ms| SiteWrites {
+            fault_ms: 20_000,
+            attempted: 9,
+            acked,
+            resumed_ms,
+        };
+        for (writes, long, short, is_outage) in [
+            (None, "not measured", "not measured", false),
+            (Some(writes(9, Some(9100))), "after 9.1 s", "9.1 s", false),
+            (
+                Some(writes(0, None)),
+                "not while the site was down (20.0 s)",
+                "no",
+                true,
+            ),
+            (
+                Some(writes(3, None)),
+                "not on every partition (20.0 s)",
+                "partly",
+                true,
+            ),
+        ] {
+            let recovery = SiteRecovery {
+                site: "west",
+                fault: Fault::Down,
+                writes,
+            };
+            assert_eq!(recovery.describe(), format!("west down: {long}"));
+            assert_eq!(recovery.abbreviate(), format!("west down: {short}"));
+            assert_eq!(recovery.outage().is_some(), is_outage);
+        }
+    }
+}
