@@ -118,6 +118,16 @@ fn compare_page() {
 
 #[test]
 #[ignore = "nightly: requires Chromium and the Python package playwright"]
+fn nightly_layouts_page() {
+    let sandbox = Sandbox::new();
+    let line = "compare --simulate --seed 2 --rate 100 --partitions 12 --site-latency 20ms --out layouts \
+        --sites east=n1+n2+c1+c2,west=n3+n4+c3 --sites a=n1,b=n2,c=n3,d=n4,e=n5 --incident site-destroyed";
+    assert_exit_code(&sandbox.run(line), 0);
+    assert_pages_pass(&sandbox.path().join("layouts"));
+}
+
+#[test]
+#[ignore = "nightly: requires Chromium and the Python package playwright"]
 fn nightly_cap_pages() {
     // Seed 2 gives the quorum row a two-digit number of conflicting keys.
     for options in ["--mode primary-async/local", "--rtt 1,50"] {

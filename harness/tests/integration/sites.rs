@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use crate::binary::{assert_exit_code, stdout_json};
+use crate::audit::audit;
+use crate::binary::{assert_exit_code, stderr, stdout_json};
 use crate::prerequisites::require_java;
 use crate::sandbox::Sandbox;
 
@@ -59,8 +60,81 @@ fn a_comparison_takes_each_list_of_sites_as_one_value() {
     let result = stdout_json(&output);
     let cells = result["cells"].as_array().unwrap().iter();
     let labels = Vec::from_iter(cells.map(|it| it["label"].as_str().unwrap()));
-    let expected = [WITH_TIEBREAKER, THREE_SITES].map(|it| format!("sites={it}"));
-    assert_eq!(labels, expected);
+    assert_eq!(labels, ["east + west + third", "east + west + north"]);
+}
+
+fn read(sandbox: &Sandbox, file: &str) -> String {
+    std::fs::read_to_string(sandbox.path().join(file)).unwrap()
+}
+
+#[track_caller]
+fn assert_contains(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "missing {part:?} in:\n{text}");
+    }
+}
+
+#[test]
+fn an_audit_leads_with_the_sites_and_what_their_incidents_cost() {
+    let sandbox = Sandbox::new();
+    let options = format!(
+        "--simulate --seed 2 --rate 100 --no-reruns --site-latency 20ms --sites {TWO_SITES} \
+         --incident rack-outage,link-cut,site-destroyed --out audit"
+    );
+    let map = audit(&sandbox, &options, 1)["site_map"].clone();
+    let west = &map["sites"][1];
+    assert_eq!(west["name"], "west");
+    assert_eq!(west["nodes"][2]["role"], "controller");
+    let page = read(&sandbox, "audit/audit.html");
+    assert_eq!(page.matches("leader of partition").count(), 4, "{map:#}");
+    assert_eq!(page.matches("follower of partition").count(), 12, "{map:#}");
+    assert!(page.find("<figure").unwrap() < page.find("<table").unwrap());
+    assert_contains(
+        &read(&sandbox, "audit/audit.md"),
+        &[
+            "| west | n3 | broker |",
+            "20 ms one way",
+            "east down: not while the site was down",
+            "west down: after",
+            "in east: after",
+            "in west: not during the cut",
+            "west destroyed: after",
+        ],
+    );
+}
+
+#[test]
+fn an_audit_does_not_draw_the_racks_that_it_adds_by_default() {
+    for (sites, is_drawn) in [("", false), ("--sites 3", true)] {
+        let sandbox = Sandbox::new();
+        let options = "--simulate --seed 1 --rate 20 --incident rack-outage --out audit";
+        audit(&sandbox, &format!("{options} {sites}"), 0);
+        let page = read(&sandbox, "audit/audit.html");
+        assert_eq!(page.contains("<figure"), is_drawn);
+    }
+}
+
+#[test]
+fn a_comparison_sets_layouts_side_by_side() {
+    let sandbox = Sandbox::new();
+    let mut command = sandbox.command(&format!(
+        "compare --simulate --seed 2 --rate 100 --site-latency 20ms --sites {TWO_SITES} \
+         --sites {THREE_SITES} --out layouts"
+    ));
+    let output = command.env("COLUMNS", "100").output().unwrap();
+    assert_exit_code(&output, 0);
+    assert_contains(
+        &stderr(&output),
+        &[
+            "1 of 2 layouts lost records, and 2 left clients unable to write",
+            "replication factor 4",
+            "replication factor 3",
+            "east down: no",
+            "in west: no",
+        ],
+    );
+    let page = read(&sandbox, "layouts/compare.html");
+    assert_eq!(page.matches("<figure").count(), 2);
 }
 
 #[test]

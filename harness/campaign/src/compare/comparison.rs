@@ -2,16 +2,17 @@
 
 use std::fmt;
 
-use plimsoll_clusters::{capabilities, resolve};
+use plimsoll_clusters::{capabilities, declares_racks, resolve};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::numbers::counted;
-use plimsoll_report::text::{and_list, join};
+use plimsoll_report::text::and_list;
 use plimsoll_spec::RunSpec;
-use plimsoll_spec::options::{Acks, Key, Options, Overrides, Setting};
+use plimsoll_spec::options::{Acks, Key, Matrix, Options, Overrides, Setting};
 
+use super::labels;
 use super::manifest::CompareManifest;
 use crate::audit::catalog::{
-    self, FORCED_ELECTION, LAGGING_FOLLOWERS, POWER_OUTAGE, RACK_OUTAGE, REFERENCE,
+    self, FORCED_ELECTION, LAGGING_FOLLOWERS, POWER_OUTAGE, REFERENCE, SITE_INCIDENTS,
 };
 use crate::audit::{FAULT_OPTIONS, subject};
 use crate::engine::default_jobs;
@@ -30,7 +31,7 @@ const PLAIN: [(Acks, Option<u16>); 5] = [
 /// A failover with and without an old leader that keeps running. Nearly every setting bears on these.
 const ALWAYS: [&str; 2] = [REFERENCE, "isolated-leader"];
 /// The further incidents that a setting bears on.
-const RELEVANT: [(Key, &[&str]); 10] = [
+const RELEVANT: [(Key, &[&str]); 9] = [
     (Key::Acks, &[FORCED_ELECTION]),
     (Key::MinInsync, &[FORCED_ELECTION]),
     (Key::ReplicationFactor, &[FORCED_ELECTION]),
@@ -40,7 +41,6 @@ const RELEVANT: [(Key, &[&str]); 10] = [
     (Key::Flush, &[LAGGING_FOLLOWERS, POWER_OUTAGE]),
     (Key::BrokerSessionTimeout, &["long-pause"]),
     (Key::Controllers, &[catalog::CONTROLLER_LOSS]),
-    (Key::Sites, &[RACK_OUTAGE]),
 ];
 
 /// One combination of settings.
@@ -64,6 +64,8 @@ pub struct Comparison {
     pub seeds: Vec<u64>,
     /// The option that chooses the faults.
     fault_option: Option<Key>,
+    /// The varied options, if they include one that chooses a layout of sites.
+    layout_axes: Vec<Key>,
 }
 
 impl Configuration {
@@ -77,7 +79,7 @@ impl Configuration {
         } else {
             resolve(&setup)?
         };
-        let label = match join(varied.iter().map(Setting::to_string), " ") {
+        let label = match labels::full(varied) {
             label if label.is_empty() => format!("workload={}", spec.options().workload),
             label => label,
         };
@@ -124,10 +126,14 @@ impl Comparison {
                 .filter(|it| manifest.header.shard.contains_seed(*it))
                 .collect(),
             fault_option,
+            layout_axes: match varies_layout(manifest) {
+                true => manifest.matrix.axes(),
+                false => Vec::new(),
+            },
         };
         if has_incidents {
             let names = match manifest.incidents.is_empty() {
-                true => &comparison.relevant_incidents(),
+                true => &comparison.relevant_incidents(&manifest.matrix),
                 false => &manifest.incidents,
             };
             comparison.incidents = catalog::select(names, &[], &Options::default())?
@@ -138,10 +144,35 @@ impl Comparison {
         Ok(comparison)
     }
 
-    fn relevant_incidents(&self) -> Vec<String> {
-        let varied = RELEVANT.iter().filter(|(key, _)| self.varies(*key));
-        let names = varied.flat_map(|(_, names)| *names).chain(&ALWAYS);
+    fn relevant_incidents(&self, matrix: &Matrix) -> Vec<String> {
+        // The controllers and replicas that a layout implies are tested by the incidents of its sites.
+        let is_chosen = |key: Key| {
+            let axes = self.layout_axes.iter().filter(|it| **it != Key::Sites);
+            let mut settings = axes.flat_map(|it| matrix.values(*it));
+            !self.compares_layouts() || settings.any(|it| it.sets(key))
+        };
+        let always: &[&str] = match self.compares_layouts() {
+            true => &SITE_INCIDENTS,
+            false => &ALWAYS,
+        };
+        let varied = RELEVANT
+            .iter()
+            .filter(|(key, _)| self.varies(*key) && is_chosen(*key));
+        let names = varied.flat_map(|(_, names)| *names).chain(always);
         names.map(|name| (*name).to_owned()).collect()
+    }
+
+    /// Returns whether the configurations are layouts of sites that meet incidents.
+    pub fn compares_layouts(&self) -> bool {
+        self.has_incidents() && !self.layout_axes.is_empty()
+    }
+
+    /// Returns what a report calls one configuration.
+    pub fn row_noun(&self) -> &'static str {
+        match self.layout_axes.len() {
+            1 => "layout",
+            _ => "configuration",
+        }
     }
 
     /// Returns whether the configurations differ in an option.
@@ -176,7 +207,7 @@ impl Comparison {
 
 impl fmt::Display for Comparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let count = counted(self.configurations.len() as u64, "configuration");
+        let count = counted(self.configurations.len() as u64, self.row_noun());
         let incidents = and_list(&Vec::from_iter(self.incidents.iter().flatten()));
         match self.fault_option {
             None => write!(f, "{count} under {incidents}"),
@@ -184,6 +215,19 @@ impl fmt::Display for Comparison {
             Some(key) => write!(f, "{count} under random faults, because {key} is set"),
         }
     }
+}
+
+/// Returns whether `matrix` has several systems, each of which is a compose file with racks.
+pub fn varies_compose_sites(matrix: &Matrix) -> bool {
+    let has_racks = |setting: &Setting| match setting {
+        Setting::System(system) => system.compose_file().is_some_and(declares_racks),
+        _ => false,
+    };
+    matrix.axes().contains(&Key::System) && matrix.values(Key::System).all(has_racks)
+}
+
+fn varies_layout(manifest: &CompareManifest) -> bool {
+    manifest.varies_compose_sites || manifest.matrix.axes().contains(&Key::Sites)
 }
 
 /// Returns the configurations of [`PLAIN`] that the system and the `given` options allow.
@@ -218,13 +262,17 @@ fn combinations(
             ))
         })?;
     let axes = manifest.matrix.axes();
-    let configuration = |given: Overrides| {
-        let varied = axes
+    let configuration = |given: Overrides| -> anyhow::Result<Configuration> {
+        let varied: Overrides = axes
             .iter()
             .filter_map(|axis| given.get(*axis))
             .cloned()
             .collect();
-        Configuration::new(given, &varied, has_incidents)
+        let mut configuration = Configuration::new(given, &varied, has_incidents)?;
+        if varies_layout(manifest) {
+            configuration.label = labels::of_layout(&varied, &manifest.matrix);
+        }
+        Ok(configuration)
     };
     all.into_iter().map(configuration).collect()
 }

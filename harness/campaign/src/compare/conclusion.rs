@@ -12,6 +12,7 @@ use crate::audit::gate::{FailureKind, Status};
 
 /// With more configurations, the matrix is easier to read than a sentence for each.
 const SENTENCES_MAX: usize = 6;
+const INCONCLUSIVE: &str = "The comparison is inconclusive";
 const NO_IN_SYNC_REPLICA: &str = "no in-sync replica is left to replace a leader";
 /// The situation that decides whether a setting prevents loss, and a clause that describes it.
 const REQUIRED: [(Key, Situation, &str); 5] = [
@@ -58,7 +59,7 @@ impl ComparisonResult<'_> {
     fn main_result(&self) -> String {
         let rows_with =
             |has: fn(&Cell) -> bool| self.rows.iter().filter(|row| row.iter().any(has)).count();
-        let all = counted(self.rows.len() as u64, "configuration");
+        let all = counted(self.rows.len() as u64, self.comparison.row_noun());
         let (invalid, lossy) = (
             rows_with(|it| it.invalid > 0),
             rows_with(|it| it.runs_with_loss > 0),
@@ -72,10 +73,11 @@ impl ComparisonResult<'_> {
         let incidents = counted(self.rows.first().map_or(0, Vec::len) as u64, "incident");
         match &survivors[..] {
             _ if invalid > 0 => format!("{invalid} of {all} violated a guarantee"),
-            _ if is_inconclusive => "The comparison is inconclusive".to_owned(),
+            _ if is_inconclusive => INCONCLUSIVE.to_owned(),
             _ if !unexercised.is_empty() => {
                 format!("The runs did not exercise {}", and_list(&unexercised))
             }
+            _ if self.comparison.compares_layouts() => self.layout_result(lossy, &all),
             _ if !is_decided => format!("{lossy} of {all} lost records"),
             [only] if self.rows.len() > 1 => {
                 format!("Only {only} survived the {incidents} tested")
@@ -85,6 +87,19 @@ impl ComparisonResult<'_> {
                 survivors.len()
             ),
         }
+    }
+
+    /// A layout can survive an incident by refusing writes, so its survival would say too little.
+    fn layout_result(&self, lossy: usize, all: &str) -> String {
+        if self.rows.iter().any(|row| !row.iter().any(Cell::applies)) {
+            return INCONCLUSIVE.to_owned();
+        }
+        let is_unavailable =
+            |it: &Cell| it.summary.has(FailureKind::WritesStopped) || !it.site_outages().is_empty();
+        let rows = self.rows.iter();
+        let unavailable = rows.filter(|row| row.iter().any(is_unavailable)).count();
+        let outages = format!(", and {unavailable} left clients unable to write");
+        format!("{lossy} of {all} lost records") + &text_if(unavailable > 0, outages)
     }
 
     /// Returns a few sentences about what each configuration lost and how long it was down.
@@ -148,10 +163,12 @@ fn describe(row: &[Cell]) -> Option<String> {
         .iter()
         .filter_map(|it| it.summary.producer_downtime_ms)
         .max();
+    let outages = Vec::from_iter(row.iter().flat_map(Cell::site_outages));
     let downtime = match (
         during(row, |it| it.summary.has(FailureKind::WritesStopped)),
         longest_ms,
     ) {
+        _ if !outages.is_empty() => format!("writes failed {}", and_list(&outages)),
         (Some(incidents), _) => format!("writes stopped until the fault was healed{incidents}"),
         (_, Some(0)) => "writes were never down".to_owned(),
         (_, Some(ms)) => format!("writes were down for up to {}", duration_ms(ms as f64)),

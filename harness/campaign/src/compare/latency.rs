@@ -50,7 +50,8 @@ fn column(cells: &[&Cell], get: fn(&Latency) -> Option<f64>) -> Vec<String> {
     texts
 }
 
-fn describe(range: Range) -> String {
+/// Formats a range, or its only value.
+pub fn describe(range: Range) -> String {
     match range.map(duration_ms) {
         [low, high] if low == high => low,
         [low, high] => format!("{low} to {high}"),

@@ -7,7 +7,9 @@ mod comparison;
 mod conclusion;
 mod index;
 mod intervals;
+mod labels;
 mod latency;
+mod layouts;
 mod manifest;
 mod merge;
 mod output;
@@ -25,7 +27,7 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Matrix, shell_quote};
 
-use self::comparison::Comparison;
+use self::comparison::{Comparison, varies_compose_sites};
 pub(crate) use self::index::index_entry;
 use self::manifest::CompareDir;
 pub(crate) use self::manifest::CompareManifest;
@@ -105,6 +107,7 @@ fn open(options: &CompareOptions) -> anyhow::Result<(Comparison, CompareDir)> {
     let manifest = CompareManifest {
         header: Header::new(options.shard),
         matrix: options.matrix.clone().without(&[Key::Out]),
+        varies_compose_sites: varies_compose_sites(&options.matrix),
         incidents: options.incidents.clone(),
         runs: options.runs,
     };

@@ -8,7 +8,7 @@ use plimsoll_clusters::capabilities;
 use plimsoll_report::document::{self, Block, Document, Fact, Headline, Item, Section, Table};
 use plimsoll_report::numbers::{NOT_MEASURED, counted, duration_ms, measured};
 use plimsoll_report::text::{join, text_if};
-use plimsoll_report::{ChangedTimers, FUSE_LATENCY_NOTE};
+use plimsoll_report::{ChangedTimers, FUSE_LATENCY_NOTE, sites};
 use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
 
@@ -16,7 +16,7 @@ use super::intervals::Interval;
 use super::latency;
 use super::result::{Cell, ComparisonResult};
 use crate::audit::catalog::{self, REFERENCE};
-use crate::audit::gate::{FailureKind, Status};
+use crate::audit::gate::FailureKind;
 use crate::audit::report::{Medium, SETTINGS, summary_table};
 
 const KEY_COLUMN: &str = "configuration";
@@ -38,18 +38,26 @@ impl ComparisonResult<'_> {
             ),
             ..Headline::default()
         });
-        document.summary = vec![
-            Block::List(self.tradeoffs().into_iter().map(Item::from).collect()),
-            self.matrix().into(),
-            Block::Note(self.legend()),
+        let tradeoffs = self.tradeoffs().into_iter().map(Item::from);
+        document.summary = vec![Block::List(tradeoffs.collect())];
+        let has_layouts = self.comparison.compares_layouts();
+        document.summary.extend(match has_layouts {
+            true => self.layout_matrix(medium),
+            false => vec![self.matrix().into(), Block::Note(self.legend())],
+        });
+        document.summary.extend([
             ChangedTimers::union(self.runs.iter().map(|it| &it.facts.changed_timers)).note(),
             Block::List(self.problems()),
             Block::Settings(self.shared_settings()),
-        ];
+        ]);
         let is_file = matches!(medium, Medium::Markdown | Medium::Html);
         if is_file || !self.comparison.has_incidents() {
             let columns = 0..self.comparison.incidents.len();
             document.sections = columns.map(|it| self.section(it, medium)).collect();
+        }
+        if is_file && has_layouts {
+            document.stylesheet = sites::STYLESHEET;
+            document.sections.insert(0, self.layout_maps(medium));
         }
         if is_file {
             let repeat = Block::Command("Repeat".to_owned(), self.manifest.replay_command());
@@ -64,14 +72,7 @@ impl ComparisonResult<'_> {
         let mut table = Table::new(&Vec::from_iter([KEY_COLUMN].into_iter().chain(names)));
         for (configuration, cells) in self.comparison.configurations.iter().zip(&self.rows) {
             let mut row = row![&configuration.label];
-            row.extend(cells.iter().map(|cell| {
-                let text = document::Cell::from(cell.to_string())
-                    .alert_if(cell.summary.status == Status::Failed);
-                match &cell.summary.evidence {
-                    Some(path) => text.link(format!("./{path}")),
-                    None => text,
-                }
-            }));
+            row.extend(cells.iter().map(|it| it.linked(it.to_string())));
             table.push(row);
         }
         table
@@ -184,8 +185,8 @@ impl ComparisonResult<'_> {
         if cells.iter().any(|it| it.summary.trials > 1) {
             blocks.extend(averages(&cells));
         }
-        // The other incidents start too soon to measure a healthy cluster.
-        if incident.is_none_or(|it| it == REFERENCE) {
+        // The other incidents start too soon to measure a healthy cluster. Layouts have their own column.
+        if incident.is_none_or(|it| it == REFERENCE) && !self.comparison.compares_layouts() {
             blocks.extend(self.latencies(&cells));
         }
         blocks.push(metrics(&cells).into());

@@ -8,7 +8,9 @@ use std::fmt;
 
 use plimsoll_checkers::{Conclusion, Coverage, Latency, Validity};
 use plimsoll_engine::exit::Exit;
+use plimsoll_report::document;
 use plimsoll_report::numbers::{count, duration_ms, sum_measured};
+use plimsoll_report::sites::SiteRecovery;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_run::Situation;
 use serde::{Deserialize, Serialize};
@@ -45,6 +47,9 @@ pub struct Cell {
     /// The latency of each run that measured it.
     #[serde(skip)]
     pub latencies: Vec<Latency>,
+    /// The first run that has a verdict, which describes the setup.
+    #[serde(skip)]
+    pub first_run: Option<Measurements>,
 }
 
 /// The cells of a comparison.
@@ -101,6 +106,7 @@ impl Cell {
             metrics: mean_metrics(&runs),
             run_dirs: records.iter().filter_map(|it| it.run_dir.clone()).collect(),
             latencies: latencies.filter(|it| it.p50.is_some()).collect(),
+            first_run: runs.first().copied().cloned(),
         }
     }
 
@@ -111,6 +117,38 @@ impl Cell {
     /// Returns whether the cell applies, and has no run or one without a definite verdict.
     pub fn is_inconclusive(&self) -> bool {
         self.applies() && (self.summary.trials == 0 || self.unknown + self.failed_runs > 0)
+    }
+
+    /// Returns a phrase for each fault on a site during which writes did not resume.
+    pub fn site_outages(&self) -> Vec<String> {
+        let recoveries = SiteRecovery::all(&self.summary.sites);
+        recoveries.iter().filter_map(SiteRecovery::outage).collect()
+    }
+
+    /// Returns what is notable besides the loss and the downtime. Each remark may be empty.
+    pub fn remarks(&self) -> [String; 5] {
+        let extra = |number: Option<u64>, what: &str| {
+            number
+                .filter(|it| *it > 0)
+                .map(|it| format!("{} {what}", count(it)))
+                .unwrap_or_default()
+        };
+        [
+            extra(self.summary.duplicated, "duplicated"),
+            extra(self.summary.reordered, "reordered"),
+            extra(self.unverified, "unverified"),
+            text_if(self.invalid > 0, "VIOLATION"),
+            text_if(self.is_inconclusive(), "inconclusive"),
+        ]
+    }
+
+    /// Returns a table cell with `text`, which links to the report of the decisive run.
+    pub fn linked(&self, text: String) -> document::Cell {
+        let cell = document::Cell::from(text).alert_if(self.summary.status == Status::Failed);
+        match &self.summary.evidence {
+            Some(path) => cell.link(format!("./{path}")),
+            None => cell,
+        }
     }
 }
 
@@ -131,21 +169,7 @@ impl fmt::Display for Cell {
             Some(ms) => duration_ms(ms as f64) + " down",
             None => String::new(),
         };
-        let extra = |number: Option<u64>, what: &str| {
-            number
-                .filter(|it| *it > 0)
-                .map(|it| format!("{} {what}", count(it)))
-                .unwrap_or_default()
-        };
-        let parts = [
-            loss,
-            downtime,
-            extra(summary.duplicated, "duplicated"),
-            extra(summary.reordered, "reordered"),
-            extra(self.unverified, "unverified"),
-            text_if(self.invalid > 0, "VIOLATION"),
-            text_if(self.is_inconclusive(), "inconclusive"),
-        ];
+        let parts = [loss, downtime].into_iter().chain(self.remarks());
         f.write_str(&join(parts, ", "))
     }
 }

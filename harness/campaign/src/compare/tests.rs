@@ -1,11 +1,12 @@
 //! Comparisons whose runs are made up instead of executed.
 
-use plimsoll_checkers::Validity;
+use plimsoll_checkers::{DestroyedSite, DownSite, SideAvailability, SiteWrites, Validity};
 use plimsoll_engine::exit::Exit;
-use plimsoll_report::render;
+use plimsoll_report::document::Document;
+use plimsoll_report::{Screen, render};
 use plimsoll_run::{Situation, can_share_cluster};
 
-use super::comparison::Comparison;
+use super::comparison::{Comparison, varies_compose_sites};
 use super::manifest::{CompareManifest, RunRecord, Trial};
 use super::plan::ComparePlan;
 use super::result::{Cell, ComparisonResult};
@@ -15,6 +16,9 @@ use crate::audit::tests::run;
 use crate::audit::trial::Outcome;
 use crate::engine::Header;
 
+const STRETCH: &str = "sites=east=n1+n2+c1+c2,west=n3+n4+c3";
+const THREE_SITES: &str = "sites=east=n1,west=n2,north=n3";
+
 fn manifest(line: &str) -> CompareManifest {
     CompareManifest {
         header: Header::new(Default::default()),
@@ -22,6 +26,7 @@ fn manifest(line: &str) -> CompareManifest {
             .split_whitespace()
             .map(|it| it.parse().unwrap())
             .collect(),
+        varies_compose_sites: false,
         incidents: Vec::new(),
         runs: None,
     }
@@ -57,14 +62,20 @@ fn compare_manifest(
     manifest: CompareManifest,
     outcome: impl Fn(&Trial) -> Outcome,
 ) -> (Exit, String) {
+    let (exit, document) = report(manifest, Medium::Markdown, outcome);
+    (exit, render::markdown(&document))
+}
+
+fn report(
+    manifest: CompareManifest,
+    medium: Medium,
+    outcome: impl Fn(&Trial) -> Outcome,
+) -> (Exit, Document) {
     let comparison = Comparison::new(&manifest).unwrap();
     let ended = |trial: Trial| record(trial.clone(), outcome(&trial));
     let records = Vec::from_iter(plan(&comparison).missing(&[]).into_iter().map(ended));
     let result = ComparisonResult::new(&comparison, &manifest, &records, Vec::new(), false);
-    (
-        result.exit,
-        render::markdown(&result.document(Medium::Markdown)),
-    )
+    (result.exit, result.document(medium))
 }
 
 #[test]
@@ -269,6 +280,125 @@ fn runs_without_a_definite_verdict_support_no_conclusion() {
         assert_eq!(exit, expected);
         assert!(
             !text.contains("Only") && !text.contains("retries=1 lost nothing"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn layouts_have_short_labels_their_own_replication_and_the_site_incidents() {
+    let layouts = comparison(&format!("{STRETCH} {THREE_SITES}"));
+    let rows = layouts.configurations.iter();
+    let rows = rows.map(|it| (it.label.as_str(), it.spec.options().replication_factor));
+    assert_eq!(
+        Vec::from_iter(rows),
+        [("east + west", 4), ("east + west + north", 3)]
+    );
+    assert_eq!(
+        layouts.to_string(),
+        "2 layouts under rack-outage, link-cut and site-destroyed"
+    );
+    let alike = comparison(&format!("{STRETCH} sites=east=n1+n2,west=n3 {THREE_SITES}"));
+    assert_eq!(alike.configurations[0].label, STRETCH);
+    assert_eq!(alike.configurations[2].label, "east + west + north");
+    let crossed = comparison(&format!("{STRETCH} {THREE_SITES} acks=1 acks=all"));
+    assert_eq!(crossed.configurations[0].label, "east + west, acks=1");
+    assert!(crossed.to_string().contains("forced-election"), "{crossed}");
+}
+
+#[test]
+fn compose_files_are_layouts_only_if_all_have_racks() {
+    let dir = tempfile::tempdir().unwrap();
+    let system = |name: &str, text: &str| {
+        let file = dir.path().join(name);
+        std::fs::write(&file, text).unwrap();
+        format!("system=compose:{} ", file.display())
+    };
+    let first = system("a.yml", "KAFKA_BROKER_RACK: east");
+    let without = manifest(&(system("b.yml", "") + &first));
+    assert!(!varies_compose_sites(&without.matrix));
+    let mut with = manifest(&(system("c.yml", "plimsoll.rack: west") + &first));
+    with.varies_compose_sites = varies_compose_sites(&with.matrix);
+    let layouts = Comparison::new(&with).unwrap();
+    assert!(layouts.compares_layouts());
+    assert_eq!(layouts.configurations[0].label, "c.yml");
+}
+
+/// The first layout loses records, and no writes resume in its site `west`. The second has no rack outage.
+fn site_outcome(trial: &Trial) -> Outcome {
+    let is_first = trial.configuration == 0;
+    let incident = trial.incident.as_deref().unwrap();
+    if incident == "rack-outage" && !is_first {
+        return Outcome::NotApplicable("it has a mirror".to_owned());
+    }
+    let writes = |resumes: bool| SiteWrites {
+        fault_ms: 20_000,
+        attempted: 9,
+        acked: resumes.into(),
+        resumed_ms: resumes.then_some(12_100),
+    };
+    let side = |site: &str, resumes| SideAvailability {
+        cut_site: "west".to_owned(),
+        sites: vec![site.to_owned()],
+        writes: Some(writes(resumes)),
+    };
+    run(|it| {
+        it.totals.latency_ms.p50 = Some(if is_first { 41.0 } else { 1.5 });
+        it.settings = [("min.insync.replicas".to_owned(), "2".to_owned())].into();
+        let (site, writes) = ("west".to_owned(), Some(writes(true)));
+        let sites = &mut it.detail.sites;
+        match incident {
+            "rack-outage" => sites.down_sites = vec![DownSite { site, writes }],
+            "link-cut" => sites.sides = vec![side("west", !is_first), side("east", true)],
+            _ => sites.destroyed_sites = vec![DestroyedSite { site, writes }],
+        }
+        if incident == "site-destroyed" && is_first {
+            (it.totals.lost_acked, it.totals.lost_ms) = (Some(95), Some(3100));
+        }
+    })
+}
+
+#[test]
+fn one_table_has_the_latency_loss_and_outages_of_each_layout() {
+    let manifest = manifest(&format!("{STRETCH} {THREE_SITES}"));
+    let (exit, document) = report(manifest, Medium::Terminal, site_outcome);
+    assert_eq!(exit, Exit::Valid);
+    assert_eq!(
+        document.headline.text,
+        "1 of 2 layouts lost records, and 1 left clients unable to write."
+    );
+    let text = render::terminal(&document, Screen::PLAIN);
+    for part in [
+        "41 ms",
+        "1.5 ms",
+        "of one run",
+        "min.insync.replicas 2",
+        "95 lost (3.1 s)",
+        "in west: no",
+        "in east: 12.1 s",
+        "west down: 12.1 s",
+        "not applicable",
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+    assert_eq!(text.matches('╭').count(), 1, "{text}");
+}
+
+#[test]
+fn a_layout_that_was_not_tested_supports_no_headline() {
+    for outcome in [
+        Outcome::NotApplicable("no racks".to_owned()),
+        run(|it| (it.valid, it.totals.lost_acked) = (Validity::Unknown, None)),
+    ] {
+        let line = format!("{STRETCH} {THREE_SITES}");
+        let (exit, text) = compare(&line, |trial| match trial.configuration {
+            0 => site_outcome(trial),
+            _ => outcome.clone(),
+        });
+        assert_eq!(exit, Exit::Unknown);
+        assert!(text.contains("The comparison is inconclusive"), "{text}");
+        assert!(
+            text.contains("writes failed in west during the cut"),
             "{text}"
         );
     }

@@ -1,0 +1,132 @@
+//! Sets layouts of sites side by side: what a write costs in each, and what each incident does to it.
+
+use plimsoll_report::document::{self, Block, Fact, Item, Section, Table};
+use plimsoll_report::numbers::{NOT_MEASURED, after_ms, count};
+use plimsoll_report::sites::SiteRecovery;
+use plimsoll_report::text::{join, text_if};
+use plimsoll_run::setting_label;
+use plimsoll_spec::options::Key;
+
+use super::latency;
+use super::result::{Cell, ComparisonResult};
+use crate::audit::catalog::{LINK_CUT, RACK_OUTAGE, SITE_DESTROYED};
+use crate::audit::cost::range;
+use crate::audit::report::Medium;
+
+/// What each incident does, for a reader who has not seen an audit.
+const MEANINGS: [(&str, &str); 3] = [
+    (RACK_OUTAGE, "a site goes down, and returns with its data."),
+    (LINK_CUT, "a site is cut off, with clients on both sides."),
+    (
+        SITE_DESTROYED,
+        "a site is lost with its data. In a cluster that spans sites, its replication stalls first.",
+    ),
+];
+/// The settings that decide how many sites have a record when it is acknowledged.
+const REPLICATION: [Key; 2] = [Key::ReplicationFactor, Key::MinInsync];
+
+impl ComparisonResult<'_> {
+    /// Returns the table with a row for each layout, and its legend.
+    pub(super) fn layout_matrix(&self, medium: Medium) -> Vec<Block> {
+        let incidents = Vec::from_iter(self.comparison.incidents.iter().flatten());
+        // The line break leaves a terminal's width to the incidents.
+        let mut columns = vec![self.comparison.row_noun(), "write\nlatency"];
+        columns.extend(incidents.iter().map(|it| it.as_str()));
+        let mut table = Table::new(&columns).align_right(1..2);
+        let is_terminal = matches!(medium, Medium::Terminal | Medium::NarrowTerminal);
+        for (index, cells) in self.rows.iter().enumerate() {
+            // A terminal has no rules between rows.
+            if is_terminal && index > 0 {
+                table.push(Vec::new());
+            }
+            let mut row = row![medium.cell_lines(heading(cells)), write_latency(cells)];
+            row.extend(cells.iter().map(|it| outcome(it, medium)));
+            table.push(row);
+        }
+        let meanings = MEANINGS
+            .into_iter()
+            .filter(|(name, _)| incidents.iter().any(|it| it == name))
+            .map(|(name, meaning)| Fact::new(name, meaning));
+        vec![
+            table.into(),
+            Block::Facts(meanings.collect()),
+            Block::Note(self.layout_legend()),
+        ]
+    }
+
+    fn layout_legend(&self) -> String {
+        let runs = self.cells().map(|it| it.summary.trials).max().unwrap_or(0);
+        let latency = match runs {
+            0 | 1 => "Write latency is the median of one run, before its first fault.",
+            _ => "Write latency is the median before the first fault, as a range over runs.",
+        };
+        let sentences = [
+            latency.to_owned(),
+            "A time in parentheses is how many seconds of data were lost.".to_owned(),
+            "Writes resume after the time shown. \"No\" means not while the fault lasted, and \"partly\" on only some partitions.".to_owned(),
+            text_if(
+                runs > 1,
+                format!("Losses are sums over up to {runs} runs, and each time is that of one run."),
+            ),
+        ];
+        join(sentences, " ")
+    }
+
+    /// Shows the sites, nodes and replicas of each layout that has a run.
+    pub(super) fn layout_maps(&self, medium: Medium) -> Section {
+        let mut blocks = Vec::new();
+        for row in &self.rows {
+            let mapped = row.iter().find_map(|cell| {
+                let map = cell.first_run.as_ref()?.site_map.as_ref()?;
+                Some((&cell.label, map))
+            });
+            if let Some((label, map)) = mapped {
+                blocks.push(Block::Heading(Item::from(label.clone())));
+                blocks.extend(medium.site_map(map));
+            }
+        }
+        Section::new("Layouts", blocks)
+    }
+}
+
+/// Returns the layout's label, and the replication that was in force, which may depend on the layout.
+fn heading(row: &[Cell]) -> Vec<String> {
+    let run = row.iter().find_map(|it| it.first_run.as_ref());
+    let setting = |name: &str| Some(format!("{name} {}", run?.settings.get(name)?));
+    let settings = REPLICATION
+        .into_iter()
+        .map(setting_label)
+        .filter_map(setting);
+    let label = row.first().map(|it| it.label.clone());
+    label.into_iter().chain(settings).collect()
+}
+
+/// Prefers an incident whose clients are in no site, so that all layouts are measured alike.
+fn write_latency(row: &[Cell]) -> String {
+    let measured = row.iter().filter(|it| !it.latencies.is_empty());
+    let cell = measured.min_by_key(|it| it.incident.as_deref() == Some(LINK_CUT));
+    let medians = cell.and_then(|it| range(it.latencies.iter().map(|run| run.p50)));
+    medians.map_or(NOT_MEASURED.to_owned(), latency::describe)
+}
+
+/// Shows the loss and when writes resumed. An incident that hit no site has its usual cell.
+fn outcome(cell: &Cell, medium: Medium) -> document::Cell {
+    let recoveries = SiteRecovery::all(&cell.summary.sites);
+    if recoveries.is_empty() {
+        return cell.linked(cell.to_string());
+    }
+    let mut lines = vec![loss(cell), "writes resume".to_owned()];
+    lines.extend(recoveries.iter().map(SiteRecovery::abbreviate));
+    lines.extend(cell.remarks());
+    cell.linked(medium.cell_lines(lines))
+}
+
+fn loss(cell: &Cell) -> String {
+    let summary = &cell.summary;
+    match (summary.missing, summary.lost, summary.lost_ms) {
+        (Some(missing), ..) => format!("{} missing", count(missing)),
+        (_, Some(lost @ 1..), Some(ms)) => format!("{} lost ({})", count(lost), after_ms(ms)),
+        (_, Some(lost), _) => format!("{} lost", count(lost)),
+        (_, None, _) => "loss not measured".to_owned(),
+    }
+}
