@@ -11,6 +11,9 @@ use crate::sandbox::Sandbox;
 const SIMULATED: &str = "--simulate --seed 2 --rate 100 --no-reruns";
 /// Two brokers in each site. Two of the three controllers are in r1.
 const STRETCHED: &str = "--sites 2 --nodes 4 --controllers 3 --replication-factor 4";
+/// Two brokers and a controller in each of two sites, and a controller in a third.
+const WITH_TIEBREAKER: &str = "--sites east=n1+n2+c1,west=n3+n4+c2,third=c3";
+const WITH_RERUNS: &str = "--simulate --seed 2 --rate 50";
 
 /// Asserts that the clients in `majority` wrote again during the cut, and that no write from `minority`
 /// was acknowledged.
@@ -84,6 +87,92 @@ fn no_site_is_destroyed_if_the_quorum_would_go_with_it() {
     let result = audit(&Sandbox::new(), &options, 2);
     let reason = incident(&result, "site-destroyed")["reason"].to_string();
     assert!(reason.contains("controller quorum"), "{reason}");
+    let advice = recommendation(&result, "site-destroyed")["advice"].to_string();
+    let sites = "--sites r1=n1+n3+c1,r2=n2+n4+c2,third=c3";
+    assert!(advice.contains(sites), "{advice}");
+}
+
+fn recommendation<'a>(audit: &'a Value, name: &str) -> &'a Value {
+    &incident(audit, name)["recommendation"]
+}
+
+/// The audit lets one of two equal sites stand for both, so this scenario names each.
+fn lose_either_site(system: &str) {
+    for site in ["east", "west"] {
+        let scenario = format!(
+            r#"title = "A site is lost"
+            expect = "Writes resume without it."
+            steps = [
+              {{ wait = "isr-full" }},
+              {{ wait = "acknowledged", count = 100 }},
+              {{ inject = "kill", target = "rack:{site}" }},
+              {{ sleep = "120% session" }},
+              {{ wait = "writes" }},
+              {{ heal = "all" }},
+            ]"#
+        );
+        let sandbox = Sandbox::new();
+        fs::write(sandbox.path().join("loss.toml"), scenario).unwrap();
+        let (code, verdict) = sandbox.verdict(&format!(
+            "{system} {WITH_TIEBREAKER} --replication-factor 4 --min-insync 2 --rate 100 \
+             --scenario loss.toml"
+        ));
+        assert_eq!(code, 0, "{site}: {verdict:#}");
+    }
+}
+
+#[test]
+fn writes_resume_without_either_site_if_a_third_has_a_controller() {
+    lose_either_site("--simulate --seed 2");
+}
+
+#[test]
+fn a_higher_minimum_is_verified_and_its_price_keeps_it_out_of_the_recipe() {
+    let sandbox = Sandbox::new();
+    let options =
+        format!("{WITH_RERUNS} {STRETCHED} --min-insync 2 --incident site-destroyed --out audit");
+    let result = audit(&sandbox, &options, 1);
+    assert_eq!(
+        result["costly_changes"],
+        json!({"min.insync.replicas": "3"})
+    );
+    assert_eq!(result["changes"], json!({}));
+    let report = fs::read_to_string(sandbox.path().join("audit/audit.md")).unwrap();
+    for part in ["rack-outage and link-cut fail", "replicas in three sites"] {
+        assert!(report.contains(part), "{report}");
+    }
+}
+
+#[test]
+fn a_lower_minimum_is_not_recommended_if_a_site_could_then_acknowledge_alone() {
+    let settings = "--replication-factor 4 --min-insync 3 --incident rack-outage";
+    let options = format!("{WITH_RERUNS} {WITH_TIEBREAKER} {settings}");
+    let result = audit(&Sandbox::new(), &options, 1);
+    let fix = recommendation(&result, "rack-outage");
+    assert_eq!(fix["attempts"], json!([]));
+    assert!(fix["advice"].to_string().contains("CAP choice"), "{fix:#}");
+}
+
+#[test]
+fn controllers_in_three_sites_and_another_replica_are_verified_together() {
+    for controllers in [0, 3] {
+        let layout = format!("--sites 2 --nodes 4 --controllers {controllers}");
+        let settings = "--replication-factor 3 --min-insync 2 --incident rack-outage";
+        let options = format!("{WITH_RERUNS} {layout} {settings}");
+        let result = audit(&Sandbox::new(), &options, 1);
+        let fix = recommendation(&result, "rack-outage");
+        assert_eq!(fix["verified"], true, "{fix:#}");
+        let sites = "--sites r1=n1+n3+c1,r2=n2+n4+c2,third=c3";
+        assert!(fix["placement"].to_string().contains(sites), "{fix:#}");
+        assert_eq!(result["changes"], json!({"replication.factor": "4"}));
+    }
+}
+
+#[test]
+#[ignore = "nightly: requires Java and Maven"]
+fn nightly_kafka_takes_writes_without_either_site_if_a_third_has_a_controller() {
+    require_java();
+    lose_either_site("--system kafka");
 }
 
 #[test]

@@ -14,6 +14,7 @@ use plimsoll_spec::options::{Acks, Flush, Key, Overrides, Setting};
 
 use serde::{Deserialize, Serialize};
 
+use super::placement::TRADE_OFF;
 use super::subject::{edit_pairs, speaks_kafka};
 
 const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
@@ -27,6 +28,8 @@ pub enum Change {
     Idempotence,
     ReplicationFactor(u16),
     MinInsync(u16),
+    /// A `min.insync.replicas` that no site reaches alone, and that writes need every site for.
+    MinInsyncOverSites(u16),
     CleanElections,
     EligibleLeaderReplicas,
     DefaultReplicationFactor(u16),
@@ -36,6 +39,8 @@ pub enum Change {
     BrokerSessionMs(u64),
     ZookeeperSessionMs(u64),
     SyncBatches,
+    /// Moves controllers so that no site has half of them.
+    SpreadControllers,
 }
 
 /// Where the user makes a change.
@@ -46,6 +51,8 @@ pub enum Scope {
     Broker,
     /// A feature level, which `kafka-features` sets.
     Feature,
+    /// The sites of the nodes.
+    Placement,
 }
 
 impl Change {
@@ -56,7 +63,9 @@ impl Change {
             Self::AcksAll => property("acks", &"all"),
             Self::Idempotence => property("enable.idempotence", &true),
             Self::ReplicationFactor(count) => property("replication.factor", &count),
-            Self::MinInsync(count) => property(MIN_INSYNC, &count),
+            Self::MinInsync(count) | Self::MinInsyncOverSites(count) => {
+                property(MIN_INSYNC, &count)
+            }
             Self::CleanElections => property(UNCLEAN_ELECTIONS, &false),
             Self::EligibleLeaderReplicas => property("eligible.leader.replicas.version", &1),
             Self::OffsetsReplicationFactor(count) => property(OFFSETS_REPLICAS, &count),
@@ -68,6 +77,7 @@ impl Change {
             Self::BrokerSessionMs(ms) => property(BROKER_SESSION, &ms),
             Self::ZookeeperSessionMs(ms) => property(ZOOKEEPER_SESSION, &ms),
             Self::SyncBatches => property(TOPIC_FLUSH, &1),
+            Self::SpreadControllers => property("controllers", &"in three sites"),
         }
     }
 
@@ -87,13 +97,14 @@ impl Change {
             Self::AcksAll => Setting::Acks(Acks::All),
             Self::Idempotence => Setting::Idempotent(true),
             Self::ReplicationFactor(count) => Setting::ReplicationFactor(count),
-            Self::MinInsync(count) => Setting::MinInsync(count),
+            Self::MinInsync(count) | Self::MinInsyncOverSites(count) => Setting::MinInsync(count),
             Self::CleanElections => Setting::UncleanElections(false),
             Self::EligibleLeaderReplicas => Setting::Elr(true),
             Self::DefaultReplicationFactor(_)
             | Self::OffsetsReplicationFactor(_)
             | Self::TransactionReplicationFactor(_)
-            | Self::TransactionMinInsync(_) => return None,
+            | Self::TransactionMinInsync(_)
+            | Self::SpreadControllers => return None,
             Self::BrokerSessionMs(ms) | Self::ZookeeperSessionMs(ms) => {
                 Setting::BrokerSessionTimeout(Duration { ms })
             }
@@ -110,6 +121,7 @@ impl Change {
         match self {
             Self::AcksAll | Self::Idempotence => Scope::Producer,
             Self::EligibleLeaderReplicas => Scope::Feature,
+            Self::SpreadControllers => Scope::Placement,
             Self::BrokerSessionMs(_) | Self::ZookeeperSessionMs(_) => Scope::Broker,
             _ if self.option().is_none() => Scope::Broker,
             _ if capabilities(&options).is_discovered && !is_given => Scope::Broker,
@@ -123,7 +135,7 @@ impl Change {
             Self::AcksAll => facts.acks_all,
             Self::Idempotence => facts.idempotent,
             Self::ReplicationFactor(count) => facts.replication_factor == count,
-            Self::MinInsync(count) => facts.min_insync == count,
+            Self::MinInsync(count) | Self::MinInsyncOverSites(count) => facts.min_insync == count,
             Self::CleanElections => !facts.unclean_elections,
             Self::EligibleLeaderReplicas => facts.elr,
             Self::DefaultReplicationFactor(count)
@@ -134,6 +146,8 @@ impl Change {
                 facts.session_timeout_ms == ms
             }
             Self::SyncBatches => facts.syncs_batches,
+            // Only the map of a run shows this.
+            Self::SpreadControllers => false,
         }
     }
 
@@ -157,6 +171,12 @@ impl Change {
             Self::BrokerSessionMs(_) | Self::ZookeeperSessionMs(_) => Some(
                 "A garbage collection or network delay that outlasts the shorter timeout causes a needless failover.",
             ),
+            Self::MinInsyncOverSites(_) => Some(
+                "Writes stop while a site with half of the replicas is lost or cut off, so rack-outage and link-cut fail.",
+            ),
+            Self::SpreadControllers => Some(
+                "A controller has to run in another site. A rerun only assigns it to that site, and you have to move the machine.",
+            ),
             _ => None,
         }
     }
@@ -167,6 +187,7 @@ impl Change {
             Self::MinInsync(_) => {
                 "A partition refuses acks=all writes while it has fewer in-sync replicas than min.insync.replicas."
             }
+            Self::MinInsyncOverSites(_) => TRADE_OFF,
             Self::CleanElections => {
                 "Without unclean elections, a partition stays offline until an in-sync replica returns."
             }
@@ -181,7 +202,10 @@ impl Change {
 impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (name, value) = self.property();
-        write!(f, "{name}={value}")
+        match self {
+            Self::SpreadControllers => write!(f, "{name} {value}"),
+            _ => write!(f, "{name}={value}"),
+        }
     }
 }
 
@@ -199,8 +223,8 @@ pub fn describe(changes: &[Change]) -> String {
     and_list(&Vec::from_iter(changes.iter().map(Change::to_string)))
 }
 
-/// Returns the options of `setup` with the changes, except those that need a [`compose_override`].
-/// `facts` describe the unchanged setup.
+/// Returns the options of `setup` with the changes, except the placement and those that need a
+/// [`compose_override`]. `facts` describe the unchanged setup.
 pub fn apply(changes: &[Change], setup: &Overrides, facts: &ClusterFacts) -> Overrides {
     let options = &setup.options();
     let is_discovered = capabilities(options).is_discovered;
@@ -222,7 +246,8 @@ pub fn apply(changes: &[Change], setup: &Overrides, facts: &ClusterFacts) -> Ove
         .flatten()
         .filter(|_| adds_replicas && has_isr && !is_discovered);
     for change in unchanged.chain(changes.iter().copied()) {
-        if is_discovered && change.scope(setup) == Scope::Broker {
+        let scope = change.scope(setup);
+        if scope == Scope::Placement || is_discovered && scope == Scope::Broker {
             continue;
         }
         let (name, value) = change.property();
@@ -283,6 +308,7 @@ pub fn properties(changes: &[Change], setup: &Overrides) -> String {
             Scope::Topic => "Topic",
             Scope::Broker => "server.properties",
             Scope::Feature => "Feature levels are not properties. Run:",
+            Scope::Placement => "Sites",
         };
         format!("# {place}\n{lines}")
     };

@@ -1,14 +1,16 @@
 //! Turns the trials of an audit into tests.
 
 use plimsoll_clusters::capabilities;
+use plimsoll_engine::system::Sites;
 use plimsoll_engine::usage::unsupported;
 use plimsoll_run::child_spec;
 use plimsoll_spec::RunSpec;
-use plimsoll_spec::options::{Overrides, Setting};
+use plimsoll_spec::options::{Key, Overrides, Setting};
 
-use super::change::{self, Scope};
+use super::change::{self, Change, Scope};
 use super::executor::Strategy;
 use super::manifest::{AuditDir, AuditManifest};
+use super::placement::{SiteFacts, controllers};
 use super::trial::{Measurements, Outcome, Trial, TrialRecord};
 use super::{luck, progress, result, subject};
 
@@ -65,34 +67,61 @@ impl AuditPlan<'_> {
     fn changed_setup(&self, trial: &Trial, known: &Measurements) -> anyhow::Result<Overrides> {
         let (setup, changes) = (&self.setup, &trial.changes);
         let options = setup.options();
-        let changed = change::apply(changes, setup, &known.facts);
-        let needs_file = capabilities(&options).is_discovered
-            && changes.iter().any(|it| it.scope(setup) == Scope::Broker);
-        if !needs_file {
+        let mut changed = change::apply(changes, setup, &known.facts);
+        let name = Vec::from_iter(changes.iter().map(ToString::to_string)).join("+");
+        let mut files = Vec::new();
+        if capabilities(&options).is_discovered
+            && changes.iter().any(|it| it.scope(setup) == Scope::Broker)
+        {
+            let text = change::compose_override(changes, setup, &known.services);
+            let text = text.ok_or_else(|| {
+                unsupported("the containers do not take their settings from KAFKA_ variables")
+            })?;
+            files.push(self.write_override(&name, &text)?);
+        }
+        if changes.contains(&Change::SpreadControllers)
+            && let Some(SiteFacts { nodes, .. }) = SiteFacts::of(known)
+        {
+            if let Some(sites) = controllers::sites_option(&nodes) {
+                changed = with_sites(changed, sites, known);
+            } else if let Some(text) = controllers::compose_override(&nodes) {
+                files.push(self.write_override("sites", &text)?);
+            }
+        }
+        if files.is_empty() {
             return Ok(changed);
         }
-        let text = change::compose_override(changes, setup, &known.services);
-        let text = text.ok_or_else(|| {
-            unsupported("the containers do not take their settings from KAFKA_ variables")
-        })?;
-        let name = Vec::from_iter(changes.iter().map(ToString::to_string)).join("+");
-        let name = format!("{name:.200}.override.yml");
-        self.dir.write(&name, &text)?;
-        let file = self.dir.path().join(name).display().to_string();
-        let files = Vec::from_iter(options.compose_override.into_iter().chain([file]));
+        let files = Vec::from_iter(options.compose_override.into_iter().chain(files));
         Ok(changed.with(Setting::ComposeOverride(files.join(","))))
     }
+
+    /// Returns the path of the new file.
+    fn write_override(&self, name: &str, text: &str) -> anyhow::Result<String> {
+        let name = format!("{name:.200}.override.yml").replace(' ', "-");
+        self.dir.write(&name, text)?;
+        Ok(self.dir.path().join(name).display().to_string())
+    }
+}
+
+/// Replaces the nodes of `setup`. A list of sites must not also change the replication factor.
+fn with_sites(setup: Overrides, sites: Sites, known: &Measurements) -> Overrides {
+    let mut setup = setup.without(&[Key::Nodes, Key::Controllers]);
+    if !setup.iter().any(|it| it.sets(Key::ReplicationFactor)) {
+        setup.set(Setting::ReplicationFactor(known.facts.replication_factor));
+    }
+    setup.with(Setting::Sites(sites))
 }
 
 /// A rerun verifies nothing unless the cluster reports the new values.
 fn check_changes(trial: &Trial, run: Measurements) -> Outcome {
-    let applies = |it: &&change::Change| *it != &change::Change::Idempotence || run.tests_producer;
-    match trial
-        .changes
-        .iter()
-        .filter(applies)
-        .find(|it| !it.is_in_effect(&run.facts))
-    {
+    let is_ignored = |change: &&Change| match change {
+        Change::Idempotence if !run.tests_producer => false,
+        Change::SpreadControllers => {
+            SiteFacts::of(&run).is_none_or(|it| !controllers::are_spread(&it.nodes))
+        }
+        _ => !change.is_in_effect(&run.facts),
+    };
+    match trial.changes.iter().find(is_ignored) {
         Some(change) => Outcome::Unsupported(format!("the cluster ignored {change}")),
         None => Outcome::Measured(Box::new(run)),
     }

@@ -147,6 +147,11 @@ impl Summary {
         self.failures.iter().any(|failure| failure.kind == kind)
     }
 
+    /// Returns whether producers or consumers stopped for as long as the fault lasted.
+    pub fn has_stopped(&self) -> bool {
+        self.has(FailureKind::WritesStopped) || self.has(FailureKind::ConsumersStopped)
+    }
+
     /// Returns the mean loss of the trials that failed.
     pub fn lost_per_trial(&self) -> Option<u64> {
         self.per_failed_trial(self.lost)

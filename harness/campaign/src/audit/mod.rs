@@ -20,6 +20,7 @@ mod luck;
 mod manifest;
 
 mod output;
+mod placement;
 mod progress;
 mod recipe;
 mod remedy;

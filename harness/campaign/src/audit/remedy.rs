@@ -7,11 +7,11 @@ use plimsoll_spec::options::Options;
 use plimsoll_systems::{SystemChoice, check_version};
 
 use super::catalog::{
-    COORDINATOR_LOSS, FORCED_ELECTION, LAGGING_FOLLOWERS, LINK_CUT, POWER_OUTAGE, RACK_OUTAGE,
-    RECREATED_CONTAINERS, SITE_DESTROYED,
+    COORDINATOR_LOSS, FORCED_ELECTION, LAGGING_FOLLOWERS, POWER_OUTAGE, RECREATED_CONTAINERS,
 };
-use super::change::Change;
+use super::change::{self, Change};
 use super::gate::{FailureKind, Summary, Thresholds};
+use super::placement::{Placement, SiteFacts};
 use super::subject::speaks_kafka;
 
 /// Three replicas allow one to be down while two acknowledge.
@@ -50,13 +50,27 @@ pub struct Problem<'a> {
     pub incident: &'a str,
     pub summary: &'a Summary,
     pub facts: &'a ClusterFacts,
+    pub sites: Option<&'a SiteFacts>,
     pub options: &'a Options,
     pub thresholds: &'a Thresholds,
+    /// Whether a trial waited in vain during a fault on a site.
+    pub has_site_stall: bool,
 }
 
 impl Problem<'_> {
-    /// Returns the changes to try. Each attempt adds the next one to those before it.
-    pub fn changes(&self) -> Vec<Change> {
+    /// Returns the changes of each rerun. One adds the next change to those before it, or all changes
+    /// to the placement, because none of those helps alone.
+    pub fn attempts(&self) -> Vec<Vec<Change>> {
+        let (changes, together) = (self.changes(), self.placement_changes());
+        let is_whole = |attempt: &&[Change]| {
+            let count = together.iter().filter(|it| attempt.contains(it)).count();
+            count == 0 || count == together.len()
+        };
+        let attempts = (1..=changes.len()).map(|count| &changes[..count]);
+        attempts.filter(is_whole).map(change::combine).collect()
+    }
+
+    fn changes(&self) -> Vec<Change> {
         if self.lacks_volume() {
             return Vec::new();
         }
@@ -96,7 +110,9 @@ impl Problem<'_> {
 
     /// Returns advice that no rerun can verify, for a failure that no change fixed.
     pub fn advice(&self) -> String {
-        if !self.lacks_volume() {
+        if let Some(placement) = self.placement() {
+            return placement.advice();
+        } else if !self.lacks_volume() {
             return self.general_advice().to_owned();
         }
         let services = self.facts.volatile_dirs.iter();
@@ -105,6 +121,16 @@ impl Problem<'_> {
             "Mount a named volume at {}. Without one, a new container starts empty.",
             and_list(&Vec::from_iter(dirs))
         )
+    }
+
+    fn placement(&self) -> Option<Placement<'_>> {
+        let has_isr = self.options.mode.properties.has_isr && speaks_kafka(self.options);
+        Placement::new(self.facts, self.sites?, self.summary, self.has_site_stall)
+            .filter(|_| has_isr)
+    }
+
+    fn placement_changes(&self) -> Vec<Change> {
+        self.placement().map(|it| it.changes()).unwrap_or_default()
     }
 
     /// No Kafka setting keeps a directory that is removed with its container.
@@ -119,15 +145,8 @@ impl Problem<'_> {
             dedicated => dedicated,
         };
         let has = |kind| self.summary.has(kind);
-        let has_stopped = has(FailureKind::WritesStopped) || has(FailureKind::ConsumersStopped);
-        if has_stopped && (voters < REPLICAS || facts.brokers < REPLICAS) {
+        if self.summary.has_stopped() && (voters < REPLICAS || facts.brokers < REPLICAS) {
             "Run at least three brokers and three controllers, so that a majority outlives one failure."
-        } else if has_stopped && self.incident == RACK_OUTAGE {
-            "Check that no rack has a majority of the controllers, or several replicas of one partition."
-        } else if has_stopped && self.incident == LINK_CUT {
-            "Check that one side of every cut has a majority of the controllers, and min.insync.replicas replicas of each partition."
-        } else if has(FailureKind::Loss) && self.incident == SITE_DESTROYED {
-            "Set min.insync.replicas higher than the number of replicas in any one site."
         } else if self.options.workload.is_pipeline() && has(FailureKind::Violation) {
             "Check the report for how the application commits offsets and handles failed writes."
         } else if has(FailureKind::Loss) && self.incident == LAGGING_FOLLOWERS && !facts.elr {
@@ -149,11 +168,12 @@ impl Problem<'_> {
                 .filter(|_| facts.replication_factor == 1),
         );
         let is_lagging = self.incident == LAGGING_FOLLOWERS;
-        let shrinks_isr = is_lagging || [FORCED_ELECTION, SITE_DESTROYED].contains(&self.incident);
+        let shrinks_isr = is_lagging || self.incident == FORCED_ELECTION;
         if shrinks_isr && facts.min_insync == 1 && facts.brokers >= REPLICAS {
             changes.extend(self.more_replicas());
             changes.push(Change::MinInsync(2));
         }
+        changes.extend(self.placement_changes());
         changes.push(Change::CleanElections);
         if is_lagging {
             changes.push(Change::EligibleLeaderReplicas);
@@ -165,6 +185,9 @@ impl Problem<'_> {
     }
 
     fn for_stopped_writes(&self) -> Vec<Change> {
+        if let Some(placement) = self.placement() {
+            return placement.changes();
+        }
         let facts = self.facts;
         if facts.min_insync < facts.replication_factor {
             return Vec::new();

@@ -8,12 +8,13 @@ use plimsoll_report::text::and_list;
 use plimsoll_spec::options::Options;
 use serde::Serialize;
 
-use super::catalog::{self, BETWEEN_SITES, REFERENCE};
+use super::catalog::{self, BETWEEN_SITES, RACK_OUTAGE, REFERENCE, SITE_DESTROYED};
 use super::change::{self, Change, Scope};
 use super::cost::{self, Cost};
 use super::findings::{self, Finding};
 use super::gate::{Status, Summary, Thresholds};
 use super::manifest::AuditManifest;
+use super::placement::{self, SiteFacts, controllers};
 use super::remedy::{Problem, weak_settings};
 use super::trial::{Measurements, Trial, TrialRecord};
 use super::{application, baseline};
@@ -102,6 +103,9 @@ pub struct Recommendation {
     /// The verified changes, or else those that were not rerun.
     #[serde(serialize_with = "as_properties")]
     pub changes: Vec<Change>,
+    /// Where the controllers go, if `changes` move them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub placement: Option<String>,
     /// Advice that was not rerun.
     pub advice: Option<String>,
     /// The reruns in order. The last one survived if the recommendation is verified.
@@ -259,6 +263,12 @@ impl<'a> Trials<'a> {
             .collect()
     }
 
+    /// Returns the measurements of an incident without changes.
+    fn runs(&self, incident: &str) -> Vec<&'a Measurements> {
+        let records = self.recorded(incident, &[]).into_iter();
+        records.filter_map(TrialRecord::measurements).collect()
+    }
+
     /// Returns the record of a trial, or else adds the trial to the missing ones.
     fn require(
         &mut self,
@@ -323,21 +333,30 @@ impl<'a> Trials<'a> {
         summary: &Summary,
         options: &Options,
     ) -> Option<Recommendation> {
-        let mut runs = self.recorded(incident, &[]).into_iter();
-        let run = runs.find_map(TrialRecord::measurements)?;
+        let runs = self.runs(incident);
+        let run = *runs.first()?;
+        let sites = SiteFacts::of(run);
+        let nodes = sites.as_ref().map(|it| it.nodes.as_slice());
+        if incident == SITE_DESTROYED && summary.status == Status::Inconclusive {
+            return Some(Recommendation {
+                advice: Some(controllers::advice_if_no_site_can_be_lost(nodes?)?),
+                ..Recommendation::default()
+            });
+        }
         let problem = Problem {
             incident,
             summary: (summary.status == Status::Failed).then_some(summary)?,
             facts: &run.facts,
+            sites: sites.as_ref(),
             options,
             thresholds: &self.manifest.thresholds,
+            has_site_stall: runs.iter().any(|it| it.stalled_rack.is_some()),
         };
         // No setting of the cluster fixes an application.
         if application::find(incident).is_some() {
             return None;
         }
-        let candidates = problem.changes();
-        let mut recommendation = self.try_in_order(incident, &candidates);
+        let mut recommendation = self.try_in_order(incident, problem.attempts());
         if recommendation.verified
             && let Some(reference) = self.reference(&recommendation.changes)
         {
@@ -351,15 +370,16 @@ impl<'a> Trials<'a> {
         }
         if recommendation.changes.is_empty() {
             recommendation.advice = Some(problem.advice());
+        } else if recommendation.changes.contains(&Change::SpreadControllers) {
+            recommendation.placement = nodes.map(controllers::instructions);
         }
         Some(recommendation)
     }
 
-    /// Adds one candidate after another, until the incident survives or a rerun is inconclusive.
-    fn try_in_order(&mut self, incident: &str, candidates: &[Change]) -> Recommendation {
+    /// Makes one attempt after another, until the incident survives or a rerun is inconclusive.
+    fn try_in_order(&mut self, incident: &str, attempts: Vec<Vec<Change>>) -> Recommendation {
         let mut recommendation = Recommendation::default();
-        for count in 1..=candidates.len() {
-            let changes = change::combine(&candidates[..count]);
+        for changes in attempts {
             let rerun = self
                 .manifest
                 .reruns
@@ -399,7 +419,16 @@ impl<'a> Trials<'a> {
         Some(costs)
     }
 
-    /// Settings interact, so the reference incident and each fixed one are rerun with `all` changes.
+    /// Returns whether `incident` is a site incident that was survived, and may fail with `changes`.
+    fn is_at_risk(&self, incident: &str, summary: &Summary, changes: &[Change]) -> bool {
+        let is_affected = |run: &&Measurements| placement::is_affected(run, changes);
+        (incident == RACK_OUTAGE || BETWEEN_SITES.contains(&incident))
+            && summary.status == Status::Survived
+            && self.runs(incident).first().is_some_and(is_affected)
+    }
+
+    /// Settings interact, so the reference incident, each fixed one and each one at risk are rerun with
+    /// `all` changes.
     fn combine(
         &mut self,
         incidents: &mut [IncidentResult],
@@ -419,6 +448,8 @@ impl<'a> Trials<'a> {
                 let rerun = self.finished(&incident.name, all);
                 fix.with_all_changes = rerun.clone().filter(|_| fix.changes != all);
                 reruns.push((incident.name.as_str(), rerun));
+            } else if self.is_at_risk(&incident.name, &incident.summary, all) {
+                reruns.push((incident.name.as_str(), self.finished(&incident.name, all)));
             }
         }
         let reference = reference.ok_or(INTERRUPTED)?;

@@ -27,7 +27,7 @@ fn overrides(line: &str) -> Overrides {
     line.parse().unwrap()
 }
 
-fn manifest(incidents: &[&str]) -> AuditManifest {
+pub(super) fn manifest(incidents: &[&str]) -> AuditManifest {
     AuditManifest {
         header: Header::new(Default::default()),
         overrides: overrides("system=kafka"),
@@ -89,7 +89,7 @@ fn losing(count: u64) -> Outcome {
     run(|it| it.totals.lost_acked = Some(count))
 }
 
-fn audit(manifest: &AuditManifest, outcome: impl Fn(&Trial) -> Outcome) -> AuditResult {
+pub(super) fn audit(manifest: &AuditManifest, outcome: impl Fn(&Trial) -> Outcome) -> AuditResult {
     audit_with_progress(manifest, outcome).0
 }
 
@@ -114,7 +114,7 @@ fn audit_with_progress(
     }
 }
 
-fn recommendation(result: &AuditResult, index: usize) -> &Recommendation {
+pub(super) fn recommendation(result: &AuditResult, index: usize) -> &Recommendation {
     result.incidents[index].recommendation.as_ref().unwrap()
 }
 

@@ -68,6 +68,21 @@ fn nightly_a_rack_outage_fails_unless_no_zone_has_a_majority() {
     }
 }
 
+#[test]
+#[ignore = "nightly: requires Docker, Java and Maven"]
+fn nightly_a_dedicated_controller_in_a_third_site_is_verified_and_in_no_recipe() {
+    let fixture = Fixture::kafka("two-data-centers.yml", "4.4.0");
+    let line = "audit --system compose:compose.yml --incident rack-outage --format json";
+    let output = plimsoll(&fixture.path(""), line);
+    assert_exit_code(&output, 1);
+    let audit = stdout_json(&output);
+    let fix = &audit["incidents"][0]["recommendation"];
+    assert_eq!(fix["verified"], true, "{fix:#}");
+    let placement = fix["placement"].to_string();
+    assert!(placement.contains("ctl-a2 from dc-a"), "{placement}");
+    assert!(audit["changes"]["controllers"].is_null(), "{audit:#}");
+}
+
 fn audit_once(fixture: &Fixture, options: &str, code: i32) -> serde_json::Value {
     let line = format!("audit --system compose:compose.yml --no-reruns --format json {options}");
     let output = plimsoll(&fixture.path(""), &line);

@@ -93,7 +93,8 @@ impl Recipe {
         };
         self.steps.extend(match change {
             Change::MinInsync(count) if count > facts.min_insync => {
-                let replicas = vec![Step::AddReplicas(topics, REPLICAS)];
+                // With fewer replicas, the loss of a site could leave less than the minimum.
+                let replicas = vec![Step::AddReplicas(topics, 2 * count - 1)];
                 [replicas, set(Some(facts.min_insync.to_string()))].concat()
             }
             // A topic with more replicas may have its higher minimum on purpose.

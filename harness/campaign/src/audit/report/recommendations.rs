@@ -60,6 +60,14 @@ impl Report<'_> {
             .to_owned()
     }
 
+    /// Says so if `change` has a price, and the recommended files give its setting another value.
+    fn alternative(&self, change: Change) -> Option<String> {
+        let mut recommended = self.result.changes.iter();
+        let other = recommended.find(|it| it.property().0 == change.property().0)?;
+        let text = format!("Choose either {change} or {other}, which the recommended files have.");
+        change.price().is_some().then_some(text)
+    }
+
     fn recommendation(
         &self,
         incident: &IncidentResult,
@@ -80,7 +88,7 @@ impl Report<'_> {
             false => document::Status::Unknown,
         };
         let mut rows = vec![("before".to_owned(), &incident.summary)];
-        let mut notes = Vec::new();
+        let mut notes = Vec::from_iter(advice.placement.clone());
         for (attempt, number) in advice.attempts.iter().zip(1..) {
             let summary = &attempt.summary;
             if summary.status == Status::Survived {
@@ -113,6 +121,7 @@ impl Report<'_> {
                     .price()
                     .map(|it| format!("The price of {name}: {it}")),
             );
+            notes.extend(self.alternative(*change));
         }
         notes.extend(advice.verified.then(|| costs(advice.costs.as_deref())));
         notes.extend(
