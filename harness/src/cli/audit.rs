@@ -7,7 +7,7 @@ use clap::builder::PossibleValuesParser;
 use plimsoll_campaign::audit::{
     self, AuditOptions, Thresholds, all_incident_names, incident_names,
 };
-use plimsoll_clusters::mirror;
+use plimsoll_clusters::copy;
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::usage_error;
@@ -66,9 +66,9 @@ pub(super) fn incident_parser() -> PossibleValuesParser {
 fn subject(given: Overrides, like_topic: Option<&str>) -> anyhow::Result<(Overrides, Vec<String>)> {
     match like_topic {
         Some(topic) => {
-            let mirror = mirror::read(&given, topic)?;
-            let notes = mirror.notes();
-            Ok((mirror.options, notes))
+            let copy = copy::read(&given, topic)?;
+            let notes = copy.notes();
+            Ok((copy.options, notes))
         }
         None if given.contains(Key::BootstrapServer) => Err(usage_error(
             "an audit destroys data, so it never runs on an existing cluster; add --like-topic TOPIC to audit a local copy, or watch the cluster with `plimsoll watch`",

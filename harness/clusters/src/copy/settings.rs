@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_systems::BrokerConfig;
 use plimsoll_workloads::clients::{ConfigEntry, ConfigSource};
 
-use super::Mirror;
+use super::LocalCopy;
 use super::live::{LiveCluster, OFFSETS_TOPIC, fewest_replicas};
 use plimsoll_spec::options::config_names::{MIN_INSYNC, UNCLEAN_ELECTIONS};
 use plimsoll_spec::options::{Setting, equivalent_option};
@@ -66,23 +66,23 @@ type Settings<'a> = BTreeMap<&'a str, String>;
 /// The names of the settings that are not copied, by reason.
 type Omitted<'a> = BTreeMap<&'static str, BTreeSet<&'a str>>;
 
-pub fn mirror(live: &LiveCluster, mirror: &mut Mirror) {
+pub fn describe(live: &LiveCluster, copy: &mut LocalCopy) {
     let mut omitted = Omitted::new();
     let entries = live.brokers.values().flatten();
     let entries = entries.filter(|entry| is_relevant(entry, live));
     let is_known = |name: &str| FAMILIES.split_whitespace().any(|it| name.starts_with(it));
     let mut brokers = select(entries, is_known, &mut omitted);
-    resolve_disagreements(live, &mut brokers, mirror);
-    mirror_offsets_topic(live, &mut brokers, mirror);
+    resolve_disagreements(live, &mut brokers, copy);
+    copy_offsets_topic(live, &mut brokers, copy);
     let entries = live.topic_settings.iter();
     let entries = entries.filter(|entry| entry.source == ConfigSource::Topic);
     let is_known = |name: &str| !name.starts_with("confluent.");
     let topic = select(entries, is_known, &mut omitted);
-    let given = mirror.options.options();
-    apply(Setting::BrokerConfig, given.broker_config, brokers, mirror);
-    apply(Setting::TopicConfig, given.topic_config, topic, mirror);
+    let given = copy.options.options();
+    apply(Setting::BrokerConfig, given.broker_config, brokers, copy);
+    apply(Setting::TopicConfig, given.topic_config, topic, copy);
     for (reason, names) in omitted {
-        mirror.differs(summarize(&names), reason);
+        copy.differs(summarize(&names), reason);
     }
 }
 
@@ -127,7 +127,7 @@ fn select<'a>(
 }
 
 /// Where brokers disagree, takes the value that is less safe, or else that of the first which sets it.
-fn resolve_disagreements(live: &LiveCluster, settings: &mut Settings<'_>, mirror: &mut Mirror) {
+fn resolve_disagreements(live: &LiveCluster, settings: &mut Settings<'_>, copy: &mut LocalCopy) {
     for (name, value) in settings {
         let values = BTreeSet::from_iter(live.values(name));
         if values.len() < 2 {
@@ -141,12 +141,12 @@ fn resolve_disagreements(live: &LiveCluster, settings: &mut Settings<'_>, mirror
         *value = weakest.map_or(value.as_str(), |it| it).to_owned();
         let values = Vec::from_iter(values).join(", ");
         let reason = format!("the brokers disagree ({values}), and the copy has {value}");
-        mirror.differs(*name, reason);
+        copy.differs(*name, reason);
     }
 }
 
 /// The setting applies only when the topic is created, so the topic itself is what counts.
-fn mirror_offsets_topic(live: &LiveCluster, settings: &mut Settings<'_>, mirror: &mut Mirror) {
+fn copy_offsets_topic(live: &LiveCluster, settings: &mut Settings<'_>, copy: &mut LocalCopy) {
     let reason = match fewest_replicas(&live.offsets_partitions) {
         Some(factor) => {
             settings.insert(OFFSETS_REPLICAS, factor.to_string());
@@ -159,7 +159,7 @@ fn mirror_offsets_topic(live: &LiveCluster, settings: &mut Settings<'_>, mirror:
             "it does not exist, or may not be described. The copy follows {OFFSETS_REPLICAS}, which an existing topic need not match"
         ),
     };
-    mirror.differs(OFFSETS_TOPIC, reason);
+    copy.differs(OFFSETS_TOPIC, reason);
 }
 
 /// Adds `settings` to those that the user gave in `config`, unless an option replaces them.
@@ -167,19 +167,19 @@ fn apply(
     option: fn(BrokerConfig) -> Setting,
     mut config: BrokerConfig,
     settings: Settings<'_>,
-    mirror: &mut Mirror,
+    copy: &mut LocalCopy,
 ) {
     let key = option(BrokerConfig::default()).key();
     for (name, value) in settings {
         let is_given = config.iter().any(|(other, _)| other == name);
-        let equivalent = equivalent_option(name).filter(|it| mirror.options.contains(*it));
+        let equivalent = equivalent_option(name).filter(|it| copy.options.contains(*it));
         match equivalent.or(is_given.then_some(key)) {
-            Some(key) => mirror.differs(format!("{name}={value}"), format!("{key} replaces it")),
+            Some(key) => copy.differs(format!("{name}={value}"), format!("{key} replaces it")),
             None => config = config.with(name, &value),
         }
     }
     if !config.is_empty() {
-        mirror.options.set(option(config));
+        copy.options.set(option(config));
     }
 }
 

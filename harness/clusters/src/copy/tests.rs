@@ -50,10 +50,10 @@ fn copy(live: &LiveCluster, given: &[(&str, &str)]) -> (Options, String) {
         .chain(&[("bootstrap-server", "live:9092")])
         .map(|(name, text)| Setting::parse(name, text).unwrap())
         .collect();
-    let mirror = Mirror::of(live, &given).unwrap();
-    let options = crate::resolve(&mirror.options).unwrap().options().clone();
+    let copy = LocalCopy::of(live, &given).unwrap();
+    let options = crate::resolve(&copy.options).unwrap().options().clone();
     assert!(options.bootstrap_server.is_none());
-    (options, mirror.notes().join("\n"))
+    (options, copy.notes().join("\n"))
 }
 
 #[track_caller]
@@ -155,7 +155,7 @@ fn infers_zookeeper_mode_and_refuses_to_guess_an_unknown_system() {
     );
     let mut unknown = cluster(3, "");
     unknown.software_levels.clear();
-    let error = Mirror::of(&unknown, &Overrides::default()).unwrap_err();
+    let error = LocalCopy::of(&unknown, &Overrides::default()).unwrap_err();
     assert_has(&error.0, &["add --system"]);
 }
 

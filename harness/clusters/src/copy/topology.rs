@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use plimsoll_engine::system::Sites;
 use plimsoll_workloads::clients::PartitionMetadata;
 
-use super::Mirror;
+use super::LocalCopy;
 use super::live::{LiveCluster, fewest_replicas};
 use plimsoll_spec::options::Setting;
 
@@ -14,41 +14,35 @@ const BROKERS: usize = 3;
 const CONTROLLERS_MAX: usize = 3;
 const PARTITIONS_MAX: usize = 12;
 
-pub fn mirror(live: &LiveCluster, mirror: &mut Mirror) {
+pub fn describe(live: &LiveCluster, copy: &mut LocalCopy) {
     let factor = live.replication_factor();
     let brokers = live.broker_count();
     let nodes = brokers.min(BROKERS.max(factor).max(internal_replicas(live)));
-    scale(mirror, Setting::Nodes, "brokers", brokers, nodes);
+    scale(copy, Setting::Nodes, "brokers", brokers, nodes);
     let partitions = live.partitions.len();
     let copied = partitions.min(PARTITIONS_MAX);
-    scale(
-        mirror,
-        Setting::Partitions,
-        "partitions",
-        partitions,
-        copied,
-    );
-    mirror.set(Setting::ReplicationFactor(small(factor)));
+    scale(copy, Setting::Partitions, "partitions", partitions, copied);
+    copy.set(Setting::ReplicationFactor(small(factor)));
     if live.partitions.iter().any(|it| it.replicas.len() > factor) {
         let reason =
             format!("it differs between partitions, and the copy has the lowest, {factor}");
-        mirror.differs("replication factor", reason);
+        copy.differs("replication factor", reason);
     }
     let offline = live.replica_hosts.iter();
     for id in offline.filter(|id| !live.brokers.contains_key(id)) {
         let reason = "it is offline, so its settings and rack are unknown";
-        mirror.differs(format!("broker {id}"), reason);
+        copy.differs(format!("broker {id}"), reason);
     }
-    racks(live, nodes, mirror);
-    controllers(live, nodes, mirror);
+    racks(live, nodes, copy);
+    controllers(live, nodes, copy);
 }
 
-fn scale(mirror: &mut Mirror, option: fn(u16) -> Setting, what: &str, live: usize, copy: usize) {
-    let setting = option(small(copy));
-    if copy < live && !mirror.options.contains(setting.key()) {
-        mirror.differs(what, format!("the copy has {copy} instead of {live}"));
+fn scale(copy: &mut LocalCopy, option: fn(u16) -> Setting, what: &str, live: usize, copied: usize) {
+    let setting = option(small(copied));
+    if copied < live && !copy.options.contains(setting.key()) {
+        copy.differs(what, format!("the copy has {copied} instead of {live}"));
     }
-    mirror.set(setting);
+    copy.set(setting);
 }
 
 fn small(count: usize) -> u16 {
@@ -63,13 +57,13 @@ fn internal_replicas(live: &LiveCluster) -> usize {
     offsets.max(transactions).unwrap_or(1)
 }
 
-fn racks(live: &LiveCluster, nodes: usize, mirror: &mut Mirror) {
+fn racks(live: &LiveCluster, nodes: usize, copy: &mut LocalCopy) {
     let racks = BTreeSet::from_iter(live.racks.values()).len();
     if racks == 0 {
         return;
     }
     let sites = |count| Setting::Sites(Sites::Count(count));
-    scale(mirror, sites, "racks", racks, racks.min(nodes));
+    scale(copy, sites, "racks", racks, racks.min(nodes));
     let is_clustered = |partition: &&PartitionMetadata| {
         let used = partition.replicas.iter().map(|id| live.racks.get(id));
         let used: Option<BTreeSet<_>> = used.collect();
@@ -81,21 +75,21 @@ fn racks(live: &LiveCluster, nodes: usize, mirror: &mut Mirror) {
             "{clustered} of the {} live partitions use fewer racks than they could. The copy spreads its replicas, so it can survive a rack outage that they would not",
             live.partitions.len()
         );
-        mirror.differs("replica placement", reason);
+        copy.differs("replica placement", reason);
     }
 }
 
-fn controllers(live: &LiveCluster, nodes: usize, mirror: &mut Mirror) {
+fn controllers(live: &LiveCluster, nodes: usize, copy: &mut LocalCopy) {
     let count = |name| live.value(name).map(|list| list.split(',').count());
     let mut roles = live.values("process.roles");
     if roles.any(|roles| roles.contains("controller")) {
-        mirror.set(Setting::Controllers(0));
+        copy.set(Setting::Controllers(0));
         let roles = live.values("process.roles");
         let combined = roles.filter(|roles| roles.contains("controller")).count();
         let voters = count("controller.quorum.voters").unwrap_or(combined);
         if voters != nodes {
             let reason = format!("the copy has {nodes}, on its brokers, instead of {voters}");
-            mirror.differs("controllers", reason);
+            copy.differs("controllers", reason);
         }
         return;
     }
@@ -107,7 +101,7 @@ fn controllers(live: &LiveCluster, nodes: usize, mirror: &mut Mirror) {
         ),
     };
     let copied = listed.unwrap_or(CONTROLLERS_MAX).min(CONTROLLERS_MAX);
-    mirror.set(Setting::Controllers(small(copied)));
+    copy.set(Setting::Controllers(small(copied)));
     let listed = listed.map_or("none".to_owned(), |count| count.to_string());
     let mut reason = format!(
         "the brokers list {listed}, and the copy has {copied}. Their own settings cannot be read"
@@ -115,5 +109,5 @@ fn controllers(live: &LiveCluster, nodes: usize, mirror: &mut Mirror) {
     if !live.uses_zookeeper() {
         reason += ", so the copy assumes the brokers' broker.session.timeout.ms, quorum timeouts and unclean.leader.election.enable";
     }
-    mirror.differs(what, reason);
+    copy.differs(what, reason);
 }

@@ -1,9 +1,9 @@
-//! Infers the Kafka release, which the protocol does not report, and mirrors the feature levels.
+//! Infers the Kafka release, which the protocol does not report, and copies the feature levels.
 
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_systems::minor_version;
 
-use super::Mirror;
+use super::LocalCopy;
 use super::live::LiveCluster;
 use plimsoll_spec::options::{Key, Setting};
 
@@ -25,18 +25,18 @@ const RELEASES: [(i16, &str); 12] = [
 const ELR: &str = "eligible.leader.replicas.version";
 const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
 
-pub fn mirror(live: &LiveCluster, mirror: &mut Mirror) -> Result<(), UsageError> {
+pub fn describe(live: &LiveCluster, copy: &mut LocalCopy) -> Result<(), UsageError> {
     match (
         infer(live),
-        mirror.options.get(Key::System).map(Setting::text),
+        copy.options.get(Key::System).map(Setting::text),
     ) {
-        (_, Some(given)) => mirror.differs("version", format!("given as --system {given}")),
+        (_, Some(given)) => copy.differs("version", format!("given as --system {given}")),
         (Some((system, evidence)), None) => {
             let reason = format!(
                 "the copy runs {system}, inferred from {evidence}. The patch release and the vendor are unknown; --system selects another"
             );
-            mirror.set(Key::System.parse(&system).map_err(UsageError)?);
-            mirror.differs("version", reason);
+            copy.set(Key::System.parse(&system).map_err(UsageError)?);
+            copy.differs("version", reason);
         }
         (None, None) => {
             return Err(usage_error(
@@ -47,7 +47,7 @@ pub fn mirror(live: &LiveCluster, mirror: &mut Mirror) -> Result<(), UsageError>
     if live.uses_zookeeper() {
         return Ok(());
     }
-    mirror.set(Setting::Elr(
+    copy.set(Setting::Elr(
         live.features.get(ELR).is_some_and(|level| *level > 0),
     ));
     let features = live.features.iter().filter(|(name, _)| *name != ELR);
@@ -56,7 +56,7 @@ pub fn mirror(live: &LiveCluster, mirror: &mut Mirror) -> Result<(), UsageError>
         let levels = features.join(", ");
         let reason =
             format!("except for ELR, the copy has its defaults, and the live cluster has {levels}");
-        mirror.differs("feature levels", reason);
+        copy.differs("feature levels", reason);
     }
     Ok(())
 }

@@ -22,11 +22,11 @@ const CONNECTION_OPTIONS: [Key; 2] = [Key::BootstrapServer, Key::CommandConfig];
 
 /// A local cluster that stands in for a live one.
 #[derive(Debug)]
-pub struct Mirror {
+pub struct LocalCopy {
     /// The test options that start the copy, including those that the user gave.
     pub options: Overrides,
     /// The ways in which the copy differs.
-    pub not_mirrored: Vec<Difference>,
+    pub differences: Vec<Difference>,
     /// A sentence about the live cluster and its topic.
     pub source: String,
 }
@@ -51,7 +51,7 @@ impl fmt::Display for Difference {
 ///
 /// # Errors
 /// If the cluster cannot be reached or described, is not Apache Kafka, or has no such topic.
-pub fn read(given: &Overrides, topic: &str) -> anyhow::Result<Mirror> {
+pub fn read(given: &Overrides, topic: &str) -> anyhow::Result<LocalCopy> {
     if given.contains(Key::Simulate) {
         return Err(
             usage_error("--simulate does not apply to the audit of a copy; remove it").into(),
@@ -67,17 +67,17 @@ pub fn read(given: &Overrides, topic: &str) -> anyhow::Result<Mirror> {
     let bootstrap =
         bootstrap.ok_or_else(|| usage_error("--like-topic requires --bootstrap-server"))?;
     let live = LiveCluster::read(bootstrap, options.command_config.as_deref(), topic)?;
-    Ok(Mirror::of(&live, given)?)
+    Ok(LocalCopy::of(&live, given)?)
 }
 
-impl Mirror {
-    fn of(live: &LiveCluster, given: &Overrides) -> Result<Mirror, UsageError> {
-        let mut mirror = Mirror {
+impl LocalCopy {
+    fn of(live: &LiveCluster, given: &Overrides) -> Result<LocalCopy, UsageError> {
+        let mut copy = LocalCopy {
             options: given
                 .clone()
                 .without(&CONNECTION_OPTIONS)
                 .with_implied_nodes(),
-            not_mirrored: Vec::new(),
+            differences: Vec::new(),
             source: format!(
                 "The audit ran on a local copy of cluster {} ({}), with a topic like {} ({}, replication factor {}). The live cluster was only read.",
                 live.name,
@@ -87,25 +87,25 @@ impl Mirror {
                 live.replication_factor(),
             ),
         };
-        version::mirror(live, &mut mirror)?;
-        topology::mirror(live, &mut mirror);
-        settings::mirror(live, &mut mirror);
-        mirror.differs(
+        version::describe(live, &mut copy)?;
+        topology::describe(live, &mut copy);
+        settings::describe(live, &mut copy);
+        copy.differs(
             "security",
             format!(
                 "the copy has no TLS, SASL, ACLs or quotas; the live listener is {}",
                 live.security
             ),
         );
-        mirror.differs(
+        copy.differs(
             "hardware and load",
             "all nodes share this machine and hold little data, so recovery can take longer on the live cluster",
         );
-        mirror.differs(
+        copy.differs(
             "clients",
             "brokers do not know the settings of your clients; give them with --client and --client-config",
         );
-        Ok(mirror)
+        Ok(copy)
     }
 
     /// Sets an option to the live cluster's value, unless the user has chosen another one.
@@ -121,7 +121,7 @@ impl Mirror {
     }
 
     fn differs(&mut self, setting: impl Into<String>, reason: impl Into<String>) {
-        self.not_mirrored.push(Difference {
+        self.differences.push(Difference {
             setting: setting.into(),
             reason: reason.into(),
         });
@@ -129,8 +129,8 @@ impl Mirror {
 
     /// Returns the source and the differences as lines for a report.
     pub fn notes(&self) -> Vec<String> {
-        let differences = self.not_mirrored.iter();
-        let differences = differences.map(|difference| format!("Not mirrored: {difference}."));
+        let differences = self.differences.iter();
+        let differences = differences.map(|difference| format!("Not copied: {difference}."));
         [self.source.clone()]
             .into_iter()
             .chain(differences)
