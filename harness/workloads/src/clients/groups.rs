@@ -28,6 +28,13 @@ pub enum GroupRequest {
         /// Kafka 4 returns old offsets until its high watermark has caught up.
         require_stable: bool,
     },
+    /// Commits offsets for a group without members, as a consumer with assigned partitions does.
+    Commit {
+        /// The group id.
+        group: String,
+        /// `(partition, offset)` pairs of the topic.
+        offsets: Vec<(i32, i64)>,
+    },
     /// Describes a group that uses the classic protocol.
     DescribeClassic(String),
     /// Describes a group that uses the consumer protocol (KIP-848).
@@ -52,6 +59,8 @@ pub enum GroupResponse {
     Coordinator(BrokerMetadata),
     /// `(partition, offset)` pairs, with -1 for no commit. Partitions with an error are omitted.
     Offsets(Vec<(i32, i64)>),
+    /// Every offset has been committed.
+    Committed,
     /// The group's state and members.
     Described(GroupDescription),
     /// The member has been removed.

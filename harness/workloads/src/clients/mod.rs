@@ -170,6 +170,9 @@ pub enum Request {
     DeleteTopic,
     /// Raises the number of partitions of the connection's topic to this total.
     CreatePartitions(i32),
+    /// Raises the log start offset of a partition, given `(partition, offset)`. An offset of -1 stands
+    /// for the high watermark.
+    DeleteRecords(i32, i64),
     /// Elects a leader for each of these partitions that has none, even from outside the ISR.
     ForceElection(Vec<i32>),
     /// Allocates an ID for an idempotent producer.
@@ -188,12 +191,18 @@ pub enum Request {
     Group(groups::GroupRequest),
     /// Observes many topics or groups.
     Bulk(bulk::BulkRequest),
+    /// Sends a request about this topic instead of the connection's.
+    OnTopic(String, Box<Request>),
 }
 
 impl Request {
     /// Returns whether the broker sends a response. Only Produce with `acks=0` has none.
     pub fn expects_response(&self) -> bool {
-        !matches!(self, Request::Produce(produce) if produce.acks == 0)
+        match self {
+            Request::Produce(produce) => produce.acks != 0,
+            Request::OnTopic(_, request) => request.expects_response(),
+            _ => true,
+        }
     }
 }
 
@@ -292,6 +301,13 @@ pub enum Response {
     PartitionsCreated {
         /// The Kafka error code, or 0. `INVALID_PARTITIONS` (37) if the topic has that many already.
         code: i16,
+    },
+    /// The response to [`Request::DeleteRecords`].
+    RecordsDeleted {
+        /// The Kafka error code, or 0.
+        code: i16,
+        /// The new log start offset. Meaningful only if `code` is 0.
+        log_start: i64,
     },
     /// The response to [`Request::ForceElection`].
     Elected {

@@ -6,6 +6,7 @@
 
 mod apis;
 pub(crate) mod batch;
+mod checkpoint;
 mod framing;
 mod reader;
 
@@ -14,6 +15,7 @@ pub(crate) use apis::sasl;
 pub use apis::{Api, Requirement};
 pub use batch::{encode_batch, number, read_batches};
 use bytes::Bytes;
+pub(crate) use checkpoint::Checkpoint;
 pub use framing::RequestContext;
 pub use reader::{Malformed, Reader};
 

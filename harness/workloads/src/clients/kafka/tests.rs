@@ -392,7 +392,7 @@ fn offsets_request() -> Request {
     })
 }
 
-fn every_request() -> [Request; 20] {
+fn every_request() -> [Request; 23] {
     let partitions = vec![0];
     [
         produce_request(),
@@ -409,6 +409,12 @@ fn every_request() -> [Request; 20] {
         Request::Cluster { topics: true },
         Request::DeleteTopic,
         Request::CreatePartitions(2),
+        Request::DeleteRecords(0, -1),
+        Request::OnTopic("other".to_owned(), Box::new(Request::Metadata)),
+        Request::Group(GroupRequest::Commit {
+            group: "g".to_owned(),
+            offsets: vec![(0, 1)],
+        }),
         Request::ForceElection(vec![0]),
         Request::Group(GroupRequest::List),
         Request::Group(GroupRequest::FindCoordinator(CoordinatorKey::Transaction(

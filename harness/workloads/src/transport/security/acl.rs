@@ -102,6 +102,7 @@ fn group(request: &GroupRequest) -> Option<&str> {
     match request {
         GroupRequest::FindCoordinator(CoordinatorKey::Group(group))
         | GroupRequest::Offsets { group, .. }
+        | GroupRequest::Commit { group, .. }
         | GroupRequest::Evict { group, .. }
         | GroupRequest::DescribeClassic(group)
         | GroupRequest::DescribeConsumer(group) => Some(group),

@@ -1,4 +1,5 @@
-//! ListGroups, FindCoordinator, OffsetFetch, DescribeGroups, ConsumerGroupDescribe and LeaveGroup.
+//! ListGroups, FindCoordinator, OffsetFetch, OffsetCommit, DescribeGroups, ConsumerGroupDescribe and
+//! LeaveGroup.
 
 use bytes::BytesMut;
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
@@ -9,7 +10,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::{Encodable, StrBytes};
 use plimsoll_engine::session::key;
 
-use super::{Api, Versions, of_one_topic, offset_fetch, topic_name};
+use super::{Api, Versions, of_one_topic, offset_commit, offset_fetch, topic_name};
 use crate::clients::BrokerMetadata;
 use crate::clients::groups::{
     CoordinatorKey, GroupDescription, GroupRequest, GroupResponse, MemberDescription,
@@ -29,6 +30,7 @@ pub fn api(request: &GroupRequest) -> Api {
         GroupRequest::List => Api::ListGroups,
         GroupRequest::FindCoordinator(_) => Api::FindCoordinator,
         GroupRequest::Offsets { .. } => Api::OffsetFetch,
+        GroupRequest::Commit { .. } => Api::OffsetCommit,
         GroupRequest::DescribeClassic(_) => Api::DescribeGroups,
         GroupRequest::DescribeConsumer(_) => Api::ConsumerGroupDescribe,
         GroupRequest::Evict { .. } => Api::LeaveGroup,
@@ -63,6 +65,9 @@ pub fn encode(
                 .with_topics(Some(vec![topic]))
                 .encode(out, version)
         }
+        GroupRequest::Commit { group, offsets } => {
+            offset_commit::request(group, topic, offsets).encode(out, version)
+        }
         GroupRequest::Evict { group, member } => LeaveGroupRequest::default()
             .with_group_id(GroupId(text(group)))
             .with_member_id(text(member))
@@ -88,6 +93,7 @@ pub fn decode(request: &GroupRequest, reader: &mut Reader<'_>, version: i16) -> 
     }
     let _throttle_ms = reader.i32()?;
     match request {
+        GroupRequest::Commit { .. } => offset_commit::response(reader),
         GroupRequest::List => unless_error(reader, groups),
         GroupRequest::Evict { .. } => unless_error(reader, |_| Ok(GroupResponse::Evicted)),
         GroupRequest::FindCoordinator(_) => unless_error(reader, coordinator),

@@ -6,6 +6,7 @@ pub mod api_versions;
 mod bulk;
 mod create_partitions;
 mod create_topics;
+mod delete_records;
 mod delete_topics;
 mod describe_configs;
 mod describe_log_dirs;
@@ -18,6 +19,7 @@ pub(super) mod groups;
 mod init_producer_id;
 mod list_offsets;
 mod metadata;
+mod offset_commit;
 mod offset_fetch;
 mod offset_for_leader_epoch;
 mod produce;
@@ -84,6 +86,10 @@ pub enum Api {
     DescribeTopicPartitions,
     /// Adds partitions to a topic (KIP-195).
     CreatePartitions,
+    /// Commits offsets.
+    OffsetCommit,
+    /// Raises a log start offset (KIP-107).
+    DeleteRecords,
 }
 
 /// How much a test depends on an API.
@@ -99,7 +105,7 @@ pub enum Requirement {
 
 impl Api {
     /// All supported APIs, in declaration order.
-    pub const ALL: [Api; 22] = [
+    pub const ALL: [Api; 24] = [
         Api::Metadata,
         Api::CreateTopics,
         Api::Produce,
@@ -122,6 +128,8 @@ impl Api {
         Api::BatchedOffsetFetch,
         Api::DescribeTopicPartitions,
         Api::CreatePartitions,
+        Api::OffsetCommit,
+        Api::DeleteRecords,
     ];
 
     /// Returns the API that carries `request`.
@@ -130,6 +138,7 @@ impl Api {
             Request::Metadata | Request::Cluster { .. } => Api::Metadata,
             Request::DeleteTopic => Api::DeleteTopics,
             Request::CreatePartitions(_) => Api::CreatePartitions,
+            Request::DeleteRecords(..) => Api::DeleteRecords,
             Request::ForceElection(_) => Api::ElectLeaders,
             Request::CreateTopic(_) => Api::CreateTopics,
             Request::InitProducerId => Api::InitProducerId,
@@ -144,6 +153,7 @@ impl Api {
             Request::Features | Request::SupportedFeatures => Api::ApiVersions,
             Request::Group(request) => groups::api(request),
             Request::Bulk(request) => bulk::api(request),
+            Request::OnTopic(_, request) => Api::for_request(request),
         }
     }
 
@@ -163,6 +173,8 @@ impl Api {
             Api::CreateTopics => (ApiKey::CreateTopics, create_topics::VERSIONS),
             Api::CreatePartitions => (ApiKey::CreatePartitions, create_partitions::VERSIONS),
             Api::DeleteTopics => (ApiKey::DeleteTopics, delete_topics::VERSIONS),
+            Api::DeleteRecords => (ApiKey::DeleteRecords, delete_records::VERSIONS),
+            Api::OffsetCommit => (ApiKey::OffsetCommit, offset_commit::VERSIONS),
             Api::ElectLeaders => (ApiKey::ElectLeaders, elect_leaders::VERSIONS),
             Api::Produce => (ApiKey::Produce, produce::VERSIONS),
             Api::Fetch => (ApiKey::Fetch, fetch::VERSIONS),
@@ -215,6 +227,7 @@ impl Api {
             Api::DeleteTopics => Requirement::ForOption("--bootstrap-server without --keep-topic"),
             Api::CreatePartitions => Requirement::ForOption("churn=topics"),
             Api::ElectLeaders => Requirement::ForOption("force-election"),
+            Api::OffsetCommit | Api::DeleteRecords => Requirement::ForOption("--workload mirror"),
             Api::ListGroups | Api::LeaveGroup => Requirement::ForOption("--workload app"),
             Api::FindCoordinator | Api::OffsetFetch => {
                 Requirement::ForOption("--workload app, group or txn")
@@ -251,6 +264,9 @@ pub(super) fn encode(
             create_partitions::request(topic, *count).encode(out, version)
         }
         Request::DeleteTopic => delete_topics::request(topic).encode(out, version),
+        Request::DeleteRecords(partition, offset) => {
+            delete_records::request(topic, *partition, *offset).encode(out, version)
+        }
         Request::ForceElection(partitions) => {
             elect_leaders::request(partitions, topic).encode(out, version)
         }
@@ -284,6 +300,9 @@ pub(super) fn encode(
         }
         Request::Group(request) => groups::encode(request, topic, out, version),
         Request::Bulk(request) => bulk::encode(request, out, version),
+        Request::OnTopic(topic, request) => {
+            encode(request, RequestContext { topic, ..context }, out, version)
+        }
         Request::LogDirs(partitions) => describe_log_dirs::request(partitions, topic)
             .encode(out, describe_log_dirs::ENCODER_VERSION),
     }
@@ -301,6 +320,7 @@ pub(super) fn decode(
         Request::Cluster { .. } => metadata::cluster_response(reader, version),
         Request::CreatePartitions(_) => create_partitions::response(reader),
         Request::DeleteTopic => delete_topics::response(reader),
+        Request::DeleteRecords(..) => delete_records::response(reader),
         Request::ForceElection(_) => elect_leaders::response(reader),
         Request::CreateTopic(_) => create_topics::response(reader),
         Request::InitProducerId => init_producer_id::response(reader),
@@ -319,6 +339,7 @@ pub(super) fn decode(
         Request::FetchLog(query) => fetch::log_response(reader, query, version),
         Request::Group(request) => groups::decode(request, reader, version).map(Response::Group),
         Request::Bulk(request) => bulk::decode(request, reader, version).map(Response::Bulk),
+        Request::OnTopic(topic, request) => decode(request, topic, version, reader),
     }
 }
 
