@@ -3,7 +3,8 @@
 //! A [`Checker`] turns a [`History`](history::History) into a verdict. For a log, [`check()`] finds
 //! the anomalies and [`evaluate`] compares them with the [`guarantees`] of the configuration.
 //! [`stores`] checks key-value stores, and [`models`] checks objects such as registers and queues.
-//! [`pipeline`] checks applications, consumer groups and transactions.
+//! [`pipeline`] checks applications, consumer groups and transactions, and [`mirror`] the copy of a
+//! topic in another cluster.
 //!
 //! The crate uses no I/O, clocks, threads or randomness, so the same history and guarantees always
 //! give the same verdict.
@@ -38,6 +39,7 @@ pub mod guarantees;
 pub mod history;
 mod level;
 mod measures;
+pub mod mirror;
 pub mod models;
 pub mod other_topics;
 pub mod pipeline;

@@ -159,7 +159,12 @@ fn unfinished(history: &History) -> Option<&'static str> {
 fn untested(verdict: &ModelVerdict, history: &History) -> Option<String> {
     let counts_reads = !matches!(
         verdict.model,
-        Model::Custom | Model::Pipeline | Model::Stats | Model::UniqueIds | Model::TotalQueue
+        Model::Custom
+            | Model::Pipeline
+            | Model::Mirror
+            | Model::Stats
+            | Model::UniqueIds
+            | Model::TotalQueue
     );
     let (kind, is_relevant): (_, fn(&str) -> bool) = match verdict.totals.acked {
         Some(0) if counts_reads => ("write", |f| !is_read(f)),
@@ -189,6 +194,7 @@ fn measure_operations(verdict: &mut ModelVerdict, history: &History, faults: &[F
     let is_measured = |op: &Op| match model {
         Model::Custom | Model::Stats => true,
         Model::Pipeline => op.client.as_deref() == Some(FEEDER),
+        Model::Mirror => op.f == "send",
         _ => !is_read(&op.f),
     };
     let writes = |op: Operation<'_>| match model {

@@ -16,6 +16,7 @@ mod header;
 mod input_description;
 mod lines;
 pub mod member;
+pub mod mirror;
 mod number;
 mod observation;
 mod op;

@@ -106,7 +106,7 @@ pub(crate) fn lost_ms(measures: &Measures) -> Option<u64> {
 
 /// Each loss covers the time from its first acknowledgment to its last. The time between two losses does
 /// not count, and time that several share counts once.
-fn covered_ns<Loss: Ord>(acks: impl Iterator<Item = (Loss, u64)>) -> u64 {
+pub(crate) fn covered_ns<Loss: Ord>(acks: impl Iterator<Item = (Loss, u64)>) -> u64 {
     let mut spans: BTreeMap<Loss, (u64, u64)> = BTreeMap::new();
     for (loss, time_ns) in acks {
         let span = spans.entry(loss).or_insert((time_ns, time_ns));

@@ -90,7 +90,8 @@ pub fn require_log_ops(history: &History) -> Result<(), HistoryError> {
 ///
 /// # Errors
 /// Returns an error if an op or the initial value does not fit the model. [`Model::Log`],
-/// [`Model::Pipeline`] and [`Model::Custom`] are always errors, because they have separate checkers.
+/// [`Model::Pipeline`], [`Model::Mirror`] and [`Model::Custom`] are always errors, because they have
+/// separate checkers.
 pub fn check_model(
     history: &History,
     model: Model,
@@ -170,6 +171,6 @@ fn check_single_object(
         Model::Mutex => mutex::check(history, options),
         Model::Kv => kv::check(history, options),
         Model::Stats => Ok(stats::check(history)),
-        Model::Pipeline | Model::Custom => Err(selection::needs_custom_checker()),
+        Model::Pipeline | Model::Mirror | Model::Custom => Err(selection::needs_custom_checker()),
     }
 }

@@ -83,7 +83,11 @@ impl ModelSelection {
             Some(enabled) => (enabled, SettingSource::Option),
             None => match field(header, "independent", |it| it.independent)? {
                 Some(enabled) => (enabled, SettingSource::Header),
-                None if matches!(model, Model::Log | Model::Stats | Model::Pipeline) => {
+                None if matches!(
+                    model,
+                    Model::Log | Model::Stats | Model::Pipeline | Model::Mirror
+                ) =>
+                {
                     (false, SettingSource::Default)
                 }
                 None => match independent::has_key_value_pairs(history) {

@@ -21,7 +21,7 @@ pub struct VerdictBuilder {
 }
 
 impl VerdictBuilder {
-    pub(super) fn new(workload: &str) -> Self {
+    pub(crate) fn new(workload: &str) -> Self {
         let mut verdict = ModelVerdict::custom(workload);
         verdict.model = Model::Pipeline;
         Self {
@@ -124,7 +124,7 @@ impl VerdictBuilder {
         &mut self.verdict.totals
     }
 
-    pub(super) fn finish(self) -> ModelVerdict {
+    pub(crate) fn finish(self) -> ModelVerdict {
         let mut verdict = self.verdict;
         for row in verdict.checked_anomalies.iter().filter(|row| row.found > 0) {
             verdict.anomaly_counts.insert(row.anomaly, row.found);

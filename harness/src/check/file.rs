@@ -4,12 +4,13 @@ use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::history::events::PhaseStart;
 use plimsoll_checkers::history::{History, HistoryError, Observation};
+use plimsoll_checkers::mirror::MirrorChecker;
 use plimsoll_checkers::models::{
     Model, ModelOptions, ModelSelection, SettingSource, check_model, require_log_ops,
 };
 use plimsoll_checkers::pipeline::PipelineChecker;
 use plimsoll_checkers::stores::{StoreOptions, check_store, is_store};
-use plimsoll_checkers::{AnyVerdict, ModelChecker, check, check_all, evaluate};
+use plimsoll_checkers::{AnyVerdict, Checker, ModelChecker, check, check_all, evaluate};
 use plimsoll_engine::run_dir;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::escape::printable;
@@ -104,8 +105,13 @@ fn verdict(
         return Ok(evaluate(check(history), &guarantees).into());
     }
     args.validate_for_model(selection.model)?;
-    if selection.model == Model::Pipeline {
-        return check_all(&[Box::new(PipelineChecker)], history).map_err(|error| match error {
+    let own_checker: Option<Box<dyn Checker>> = match selection.model {
+        Model::Pipeline => Some(Box::new(PipelineChecker)),
+        Model::Mirror => Some(Box::new(MirrorChecker)),
+        _ => None,
+    };
+    if let Some(checker) = own_checker {
+        return check_all(&[checker], history).map_err(|error| match error {
             plimsoll_checkers::CheckError::Malformed(error) => malformed(error),
             other => malformed(HistoryError::new(1, other.to_string())),
         });

@@ -9,7 +9,6 @@ use std::path::Path;
 
 use plimsoll_checkers::evaluate;
 use plimsoll_checkers::formats::{Format as FileFormat, text_start};
-use plimsoll_checkers::history::Header;
 use plimsoll_checkers::models::{Model, ModelSelection, SettingSource as Source};
 use plimsoll_checkers::stores::is_store;
 use plimsoll_checkers::stream::{Accuracy, LogStream, StreamReader, check_lines};
@@ -77,8 +76,10 @@ fn check_file(
     };
     let partial = describe_truncation(is_truncated, streamed.torn_line);
     let has_observations = streamed.has_observations;
-    let is_pipeline = streamed.header.as_ref().is_some_and(Header::is_pipeline);
-    if is_pipeline || (accuracy == Accuracy::Exact && (partial.is_some() || !has_observations)) {
+    let model = streamed.header.as_ref().and_then(|it| it.model);
+    let has_own_checker = matches!(model, Some(Model::Pipeline | Model::Mirror));
+    if has_own_checker || (accuracy == Accuracy::Exact && (partial.is_some() || !has_observations))
+    {
         return Ok(None);
     }
     let Some((findings, history)) = streamed.conclude(accuracy) else {

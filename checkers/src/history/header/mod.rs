@@ -197,11 +197,6 @@ impl Header {
         self.model == Some(Model::Custom)
     }
 
-    /// Returns whether the `app`, `group` or `txn` workload recorded the history.
-    pub fn is_pipeline(&self) -> bool {
-        self.model == Some(Model::Pipeline)
-    }
-
     /// Returns where `client` runs, if that is recorded.
     pub fn location_of(&self, client: &str) -> Option<&str> {
         self.clients.get(client)?.location.as_deref()

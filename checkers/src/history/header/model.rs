@@ -40,6 +40,8 @@ pub enum Model {
     Stats,
     /// The `app`, `group` and `txn` workloads. Only a header can select it.
     Pipeline,
+    /// The `mirror` workload. Only a header can select it.
+    Mirror,
     /// Operations that only a custom checker understands.
     Custom,
 }
@@ -65,7 +67,8 @@ impl Model {
 
     /// Returns the name used on the command line and in headers.
     pub fn name(self) -> &'static str {
-        let mut names = Self::NAMES.iter().chain(&[("pipeline", Model::Pipeline)]);
+        let recorded = [("pipeline", Model::Pipeline), ("mirror", Model::Mirror)];
+        let mut names = Self::NAMES.iter().chain(&recorded);
         names
             .find(|(_, model)| *model == self)
             .map_or("custom", |(name, _)| name)

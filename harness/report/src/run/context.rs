@@ -40,9 +40,9 @@ impl Context<'_> {
         self.medium == Medium::Page
     }
 
-    /// Returns whether the workload is `app`, `group` or `txn`.
+    /// Returns whether the workload is `app`, `group`, `txn` or `mirror`, whose subject consumes a topic.
     pub fn is_pipeline(&self) -> bool {
-        matches!(self.verdict, AnyVerdict::Model(verdict) if verdict.model == Model::Pipeline)
+        matches!(self.verdict, AnyVerdict::Model(verdict) if matches!(verdict.model, Model::Pipeline | Model::Mirror))
     }
 
     /// Returns the row limit of a table that may have `terminal_rows` rows in a terminal.

@@ -24,8 +24,8 @@ use std::collections::BTreeSet;
 
 use maud::{Markup, PreEscaped, html};
 use plimsoll_checkers::AnyVerdict;
-use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::events::PhaseStart;
+use plimsoll_checkers::history::{History, Model};
 
 use crate::events::RunEvents;
 use crate::losses::LostRange;
@@ -44,7 +44,10 @@ pub(crate) fn figure(
     let axis = TimeAxis(events.end_ns);
     let mut lanes = vec![faults::lane(&events.faults, axis)];
     let pipeline = history.header().and_then(|it| it.pipeline.as_ref());
-    let has_topic = pipeline.is_some() || matches!(verdict, AnyVerdict::Log(_));
+    let is_mirror = history
+        .header()
+        .is_some_and(|it| it.model == Some(Model::Mirror));
+    let has_topic = pipeline.is_some() || is_mirror || matches!(verdict, AnyVerdict::Log(_));
     lanes.extend(nodes::lanes(events, has_topic));
     if let Some((header, info)) = history.header().zip(pipeline) {
         lanes.extend(ownership::lanes(header, info, events));

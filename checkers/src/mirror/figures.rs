@@ -1,0 +1,118 @@
+//! The measurements that only a mirror has. They are the `mirror` field of a verdict.
+
+use serde::{Deserialize, Serialize};
+
+use super::records;
+use crate::statistics::seconds;
+
+/// Qualifies the times of a failover. It has no final period.
+pub const FAILOVER_NOTE: &str = "the harness fails over at once, so add the time that you need to notice the loss and to redirect clients";
+
+/// What an incident did to a mirror, besides the totals.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct MirrorFigures {
+    /// The topic of the backup that has the copies.
+    pub remote_topic: Option<String>,
+    /// The acknowledged records that the mirror had yet to copy when the primary was destroyed.
+    pub tail: u64,
+    /// The time from the primary's last acknowledgment until the backup took writes, after a failover.
+    pub writes_resumed_ms: Option<u64>,
+    /// Present if the group moved to the backup with translated offsets.
+    pub group: Option<GroupFigures>,
+    /// Present if the harness deleted source records.
+    pub gap: Option<GapFigures>,
+}
+
+/// The result of moving the group to the backup.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GroupFigures {
+    /// Whether the mirror had committed the offsets on the backup. Otherwise they are from checkpoints.
+    pub is_synced: bool,
+    /// The records in the backup that the group never processes.
+    pub skipped: u64,
+    /// The records that it processes on both clusters.
+    pub repeated: u64,
+    /// The time from the primary's last acknowledgment until it had fetched from the backup.
+    pub resumed_ms: Option<u64>,
+}
+
+/// The result of deleting source records.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GapFigures {
+    /// The acknowledged records that were deleted before the mirror had copied them.
+    pub deleted: u64,
+    /// Those that it skipped, although the primary still had them.
+    pub skipped: u64,
+    /// Whether the mirror said so.
+    pub alarm: Alarm,
+}
+
+/// A mirror's reaction to a gap.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Alarm {
+    /// It exited by itself.
+    Exited,
+    /// It logged this warning or error about the topic.
+    Logged(String),
+    /// It did neither, although it has a log.
+    Silent,
+    /// It kept running and printed no log.
+    Unknown,
+}
+
+impl Alarm {
+    pub(super) fn is_raised(&self) -> bool {
+        matches!(self, Self::Exited | Self::Logged(_))
+    }
+}
+
+impl MirrorFigures {
+    /// Describes the group and the gap. The sentences have no final period.
+    pub fn sentences(&self) -> Vec<String> {
+        let group = self.group.iter().map(GroupFigures::sentence);
+        group
+            .chain(self.gap.iter().map(GapFigures::sentence))
+            .collect()
+    }
+}
+
+impl GroupFigures {
+    fn sentence(&self) -> String {
+        let source = match self.is_synced {
+            true => "the offsets that the mirror had synced",
+            false => "the offsets in the mirror's checkpoints",
+        };
+        let resumed = match self.resumed_ms {
+            Some(ms) => format!("resumed after {}", seconds(ms.saturating_mul(1_000_000))),
+            None => "did not resume".to_owned(),
+        };
+        format!(
+            "with {source}, the group skipped {}, processed {} again, and {resumed}",
+            records(self.skipped),
+            records(self.repeated)
+        )
+    }
+}
+
+impl GapFigures {
+    /// Returns the number of records that the mirror missed.
+    pub fn size(&self) -> u64 {
+        self.deleted + self.skipped
+    }
+
+    fn sentence(&self) -> String {
+        let mut gap = format!("{} that had been deleted", records(self.deleted));
+        if self.skipped > 0 {
+            gap += &format!(", and {} that the primary still has", records(self.skipped));
+        }
+        let reaction = match &self.alarm {
+            Alarm::Exited => "It exited, so the gap is not silent".to_owned(),
+            Alarm::Logged(line) => format!("The gap is not silent, because it logged: {line}"),
+            Alarm::Silent => "The gap is silent".to_owned(),
+            Alarm::Unknown => "It printed no log, so the gap may be silent".to_owned(),
+        };
+        format!("the mirror missed {gap}. {reaction}")
+    }
+}

@@ -1,0 +1,53 @@
+//! Checks that a mirror says so when records vanish from its source before it has copied them.
+
+use super::facts::Facts;
+use super::figures::{Alarm, GapFigures};
+use super::records;
+use crate::attribution::Component;
+use crate::history::events::InstanceExit;
+use crate::history::mirror::MirrorLog;
+use crate::models::Anomaly;
+use crate::pipeline::VerdictBuilder;
+
+const SILENT: &str = "silent-gap";
+
+/// Returns how the mirror reacted to the deletion of source records, if there was one.
+pub(super) fn alarm(facts: &Facts<'_>) -> Option<Alarm> {
+    let deletion = facts.first_deletion()?;
+    let mut exits = facts.history.observations::<InstanceExit>();
+    if exits.any(|(op, exit)| op.index > deletion.index && !exit.expected) {
+        return Some(Alarm::Exited);
+    }
+    let log = facts.history.observations::<MirrorLog>().next_back();
+    let log = log.map(|(_, log)| log).unwrap_or_default();
+    Some(match log.warning {
+        Some(line) => Alarm::Logged(line),
+        None if log.lines > 0 => Alarm::Silent,
+        None => Alarm::Unknown,
+    })
+}
+
+pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut VerdictBuilder) {
+    verdict.checked(
+        SILENT,
+        "the mirror continued after a gap in its source, without a warning",
+    );
+    match gap.alarm {
+        Alarm::Exited | Alarm::Logged(_) => {}
+        _ if gap.size() == 0 => {
+            verdict.unknown("the mirror had copied every record that was deleted, so no gap was tested");
+        }
+        Alarm::Unknown => verdict.unknown(
+            "the mirror printed no log, so it is unknown whether it reports a gap. Make it log warnings to its standard output",
+        ),
+        Alarm::Silent => {
+            let message = format!(
+                "The mirror missed {}, and continued without a warning.",
+                records(gap.size())
+            );
+            let evidence = "It did not exit, and no warning or error in its log names the topic.";
+            let finding = Anomaly::from_events(SILENT, message, facts.first_deletion());
+            verdict.add(finding.attributed_to(Component::Application, evidence));
+        }
+    }
+}

@@ -1,0 +1,223 @@
+//! Finds the acknowledged records that are not in the backup, and why each is missing.
+
+use std::collections::BTreeMap;
+
+use super::facts::{Facts, Position, Record};
+use super::figures::Alarm;
+use super::records;
+use crate::attribution::Component;
+use crate::guarantees::Scope;
+use crate::history::Op;
+use crate::measures::covered_ns;
+use crate::models::{Anomaly, Unit};
+use crate::pipeline::VerdictBuilder;
+
+/// Why a record is missing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Loss {
+    Tail,
+    Hole,
+    Stalled,
+    Deleted,
+    Primary,
+    Backup,
+}
+
+impl Loss {
+    const ALL: [Self; 6] = [
+        Self::Tail,
+        Self::Hole,
+        Self::Stalled,
+        Self::Deleted,
+        Self::Primary,
+        Self::Backup,
+    ];
+
+    /// Returns the anomaly's name and definition.
+    fn anomaly(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Tail => (
+                "lost-tail",
+                "the primary was destroyed before the mirror had copied its last records",
+            ),
+            Self::Hole => (
+                "mirror-hole",
+                "the mirror skipped records, and copied later ones",
+            ),
+            Self::Stalled => (
+                "mirror-stalled",
+                "the mirror did not catch up, although every fault was healed",
+            ),
+            Self::Deleted => (
+                "source-gap",
+                "records were deleted from the primary before the mirror had copied them",
+            ),
+            Self::Primary => (
+                "lost-in-primary",
+                "the primary lost records before the mirror had copied them",
+            ),
+            Self::Backup => (
+                "lost-in-backup",
+                "the backup lost records that it had served",
+            ),
+        }
+    }
+}
+
+/// An acknowledged record that is not in the backup.
+pub(super) struct Missing<'h> {
+    pub loss: Loss,
+    key: &'h str,
+    position: Position,
+    value: i64,
+    ack: &'h Op,
+}
+
+impl Missing<'_> {
+    fn is_followed_by(&self, next: &Self) -> bool {
+        let (generation, offset) = self.position;
+        (self.key, self.loss) == (next.key, next.loss)
+            && next.position == (generation, offset.saturating_add(1))
+    }
+}
+
+/// Reports each range of missing records, and returns the records.
+pub(super) fn check<'h>(
+    facts: &Facts<'h>,
+    alarm: Option<&Alarm>,
+    verdict: &mut VerdictBuilder,
+) -> Vec<Missing<'h>> {
+    for (name, definition) in Loss::ALL.map(Loss::anomaly) {
+        verdict.checked(name, definition);
+    }
+    let missing = find(facts, verdict);
+    let ranges = Vec::from_iter(missing.chunk_by(Missing::is_followed_by));
+    for range in &ranges {
+        if let Some(finding) = finding(facts, range, alarm) {
+            verdict.add(finding);
+        }
+    }
+    let numbered = ranges.iter().enumerate();
+    let acks =
+        numbered.flat_map(|(number, range)| range.iter().map(move |it| (number, it.ack.time)));
+    let lost_ms = covered_ns(acks).div_ceil(1_000_000);
+    let lost_ms = Some(lost_ms.max(u64::from(!missing.is_empty())));
+    verdict.totals().lost_acked = Some(missing.len() as u64);
+    verdict.totals().lost_ms = lost_ms;
+    verdict.metric("data lost", lost_ms, Unit::Milliseconds);
+    missing
+}
+
+/// Returns the missing records in the order of the source topic.
+fn find<'h>(facts: &Facts<'h>, verdict: &mut VerdictBuilder) -> Vec<Missing<'h>> {
+    let (ends, is_destroyed) = (mirrored_ends(facts), facts.is_primary_destroyed());
+    let is_overdue = facts.was_read_after_heal();
+    let mut missing = Vec::new();
+    for (&value, record) in &facts.records {
+        let Some(ack) = record.ack.filter(|_| record.copies == 0) else {
+            continue;
+        };
+        let (key, Some(position)) = (record.key, record.position()) else {
+            verdict
+                .unknown("a record is not in the backup, and the client reported no offset for it");
+            continue;
+        };
+        let is_tail = ends.get(key).is_none_or(|end| position > *end);
+        let loss = classify(facts, record, position, is_tail, is_destroyed);
+        if loss == Loss::Stalled && !(is_overdue && record.is_in_primary) {
+            verdict.unknown("the backup lacks the last records, but the mirror may have been unable to read them");
+            continue;
+        }
+        missing.push(Missing {
+            loss,
+            key,
+            position,
+            value,
+            ack,
+        });
+    }
+    missing.sort_by_key(|it| (it.key, it.position));
+    missing
+}
+
+/// Returns the last position that the mirror has copied from each source partition.
+fn mirrored_ends<'h>(facts: &Facts<'h>) -> BTreeMap<&'h str, Position> {
+    let mut ends = BTreeMap::new();
+    for record in facts.records.values().filter(|it| it.arrival.is_some()) {
+        if let Some(position) = record.position() {
+            let end = ends.entry(record.key).or_insert(position);
+            *end = position.max(*end);
+        }
+    }
+    ends
+}
+
+fn classify(
+    facts: &Facts<'_>,
+    record: &Record<'_>,
+    position: Position,
+    is_tail: bool,
+    is_destroyed: bool,
+) -> Loss {
+    if record.arrival.is_some() {
+        Loss::Backup
+    } else if facts.was_deleted(record.key, position) {
+        Loss::Deleted
+    } else if is_tail && is_destroyed {
+        Loss::Tail
+    } else if facts.read_sources.contains(record.key) && !record.is_in_primary {
+        Loss::Primary
+    } else if is_tail {
+        Loss::Stalled
+    } else {
+        Loss::Hole
+    }
+}
+
+fn finding(facts: &Facts<'_>, range: &[Missing<'_>], alarm: Option<&Alarm>) -> Option<Anomaly> {
+    let (first, last) = range.first().zip(range.last())?;
+    let (name, definition) = first.loss.anomaly();
+    let message = format!(
+        "The backup lacks {} from offset {} of {} on: {definition}.",
+        records(range.len() as u64),
+        first.position.1,
+        first.key
+    );
+    let mut finding = Anomaly::from_events(name, message, [first.ack, last.ack])
+        .with_key(first.key)
+        .permitted_if(permission(facts, first.loss, alarm));
+    finding.values = range.iter().map(|it| it.value).collect();
+    Some(match first.loss {
+        Loss::Primary => finding.attributed_to(
+            Component::Broker,
+            "The final read of the primary lacks them too.",
+        ),
+        Loss::Backup => finding.attributed_to(
+            Component::Broker,
+            "The backup returned them during the run, but not in its final read.",
+        ),
+        Loss::Tail | Loss::Deleted => finding.attributed_to(
+            Component::Configuration,
+            "The primary acknowledges a record before the mirror has copied it.",
+        ),
+        Loss::Hole | Loss::Stalled => finding.attributed_to(
+            Component::Unknown,
+            "They were never seen in the backup. The mirror dropped them, unless the backup lost them at once.",
+        ),
+    })
+}
+
+fn permission<'h>(facts: &Facts<'h>, loss: Loss, alarm: Option<&Alarm>) -> Option<&'h str> {
+    match loss {
+        Loss::Tail => Some("a mirror is asynchronous"),
+        Loss::Deleted => Some("no mirror can copy a deleted record"),
+        Loss::Stalled if alarm.is_some_and(Alarm::is_raised) => {
+            Some("the mirror reported a gap in its source, and may wait for an operator")
+        }
+        Loss::Primary => {
+            let guarantees = &facts.history.header()?.guarantees;
+            guarantees.permits("lost-write", Scope::Any)
+        }
+        Loss::Hole | Loss::Stalled | Loss::Backup => None,
+    }
+}

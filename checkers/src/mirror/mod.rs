@@ -1,0 +1,108 @@
+//! Checks that a mirror copies the acknowledged records of a primary cluster to a backup, and that
+//! a consumer group can continue there.
+//!
+//! A mirror is asynchronous and delivers at least once. It may therefore duplicate records, and lack
+//! the tail of a primary that is destroyed. It may not skip a record or change their order.
+
+mod copies;
+mod facts;
+mod failover;
+mod figures;
+mod gap;
+mod losses;
+#[cfg(test)]
+mod tests;
+
+pub use figures::{Alarm, FAILOVER_NOTE, GapFigures, GroupFigures, MirrorFigures};
+
+use self::facts::Facts;
+use self::losses::Loss;
+use crate::checker::{AnyVerdict, CheckError, Checker};
+use crate::history::{History, Model};
+use crate::models::Unit;
+use crate::pipeline::VerdictBuilder;
+use crate::statistics::with_separators;
+
+/// Checks the history of the `mirror` workload.
+///
+/// Run it with [`check_all`](crate::check_all), which adds the rules for every recorded run.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct MirrorChecker;
+
+impl Checker for MirrorChecker {
+    fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
+        let facts = Facts::new(history)?;
+        let mut builder = VerdictBuilder::new(Model::Mirror.name());
+        let figures = match facts.read {
+            Some(_) => check_backup(&facts, &mut builder),
+            None => {
+                builder.unknown("the backup was not read to its end");
+                MirrorFigures::default()
+            }
+        };
+        let mut verdict = builder.finish();
+        verdict.model = Model::Mirror;
+        verdict.notes.extend(figures.sentences());
+        let figures = serde_json::to_value(figures).unwrap_or_default();
+        verdict.details.insert("mirror", figures);
+        Ok(verdict.into())
+    }
+}
+
+fn check_backup(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> MirrorFigures {
+    let alarm = gap::alarm(facts);
+    let missing = losses::check(facts, alarm.as_ref(), verdict);
+    copies::check(facts, verdict);
+    let count = |loss: Loss| missing.iter().filter(|it| it.loss == loss).count() as u64;
+    let figures = MirrorFigures {
+        remote_topic: facts.found.as_ref().map(|it| it.remote_topic.clone()),
+        tail: count(Loss::Tail),
+        writes_resumed_ms: failover::writes_resumed_ms(facts),
+        group: failover::check_group(facts, verdict),
+        gap: alarm.map(|alarm| GapFigures {
+            deleted: count(Loss::Deleted),
+            skipped: count(Loss::Hole),
+            alarm,
+        }),
+    };
+    if let Some(found) = &figures.gap {
+        gap::check(facts, found, verdict);
+    }
+    measure(&figures, verdict);
+    verdict.summary(summary(facts, missing.len() as u64));
+    figures
+}
+
+fn measure(figures: &MirrorFigures, verdict: &mut VerdictBuilder) {
+    if let Some(ms) = figures.writes_resumed_ms {
+        verdict.totals().unavailable_ms = Some(ms);
+        verdict.metric("writes resume", Some(ms), Unit::Milliseconds);
+        verdict.note(FAILOVER_NOTE);
+    }
+    if let Some(group) = &figures.group {
+        verdict.totals().reads_unavailable_ms = group.resumed_ms;
+        verdict.metric("skipped", Some(group.skipped), Unit::Count);
+        verdict.metric("repeated", Some(group.repeated), Unit::Count);
+        verdict.metric("group resumes", group.resumed_ms, Unit::Milliseconds);
+    }
+}
+
+fn summary(facts: &Facts<'_>, missing: u64) -> String {
+    let acked = facts.records.values().filter(|it| it.ack.is_some());
+    let acked = with_separators(acked.count() as u64);
+    match missing {
+        0 => format!("The backup has all {acked} acknowledged records."),
+        _ => format!(
+            "The backup lacks {} of {acked} acknowledged records.",
+            with_separators(missing)
+        ),
+    }
+}
+
+/// Formats a number of records, as in "1 record" and "1,200 records".
+fn records(count: u64) -> String {
+    match count {
+        1 => "1 record".to_owned(),
+        _ => format!("{} records", with_separators(count)),
+    }
+}

@@ -1,0 +1,302 @@
+//! Small histories of one source partition, in which record N is at offset 100 + N.
+
+use serde::Deserialize;
+use serde_json::json;
+
+use super::{Alarm, MirrorChecker, MirrorFigures};
+use crate::history::events::{InstanceExit, Phase, PhaseStart};
+use crate::history::mirror::{
+    BackupRead, BackupRecords, BackupWrite, GroupMoved, GroupProcessed, GroupResumed, MirrorFound,
+    MirrorLog, Offsets, SourceRecreated, SourceTrimmed,
+};
+use crate::history::{Header, History, Model, Observation, Op, OpType, Process, SendMop, Value};
+use crate::models::ModelVerdict;
+use crate::{AnyVerdict, Validity, check_all};
+
+const SOURCE: &str = "log-0";
+const REMOTE: &str = "a.log-0";
+const STEP_NS: u64 = 1_000_000_000;
+const BARRIER_OFFSET: i64 = 999;
+
+#[derive(Default)]
+struct Run(Vec<Op>);
+
+fn at_source(values: &[i64]) -> Vec<(i64, i64)> {
+    values.iter().map(|it| (100 + it, *it)).collect()
+}
+
+impl Run {
+    /// Starts a run in which records 1 to `count` were acknowledged.
+    fn new(count: i64) -> Self {
+        let mut run = Self::default();
+        run.observe(MirrorFound {
+            primary: vec!["n1".to_owned()],
+            remote_topic: "a.log".to_owned(),
+            group: "g".to_owned(),
+        });
+        for value in 1..=count {
+            run.send("send", value, 100 + value);
+        }
+        run
+    }
+
+    fn push(&mut self, mut op: Op) -> &mut Self {
+        op.index = self.0.len() as u64;
+        op.time = op.index * STEP_NS;
+        self.0.push(op);
+        self
+    }
+
+    fn observe(&mut self, observation: impl Observation) -> &mut Self {
+        self.push(observation.to_op())
+    }
+
+    fn call(&mut self, f: &str, input: Value, output: Value) -> &mut Self {
+        self.push(Op::new(Process::Client(0), OpType::Invoke, f, input))
+            .push(Op::new(Process::Client(0), OpType::Ok, f, output))
+    }
+
+    fn send(&mut self, f: &str, value: i64, offset: i64) -> &mut Self {
+        let mop = |offset| {
+            let key = SOURCE.to_owned();
+            Value::Send(vec![SendMop { key, offset, value }])
+        };
+        self.call(f, mop(None), mop(Some(offset)))
+    }
+
+    fn fault(&mut self, name: &str, target: &str) -> &mut Self {
+        let event = json!({"id": 1, "phase": "installed", "targets": [target]});
+        self.push(Op::new(Process::Nemesis, OpType::Info, name, event.into()))
+    }
+
+    fn heal(&mut self) -> &mut Self {
+        self.observe(PhaseStart { name: Phase::Heal })
+    }
+
+    fn see(&mut self, values: &[i64], is_final: bool) -> &mut Self {
+        self.observe(BackupRecords {
+            key: REMOTE.to_owned(),
+            records: (0..).zip(values.iter().copied()).collect(),
+            is_final,
+        })
+    }
+
+    fn read_backup(&mut self, values: &[i64]) -> &mut Self {
+        self.see(values, true).observe(BackupRead {})
+    }
+
+    fn read_primary(&mut self, mut records: Vec<(i64, i64)>) -> &mut Self {
+        records.push((BARRIER_OFFSET, -1));
+        let polled = [(SOURCE.to_owned(), records)].into_iter().collect();
+        self.send("barrier", -1, BARRIER_OFFSET).call(
+            "poll",
+            Value::Poll(None),
+            Value::Poll(Some(polled)),
+        )
+    }
+
+    /// Heals, reads both clusters and checks the history.
+    fn end(&mut self, primary: &[i64], backup: &[i64]) -> ModelVerdict {
+        self.heal().read_backup(backup);
+        self.read_primary(at_source(primary)).check()
+    }
+
+    fn check(&mut self) -> ModelVerdict {
+        self.observe(PhaseStart { name: Phase::Done });
+        let header = Header {
+            model: Some(Model::Mirror),
+            instances: vec!["app-1".to_owned()],
+            ..Header::new("test", 1)
+        };
+        let history = History::new(Some(header), self.0.clone()).unwrap();
+        match check_all(&[Box::new(MirrorChecker)], &history).unwrap() {
+            AnyVerdict::Model(verdict) => verdict,
+            other => panic!("{other:?}"),
+        }
+    }
+}
+
+fn figures(verdict: &ModelVerdict) -> MirrorFigures {
+    MirrorFigures::deserialize(&verdict.details["mirror"]).unwrap()
+}
+
+#[track_caller]
+fn assert_unknown(verdict: &ModelVerdict, reason: &str) {
+    assert_eq!(verdict.valid, Validity::Unknown, "{verdict:#?}");
+    let found = verdict.reason.as_deref().unwrap();
+    assert!(found.contains(reason), "{found}");
+}
+
+#[test]
+fn duplicates_are_counted_and_permitted() {
+    let verdict = Run::new(3).end(&[1, 2, 3], &[1, 2, 1, 2, 3]);
+    assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
+    let totals = verdict.totals;
+    assert_eq!((totals.acked, totals.duplicates), (Some(3), Some(2)));
+    assert_eq!((totals.lost_acked, totals.lost_ms), (Some(0), Some(0)));
+}
+
+#[test]
+fn a_producers_retry_is_neither_a_duplicate_nor_a_reordering() {
+    let mut run = Run::new(2);
+    run.heal().read_backup(&[2, 1, 2]);
+    let verdict = run.read_primary(vec![(100, 2), (101, 1), (102, 2)]).check();
+    assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
+    assert_eq!(verdict.totals.duplicates, Some(0));
+}
+
+#[test]
+fn first_copies_must_keep_their_order() {
+    let verdict = Run::new(3).end(&[1, 2, 3], &[1, 3, 2]);
+    assert_eq!(verdict.violations, ["reordered-output"]);
+}
+
+fn destroyed(backup: &[i64]) -> ModelVerdict {
+    let mut run = Run::new(4);
+    run.fault("kill", "n1").observe(BackupWrite {
+        key: REMOTE.to_owned(),
+        offset: 9,
+    });
+    run.read_backup(backup).heal();
+    // A library's buffered record is acknowledged when the primary returns.
+    run.send("send", 5, 105);
+    run.read_primary(at_source(&[1, 2, 3, 4, 5])).check()
+}
+
+#[test]
+fn the_tail_of_a_destroyed_primary_may_be_lost() {
+    let verdict = destroyed(&[1, 2]);
+    assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
+    assert_eq!(verdict.permitted, ["lost-tail"]);
+    let totals = verdict.totals;
+    assert_eq!((totals.lost_acked, totals.lost_ms), (Some(2), Some(2000)));
+    assert_eq!(totals.unavailable_ms, Some(2000));
+}
+
+#[test]
+fn a_hole_before_the_tail_is_a_violation() {
+    let verdict = destroyed(&[1, 3]);
+    assert_eq!(verdict.violations, ["mirror-hole"]);
+    assert_eq!(figures(&verdict).tail, 1);
+}
+
+#[test]
+fn a_missing_tail_is_a_stall_only_if_the_primary_has_recovered() {
+    let verdict = Run::new(3).end(&[1, 2, 3], &[1]);
+    assert_eq!(verdict.violations, ["mirror-stalled"]);
+    let verdict = Run::new(3).heal().read_backup(&[1]).check();
+    assert_unknown(&verdict, "unable to read");
+}
+
+#[test]
+fn the_losses_of_a_cluster_are_not_the_mirrors() {
+    let verdict = Run::new(3).end(&[1, 3], &[1, 3]);
+    assert_eq!(verdict.violations, ["lost-in-primary"]);
+    let verdict = Run::new(3).see(&[1, 2], false).end(&[1, 2, 3], &[1, 3]);
+    assert_eq!(verdict.violations, ["lost-in-backup"]);
+}
+
+#[test]
+fn a_run_that_shows_nothing_is_unknown() {
+    assert_unknown(&destroyed(&[]), "copied no record");
+    assert_unknown(&Run::new(2).see(&[1], true).check(), "was not read");
+}
+
+#[test]
+fn a_cut_that_the_mirror_bypasses_tests_nothing() {
+    let mut run = Run::new(1);
+    run.fault("partition", "app-1").send("send", 2, 102);
+    let verdict = run.send("send", 3, 103).end(&[1, 2, 3], &[1, 2, 3]);
+    assert_unknown(&verdict, "cut off");
+}
+
+/// The group has processed records 1 to 3 of 5, and the backup has all from offset 0 on.
+fn moved(synced: Option<i64>, checkpoint: Option<i64>) -> ModelVerdict {
+    let offsets = |it: Option<i64>| Offsets::from_iter(it.map(|it| (REMOTE.to_owned(), it)));
+    let mut run = Run::new(5);
+    run.observe(GroupProcessed {
+        key: SOURCE.to_owned(),
+        records: at_source(&[1, 2, 3]),
+    });
+    run.fault("kill", "n1").observe(BackupWrite {
+        key: REMOTE.to_owned(),
+        offset: 5,
+    });
+    run.observe(GroupMoved {
+        synced: offsets(synced),
+        checkpoints: offsets(checkpoint),
+        ..GroupMoved::default()
+    });
+    run.observe(GroupResumed {}).read_backup(&[1, 2, 3, 4, 5]);
+    run.check()
+}
+
+#[test]
+fn a_group_may_repeat_records_but_not_skip_them() {
+    for (synced, checkpoint, skipped, repeated) in [
+        (Some(1), Some(4), 0, 2),
+        (None, Some(3), 0, 0),
+        (Some(4), None, 1, 0),
+        // An offset that was not translated also skips the write after the failover.
+        (Some(104), None, 3, 0),
+    ] {
+        let verdict = moved(synced, checkpoint);
+        let group = figures(&verdict).group.unwrap();
+        assert_eq!((group.skipped, group.repeated), (skipped, repeated));
+        assert_eq!(group.resumed_ms, Some(5000));
+        assert_eq!(verdict.valid == Validity::Valid, skipped == 0);
+        assert_eq!(verdict.valid == Validity::Invalid, skipped > 0);
+    }
+    assert_unknown(&moved(None, None), "neither synced");
+}
+
+fn trimmed() -> Run {
+    let mut run = Run::new(4);
+    run.observe(SourceTrimmed {
+        key: SOURCE.to_owned(),
+        offset: 104,
+    });
+    run
+}
+
+fn log(lines: u64, warning: Option<&str>) -> MirrorLog {
+    let warning = warning.map(str::to_owned);
+    MirrorLog { lines, warning }
+}
+
+#[test]
+fn a_gap_must_not_be_silent() {
+    let verdict = |log: MirrorLog| trimmed().observe(log).end(&[4], &[1, 4]);
+    let reported = verdict(log(9, Some("WARN log-0 was truncated")));
+    assert_eq!(reported.valid, Validity::Valid, "{reported:#?}");
+    assert_eq!(figures(&reported).gap.unwrap().deleted, 2);
+    assert_eq!(verdict(log(9, None)).violations, ["silent-gap"]);
+    assert_unknown(&verdict(log(0, None)), "printed no log");
+    let untested = trimmed().observe(log(9, None)).end(&[4], &[1, 2, 3, 4]);
+    assert_unknown(&untested, "no gap was tested");
+}
+
+#[test]
+fn a_mirror_may_stop_at_a_gap() {
+    let exit = json!({"instance": "app-1", "expected": false});
+    let exit = InstanceExit::deserialize(exit).unwrap();
+    let verdict = trimmed().observe(exit).end(&[4], &[1]);
+    assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
+    assert_eq!(figures(&verdict).gap.unwrap().alarm, Alarm::Exited);
+}
+
+#[test]
+fn a_mirror_must_copy_a_recreated_topic_from_its_start() {
+    for (backup, violations) in [
+        (&[1, 2, 3, 4][..], &[][..]),
+        (&[1, 2, 4][..], &["mirror-hole"][..]),
+    ] {
+        let mut run = Run::new(2);
+        run.observe(SourceRecreated {})
+            .observe(log(9, Some("WARN")));
+        run.send("send", 3, 101).send("send", 4, 102);
+        run.heal().read_backup(backup);
+        let verdict = run.read_primary(vec![(101, 3), (102, 4)]).check();
+        assert_eq!(verdict.violations, violations);
+    }
+}
