@@ -3,7 +3,7 @@
 use clap::Args;
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_spec::options::{Key, Overrides, Setting};
-use plimsoll_spec::scenario::{BUILT_IN, INCIDENTS, Scenario};
+use plimsoll_spec::scenario::{BUILT_IN, INCIDENTS, MIRROR_INCIDENTS, Scenario};
 
 use super::args::OptionArgs;
 use super::manual::print;
@@ -75,7 +75,7 @@ fn list() -> anyhow::Result<String> {
         text += &row(name, &(scenario.title + &note));
     }
     text += "\nIncidents of `plimsoll audit`:\n";
-    for (name, file) in INCIDENTS {
+    for (name, file) in INCIDENTS.iter().chain(MIRROR_INCIDENTS) {
         text += &row(name, &Scenario::parse(name, file)?.title);
     }
     text += "\nWalkthroughs (built-in broker only; they print each replica after every step):\n";

@@ -27,6 +27,8 @@ pub enum WorkloadChoice {
     KeyValue(DataType),
     /// Client processes consume an input topic.
     Pipeline(PipelineKind),
+    /// Producers append records to one cluster, and a mirror copies them to another.
+    Mirror,
     /// The workload that a program built on the public API supplies.
     Custom,
     /// The traffic of the user's own clients, under `plimsoll up`.
@@ -99,6 +101,11 @@ const TXN: WorkloadProperties = WorkloadProperties {
     checks_retention: false,
     ..GROUP
 };
+const MIRROR: WorkloadProperties = WorkloadProperties {
+    runs_producer: true,
+    raw_timeouts: &[],
+    ..PIPELINE
+};
 const KEY_VALUE: WorkloadProperties = WorkloadProperties {
     uses_topics: false,
     can_be_simulated: true,
@@ -117,7 +124,7 @@ const UP: WorkloadProperties = WorkloadProperties {
     ..CUSTOM
 };
 
-const WORKLOADS: [(&str, WorkloadChoice, WorkloadProperties); 9] = [
+const WORKLOADS: [(&str, WorkloadChoice, WorkloadProperties); 10] = [
     ("log", WorkloadChoice::Log, LOG),
     ("app", WorkloadChoice::Pipeline(PipelineKind::App), APP),
     (
@@ -126,6 +133,7 @@ const WORKLOADS: [(&str, WorkloadChoice, WorkloadProperties); 9] = [
         GROUP,
     ),
     ("txn", WorkloadChoice::Pipeline(PipelineKind::Txn), TXN),
+    ("mirror", WorkloadChoice::Mirror, MIRROR),
     (
         "register",
         WorkloadChoice::KeyValue(DataType::Register),
@@ -169,6 +177,11 @@ impl WorkloadChoice {
     /// Returns whether this is the `app`, `group` or `txn` workload.
     pub fn is_pipeline(self) -> bool {
         self.pipeline().is_some()
+    }
+
+    /// Returns whether the subject is a mirror between two clusters.
+    pub fn is_mirror(self) -> bool {
+        self == WorkloadChoice::Mirror
     }
 
     /// Returns whether the clients are the user's own.

@@ -1,7 +1,8 @@
 //! The bundled workloads and their protocol clients.
 //!
-//! [`log`] and [`key_value`] are state machines, and [`clients`] encodes their requests. None of
-//! them performs I/O. [`transport`] connects them to real nodes, and [`simulated`] to the simulator.
+//! [`log`], [`mirror`] and [`key_value`] are state machines, and [`clients`] encodes their requests.
+//! None of them performs I/O. [`transport`] connects them to real nodes, and [`simulated`] to the
+//! simulator.
 
 pub mod app;
 mod choice;
@@ -12,6 +13,7 @@ pub mod group;
 pub mod key_value;
 pub mod log;
 pub mod member;
+pub mod mirror;
 mod other_topics;
 mod pacing;
 pub mod pipeline;

@@ -124,7 +124,9 @@ impl TargetSelector {
                 nodes.ok_or_else(|| format!("no node is in the rack {name}"))
             }
             TargetRole::Node(name)
-                if view.nodes.contains(name) || view.instances.contains(name) =>
+                if view.nodes.contains(name)
+                    || view.instances.contains(name)
+                    || view.backup.contains(name) =>
             {
                 Ok(vec![name.clone()])
             }

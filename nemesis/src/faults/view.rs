@@ -35,6 +35,9 @@ pub struct ClusterView {
     pub instances: Vec<String>,
     /// The instances that are known to be processing records.
     pub working: Vec<String>,
+    /// The nodes of a backup cluster. Only their names select them.
+    #[serde(default)]
+    pub backup: Vec<String>,
 }
 
 impl ClusterView {

@@ -46,6 +46,33 @@ pub enum Feed {
     Malformed,
 }
 
+/// What an operator does to two clusters with a mirror.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum MirrorAction {
+    /// Stops the clients of the primary for good, and writes to the backup.
+    FailOver,
+    /// Lets the group fetch from the backup at its translated offsets.
+    MoveGroup,
+    /// Waits until the backup stops growing, and reads it for the verdict.
+    ReadBackup,
+    /// Deletes the source records that the group has committed, as retention would.
+    TrimSource,
+    /// Deletes the source topic, creates it again, and waits until it ends later than it did.
+    RecreateSource,
+}
+
+/// A state of a mirror.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum MirrorState {
+    /// From every partition, it has copied a record that was acknowledged after the step began.
+    CaughtUp,
+    /// It has translated the group's offsets, in checkpoints or in the backup's group.
+    OffsetsTranslated,
+    /// It has committed them in the backup's group.
+    OffsetsSynced,
+}
+
 /// Steps, with the cluster settings that their durations depend on.
 #[derive(Clone, Debug)]
 pub struct Script {
@@ -108,6 +135,8 @@ pub enum Action {
     ForEachDependency(Vec<Step>),
     /// Sends extra input to an application.
     Feed(Feed),
+    /// Acts on two clusters with a mirror. The step is complete when the workload has done so.
+    Mirror(MirrorAction),
 }
 
 /// A precondition of the steps that follow.
@@ -161,6 +190,8 @@ pub enum Condition {
     OperationsDone,
     /// The application is in this state.
     Application(ApplicationState),
+    /// The mirror is in this state.
+    Mirror(MirrorState),
 }
 
 /// A state of an application and its consumer group.
@@ -212,7 +243,8 @@ impl Condition {
             | Self::Flushed
             | Self::Consumed
             | Self::OperationsDone
-            | Self::Application(_) => None,
+            | Self::Application(_)
+            | Self::Mirror(_) => None,
         }
     }
 }
@@ -243,6 +275,11 @@ impl fmt::Display for Condition {
                 ApplicationState::SlowestCommit => "the slowest commit timer to fire",
                 ApplicationState::BacklogFetched => "an instance to fetch the backlog",
                 ApplicationState::Idle => "the application to be idle",
+            }),
+            Self::Mirror(state) => f.write_str(match state {
+                MirrorState::CaughtUp => "the mirror to catch up",
+                MirrorState::OffsetsTranslated => "the mirror to translate the group's offsets",
+                MirrorState::OffsetsSynced => "the mirror to sync the group's offsets",
             }),
             Self::Writes => write!(f, "writes on every partition"),
             Self::SideWrites(role) => {

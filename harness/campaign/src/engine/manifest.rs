@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 use anyhow::{Context, ensure};
 use plimsoll_engine::run_dir::replace;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_spec::scenario::INCIDENTS;
+use plimsoll_spec::scenario::{INCIDENTS, MIRROR_INCIDENTS};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -37,7 +37,7 @@ impl Header {
     /// Returns the header of a campaign that starts now.
     pub fn new(shard: Shard) -> Self {
         Self {
-            version: version(INCIDENTS),
+            version: version(&[INCIDENTS, MIRROR_INCIDENTS].concat()),
             started_utc: humantime::format_rfc3339_seconds(SystemTime::now()).to_string(),
             shard,
             finished: false,
@@ -49,7 +49,7 @@ impl Header {
     /// Refuses to build on the campaign at `path` if another version started it. Its runs may have
     /// passed tests that were weaker than those of the same name are now.
     pub fn check_version(&self, path: &Path) -> anyhow::Result<()> {
-        let current = version(INCIDENTS);
+        let current = version(&[INCIDENTS, MIRROR_INCIDENTS].concat());
         ensure!(
             self.version == current,
             UsageError(format!(

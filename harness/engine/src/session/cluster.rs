@@ -12,6 +12,7 @@ use super::group::{ApplicationOrders, ApplicationReport};
 use super::group::{GroupReport, GroupTracker};
 use super::membership::MemberEvent;
 use super::messages::{NodeReport, ReplicaReport};
+use super::mirror::MirrorProgress;
 use super::placement::Side;
 use crate::client::{ClientError, NodeRole};
 
@@ -117,6 +118,8 @@ pub struct Cluster {
     holders: BTreeMap<i32, BTreeSet<NodeIndex>>,
     nodes: Vec<NodeState>,
     pub(super) group: GroupTracker,
+    /// Empty unless the run tests a mirror.
+    pub mirror: MirrorProgress,
     /// Whether a step has asked the workload to send no records.
     pub is_idle: bool,
     /// The number of sends that have no result yet, if the workload counts them.
@@ -141,6 +144,7 @@ impl Cluster {
             holders: BTreeMap::new(),
             nodes: nodes.into_iter().map(NodeState::new).collect(),
             group: GroupTracker::default(),
+            mirror: MirrorProgress::default(),
             is_idle: false,
             open_sends: 0,
             has_stalled_early: false,
@@ -556,6 +560,7 @@ impl Cluster {
             coordinator: coordinator.and_then(|id| self.name_of(id)),
             instances: self.group.instances(),
             working: self.group.working(),
+            backup: self.mirror.backup.clone(),
             racks: self.racks(),
             nodes: names(false),
             brokers: names(true),

@@ -78,6 +78,10 @@ impl Observation<'_> {
                     .group
                     .unmet(*state, self.since_ns, self.fault_ns)
             }
+            Condition::Mirror(state) => {
+                let partitions = self.cluster.partitions();
+                self.cluster.mirror.unmet(*state, partitions, self.since_ns)
+            }
             Condition::IsrFull => every(&|state| state.is_settled),
             Condition::IsrShrinks(size) => first(&|state| {
                 state.isr.len() < state.replicas && size.is_none_or(|size| state.isr.len() <= size)

@@ -67,6 +67,11 @@ impl<R: Send + 'static> Context<R> {
         self.commands.push(Command::Record(Box::new(op)));
     }
 
+    /// Starts the instances that the cluster has prepared. Call it at most once.
+    pub fn start_instances(&mut self) {
+        self.commands.push(Command::StartInstances);
+    }
+
     /// Returns an unused process number. Each client starts with its id as its process number.
     pub fn new_process(&mut self) -> u64 {
         self.next_process += 1;

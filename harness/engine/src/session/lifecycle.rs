@@ -97,6 +97,8 @@ impl<W: Workload> Session<W> {
             Event::Role { node, result } => cx.cluster.observe_role(node, result),
             Event::Instance(event) => {
                 cx.record(event.to_op());
+                let is_unexpected = event.exit.as_ref().is_some_and(|it| !it.expected);
+                cx.cluster.mirror.exits += u64::from(is_unexpected);
                 cx.cluster.group.observe_instance(event, cx.now_ns);
             }
             Event::ProducerFailed(failure) => cx.record(failure.to_op()),

@@ -173,6 +173,8 @@ pub enum Command {
         /// The fault's id.
         id: u64,
     },
+    /// Starts the instances that the cluster has prepared, such as a mirror.
+    StartInstances,
     /// Appends an entry to the history.
     Record(Box<Op>),
     /// Requests [`Event::Timer`] at this time, in nanoseconds since the start of the run. Replaces

@@ -17,6 +17,7 @@ mod instance_lane;
 mod lifecycle;
 mod membership;
 mod messages;
+mod mirror;
 mod placement;
 pub mod record;
 mod script;
@@ -35,6 +36,7 @@ pub use membership::MemberEvent;
 pub use messages::{
     ClientId, Command, Event, FaultStep, NodeReport, Payload, ReplicaReport, StepResult,
 };
+pub use mirror::MirrorProgress;
 pub use placement::{ClientPlan, Placement, Role, Side, plan_clients, spread_over_sites};
 pub use plimsoll_checkers::history::events::Phase;
 pub use stats::Stats;

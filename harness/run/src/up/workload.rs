@@ -306,7 +306,7 @@ impl Server {
     }
 
     fn admit(&self, action: &Action, enabled: &[FaultKind]) -> Result<(), String> {
-        use Condition::{Application, CatchingUp, Consumed, Flushed, Writes};
+        use Condition::{Application, CatchingUp, Consumed, Flushed, Mirror, Writes};
         match action {
             Action::Inject { fault, .. } if enabled.contains(&fault.kind()) => {
                 self.console.run.borrow_mut().faults.push(fault.kind());
@@ -325,10 +325,11 @@ impl Server {
             }
             Action::Operate { .. }
             | Action::Feed(_)
+            | Action::Mirror(_)
             | Action::Idle(_)
             | Action::ForEachDependency(_)
             | Action::Wait(Wait {
-                condition: Application(_) | CatchingUp(_) | Consumed | Flushed | Writes,
+                condition: Application(_) | CatchingUp(_) | Consumed | Flushed | Mirror(_) | Writes,
                 ..
             }) => Err(
                 "this step needs plimsoll's own topic and clients; use `plimsoll scenario`"

@@ -126,9 +126,10 @@ declare_options! {
         Elr elr: bool => "elr", boolean, switch();
     }
     "Workload" {
-        /// Workload: log, app, group, txn, register, set or counter. They test a replicated log,
-        /// your application, consumer groups, transactions, and (the last three) a key-value store.
-        /// It defaults to app with --app, and to register on a key-value store
+        /// Workload: log, app, group, txn, mirror, register, set or counter. They test a replicated
+        /// log, your application, consumer groups, transactions, a mirror between two clusters, and
+        /// (the last three) a key-value store. It defaults to app with --app, to mirror if the
+        /// compose file has one, and to register on a key-value store
         Workload workload: WorkloadChoice = "log"
             => "workload", WorkloadChoice::parse, value("NAME").common();
         /// Topic that the app, group and txn workloads feed. Defaults to `input`. For an application
@@ -209,7 +210,8 @@ declare_options! {
         /// Host ports that the application and --output-command can reach on localhost, such as
         /// 5432. PORT:HOST:PORT forwards to another host or port
         AppForward app_forward: Forwards = "" => "app-forward", parse::forwards, value("PORT,...").list();
-        /// Test this service of the compose file as the application, instead of --app
+        /// Test this service of the compose file as the application, instead of --app. With two
+        /// clusters, it is the mirror
         AppService app_service: String => "app-service", parse::topic, value("NAME");
     }
     "Consumer group" {

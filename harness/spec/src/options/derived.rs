@@ -39,9 +39,11 @@ impl Options {
 
     /// Returns the number of client instances without the spare, if the workload has any.
     pub fn instance_count(&self) -> Option<usize> {
-        self.workload
-            .is_pipeline()
-            .then_some(self.app_instances.into())
+        match self.workload {
+            WorkloadChoice::Pipeline(_) => Some(self.app_instances.into()),
+            WorkloadChoice::Mirror => Some(1),
+            _ => None,
+        }
     }
 
     /// Raises the time limit and the fault interval of random faults to fit the cluster's timeouts,

@@ -76,6 +76,11 @@ impl Options {
                 .or_else(|| self.member_conflict())
                 .or_else(|| self.txn_conflict());
         }
+        if self.workload.is_mirror()
+            && let Some(problem) = self.mirror_conflict()
+        {
+            return Some(format!("--workload mirror {problem}"));
+        }
         if self.workload.properties().uses_topics {
             return (self.reads == ReadLevel::Local)
                 .then(|| "`reads` requires --workload register, set or counter".to_owned());
@@ -107,6 +112,20 @@ impl Options {
              use --workload set"
                 .to_owned()
         })
+    }
+
+    fn mirror_conflict(&self) -> Option<&'static str> {
+        if self.acks == Acks::None {
+            Some("follows acknowledged records; use --acks 1 or all")
+        } else if self
+            .topic_config
+            .iter()
+            .any(|(name, _)| is_cleanup_setting(name))
+        {
+            Some("compares complete topics; remove retention and compaction from --topic-config")
+        } else {
+            None
+        }
     }
 
     fn mode_conflict(&self) -> Option<String> {

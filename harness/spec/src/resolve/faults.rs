@@ -44,6 +44,9 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
     if spec.scenario().is_some_and(needs_application) && !options.is_app() {
         return Some("the scenario's steps require an application; add --app COMMAND".to_owned());
     }
+    if spec.scenario().is_some_and(Scenario::needs_mirror) && !options.workload.is_mirror() {
+        return Some("the scenario's steps require --workload mirror".to_owned());
+    }
     if let Some(name) = faults.find(FaultKind::affects_dependency)
         && !options.may_have_dependencies()
     {

@@ -25,7 +25,9 @@ impl Options {
 
     /// Returns whether the producer also writes to topics that are deleted and created again.
     pub fn changes_topics(&self) -> bool {
-        self.churn == Churn::Topics && self.workload.properties().only_produces()
+        self.churn == Churn::Topics
+            && self.workload.properties().only_produces()
+            && !self.workload.is_mirror()
     }
 
     pub(super) fn member_conflict(&self) -> Option<String> {

@@ -129,7 +129,9 @@ impl Options {
 
     /// Returns whether the workload uses an option.
     pub fn applies_to_workload(&self, key: Key) -> bool {
-        if key == Key::Churn && self.changes_topics() {
+        if key == Key::Churn && self.changes_topics()
+            || key == Key::AppService && self.workload.is_mirror()
+        {
             return true;
         }
         let kind = self.workload.pipeline();

@@ -98,6 +98,7 @@ pub fn selectors(action: &Action) -> Vec<TargetSelector> {
         | Action::Sleep(_)
         | Action::Idle(_)
         | Action::Feed(_)
+        | Action::Mirror(_)
         | Action::ForEach(..)
         | Action::ForEachDependency(_) => Vec::new(),
     }
@@ -119,7 +120,11 @@ fn name_partitions(steps: &mut [Step], topic: &str) {
             Action::ForEach(_, body) | Action::ForEachDependency(body) => {
                 name_partitions(body, topic)
             }
-            Action::Heal(_) | Action::Sleep(_) | Action::Idle(_) | Action::Feed(_) => {}
+            Action::Heal(_)
+            | Action::Sleep(_)
+            | Action::Idle(_)
+            | Action::Feed(_)
+            | Action::Mirror(_) => {}
         }
     }
 }

@@ -192,6 +192,14 @@ impl Scenario {
         })
     }
 
+    /// Returns whether a step acts on a mirror or waits for one.
+    pub(crate) fn needs_mirror(&self) -> bool {
+        flatten(&self.steps).iter().any(|step| match &step.action {
+            Action::Wait(wait) => matches!(wait.condition, Condition::Mirror(_)),
+            action => matches!(action, Action::Mirror(_)),
+        })
+    }
+
     /// Returns whether the steps have a loop over racks, or choose one.
     pub(crate) fn visits_racks(&self) -> bool {
         self.steps.iter().any(|step| match &step.action {

@@ -124,6 +124,17 @@ pub const INCIDENTS: &[(&str, &str)] = &[
     incident!("malformed-input"),
 ];
 
+/// The incidents of a mirror's audit, in execution order. Each is named `mirror-` and its incident,
+/// unless that has the prefix already.
+pub const MIRROR_INCIDENTS: &[(&str, &str)] = &[
+    bundled!("mirror-link-cut"),
+    bundled!("mirror-site-destroyed"),
+    bundled!("mirror-crash"),
+    bundled!("mirror-retention-gap"),
+    bundled!("mirror-topic-recreated"),
+    bundled!("mirror-group-failover"),
+];
+
 /// Loads the scenario file at `name`, or else the bundled scenario with the same file stem.
 ///
 /// # Errors
@@ -138,7 +149,7 @@ pub fn find(name: &Path) -> Result<Scenario, UsageError> {
         .file_stem()
         .and_then(|stem| stem.to_str())
         .unwrap_or_default();
-    let mut bundled = BUILT_IN.iter().chain(INCIDENTS);
+    let mut bundled = BUILT_IN.iter().chain(INCIDENTS).chain(MIRROR_INCIDENTS);
     match bundled.find(|(known, _)| *known == stem) {
         Some((known, text)) => Scenario::parse(known, text),
         None => Err(UsageError(format!(

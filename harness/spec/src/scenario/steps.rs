@@ -3,14 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_nemesis::faults::{Operation, OperationKind, TargetRole, TargetSelector};
-use plimsoll_nemesis::schedule::script::{Action, Condition, NodeGroup, Span, Step, Wait};
+use plimsoll_nemesis::schedule::script::{
+    Action, Condition, MirrorState, NodeGroup, Span, Step, Wait,
+};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
 use toml::{Table, Value};
 
 use super::fault::{fault, partition, target, time};
 
-pub(super) const ACTIONS: [&str; 12] = [
+pub(super) const ACTIONS: [&str; 13] = [
     "inject",
     "heal",
     "wait",
@@ -23,11 +25,12 @@ pub(super) const ACTIONS: [&str; 12] = [
     "for-each-rack",
     "for-each-dependency",
     "feed",
+    "mirror",
 ];
 const CONDITIONS: &str = "serving, isr-full, isr-shrinks, isr-splits, in-isr, out-of-isr, catching-up, \
                           leader-changes, leader, not-leader, acknowledged, writes, side-writes, flushed, consumed, operations, \
                           processing, progress, rebalancing, rebalanced, before-commit, commit-interval, \
-                          slowest-commit, backlog-fetched, idle";
+                          slowest-commit, backlog-fetched, idle, mirrored, offsets-translated, offsets-synced";
 /// The value of `heal` that means every active fault.
 pub(super) const ALL_FAULTS: &str = "all";
 
@@ -107,6 +110,8 @@ impl StepParser {
             Action::ForEachDependency(self.body(body, number)?)
         } else if let Some(feed) = fields.take("feed")? {
             Action::Feed(feed)
+        } else if let Some(action) = fields.take("mirror")? {
+            Action::Mirror(action)
         } else {
             return Err(format!("expected one of {}", ACTIONS.join(", ")));
         };
@@ -224,6 +229,9 @@ fn condition(name: &str, fields: &mut Fields) -> Result<Condition, String> {
         "flushed" => Condition::Flushed,
         "consumed" => Condition::Consumed,
         "operations" => Condition::OperationsDone,
+        "mirrored" => Condition::Mirror(MirrorState::CaughtUp),
+        "offsets-translated" => Condition::Mirror(MirrorState::OffsetsTranslated),
+        "offsets-synced" => Condition::Mirror(MirrorState::OffsetsSynced),
         "acknowledged" => Condition::Acknowledged(fields.take("count")?.unwrap_or(1)),
         _ => Condition::Application(
             Value::from(name)

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_engine::duration::Duration;
 use plimsoll_nemesis::faults::{Fault, KillMode, Operation, Plane, RequestFault, TargetRole};
 use plimsoll_nemesis::schedule::PlannedFault;
-use plimsoll_nemesis::schedule::script::{Action, Condition, NodeGroup, Span, Step};
+use plimsoll_nemesis::schedule::script::{Action, Condition, MirrorState, NodeGroup, Span, Step};
 use serde::Serialize;
 use toml::{Table, Value};
 
@@ -109,6 +109,7 @@ pub fn step_table(step: &Step) -> Table {
         Action::ForEach(NodeGroup::Racks, body) => empty.with("for-each-rack", tables(body)),
         Action::ForEachDependency(body) => empty.with("for-each-dependency", tables(body)),
         Action::Feed(feed) => empty.with("feed", feed),
+        Action::Mirror(action) => empty.with("mirror", action),
     };
     fields.0
 }
@@ -198,6 +199,11 @@ fn condition_fields(condition: &Condition) -> Fields {
         Condition::Consumed => fields.with("wait", "consumed"),
         Condition::OperationsDone => fields.with("wait", "operations"),
         Condition::Application(state) => fields.with("wait", state),
+        Condition::Mirror(MirrorState::CaughtUp) => fields.with("wait", "mirrored"),
+        Condition::Mirror(MirrorState::OffsetsTranslated) => {
+            fields.with("wait", "offsets-translated")
+        }
+        Condition::Mirror(MirrorState::OffsetsSynced) => fields.with("wait", "offsets-synced"),
     }
 }
 
@@ -218,7 +224,7 @@ mod tests {
     use plimsoll_nemesis::schedule::{Schedule, ScheduleSettings, Timers};
 
     use super::*;
-    use crate::scenario::{BUILT_IN, INCIDENTS};
+    use crate::scenario::{BUILT_IN, INCIDENTS, MIRROR_INCIDENTS};
 
     #[test]
     fn steps_round_trip_through_toml() {
@@ -232,6 +238,7 @@ mod tests {
         for (name, text) in BUILT_IN
             .iter()
             .chain(INCIDENTS)
+            .chain(MIRROR_INCIDENTS)
             .chain(&[("unusual", unusual)])
         {
             let scenario = Scenario::parse(name, text).unwrap();

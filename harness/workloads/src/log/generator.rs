@@ -92,6 +92,12 @@ impl LogGenerator {
         }
     }
 
+    /// Numbers the records from `value` on.
+    pub fn starting_at(mut self, value: i64) -> Self {
+        self.next_value = value;
+        self
+    }
+
     fn rng_for(&self, stream: Stream, number: u64) -> ChaCha8Rng {
         let stream_id = number << 2 | stream as u64;
         ChaCha8Rng::seed_from_u64(self.seed ^ stream_id.wrapping_mul(0x9e37_79b9_7f4a_7c15))

@@ -5,6 +5,7 @@ mod abandon;
 mod barrier;
 mod companion;
 mod config;
+mod embedded;
 mod external;
 mod final_phases;
 mod final_read;
@@ -40,6 +41,7 @@ use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 pub use topic_creation::{CreationError, TOPIC_ALREADY_EXISTS, TopicCreation};
 
+use self::embedded::Embedding;
 use self::final_phases::FinalPhases;
 use self::generator::{Action, Context, LogGenerator, LogSettings, Next};
 use self::metadata::SideMetadata;
@@ -71,6 +73,8 @@ pub struct LogWorkload {
     /// Whether the harness did not start the cluster.
     is_external: bool,
     companion: Option<Box<dyn Companion>>,
+    /// Present if another workload drives this one.
+    embedding: Option<Embedding>,
 }
 
 /// Workers without an op, by role.
@@ -215,6 +219,7 @@ impl LogWorkload {
             follower_reads: FollowerReads::default(),
             is_external: false,
             companion: None,
+            embedding: None,
         }
     }
 
@@ -250,7 +255,7 @@ impl LogWorkload {
     }
 
     fn generate(&mut self, cx: &mut Cx) {
-        if !cx.phase().runs_clients() || cx.cluster.is_idle {
+        if !cx.phase().runs_clients() || cx.cluster.is_idle || self.is_paused() {
             return;
         }
         while let Some(generator) = &mut self.generator {
@@ -289,13 +294,16 @@ impl LogWorkload {
             rate: cx.settings.rate,
         };
         let seed = cx.settings.seed ^ STREAM_WORKLOAD;
-        self.generator = Some(LogGenerator::new(seed, settings, cx.now_ns));
+        let first_value = self.embedding.as_ref().map_or(1, |it| it.first_value);
+        let generator = LogGenerator::new(seed, settings, cx.now_ns);
+        self.generator = Some(generator.starting_at(first_value));
         for worker in 0..self.workers.len() {
             self.make_free(worker, cx);
         }
     }
 
-    fn start_settle_limit(&mut self, cx: &mut Cx) {
+    /// Gives the cluster its full time to recover, from now on.
+    pub(crate) fn start_settle_limit(&mut self, cx: &mut Cx) {
         let deadline = cx.now_ns + cx.settings.settle_limit_ms * MS;
         self.final_phases.deadline_ns = deadline;
         cx.timers.set(TimerKind::Phase, deadline);

@@ -137,6 +137,9 @@ impl LogWorkload {
         if outcome == Outcome::Ok {
             let side = self.workers[worker].plan.side;
             cx.cluster.acknowledged_to(side, op.partition, cx.now_ns);
+            if let Some(embedding) = &mut self.embedding {
+                embedding.acknowledged.push((op.partition, op.value));
+            }
         }
         self.after_send(worker, op.partition, outcome, cx);
     }

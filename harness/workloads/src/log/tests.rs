@@ -344,6 +344,7 @@ fn drive_until(
                 }
                 Command::WakeAt(at) => put(&mut queue, at.max(now), Event::Timer),
                 Command::Fail { reason, .. } => panic!("{reason}"),
+                Command::StartInstances => panic!("a log has no instances"),
                 Command::Finished => return true,
             }
         }

@@ -29,7 +29,7 @@ pub use self::transport::{
 use super::{HarnessError, LiveChecker, RunOutcome};
 use crate::journal::Recorder;
 use crate::session::{Command, Driver, Event, NodeIndex};
-use crate::system::NodeSet;
+use crate::system::{Instances, NodeSet};
 
 const WATCH_INTERVAL: Duration = Duration::from_millis(100);
 /// Maximum events per wakeup. Batching saves wakeups, and the limit keeps timers from starving.
@@ -101,6 +101,7 @@ async fn run_async(mut run: Run<'_>) -> Result<RunOutcome, HarnessError> {
         violation: None,
         transport: run.transport,
         injector,
+        instances: run.nodes.instances().clone(),
         start: run.start,
         wake_ns: Some(0),
         stopped: false,
@@ -157,6 +158,7 @@ struct Runner {
     violation: Option<String>,
     transport: Box<dyn Transport>,
     injector: Injector,
+    instances: Instances,
     start: Instant,
     wake_ns: Option<u64>,
     stopped: bool,
@@ -307,6 +309,11 @@ impl Runner {
             }
             Command::Inject { planned, view } => self.injector.inject(planned, *view),
             Command::Heal { id } => self.injector.heal(id),
+            Command::StartInstances => {
+                if let Err(error) = self.instances.start_attached() {
+                    self.fail(format!("cannot start the instances: {error}"));
+                }
+            }
             Command::Record(op) => self.record(*op, now_ns),
             Command::WakeAt(at) => self.wake_ns = Some(at),
             Command::Fail { reason, node } => {

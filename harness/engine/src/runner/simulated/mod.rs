@@ -320,6 +320,7 @@ impl Runner<'_> {
                 let step = self.nemesis.heal(&mut self.cluster, id);
                 self.events.push_back(Event::Fault { id, step });
             }
+            Command::StartInstances => self.fail("the simulator has no instances".to_owned()),
             Command::Record(op) => self.record(*op),
             Command::WakeAt(at) => {
                 self.wake_ns = Some(at);

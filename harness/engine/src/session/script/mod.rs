@@ -16,7 +16,7 @@ use plimsoll_checkers::history::events::{
 use plimsoll_nemesis::faults::{ClusterView, Fault, Operation, TargetRole, TargetSelector};
 use plimsoll_nemesis::faults::{FaultKind, GrudgeShape, OperationKind};
 use plimsoll_nemesis::schedule::script::{
-    Action, ApplicationState, Condition, NodeGroup, Script, Span, Step, Wait,
+    Action, ApplicationState, Condition, MirrorAction, NodeGroup, Script, Span, Step, Wait,
 };
 use plimsoll_nemesis::schedule::{PlannedFault, Timers, UNTIL_HEALED_MS};
 use serde_json::json;
@@ -34,6 +34,8 @@ const LEADER_OBSERVATION_MS_MAX: u64 = 5_000;
 const TIMEOUT_MARGIN_MS: u64 = 60_000;
 /// The same for an optional step.
 const OPTIONAL_MARGIN_MS: u64 = 15_000;
+/// How long the workload may take for a `mirror` step.
+const MIRROR_ACTION_MS_MAX: u64 = 180_000;
 
 enum Progress {
     Done(StepOutcome),
@@ -224,6 +226,7 @@ impl ScriptRunner {
                 return progress;
             }
             Action::Sleep(span) => return Ok(self.sleep(*span, context)),
+            Action::Mirror(action) => return self.await_workload(*action, context),
             Action::Idle(span) => {
                 let progress = self.sleep(*span, context);
                 context.cluster.is_idle = matches!(progress, Progress::CheckAgainInMs(_));
@@ -476,6 +479,29 @@ impl ScriptRunner {
     fn step_elapsed_ms(&mut self, context: &FaultContext<'_>) -> u64 {
         let start = || RunningStep::new(context, Vec::new());
         self.running.get_or_insert_with(start).elapsed_ms(context)
+    }
+
+    /// Asks the mirror workload for `action`, and then waits until it is done.
+    fn await_workload(
+        &mut self,
+        action: MirrorAction,
+        context: &mut FaultContext<'_>,
+    ) -> Result<Progress, String> {
+        if self.running.is_none() {
+            context.cluster.mirror.requested = Some(action);
+            context.cluster.mirror.obstacle = Some("the workload has not begun".to_owned());
+        }
+        let elapsed_ms = self.step_elapsed_ms(context);
+        match &context.cluster.mirror.obstacle {
+            None => Ok(Progress::Done(StepOutcome::Other(
+                json!({ "mirror": action }),
+            ))),
+            Some(obstacle) if elapsed_ms > MIRROR_ACTION_MS_MAX => Err(format!(
+                "timed out after {} s: {obstacle}",
+                elapsed_ms / 1000
+            )),
+            Some(_) => Ok(Progress::CheckAgainInMs(CHECK_INTERVAL_MS)),
+        }
     }
 
     fn sleep(&mut self, span: Span, context: &FaultContext<'_>) -> Progress {

@@ -96,12 +96,17 @@ impl Instances {
                     instance.restart()?;
                 }
             }
-            let thread = std::thread::Builder::new().name(instance.name().to_owned());
-            thread.spawn(move || {
-                while instance.supervise() {
-                    std::thread::sleep(POLL_INTERVAL);
-                }
-            })?;
+            supervise_in_background(instance)?;
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::start`], for instances that were [attached](Self::attach).
+    pub(crate) fn start_attached(&self) -> io::Result<()> {
+        for instance in self.iter() {
+            if instance.start_in_background() {
+                supervise_in_background(instance.clone())?;
+            }
         }
         Ok(())
     }
@@ -152,4 +157,14 @@ impl Instances {
     pub(super) fn end(&self) {
         self.iter().for_each(Instance::end);
     }
+}
+
+fn supervise_in_background(instance: Instance) -> io::Result<()> {
+    let thread = std::thread::Builder::new().name(instance.name().to_owned());
+    thread.spawn(move || {
+        while instance.supervise() {
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    })?;
+    Ok(())
 }

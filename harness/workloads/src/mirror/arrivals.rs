@@ -1,0 +1,94 @@
+//! Numbers the run's records, and tracks which of them have arrived in the backup.
+//!
+//! On clusters that several runs share, the mirror also copies the topics of earlier runs. Each topic
+//! therefore has its own range of numbers: first one probe per partition, then the record of a
+//! failover, and then the producers' records.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Cx;
+
+const RANGES: i64 = 899_981;
+const RANGE_SIZE: i64 = 100_000_000;
+/// More than the partitions that a topic may have.
+const PROBES_MAX: i64 = 10_000;
+
+pub(super) struct Arrivals {
+    base: i64,
+    arrived: BTreeSet<i64>,
+    /// The partition and the time of each acknowledged record that has not arrived.
+    awaited: BTreeMap<i64, (i32, u64)>,
+    /// When a record last arrived for the first time.
+    pub latest_ns: u64,
+}
+
+impl Arrivals {
+    pub fn new(topic: &str) -> Self {
+        let hash = |hash: i64, byte: u8| (31 * hash + i64::from(byte)) % RANGES;
+        Self {
+            base: (1 + topic.bytes().fold(0, hash)) * RANGE_SIZE,
+            arrived: BTreeSet::new(),
+            awaited: BTreeMap::new(),
+            latest_ns: 0,
+        }
+    }
+
+    pub fn probe_value(&self, partition: i32) -> i64 {
+        self.base + i64::from(partition)
+    }
+
+    pub fn failover_value(&self) -> i64 {
+        self.base + PROBES_MAX
+    }
+
+    /// Returns the value of the producers' first record.
+    pub fn first_value(&self) -> i64 {
+        self.failover_value() + 1
+    }
+
+    pub fn is_of_this_run(&self, value: i64) -> bool {
+        (self.base..self.base + RANGE_SIZE).contains(&value)
+    }
+
+    pub fn has_probe(&self, partition: i32) -> bool {
+        self.arrived.contains(&self.probe_value(partition))
+    }
+
+    pub fn acknowledged(&mut self, partition: i32, value: i64, cx: &mut Cx) {
+        self.awaited.insert(value, (partition, cx.now_ns));
+        // The copy can be faster than the acknowledgment.
+        if self.arrived.contains(&value) {
+            self.stop_awaiting(value, cx);
+        }
+    }
+
+    /// Records that the backup has `value`, and returns whether that is news.
+    pub fn arrive(&mut self, value: i64, cx: &mut Cx) -> bool {
+        let is_new = self.arrived.insert(value);
+        if is_new {
+            self.latest_ns = cx.now_ns;
+            self.stop_awaiting(value, cx);
+        }
+        is_new
+    }
+
+    fn stop_awaiting(&mut self, value: i64, cx: &mut Cx) {
+        if let Some((partition, acked_ns)) = self.awaited.remove(&value) {
+            let copied_ns = cx.cluster.mirror.copied_ns.entry(partition).or_default();
+            *copied_ns = acked_ns.max(*copied_ns);
+        }
+    }
+
+    /// Returns whether every acknowledged record has arrived.
+    pub fn is_complete(&self) -> bool {
+        self.awaited.is_empty()
+    }
+
+    /// Returns whether the last acknowledged record of every partition has.
+    pub fn has_ends(&self, cx: &Cx) -> bool {
+        let copied_ns = &cx.cluster.mirror.copied_ns;
+        let mut awaited = self.awaited.values();
+        awaited
+            .all(|(partition, acked_ns)| copied_ns.get(partition).is_some_and(|it| it >= acked_ns))
+    }
+}

@@ -1,0 +1,312 @@
+//! The mirror workload: producers write to a primary cluster, a group consumes there, and a reader
+//! follows what a mirror copies to a backup cluster.
+//!
+//! The producers and the final read of the primary are those of the log workload, and the session
+//! knows only the primary's nodes. Three *lanes* run beside them, each with one request in flight:
+//! the group, the reader of the backup, and the tasks that prepare the run, carry out the `mirror`
+//! steps of its scenario, and end it.
+
+mod arrivals;
+mod backup;
+mod group;
+mod orders;
+mod tasks;
+#[cfg(test)]
+mod tests;
+mod translation;
+
+use std::collections::VecDeque;
+
+use plimsoll_checkers::Checker;
+use plimsoll_checkers::history::{Header, Model};
+use plimsoll_checkers::mirror::MirrorChecker;
+use plimsoll_engine::session::{
+    self, ClientId, NodeIndex, NodeInfo, Phase, SessionSettings, Side, TimerKind,
+};
+use plimsoll_engine::{ClientError, Workload};
+
+use self::arrivals::Arrivals;
+use self::backup::Backup;
+use self::group::Group;
+use self::tasks::{Ending, Task};
+use self::translation::Translation;
+use crate::clients::groups::GroupResponse;
+use crate::clients::{Fetch, NewTopic, RecordFormat, Request, Response, outcome};
+use crate::log::{LogConfig, LogWorkload};
+
+const MS: u64 = 1_000_000;
+/// The pause of a lane after an error, or when it has nothing to send.
+const PAUSE_NS: u64 = 250 * MS;
+/// The same during setup, when the mirror needs the CPU to start.
+const SETUP_PAUSE_NS: u64 = 1_000 * MS;
+const REQUEST_TIMEOUT_MS: u64 = 10_000;
+const FETCH_BYTES_MAX: i32 = 256 * 1024;
+/// A mirror that exits this often before it has copied anything will not start.
+const SETUP_EXITS_MAX: u64 = 3;
+
+type Cx = session::Context<Request>;
+type Reply = Result<Response, ClientError>;
+
+/// The settings of a [`MirrorWorkload`].
+pub struct MirrorConfig {
+    /// The source topic and its producers. Partitions beyond those of the session stay empty, because
+    /// a mirror has nothing to translate their offsets from (KAFKA-12635).
+    pub log: LogConfig,
+    /// The nodes of the backup, brokers first. Their ids may also be those of the primary's nodes.
+    pub backup: Vec<NodeInfo>,
+    /// The number of records that each source partition gets and loses again before the mirror starts.
+    /// Its offsets then differ from the backup's, so that one that is not translated shows.
+    pub padding: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Lane {
+    Tasks,
+    Group,
+    Reader,
+}
+
+const LANES: [Lane; 3] = [Lane::Tasks, Lane::Group, Lane::Reader];
+
+/// A request and its destination.
+enum Call {
+    Primary(NodeIndex, Request),
+    Backup(NodeIndex, Request),
+}
+
+/// Two clusters and the mirror between them, which is the run's only instance.
+pub struct MirrorWorkload {
+    log: LogWorkload,
+    topic: NewTopic,
+    format: RecordFormat,
+    padding: usize,
+    /// Each lane has two clients from here on: one for the primary, then one for the backup.
+    first_client: ClientId,
+    /// Whether each lane has a request in flight.
+    is_busy: [bool; LANES.len()],
+    tasks: VecDeque<Task>,
+    group: Group,
+    backup: Backup,
+    arrivals: Arrivals,
+    translation: Translation,
+    /// When the mirror was first started.
+    started_ns: Option<u64>,
+    /// How long it then took to copy the probes.
+    startup_ns: Option<u64>,
+    ending: Option<Ending>,
+}
+
+impl MirrorWorkload {
+    /// Creates the workload for a session with `settings`, whose clients must all be producers.
+    pub fn new(config: MirrorConfig, settings: &SessionSettings) -> Self {
+        let MirrorConfig {
+            mut log,
+            backup,
+            padding,
+        } = config;
+        let (topic, format) = (log.topic.clone(), log.send.format);
+        let tasks = tasks::setup(&topic, log.topic_exists, padding);
+        (log.topic.partitions, log.topic_exists) = (settings.partitions, true);
+        let arrivals = Arrivals::new(&topic.name);
+        let log = LogWorkload::new(log, settings).embedded(arrivals.first_value());
+        Self {
+            first_client: log.first_unused_client(),
+            group: Group::new(format!("{}-group", topic.name)),
+            backup: Backup::new(backup),
+            log,
+            topic,
+            format,
+            padding,
+            is_busy: [false; LANES.len()],
+            tasks,
+            arrivals,
+            translation: Translation::default(),
+            started_ns: None,
+            startup_ns: None,
+            ending: None,
+        }
+    }
+
+    /// Returns the clients that talk to the backup. Their node indexes refer to its nodes.
+    pub fn backup_clients(&self) -> Vec<ClientId> {
+        LANES.map(|lane| self.primary_client(lane) + 1).into()
+    }
+
+    fn primary_client(&self, lane: Lane) -> ClientId {
+        self.first_client + 2 * lane as usize
+    }
+
+    fn lane_of(&self, client: ClientId) -> Option<Lane> {
+        LANES
+            .get(client.checked_sub(self.first_client)? / 2)
+            .copied()
+    }
+
+    /// Sends the lane's next request, or else pauses it.
+    fn run_lane(&mut self, lane: Lane, cx: &mut Cx) {
+        if self.is_busy[lane as usize] || cx.phase().is_over() {
+            return;
+        }
+        let call = match lane {
+            Lane::Tasks => self.next_task(cx),
+            Lane::Group => self.group.next(&self.log, cx),
+            Lane::Reader => self.backup.next(),
+        };
+        let client = self.primary_client(lane);
+        let (client, node, request) = match call {
+            Some(Call::Primary(node, request)) => (client, node, request),
+            Some(Call::Backup(node, request)) => (client + 1, node, request),
+            None => return self.pause(lane, cx),
+        };
+        self.is_busy[lane as usize] = true;
+        cx.send(client, node, request, REQUEST_TIMEOUT_MS);
+    }
+
+    fn pause(&self, lane: Lane, cx: &mut Cx) {
+        let pause_ns = match cx.phase() {
+            Phase::Setup => SETUP_PAUSE_NS,
+            _ => PAUSE_NS,
+        };
+        let timer = TimerKind::Client(self.primary_client(lane));
+        cx.timers.set(timer, cx.now_ns + pause_ns);
+    }
+}
+
+impl Workload for MirrorWorkload {
+    type Request = Request;
+    type Response = Response;
+
+    fn checkers(&mut self) -> Vec<Box<dyn Checker>> {
+        vec![Box::new(MirrorChecker)]
+    }
+
+    fn describe(&self, header: &mut Header) {
+        header.model = Some(Model::Mirror);
+    }
+
+    fn client_sides(&self, settings: &SessionSettings) -> Vec<Side> {
+        self.log.client_sides(settings)
+    }
+
+    fn on_phase(&mut self, cx: &mut Cx) {
+        match cx.phase() {
+            Phase::Setup => {
+                cx.cluster.mirror.backup = self.backup.names();
+                for lane in LANES {
+                    self.run_lane(lane, cx);
+                }
+            }
+            // Time spent waiting for the mirror must not count against the primary.
+            Phase::Settle => self.log.start_settle_limit(cx),
+            _ => {}
+        }
+        self.log.on_phase(cx);
+    }
+
+    fn on_response(&mut self, client: ClientId, result: Reply, cx: &mut Cx) {
+        let Some(lane) = self.lane_of(client) else {
+            return self.log.on_response(client, result, cx);
+        };
+        self.is_busy[lane as usize] = false;
+        let has_succeeded = match lane {
+            _ if cx.phase().is_over() => return,
+            Lane::Tasks => self.task_reply(result, cx),
+            Lane::Group => self.group.reply(result, cx),
+            Lane::Reader => self.backup.reply(result, &mut self.arrivals, cx),
+        };
+        match has_succeeded {
+            true => self.run_lane(lane, cx),
+            false => self.pause(lane, cx),
+        }
+    }
+
+    fn on_timer(&mut self, client: ClientId, cx: &mut Cx) {
+        match self.lane_of(client) {
+            Some(lane) => self.run_lane(lane, cx),
+            None => self.log.on_timer(client, cx),
+        }
+    }
+
+    fn on_observation(&mut self, cx: &mut Cx) {
+        self.log.on_observation(cx);
+    }
+
+    fn advance(&mut self, cx: &mut Cx) {
+        for (partition, value) in self.log.take_acknowledged() {
+            self.arrivals.acknowledged(partition, value, cx);
+        }
+        if cx.cluster.mirror.requested.is_some() {
+            self.run_lane(Lane::Tasks, cx);
+        }
+        if cx.phase() == Phase::Setup && cx.cluster.mirror.exits >= SETUP_EXITS_MAX {
+            let reason =
+                format!("the mirror exited {SETUP_EXITS_MAX} times before it had copied a record");
+            cx.fail(reason, None);
+        }
+        self.log.advance(cx);
+    }
+
+    fn is_ready(&self, cx: &Cx) -> bool {
+        self.startup_ns.is_some() && self.log.is_ready(cx)
+    }
+
+    fn setup_error(&self, cx: &Cx) -> (String, Option<NodeIndex>) {
+        if !self.log.is_ready(cx) {
+            return self.log.setup_error(cx);
+        }
+        let (topic, limit) = (&self.topic.name, cx.settings.setup_limit_ms / 1000);
+        let reason = match self.started_ns {
+            Some(_) => format!(
+                "the records of {topic} did not appear in the backup within {limit} s. If the mirror copies only some topics, name one with --set topic=NAME. If it copies in the other direction, give a broker of its source the label plimsoll.cluster=primary"
+            ),
+            None => format!(
+                "could not prepare {topic} and its group on the primary within {limit} s: {}",
+                cx.cluster
+                    .mirror
+                    .obstacle
+                    .as_deref()
+                    .unwrap_or("no response")
+            ),
+        };
+        (reason, None)
+    }
+
+    fn is_idle(&self) -> bool {
+        self.log.is_idle() && self.ending.is_some_and(|it| it.is_done)
+    }
+
+    fn abandon(&mut self, reason: &str, cx: &mut Cx) {
+        self.log.abandon(reason, cx);
+    }
+}
+
+/// Returns a fetch that the leader responds to at once.
+fn fetch(partition: i32, offset: i64) -> Fetch {
+    Fetch {
+        partition,
+        offset,
+        leader_epoch: -1,
+        any_replica: false,
+        exact_replica: false,
+        rack: None,
+        max_wait_ms: 0,
+        max_bytes: FETCH_BYTES_MAX,
+    }
+}
+
+/// Describes a reply that is not the expected one.
+fn describe_error(reply: &Reply) -> String {
+    match reply {
+        Ok(
+            Response::Produced { code, .. }
+            | Response::Fetched { code, .. }
+            | Response::TopicCreated { code, .. }
+            | Response::TopicDeleted { code }
+            | Response::RecordsDeleted { code, .. }
+            | Response::Group(GroupResponse::Error(code)),
+        ) => outcome::name(*code),
+        Ok(Response::Log(slice)) => outcome::name(slice.code),
+        Ok(_) => "unexpected response type".to_owned(),
+        Err(error) => error.message().to_owned(),
+    }
+}
