@@ -1,26 +1,30 @@
 //! The containers of a compose file. They are removed or restored however the run ends.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
+use plimsoll_checkers::history::Observation;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::RunOutcome;
-use plimsoll_engine::session::Placement;
+use plimsoll_engine::session::{Phase, Placement};
 use plimsoll_engine::system::{Instances, NodeSet};
-use plimsoll_engine::usage::{UsageError, unsupported};
+use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
 use plimsoll_nemesis::faults::{FaultKind, Need, Plane, TargetRole};
-use plimsoll_spec::options::{Key, Options, Setting};
+use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 use plimsoll_spec::{Capabilities, RunSpec};
-use plimsoll_workloads::PipelineKind;
+use plimsoll_workloads::{PipelineKind, WorkloadChoice};
 
 use crate::cluster::{Cluster, Execution, OpenRequest, Opened};
 use crate::command_config;
-use crate::compose::{AppService, ClusterOptions, ComposeCluster};
+use crate::compose::{AppService, ClusterOptions, ComposeCluster, MirrorService, read_model};
 use crate::effective::{Effective, disk_config};
 use crate::info::{ClusterInfo, INSTANCE_LOG_DIR};
 use crate::live::LiveNodes;
 use crate::site_latency;
+
+/// Records per second. Two clusters and a mirror share the machine.
+const MIRROR_RATE: f64 = 200.0;
 
 /// Fields are dropped in this order, so the containers outlive their users.
 struct Containers {
@@ -64,6 +68,13 @@ pub fn capabilities(options: &Options) -> Capabilities {
         |kind| kind.needs(Need::Lab),
         "it requires the lab; use --system kafka",
     );
+    if options.workload.is_mirror() {
+        cluster.defaults.set(Setting::Rate(MIRROR_RATE));
+        cluster.refuse_faults(
+            FaultKind::needs_node,
+            "a test of a mirror has only process and network faults",
+        );
+    }
     if options.app_service.is_some() {
         cluster.refuse_faults(
             FaultKind::affects_requests,
@@ -107,6 +118,63 @@ fn discovered_capabilities(spec: &RunSpec, compose: &ComposeCluster) -> Capabili
     cluster
 }
 
+/// Selects the mirror workload if the compose file has two clusters and a mirror, and says so. Other
+/// options are returned as they are.
+pub fn with_mirror(given: Overrides) -> Overrides {
+    let options = given.options();
+    let is_requested = options.workload.is_mirror();
+    let is_possible = options.app.is_none() && (is_requested || !given.contains(Key::Workload));
+    let file = options
+        .system
+        .compose_file()
+        .filter(|it| is_possible && it.is_file());
+    // The run itself reports a file that cannot be read.
+    let Some(model) = file.and_then(|it| model(it, &options).ok()) else {
+        return given;
+    };
+    let mirror = MirrorService::find(&model, options.app_service.as_deref());
+    let Some(mirror) = mirror.filter(|it| is_requested || it.has_two_clusters(&model)) else {
+        return given;
+    };
+    match mirror.source_hosts.is_empty() {
+        true => say!("found two clusters and the mirror {}", mirror.name),
+        false => say!(
+            "found the mirror {}, which copies from the primary at {} to the backup at {}",
+            mirror.name,
+            mirror.source_hosts.join(", "),
+            mirror.target_hosts.join(", ")
+        ),
+    }
+    given
+        .with(Setting::Workload(WorkloadChoice::Mirror))
+        .with(Setting::AppService(mirror.name))
+}
+
+fn model(file: &Path, options: &Options) -> anyhow::Result<serde_json::Value> {
+    read_model(file, &override_files(options), &variables(options))
+}
+
+fn override_files(options: &Options) -> Vec<PathBuf> {
+    let lists = options.compose_override.iter();
+    lists
+        .flat_map(|files| files.split(',').map(PathBuf::from))
+        .collect()
+}
+
+/// Returns the hosts that the mirror is known to read from, if the run tests one.
+fn source_hosts(file: &Path, options: &Options) -> anyhow::Result<Option<Vec<String>>> {
+    if !options.workload.is_mirror() {
+        return Ok(None);
+    }
+    let Some(name) = options.app_service.as_deref() else {
+        bail!(usage_error(
+            "name the mirror's service with --app-service NAME"
+        ));
+    };
+    let mirror = MirrorService::find(&model(file, options)?, Some(name));
+    Ok(Some(mirror.map(|it| it.source_hosts).unwrap_or_default()))
+}
+
 pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
     let OpenRequest {
         spec, mut system, ..
@@ -115,8 +183,7 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
     let Some(file) = options.system.compose_file() else {
         bail!("the system is not a compose file");
     };
-    let overrides = options.compose_override.iter();
-    let overrides = Vec::from_iter(overrides.flat_map(|files| files.split(',').map(PathBuf::from)));
+    let (overrides, source_hosts) = (override_files(options), source_hosts(file, options)?);
     let security = options.command_config.as_deref().map(command_config::load);
     let compose = ComposeCluster::up(
         file,
@@ -129,13 +196,14 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
                 .unwrap_or_default(),
             service: options.app_service.as_deref().map(|name| AppService {
                 name,
-                instances: options.app_instances.into(),
+                instances: options.instance_count().unwrap_or(0),
             }),
+            source_hosts: source_hosts.as_deref(),
             storage_fault: spec.faults().find(FaultKind::needs_node),
             disks: disk_config(spec, &capabilities(options), options.seed.unwrap_or(0)),
         },
     )?;
-    let nodes = compose.topology.nodes.iter();
+    let nodes = compose.topology.all_nodes();
     let nodes = nodes.map(|(spec, member)| format!("{} ({})", spec.name, member.container.name));
     say!("found {}", Vec::from_iter(nodes).join(", "));
     system.description =
@@ -150,6 +218,7 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
         services: compose.setting_prefixes(),
         node_services: compose.node_services(),
         volatile_dirs: compose.volatile_dirs.clone(),
+        backup: compose.open_backup(options.app_service.as_deref().unwrap_or_default())?,
         dependencies: Vec::from_iter(compose.dependencies.iter().map(|it| it.0.clone())),
         ..ClusterInfo::new(system, compose.layout(), "container network", capabilities)
     };
@@ -190,6 +259,22 @@ impl Containers {
         self.live
             .start(&nodes.with_instances(self.info.instances.clone()))
     }
+
+    /// Records the mirror's log and stops it, so that the next test starts it afresh.
+    fn end_mirror(&mut self, topic: &str, outcome: &mut RunOutcome) -> anyhow::Result<()> {
+        self.live = LiveNodes::default();
+        if outcome.is_complete() {
+            // The recorder raises the time to that of the last operation.
+            let log = self.compose.mirror_log(topic)?;
+            outcome.recorder.record(&mut log.to_op(), 0);
+            self.compose.kill_mirror()?;
+        } else if let Some(failure) = &mut outcome.failure
+            && outcome.session.phase() == Phase::Setup
+        {
+            failure.0 += &format!(". As for the mirror, {}", self.compose.mirror_log_tail()?);
+        }
+        Ok(())
+    }
 }
 
 impl Cluster for Containers {
@@ -218,7 +303,8 @@ impl Cluster for Containers {
         let is_named = spec.is_set(Key::Topic)
             || spec.is_set(Key::Input)
             || options.workload.pipeline() == Some(PipelineKind::App);
-        if self.compose.was_running && !is_named {
+        // A mirror's warnings are recognized by the topic's name.
+        if (self.compose.was_running || options.workload.is_mirror()) && !is_named {
             options.topic = format!("plimsoll-{}", self.compose.run_id);
         }
         if options.has_site_latency()
@@ -229,7 +315,8 @@ impl Cluster for Containers {
             )));
         }
         plimsoll_spec::conflict(options)?;
-        plimsoll_spec::check_nodes(options, spec.scenario(), Some(layout))
+        let targets = self.info.layout_with_backup();
+        plimsoll_spec::check_nodes(options, spec.scenario(), Some(&targets))
     }
 
     fn start(&mut self, effective: &mut Effective<'_>, dir: &RunDir) -> anyhow::Result<()> {
@@ -266,10 +353,14 @@ impl Cluster for Containers {
 
     fn execute(
         &mut self,
-        _: &Effective<'_>,
+        effective: &Effective<'_>,
         execution: Execution<'_>,
     ) -> anyhow::Result<RunOutcome> {
-        self.live.execute(&self.info, None, execution)
+        let mut outcome = self.live.execute(&self.info, None, execution)?;
+        if self.info.backup.is_some() {
+            self.end_mirror(&effective.options.topic, &mut outcome)?;
+        }
+        Ok(outcome)
     }
 
     fn save_evidence(&mut self, _: &Effective<'_>, dir: &RunDir) -> anyhow::Result<()> {

@@ -20,6 +20,21 @@ use crate::system::ResolvedSystem;
 /// The subdirectory of a run that holds the instances' logs.
 pub const INSTANCE_LOG_DIR: &str = "instances";
 
+/// The cluster to which a mirror copies the run's topic.
+pub struct Backup {
+    /// Its nodes, with the addresses that the harness uses.
+    pub layout: Layout,
+    /// Their port for client requests.
+    pub port: u16,
+    /// Describes each of [`Backup::ROLES`].
+    pub roles: [String; 3],
+}
+
+impl Backup {
+    /// The labels under which reports list what was found.
+    pub const ROLES: [&str; 3] = ["primary", "backup", "mirror"];
+}
+
 /// What a [`Cluster`](crate::Cluster) says about itself.
 pub struct ClusterInfo {
     /// The system's name and version. It is final once the cluster has started.
@@ -32,6 +47,8 @@ pub struct ClusterInfo {
     pub system: ResolvedSystem,
     /// The nodes, with the addresses that the harness uses.
     pub layout: Layout,
+    /// Present if those nodes are the primary of a mirror.
+    pub backup: Option<Backup>,
     /// The faults, operations and options that the cluster supports.
     pub capabilities: Capabilities,
     /// Whether the run started the nodes, and removes them with their data.
@@ -74,6 +91,7 @@ impl ClusterInfo {
             is_disposable: !capabilities.is_discovered && !capabilities.is_shared,
             capabilities,
             instances: Instances::default(),
+            backup: None,
             dependencies: Vec::new(),
             proxy: None,
             host_proxy: None,
@@ -83,6 +101,14 @@ impl ClusterInfo {
             volatile_dirs: BTreeMap::new(),
             missing_features: MissingFeatureFiles::default(),
             remote: None,
+        }
+    }
+
+    /// Returns the nodes, followed by those of a backup.
+    pub fn layout_with_backup(&self) -> Layout {
+        let backup = self.backup.iter().flat_map(|it| &it.layout.nodes);
+        Layout {
+            nodes: self.layout.nodes.iter().chain(backup).cloned().collect(),
         }
     }
 

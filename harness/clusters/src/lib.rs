@@ -31,9 +31,10 @@ mod tests;
 
 pub use cluster::{BoundWorkload, Cluster, Execution, OpenRequest, Opened};
 pub use compose::{declares_racks, parse_docker_inspect, serve_guard, serve_helper};
+pub use containers::with_mirror;
 pub use effective::{Effective, random_seed};
 pub use existing::{GUARD_COMMAND, WATCH_OPTIONS, guard_heals, heal};
-pub use info::{ClusterInfo, INSTANCE_LOG_DIR};
+pub use info::{Backup, ClusterInfo, INSTANCE_LOG_DIR};
 pub use missing_features::MissingFeatureFiles;
 pub use proxy::{HostPorts, HostProxy, PortMirrors, Proxy};
 pub use select::{capabilities, open, resolve};

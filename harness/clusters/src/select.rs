@@ -76,6 +76,12 @@ pub fn capabilities(options: &Options) -> Capabilities {
             "it replaces a container, so it requires --system compose:FILE; for other systems use wipe",
         );
     }
+    if kind != Kind::Containers && options.workload.is_mirror() {
+        cluster.refuse_options(
+            &[Key::Workload],
+            "a mirror requires --system compose:FILE with two clusters",
+        );
+    }
     if !options.system.properties.has_operations() {
         cluster.refuse_faults(
             |kind| kind.needs(Need::Kafka),

@@ -91,8 +91,11 @@ pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
             || kind.needs(Need::Kafka)
             || kind.affects_requests()
     };
-    // Only this workload can start again under a new name, and needs no client instances.
-    options.workload.is_log()
+    // Only these workloads can start again under a new name. A mirror may copy only the topic that
+    // the user has named.
+    let can_rename =
+        options.workload.is_log() || options.workload.is_mirror() && !first.is_set(Key::Topic);
+    can_rename
         && !cluster.has_virtual_time
         && Description::load(&options.system).is_ok_and(|it| it.speaks == Protocol::Kafka)
         && shared(first) == shared(next)
@@ -102,6 +105,16 @@ pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
         && cluster.uses_fuse(&first.faults()) == cluster.uses_fuse(&next.faults())
         && !first.faults().any(changes_cluster)
         && !next.faults().any(changes_cluster)
+}
+
+/// Returns whether `next` can use the cluster of a test that ended with `exit`. Only a valid verdict
+/// shows that every replica has recovered, but a mirror's test begins by verifying both clusters.
+fn can_follow(next: &RunSpec, exit: Exit) -> bool {
+    match exit {
+        Exit::Valid => true,
+        Exit::Violation | Exit::Unknown => next.options().workload.is_mirror(),
+        _ => false,
+    }
 }
 
 fn execute(
@@ -145,8 +158,7 @@ fn execute(
     for (spec, number) in job.tests.iter().zip(1..) {
         if is_external {
             result = up::serve(&mut executor, spec);
-        } else if matches!(result, Ok(Exit::Valid)) {
-            // Only a valid verdict shows that every replica has recovered.
+        } else if result.as_ref().is_ok_and(|exit| can_follow(spec, *exit)) {
             result = executor.run_test(spec, number);
         }
     }

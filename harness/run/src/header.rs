@@ -24,10 +24,11 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
     let (options, cluster, scenario) = (run.options, run.cluster, run.spec.scenario());
     let is_simulated = cluster.capabilities.has_virtual_time;
     // The checker of a key-value store expects a replica on each of these nodes.
-    let nodes = cluster.layout.nodes.iter();
+    let layout = cluster.layout_with_backup();
+    let nodes = layout.nodes.iter();
     let nodes = nodes.filter(|it| it.is_broker || options.workload.data_type().is_none());
     let instances = cluster.instances.iter().map(Instance::name);
-    let instances = instances.filter(|_| options.workload.is_pipeline());
+    let instances = instances.filter(|_| options.instance_count().is_some());
     let fault_kinds = options.faults.kinds.iter().filter(|_| scenario.is_none());
     let mut header = Header {
         guarantees: guarantees(run),

@@ -1,5 +1,6 @@
 //! Formats the settings of a run for its report.
 
+use plimsoll_clusters::Backup;
 use plimsoll_engine::system::Sites;
 use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_nemesis::faults::Plane;
@@ -213,6 +214,8 @@ fn machine_rows(run: Run<'_>) -> impl Iterator<Item = (&'static str, String)> {
             upgrade.map(|kafka| format!("Kafka {}", kafka.version)),
         ),
     ];
+    let backup = run.cluster.backup.as_ref().map(|it| it.roles.clone());
     rows.into_iter()
         .filter_map(|(label, value)| Some((label, value?)))
+        .chain(Backup::ROLES.into_iter().zip(backup.into_iter().flatten()))
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use nix::sys::signal::{SigSet, Signal};
-use plimsoll_clusters::{resolve, serve_guard, serve_helper};
+use plimsoll_clusters::{resolve, serve_guard, serve_helper, with_mirror};
 use plimsoll_run::{Components, Job};
 use plimsoll_spec::options::{Key, Overrides, Setting};
 use plimsoll_workloads::WorkloadChoice;
@@ -62,7 +62,7 @@ impl Cli {
 
 /// Runs one test and adds it to the index.
 fn test(given: &Overrides, components: Components) -> anyhow::Result<Exit> {
-    let spec = resolve(given)?;
+    let spec = resolve(&with_mirror(given.clone()))?;
     indexed(&spec.options().out, || {
         let result = plimsoll_run::run(&spec, components);
         // A repeated Ctrl-C must not replace the run's exit code. The process exits after the update.

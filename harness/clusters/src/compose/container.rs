@@ -105,6 +105,12 @@ impl Container {
         docker::recent_log(&self.id(), &since)
     }
 
+    /// Returns the output since the last start by the harness.
+    pub(super) fn log_since_start(&self) -> anyhow::Result<String> {
+        let since = lock(&self.state).started_at.clone();
+        docker::log_since(&self.id(), &since, 100_000)
+    }
+
     fn dirs(&self) -> &[NodeDir] {
         self.supervision
             .dirs

@@ -98,10 +98,14 @@ pub fn save_log(id: &str, path: &Path) -> anyhow::Result<()> {
 /// Returns the last 2,000 lines of a container's output since the timestamp `since`, or else the
 /// reason that they are unavailable.
 pub fn recent_log(id: &str, since: &str) -> String {
-    match start(&["logs", "--tail=2000", &format!("--since={since}"), id]).and_then(Call::finish) {
-        Ok(log) => String::from_utf8_lossy(&[log.stdout, log.stderr].concat()).into_owned(),
-        Err(error) => format!("{error:#}"),
-    }
+    log_since(id, since, 2000).unwrap_or_else(|error| format!("{error:#}"))
+}
+
+/// Returns the last `lines` of a container's output since the timestamp `since`.
+pub fn log_since(id: &str, since: &str, lines: usize) -> anyhow::Result<String> {
+    let (tail, since) = (format!("--tail={lines}"), format!("--since={since}"));
+    let log = start(&["logs", &tail, &since, id])?.finish()?;
+    Ok(String::from_utf8_lossy(&[log.stdout, log.stderr].concat()).into_owned())
 }
 
 /// Formats the last lines of a container's output for an error message.

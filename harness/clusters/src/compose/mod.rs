@@ -16,6 +16,7 @@ mod helper;
 mod inspect;
 mod instance;
 mod interrupt;
+mod mirror;
 mod project;
 mod racks;
 mod storage;
@@ -51,8 +52,8 @@ use self::helper::{Helper, RemoteFaults, Request};
 pub use self::inspect::parse as parse_docker_inspect;
 use self::instance::ContainerInstance;
 pub use self::interrupt::Interrupt;
-pub use self::project::AppService;
 use self::project::DisposableProject;
+pub use self::project::{AppService, MirrorService, read_model};
 pub use self::racks::declares_racks;
 use self::storage::NodeDirs;
 use crate::proxy::rewrite::Endpoints;
@@ -85,6 +86,8 @@ pub struct ClusterOptions<'a> {
     pub overrides: &'a [PathBuf],
     /// The application's service, whose containers are created but not started.
     pub service: Option<AppService<'a>>,
+    /// Set if that service is a mirror between two clusters: the hosts that it is known to read from.
+    pub source_hosts: Option<&'a [String]>,
     /// The name of a planned fault that replaces containers or acts on their storage.
     pub storage_fault: Option<&'a str>,
     /// Puts the nodes' data on the fault-injecting file system.
@@ -101,7 +104,7 @@ pub struct ComposeCluster {
     pub was_running: bool,
     /// The discovered nodes.
     pub topology: Topology,
-    /// The container of each node, in topology order.
+    /// The container of each node in topology order, followed by those of a backup.
     pub containers: Vec<Container>,
     /// Detects Ctrl-C during startup.
     pub interrupt: Interrupt,
@@ -165,7 +168,8 @@ impl ComposeCluster {
             Some(service) => take_instances(service, &mut names, &helper)?,
             None => Vec::new(),
         };
-        let discover = || discovery::discover(&names, &options.security, &helper, &interrupt);
+        let (source_hosts, security) = (options.source_hosts, &options.security);
+        let discover = || discovery::discover(&names, source_hosts, security, &helper, &interrupt);
         let mut topology = discover()?;
         options.check_topology(&topology)?;
         let mut dirs = storage::node_dirs(&topology);
@@ -215,10 +219,7 @@ impl ComposeCluster {
 
     /// Returns the nodes with their gateway addresses.
     pub fn layout(&self) -> Layout {
-        let nodes = self.topology.nodes.iter().map(|(spec, _)| spec.clone());
-        Layout {
-            nodes: nodes.collect(),
-        }
+        self.topology.layout()
     }
 
     /// Returns the system's name and version, and whether its first node has Apache Kafka's jar.
@@ -268,7 +269,7 @@ impl ComposeCluster {
                 "service": member.container.service(), "setting_prefix": setting_prefix(member),
             })
         };
-        json!({ "was_running": self.was_running, "nodes": Vec::from_iter(self.topology.nodes.iter().map(node)) })
+        json!({ "was_running": self.was_running, "nodes": Vec::from_iter(self.topology.all_nodes().map(node)) })
     }
 
     /// Starts the gateway and returns a description with its ports. Client libraries follow
@@ -278,9 +279,12 @@ impl ComposeCluster {
     /// If no loopback port can be bound.
     pub fn open_gateway(&self, rewrite_addresses: bool) -> anyhow::Result<Description> {
         let mut description = Description::parse("containers", DESCRIPTION)?;
-        description.ports.client =
-            self.runtime
-                .block_on(self.forward(Member::kafka_route, rewrite_addresses, None))?;
+        description.ports.client = self.runtime.block_on(self.forward(
+            &self.topology,
+            Member::kafka_route,
+            rewrite_addresses,
+            None,
+        ))?;
         description.state = State::Protocol;
         let admin = |member: &Member| member.route(member.server.admin_port?, &Security::default());
         if self
@@ -289,7 +293,10 @@ impl ComposeCluster {
             .all(|member| admin(member).is_some())
         {
             description.ports.admin =
-                Some(self.runtime.block_on(self.forward(admin, false, None))?);
+                Some(
+                    self.runtime
+                        .block_on(self.forward(&self.topology, admin, false, None))?,
+                );
             description.state = State::Admin;
         }
         Ok(description)
@@ -303,6 +310,7 @@ impl ComposeCluster {
     pub fn open_pinned_gateways(&self, rewrite_addresses: bool) -> anyhow::Result<Vec<u16>> {
         let open = |home: &NodeSpec| {
             let port = self.forward(
+                &self.topology,
                 Member::kafka_route,
                 rewrite_addresses,
                 Some(home.name.as_str()),
@@ -317,17 +325,17 @@ impl ComposeCluster {
     /// share the side of the node `home` in a network partition.
     async fn forward(
         &self,
+        topology: &Topology,
         route: impl Fn(&Member) -> Option<Route>,
         rewrite_addresses: bool,
         home: Option<&str>,
     ) -> anyhow::Result<u16> {
-        let layout = self.layout();
+        let layout = topology.layout();
         let (port, listeners) = socket::bind(&layout, 0).context("listening on loopback")?;
         let endpoints = rewrite_addresses.then(|| Endpoints::new(&layout, port));
-        for ((member, container), listener) in
-            self.topology.members().zip(&self.containers).zip(listeners)
-        {
-            if let Some(route) = route(member) {
+        for ((spec, member), listener) in topology.nodes.iter().zip(listeners) {
+            let container = self.containers.iter().find(|it| it.name() == spec.name);
+            if let Some((container, route)) = container.zip(route(member)) {
                 let upstream = Upstream::new(container.clone(), self.helper.clone(), route).await;
                 let link = home.map(|home| self.client_cuts.link(home, container.name()));
                 tokio::spawn(upstream.serve(listener.try_into()?, endpoints.clone(), link));
@@ -348,7 +356,7 @@ impl ComposeCluster {
             .map(attached)
             .collect::<Option<_>>()
             .context("a node has exited")?;
-        let mut ports: Vec<_> = self.topology.members().map(Member::planes).collect();
+        let mut ports = Vec::from_iter(self.topology.all_nodes().map(|(_, it)| it.planes()));
         for instance in &self.instances {
             nodes.push((instance.name().to_owned(), Attachment::default()));
             // An instance listens on no known port, but probes toward it need one.
@@ -521,7 +529,8 @@ fn supervise(
     project: Option<DisposableProject>,
     dirs: NodeDirs,
 ) -> Vec<Container> {
-    let is_kraft = topology.members().any(|it| it.server.is_controller);
+    let has_quorum = |cluster: &Topology| cluster.members().any(|it| it.server.is_controller);
+    let is_kraft = has_quorum(topology) && topology.backup.as_deref().is_none_or(has_quorum);
     let retry_starts_for = if is_kraft {
         Duration::ZERO
     } else {
@@ -534,8 +543,8 @@ fn supervise(
         project,
         dirs,
     });
-    let nodes = topology.nodes.iter();
-    nodes
+    topology
+        .all_nodes()
         .map(|(spec, member)| Container::new(&spec.name, &member.container, &supervision))
         .collect()
 }

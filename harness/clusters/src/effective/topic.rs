@@ -41,7 +41,8 @@ impl Effective<'_> {
         let given = options.topic_config.clone().pairs();
         NewTopic {
             name: options.topic.clone(),
-            partitions: i32::from(options.partitions),
+            // A mirror's topic has one more, which stays empty.
+            partitions: i32::from(options.partitions) + i32::from(options.workload.is_mirror()),
             replication_factor: i16::try_from(options.replication_factor).unwrap_or(i16::MAX),
             configs: configs
                 .into_iter()

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use plimsoll_clusters::BoundWorkload;
 use plimsoll_engine::runner::real::{ClientPool, role_monitor};
 use plimsoll_engine::session::{
-    ClientPlan, Placement, Session, SessionSettings, plan_clients, spread_over_sites,
+    ClientPlan, Placement, Role, Session, SessionSettings, plan_clients, spread_over_sites,
 };
 use plimsoll_engine::tasks::{self, AsyncWorkload};
 use plimsoll_engine::{Client, Workload};
@@ -62,6 +62,8 @@ pub fn bind_async(
 /// Returns the settings that every workload shares.
 pub fn session_settings(run: Run<'_>) -> SessionSettings {
     let options = run.options;
+    // A mirror starts during the setup, and then has to copy a record.
+    let starts = 1 + u64::from(options.workload.is_mirror());
     SessionSettings {
         seed: run.effective.seed,
         topic: options.topic.clone(),
@@ -74,7 +76,7 @@ pub fn session_settings(run: Run<'_>) -> SessionSettings {
         clients: clients(run),
         rate: options.rate,
         time_limit_ms: options.time_limit.ms,
-        setup_limit_ms: run.cluster.system.description.start_limit.ms,
+        setup_limit_ms: starts * run.cluster.system.description.start_limit.ms,
         settle_limit_ms: options
             .settle_limit_ms(&run.cluster.system.description, run.effective.timers()),
     }
@@ -93,6 +95,10 @@ pub fn clients(run: Run<'_>) -> Vec<ClientPlan> {
         usize::from(options.nodes),
     );
     spread_over_sites(&mut clients, &layout.node_infos());
+    // The mirror workload has a group in place of consumers.
+    if options.workload.is_mirror() {
+        clients.retain(|it| it.role == Role::Producer);
+    }
     // A custom workload has no producers and consumers.
     if matches!(options.workload, WorkloadChoice::Custom) {
         for (client, number) in clients.iter_mut().zip(1..) {

@@ -6,6 +6,7 @@ mod server;
 #[cfg(test)]
 mod tests;
 mod topology;
+mod two_clusters;
 
 use std::time::{Duration, Instant};
 
@@ -33,9 +34,11 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(20);
 const RESTARTS_MAX: i64 = 5;
 const NO_BROKER: &str = "no container runs a Kafka broker; for a broker that is not recognized, set the label plimsoll.client-port";
 
-/// Waits for the cluster in the named containers.
+/// Waits for the cluster in the named containers. With the `source_hosts` of a mirror, which may be
+/// empty, it waits for two.
 pub fn discover(
     names: &[String],
+    source_hosts: Option<&[String]>,
     security: &Security,
     helper: &Helper,
     interrupt: &Interrupt,
@@ -50,7 +53,7 @@ pub fn discover(
         inventory.check_containers()?;
         let has_work = !inventory.members.is_empty() || !inventory.starting.is_empty();
         let timeout = if has_work { TIMEOUT } else { NO_BROKER_TIMEOUT };
-        let reason = match inventory.probe(helper)? {
+        let reason = match inventory.probe(source_hosts, helper)? {
             Ok(topology) => return Ok(topology),
             Err(reason) => reason,
         };
@@ -183,7 +186,11 @@ impl Inventory {
     }
 
     /// Requests metadata from every broker. The inner error explains why the cluster is not ready.
-    fn probe(mut self, helper: &Helper) -> anyhow::Result<anyhow::Result<Topology>> {
+    fn probe(
+        mut self,
+        source_hosts: Option<&[String]>,
+        helper: &Helper,
+    ) -> anyhow::Result<anyhow::Result<Topology>> {
         if let Some(container) = self.starting.first() {
             return Ok(Err(anyhow!(
                 "container {} has not started its server; if it is not a node, label it plimsoll.ignore=true",
@@ -216,8 +223,14 @@ impl Inventory {
                 }
             }
         }
-        check_single_cluster(&self.members)?;
-        Ok(Topology::assemble(self.members).map_err(anyhow::Error::msg))
+        let topology = match source_hosts {
+            Some(hosts) => two_clusters::assemble(self.members, hosts),
+            None => {
+                check_single_cluster(&self.members)?;
+                Topology::assemble(self.members)
+            }
+        };
+        Ok(topology.map_err(anyhow::Error::msg))
     }
 }
 
@@ -282,7 +295,7 @@ fn check_single_cluster(members: &[Member]) -> anyhow::Result<()> {
         && let Some((second, _)) = clusters.find(|(_, other)| *other != id)
     {
         bail!(
-            "containers {first} and {second} belong to different Kafka clusters; label the nodes of all but one with plimsoll.ignore=true"
+            "containers {first} and {second} belong to different Kafka clusters; to test a mirror between them, add --workload mirror --app-service NAME, or else label the nodes of all but one with plimsoll.ignore=true"
         );
     }
     Ok(())

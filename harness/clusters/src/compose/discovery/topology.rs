@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 
-use plimsoll_engine::system::NodeSpec;
+use plimsoll_engine::system::{Layout, NodeSpec};
 use plimsoll_nemesis::faults::PlanePorts;
 use plimsoll_workloads::clients::BrokerMetadata;
 use plimsoll_workloads::transport::Security;
@@ -147,6 +147,8 @@ impl Member {
 pub struct Topology {
     /// The address in each spec is the node's gateway address.
     pub nodes: Vec<(NodeSpec, Member)>,
+    /// The cluster to which a mirror copies this one. It has a gateway port of its own.
+    pub backup: Option<Box<Topology>>,
 }
 
 impl Topology {
@@ -205,7 +207,24 @@ impl Topology {
                 member,
             ));
         }
-        Ok(Topology { nodes })
+        Ok(Topology {
+            nodes,
+            backup: None,
+        })
+    }
+
+    /// Returns the nodes with their gateway addresses.
+    pub fn layout(&self) -> Layout {
+        let nodes = self.nodes.iter().map(|(spec, _)| spec.clone());
+        Layout {
+            nodes: nodes.collect(),
+        }
+    }
+
+    /// Iterates over the nodes, followed by those of the backup.
+    pub fn all_nodes(&self) -> impl Iterator<Item = &(NodeSpec, Member)> {
+        let backup = self.backup.iter().flat_map(|it| &it.nodes);
+        self.nodes.iter().chain(backup)
     }
 
     /// Iterates over the members in node order.

@@ -284,6 +284,13 @@ pub fn use_host_paths(model: &mut Value, own: &OwnMounts) -> anyhow::Result<()> 
     Ok(())
 }
 
+/// Returns the host paths that `service` mounts.
+pub fn bound_paths(service: &Value) -> Vec<PathBuf> {
+    let mounts = service["volumes"].as_array().into_iter().flatten();
+    let binds = mounts.filter_map(Mount::parse).filter(|it| it.is_bind);
+    binds.filter_map(|it| it.host_path().ok()).collect()
+}
+
 /// Binds `source` to `target` in `service`, in place of any mount that is there.
 pub fn replace_mount(service: &mut Value, source: &Path, target: &str) {
     let is_elsewhere = |json: &&Value| {

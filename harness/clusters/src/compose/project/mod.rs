@@ -2,6 +2,7 @@
 
 mod app_service;
 mod isolate;
+mod mirror_service;
 mod own_mounts;
 mod progress;
 mod scratch;
@@ -16,6 +17,7 @@ use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 
 pub use self::app_service::AppService;
+pub use self::mirror_service::MirrorService;
 use self::own_mounts::OwnMounts;
 use self::progress::Progress;
 use super::ClusterOptions;
@@ -151,12 +153,12 @@ impl DisposableProject {
             name: name.to_owned(),
             file: file.to_owned(),
             variables: options.variables.to_vec(),
-            has_plugin: docker(&["compose", "version"]).is_ok(),
+            has_plugin: has_plugin(),
             named_by_app: BTreeSet::new(),
             model: Value::Null,
             guard: Arc::clone(guard),
         };
-        project.model = project.resolve(options.overrides, interrupt)?;
+        project.model = resolve(project.compose(), file, options.overrides, interrupt)?;
         let taken: Vec<&str> = existing.iter().map(|it| it.name.as_str()).collect();
         let copies = isolate::isolate(&mut project.model, &taken, |paths| {
             scratch::copy(name, paths)
@@ -247,39 +249,68 @@ impl DisposableProject {
         Ok(self.guard.notify(&Notice::ComposeUp(None))?)
     }
 
-    /// Lets Compose resolve `.env`, anchors, `extends`, `include` and relative paths.
-    fn resolve(&self, overrides: &[PathBuf], interrupt: &Interrupt) -> anyhow::Result<Value> {
-        let mut command = self.compose();
-        for file in [&self.file].into_iter().chain(overrides) {
-            command.arg("--file").arg(std::path::absolute(file)?);
-        }
-        command.arg("config");
-        let call = Call::start(command, "compose config").context(
-            "neither `docker compose` nor `docker-compose` is available; install Docker Compose",
-        )?;
-        let yaml = call.wait(CALL_TIMEOUT, || Ok(interrupt.check()?))?.stdout;
-        let model: Value =
-            serde_norway::from_slice(&yaml).context("parsing the output of compose config")?;
-        ensure!(
-            model["services"]
-                .as_object()
-                .is_some_and(|all| !all.is_empty()),
-            "{} has no enabled service; if it uses profiles, set COMPOSE_PROFILES",
-            self.file.display()
-        );
-        Ok(model)
-    }
-
     fn compose(&self) -> Command {
-        let mut command = match self.has_plugin {
-            true => docker::command(&["compose"]),
-            false => Command::new("docker-compose"),
-        };
-        command.args(["--project-name", &self.name, "--project-directory"]);
-        command.arg(self.file.parent().unwrap_or(Path::new("/")));
-        command.envs(self.variables.iter().cloned());
-        command
+        compose(self.has_plugin, &self.name, &self.file, &self.variables)
     }
+}
+
+/// Returns the services of `file` as Compose would start them, without starting any.
+///
+/// # Errors
+/// If Compose is missing, or rejects the files.
+pub fn read_model(
+    file: &Path,
+    overrides: &[PathBuf],
+    variables: &[(String, String)],
+) -> anyhow::Result<Value> {
+    let file = &std::path::absolute(file)?;
+    let command = compose(has_plugin(), "plimsoll", file, variables);
+    resolve(command, file, overrides, &Interrupt::default())
+}
+
+/// Lets Compose resolve `.env`, anchors, `extends`, `include` and relative paths.
+fn resolve(
+    mut command: Command,
+    file: &Path,
+    overrides: &[PathBuf],
+    interrupt: &Interrupt,
+) -> anyhow::Result<Value> {
+    for file in [file]
+        .into_iter()
+        .chain(overrides.iter().map(PathBuf::as_path))
+    {
+        command.arg("--file").arg(std::path::absolute(file)?);
+    }
+    command.arg("config");
+    let call = Call::start(command, "compose config").context(
+        "neither `docker compose` nor `docker-compose` is available; install Docker Compose",
+    )?;
+    let yaml = call.wait(CALL_TIMEOUT, || Ok(interrupt.check()?))?.stdout;
+    let model: Value =
+        serde_norway::from_slice(&yaml).context("parsing the output of compose config")?;
+    ensure!(
+        model["services"]
+            .as_object()
+            .is_some_and(|all| !all.is_empty()),
+        "{} has no enabled service; if it uses profiles, set COMPOSE_PROFILES",
+        file.display()
+    );
+    Ok(model)
+}
+
+fn has_plugin() -> bool {
+    docker(&["compose", "version"]).is_ok()
+}
+
+fn compose(has_plugin: bool, name: &str, file: &Path, variables: &[(String, String)]) -> Command {
+    let mut command = match has_plugin {
+        true => docker::command(&["compose"]),
+        false => Command::new("docker-compose"),
+    };
+    command.args(["--project-name", name, "--project-directory"]);
+    command.arg(file.parent().unwrap_or(Path::new("/")));
+    command.envs(variables.iter().cloned());
+    command
 }
 
 #[cfg(test)]

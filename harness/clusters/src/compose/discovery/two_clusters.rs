@@ -1,0 +1,183 @@
+//! Divides the members into a primary and a backup cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::topology::{Member, Topology};
+
+/// Words in a service's name that suggest its role, if nothing else does.
+const PRIMARY_WORDS: [&str; 4] = ["primary", "source", "src", "main"];
+const BACKUP_WORDS: [&str; 6] = ["backup", "target", "dest", "dst", "dr", "secondary"];
+
+/// Returns the primary with its backup, whose nodes are named `b1`, `b2` and so on. The mirror is
+/// configured to read from `source_hosts`, as far as that is known.
+///
+/// # Errors
+/// Unless the brokers form exactly two complete clusters.
+pub fn assemble(members: Vec<Member>, source_hosts: &[String]) -> Result<Topology, String> {
+    let (brokers, others): (Vec<_>, Vec<_>) =
+        members.into_iter().partition(|it| it.server.is_broker);
+    let [mut primary, mut backup] = group(brokers)?;
+    if evidence(&backup, source_hosts) > evidence(&primary, source_hosts) {
+        std::mem::swap(&mut primary, &mut backup);
+    }
+    for member in others {
+        // A ZooKeeper that both clusters use must outlive the primary.
+        match uses(&primary, &member) && !uses(&backup, &member) {
+            true => primary.push(member),
+            false => backup.push(member),
+        }
+    }
+    let mut backup = Topology::assemble(backup)?;
+    for ((spec, _), number) in backup.nodes.iter_mut().zip(1..) {
+        spec.name = format!("b{number}");
+    }
+    Ok(Topology {
+        backup: Some(Box::new(backup)),
+        ..Topology::assemble(primary)?
+    })
+}
+
+/// Some images give every cluster the same id. The brokers that each lists then tell them apart.
+fn group(brokers: Vec<Member>) -> Result<[Vec<Member>; 2], String> {
+    let listeners = brokers.iter().filter_map(|it| it.listener.as_ref());
+    let ids_differ = BTreeSet::from_iter(listeners.map(|it| &it.cluster_id)).len() > 1;
+    let mut clusters: BTreeMap<BTreeSet<String>, Vec<Member>> = BTreeMap::new();
+    for broker in brokers {
+        let listener = broker.listener.iter();
+        let identity = match ids_differ {
+            true => listener.map(|it| it.cluster_id.clone()).collect(),
+            false => listener
+                .flat_map(|it| &it.brokers)
+                .map(|it| format!("{}@{}:{}", it.id, it.host, it.port))
+                .collect(),
+        };
+        clusters.entry(identity).or_default().push(broker);
+    }
+    let mut clusters = Vec::from_iter(clusters.into_values());
+    clusters.sort_by_key(|all| all.iter().map(|it| it.container.name.clone()).min());
+    clusters.try_into().map_err(|all: Vec<_>| {
+        format!(
+            "a mirror needs two Kafka clusters, but the brokers form {}; label the nodes of any others plimsoll.ignore=true",
+            all.len()
+        )
+    })
+}
+
+/// Returns the signs that `brokers` are the primary, the strongest first. The workload verifies the
+/// choice, because no record arrives after a wrong one.
+fn evidence(brokers: &[Member], source_hosts: &[String]) -> [bool; 5] {
+    let containers = || brokers.iter().map(|it| &it.container);
+    let has_label = |role: &str| containers().any(|it| it.label("cluster") == Some(role));
+    let has_word = |words: &[&str]| {
+        let mut parts =
+            containers().flat_map(|it| it.service().split(|c: char| !c.is_alphabetic()));
+        parts.any(|it| words.contains(&it))
+    };
+    [
+        has_label("primary"),
+        !has_label("backup"),
+        containers().any(|it| source_hosts.iter().any(|host| it.is_host(host))),
+        has_word(&PRIMARY_WORDS),
+        !has_word(&BACKUP_WORDS),
+    ]
+}
+
+/// Returns whether one of `nodes` is configured to connect to `other`.
+fn uses(nodes: &[Member], other: &Member) -> bool {
+    let mut hosts = nodes.iter().flat_map(|it| &it.server.peer_hosts);
+    hosts.any(|host| other.container.is_host(host))
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_workloads::clients::BrokerMetadata;
+    use plimsoll_workloads::transport::Security;
+
+    use super::super::probe::Listener;
+    use super::super::server::Server;
+    use super::super::topology::Route;
+    use super::*;
+    use crate::compose::inspect::ContainerInfo;
+
+    fn controller(name: &str) -> Member {
+        Member {
+            container: ContainerInfo {
+                name: name.to_owned(),
+                host_names: vec![name.to_owned()],
+                ..ContainerInfo::default()
+            },
+            server: Server {
+                id: Some(9),
+                is_controller: true,
+                ..Server::default()
+            },
+            listening: Vec::new(),
+            listener: None,
+            security: Security::default(),
+        }
+    }
+
+    /// Returns the only broker of a cluster. It has the id 1, and a controller named after it.
+    fn broker(name: &str, cluster_id: &str) -> Member {
+        let (host, mut member) = (name.to_owned(), controller(name));
+        member.server = Server {
+            id: Some(1),
+            is_broker: true,
+            peer_hosts: vec![format!("{name}-quorum")],
+            ..Server::default()
+        };
+        member.listener = Some(Listener {
+            route: Route {
+                socket: "10.0.0.1:9092".parse().unwrap(),
+                host: host.clone(),
+                security: Security::default(),
+            },
+            cluster_id: cluster_id.to_owned(),
+            brokers: vec![BrokerMetadata {
+                id: 1,
+                host,
+                port: 9092,
+            }],
+            racks: BTreeMap::new(),
+        });
+        member
+    }
+
+    fn names(topology: &Topology) -> Vec<String> {
+        let nodes = topology.all_nodes();
+        nodes
+            .map(|(spec, it)| format!("{}={}", spec.name, it.container.name))
+            .collect()
+    }
+
+    #[test]
+    fn two_clusters_may_have_the_same_node_ids_and_even_the_same_cluster_id() {
+        for west_id in ["same", "other"] {
+            let members = vec![
+                broker("east", "same"),
+                controller("east-quorum"),
+                broker("west", west_id),
+                controller("west-quorum"),
+            ];
+            assert_eq!(
+                names(&assemble(members, &["west".to_owned()]).unwrap()),
+                ["n1=west", "c9=west-quorum", "b1=east", "b2=east-quorum"]
+            );
+        }
+    }
+
+    #[test]
+    fn a_label_overrides_the_mirrors_configuration() {
+        let mut west = broker("west", "b");
+        let labels = &mut west.container.labels;
+        labels.insert("plimsoll.cluster".to_owned(), "primary".to_owned());
+        let topology = assemble(vec![broker("east", "a"), west], &["east".to_owned()]);
+        assert_eq!(names(&topology.unwrap()), ["n1=west", "b1=east"]);
+    }
+
+    #[test]
+    fn one_cluster_is_not_enough() {
+        let error = assemble(vec![broker("east", "a")], &[]).unwrap_err();
+        assert!(error.contains("the brokers form 1"), "{error}");
+    }
+}

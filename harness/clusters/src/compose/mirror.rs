@@ -1,0 +1,144 @@
+//! The backup cluster and the mirror of a compose file that has two clusters.
+
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use nix::sys::signal::Signal;
+use plimsoll_checkers::history::mirror::MirrorLog;
+use plimsoll_engine::system::excerpt;
+use plimsoll_nemesis::inject::Target;
+
+use super::discovery::{Member, Topology};
+use super::{ComposeCluster, Container, docker};
+use crate::info::Backup;
+
+const KILL_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The starts of the lines in which the JVM or a logging library talks about itself.
+const NOT_LOG_LINES: [&str; 4] = ["SLF4J", "log4j:", "WARNING: ", "Picked up "];
+
+impl ComposeCluster {
+    /// Starts the gateway of the backup, if there is one. `service` is the mirror's.
+    ///
+    /// # Errors
+    /// If no loopback port can be bound.
+    pub fn open_backup(&self, service: &str) -> anyhow::Result<Option<Backup>> {
+        let Some(backup) = self.topology.backup.as_deref() else {
+            return Ok(None);
+        };
+        let port = self.forward(backup, Member::kafka_route, false, None);
+        Ok(Some(Backup {
+            layout: backup.layout(),
+            port: self.runtime.block_on(port)?,
+            roles: [
+                describe(&self.topology),
+                describe(backup),
+                service.to_owned(),
+            ],
+        }))
+    }
+
+    fn mirror(&self) -> anyhow::Result<&Container> {
+        self.instances.first().context("there is no mirror")
+    }
+
+    /// Summarizes what the mirror has printed since its last start.
+    ///
+    /// # Errors
+    /// If there is no mirror.
+    pub fn mirror_log(&self, topic: &str) -> anyhow::Result<MirrorLog> {
+        // Some logging drivers cannot be read, which leaves the mirror without a log.
+        let log = self.mirror()?.log_since_start().unwrap_or_default();
+        Ok(summarize(&log, topic))
+    }
+
+    /// Formats the end of the mirror's output for an error message.
+    ///
+    /// # Errors
+    /// If there is no mirror.
+    pub fn mirror_log_tail(&self) -> anyhow::Result<String> {
+        Ok(docker::log_tail(&self.mirror()?.id()))
+    }
+
+    /// Kills the mirror, whose supervisor must have ended.
+    ///
+    /// # Errors
+    /// If it keeps running.
+    pub fn kill_mirror(&self) -> anyhow::Result<()> {
+        let mut mirror = self.mirror()?.clone();
+        mirror.signal(Signal::SIGKILL as i32)?;
+        ensure!(
+            mirror.wait_for_exit(KILL_TIMEOUT)?,
+            "the mirror is still running after SIGKILL"
+        );
+        Ok(())
+    }
+}
+
+/// Lists the nodes with their services, as in `b1 (backup)`.
+fn describe(topology: &Topology) -> String {
+    let nodes = topology.nodes.iter();
+    let nodes = nodes.map(|(spec, it)| format!("{} ({})", spec.name, it.container.service()));
+    Vec::from_iter(nodes).join(", ")
+}
+
+fn summarize(log: &str, topic: &str) -> MirrorLog {
+    let is_own = |line: &&str| {
+        !line.trim().is_empty() && !NOT_LOG_LINES.iter().any(|it| line.starts_with(it))
+    };
+    let lines = || log.lines().filter(is_own);
+    MirrorLog {
+        lines: lines().count() as u64,
+        warning: lines()
+            .find(|it| it.contains(topic) && is_warning(it, topic))
+            .map(excerpt),
+    }
+}
+
+/// Mirrors log in any format. A level comes before the message, so the first such word decides. An
+/// exception is on a line of its own, below its level.
+fn is_warning(line: &str, topic: &str) -> bool {
+    let line = line.replace(topic, "").to_lowercase();
+    let mut words = line.split(|c: char| !c.is_alphabetic());
+    let level = words.find_map(|word| match word {
+        "trace" | "debug" | "info" => Some(false),
+        "warn" | "warning" | "error" | "fatal" => Some(true),
+        _ => word.ends_with("exception").then_some(true),
+    });
+    level == Some(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_warning_about_the_topic_counts() {
+        for (log, lines, has_warning) in [
+            (
+                "SLF4J: No providers\nlog4j:WARN No appenders for orders\n",
+                0,
+                false,
+            ),
+            (
+                "[1] INFO Error: position of orders-0 is out of range",
+                1,
+                false,
+            ),
+            ("[1] WARN The configuration 'x' is unknown", 1, false),
+            ("[1] WARN Truncation of orders-0", 1, true),
+            (
+                "[1] WARN Failure\na.b.OffsetOutOfRangeException: orders-0",
+                2,
+                true,
+            ),
+        ] {
+            let summary = summarize(log, "orders");
+            assert_eq!(
+                (summary.lines, summary.warning.is_some()),
+                (lines, has_warning),
+                "{log}"
+            );
+        }
+    }
+}
