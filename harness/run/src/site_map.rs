@@ -16,7 +16,8 @@ type Replicas = BTreeMap<(String, String), bool>;
 /// Returns the map of `run` without its spares, or `None` if no node has a site.
 pub fn site_map(run: Run<'_>, history: &History) -> Option<SiteMap> {
     let layout = &run.cluster.layout;
-    if layout.site_count() == 0 {
+    // The racks of a mirror's primary are only half of the picture.
+    if layout.site_count() == 0 || run.cluster.backup.is_some() {
         return None;
     }
     let replicas = replicas_before_faults(history);

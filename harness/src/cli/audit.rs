@@ -7,7 +7,7 @@ use clap::builder::PossibleValuesParser;
 use plimsoll_campaign::audit::{
     self, AuditOptions, Thresholds, all_incident_names, incident_names,
 };
-use plimsoll_clusters::copy;
+use plimsoll_clusters::{copy, with_mirror};
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::usage_error;
@@ -33,9 +33,9 @@ pub struct AuditArgs {
     /// Runs per incident and per verified change
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = count_up_to(100))]
     trials: usize,
-    /// Fail an incident if a trial loses more acknowledged records
-    #[arg(long, value_name = "N", default_value_t = 0)]
-    max_lost: u64,
+    /// Fail an incident if a trial loses more acknowledged records [default: 0, or any tail of a mirror]
+    #[arg(long, value_name = "N")]
+    max_lost: Option<u64>,
     /// Fail an incident if a trial duplicates more records [default: whatever the settings permit]
     #[arg(long, value_name = "N")]
     max_duplicates: Option<u64>,
@@ -74,7 +74,7 @@ fn subject(given: Overrides, like_topic: Option<&str>) -> anyhow::Result<(Overri
             "an audit destroys data, so it never runs on an existing cluster; add --like-topic TOPIC to audit a local copy, or watch the cluster with `plimsoll watch`",
         )
         .into()),
-        None => Ok((given, Vec::new())),
+        None => Ok((with_mirror(given), Vec::new())),
     }
 }
 
@@ -94,6 +94,9 @@ impl AuditArgs {
             return audit::resume(&dir, format);
         }
         let (overrides, notes) = subject(given, self.like_topic.as_deref())?;
+        // Every mirror loses a tail with its primary, so only the user can say how much is too much.
+        let is_mirror = overrides.options().workload.is_mirror();
+        let default_max_lost = if is_mirror { u64::MAX } else { 0 };
         let options = AuditOptions {
             overrides,
             dir: self.dir,
@@ -101,7 +104,7 @@ impl AuditArgs {
             skip: self.skip,
             trials: self.trials,
             thresholds: Thresholds {
-                max_lost: self.max_lost,
+                max_lost: self.max_lost.unwrap_or(default_max_lost),
                 max_duplicates: self.max_duplicates,
                 max_downtime_ms: self.max_downtime.map(|limit| limit.ms),
             },

@@ -75,7 +75,7 @@ pub fn find(name: &str) -> Option<&'static Incident> {
 
 /// Returns whether `options` name an application.
 pub fn is_subject(options: &Options) -> bool {
-    options.app.is_some() || options.app_service.is_some()
+    options.app.is_some() || options.app_service.is_some() && !options.workload.is_mirror()
 }
 
 impl Incident {

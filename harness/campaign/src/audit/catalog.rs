@@ -8,7 +8,7 @@ use plimsoll_spec::PlannedFaults;
 use plimsoll_spec::options::Options;
 use plimsoll_spec::scenario::{self, INCIDENT_PREFIX};
 
-use super::application;
+use super::{application, mirror};
 
 /// The incident whose latency and downtime show what a change costs. It does not use FUSE, where
 /// syncing is free, and it always runs on a new cluster.
@@ -64,11 +64,17 @@ pub fn incident_names() -> impl Iterator<Item = &'static str> {
 
 /// Returns the names of all incidents, in execution order.
 pub fn all_incident_names() -> impl Iterator<Item = &'static str> {
-    incident_names().chain(application::CATALOG.iter().map(|it| it.name))
+    incident_names()
+        .chain(application::CATALOG.iter().map(|it| it.name))
+        .chain(mirror::OWN_INCIDENTS)
 }
 
-/// Returns the incidents that run unless others are named: those of an application, if there is one.
+/// Returns the incidents that run unless others are named: those of an application or a
+/// mirror, if there is one.
 pub fn defaults(options: &Options) -> Vec<&'static str> {
+    if mirror::is_subject(options) {
+        return mirror::incident_names().collect();
+    }
     let relevant = application::CATALOG
         .iter()
         .filter(|it| it.is_relevant(options));
@@ -131,6 +137,9 @@ pub fn title(incident: &str) -> String {
 
 /// Returns the typical duration of `incident` relative to the others.
 pub fn weight(incident: &str) -> u32 {
+    if mirror::OWN_INCIDENTS.contains(&incident) {
+        return mirror::WEIGHT;
+    }
     let entry = CATALOG.iter().find(|(name, _)| *name == incident);
     entry.map_or(1, |(_, weight)| *weight)
 }

@@ -1,5 +1,6 @@
 //! Decides whether a setup survived an incident.
 
+use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::{SiteMeasures, Validity};
 use plimsoll_report::numbers::{count, counted, duration_ms, sum_measured};
 use serde::{Deserialize, Serialize};
@@ -78,6 +79,9 @@ pub struct Summary {
     /// The writes during faults on sites, in the trial that decided the status.
     #[serde(flatten)]
     pub sites: SiteMeasures,
+    /// What that trial did to a mirror.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mirror: Option<MirrorFigures>,
     /// The report of the trial that decided the status, relative to the audit's directory.
     pub evidence: Option<String>,
     pub wall_ms: u64,
@@ -137,6 +141,7 @@ impl Summary {
             sites: decisive_run
                 .map(|it| it.detail.sites.clone())
                 .unwrap_or_default(),
+            mirror: decisive_run.and_then(|it| it.detail.mirror.clone()),
             evidence: decisive.and_then(|it| it.report()),
             wall_ms: records.iter().map(|it| it.wall_ms).sum(),
         }
@@ -229,7 +234,12 @@ impl Thresholds {
     fn failures(&self, run: &Measurements) -> Vec<Failure> {
         let totals = &run.totals;
         let time = |ms: u64| duration_ms(ms as f64);
-        let lost = totals.lost_acked.filter(|lost| *lost > self.max_lost);
+        // The harness causes a gap in a mirror's source, and the verdict judges the response.
+        let gap = run.detail.mirror.as_ref().and_then(|it| it.gap.as_ref());
+        let gap = gap.map_or(0, |it| it.size());
+        let lost = totals
+            .lost_acked
+            .filter(|lost| lost.saturating_sub(gap) > self.max_lost);
         let lost = lost.map(|lost| {
             let acked = counted(totals.acked.unwrap_or(lost), "acknowledged record");
             format!("{} of {acked} lost", count(lost))
@@ -300,15 +310,17 @@ impl Thresholds {
             Outcome::Measured(run) => run,
         };
         let totals = &run.totals;
+        // A mirror has downtime only in a failover.
+        let needs_downtime = self.max_downtime_ms.is_some() && run.detail.mirror.is_none();
         let reason = if run.valid == Validity::Unknown {
             run.reason.as_deref().unwrap_or("the verdict is unknown")
         } else if totals.faults.unwrap_or(0) == 0 && run.detail.malformed_count.is_none() {
             "no fault was injected"
         } else if run.detail.missed_count.is_some() {
             "the fault met no work in flight; raise --rate, or for a filter use an --input-file in which most records have an output"
-        } else if self.max_downtime_ms.is_some() && totals.unavailable_ms.is_none() {
+        } else if needs_downtime && totals.unavailable_ms.is_none() {
             "--max-downtime is set, but producer downtime was not measured"
-        } else if self.max_downtime_ms.is_some() && totals.reads_unavailable_ms.is_none() {
+        } else if needs_downtime && totals.reads_unavailable_ms.is_none() {
             "--max-downtime is set, but consumers committed or received records too rarely to measure their downtime"
         } else if self.max_duplicates.is_some() && totals.duplicates.is_none() {
             "--max-duplicates is set, but duplicates were not measured"

@@ -18,6 +18,7 @@ mod jobs;
 mod junit;
 mod luck;
 mod manifest;
+mod mirror;
 
 mod output;
 mod placement;

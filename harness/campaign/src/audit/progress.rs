@@ -5,13 +5,13 @@ use std::path::Path;
 use plimsoll_report::numbers::{counted, duration_ms};
 use plimsoll_report::text::text_if;
 
-use super::application;
 use super::catalog::weight;
 use super::change::describe;
 use super::gate::Summary;
 use super::manifest::AuditManifest;
 use super::result::evaluate;
 use super::trial::{Trial, TrialRecord};
+use super::{application, mirror};
 use crate::engine::{Manifest, Progress, read_log};
 
 /// Describes the last record, and estimates the time for the rest of `planned`, with `jobs` trials at once.
@@ -36,7 +36,9 @@ pub fn line(
     if let Some(ms) = estimate_ms(records, &left) {
         let ms = ms / jobs.min(left.len()).max(1) as u64;
         let qualifier = text_if(
-            manifest.reruns && application::find(&last.trial.incident).is_none(),
+            manifest.reruns
+                && application::find(&last.trial.incident).is_none()
+                && !mirror::is_subject(&manifest.overrides.options()),
             " before reruns",
         );
         line += &match ms.div_ceil(1000) {

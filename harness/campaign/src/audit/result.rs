@@ -17,7 +17,7 @@ use super::manifest::AuditManifest;
 use super::placement::{self, SiteFacts, controllers};
 use super::remedy::{Problem, weak_settings};
 use super::trial::{Measurements, Trial, TrialRecord};
-use super::{application, baseline};
+use super::{application, baseline, mirror};
 
 /// The most trials of one incident that are repeated because their fault met no work.
 const REPEATS_MAX: usize = 4;
@@ -195,7 +195,7 @@ pub fn evaluate(manifest: &AuditManifest, records: &[TrialRecord]) -> (AuditResu
     };
     let weak = setup
         .iter()
-        .filter(|_| !application::is_subject(&options))
+        .filter(|_| !application::is_subject(&options) && !mirror::is_subject(&options))
         .flat_map(|it| weak_settings(&it.facts, &options));
     let weak = Vec::from_iter(weak.filter(|it| match it {
         Change::DefaultReplicationFactor(_) => !fixes.iter().any(sets_default),
@@ -316,9 +316,10 @@ impl<'a> Trials<'a> {
         let baseline = self.manifest.baseline.as_ref();
         let regression = baseline
             .and_then(|it| baseline::regression(it.get(name), &summary, &self.manifest.thresholds));
+        let title = mirror::title(name, &self.manifest.overrides.options());
         IncidentResult {
             name: name.to_owned(),
-            title: catalog::title(name),
+            title: title.unwrap_or_else(|| catalog::title(name)),
             fails_audit: regression.is_some()
                 || baseline.is_none() && summary.status == Status::Failed,
             summary,
@@ -355,6 +356,12 @@ impl<'a> Trials<'a> {
         // No setting of the cluster fixes an application.
         if application::find(incident).is_some() {
             return None;
+        }
+        if mirror::is_subject(options) {
+            return Some(Recommendation {
+                advice: Some(mirror::advice(summary)),
+                ..Recommendation::default()
+            });
         }
         let mut recommendation = self.try_in_order(incident, problem.attempts());
         if recommendation.verified

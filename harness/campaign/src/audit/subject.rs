@@ -16,11 +16,11 @@ use plimsoll_systems::{BrokerConfig, Description, Protocol, SystemChoice};
 use plimsoll_workloads::clients::is_cleanup_setting;
 use plimsoll_workloads::{DataType, PipelineKind, WorkloadChoice};
 
-use super::application;
 use super::catalog::{
     self, CONTROLLER_LOSS, COORDINATOR_LOSS, FORCED_ELECTION, LAGGING_FOLLOWERS, LINK_CUT,
     RECREATED_CONTAINERS, REFERENCE, SITE_DESTROYED,
 };
+use super::{application, mirror};
 
 /// The options of `plimsoll test` that choose faults, which an audit takes from its catalog.
 pub const FAULT_OPTIONS: [Key; 9] = [
@@ -60,7 +60,11 @@ pub fn with_audit_defaults(given: &Overrides) -> anyhow::Result<Overrides> {
     if !given.contains(Key::Workload) && workload(given)?.data_type().is_some() {
         overrides.set(Setting::Workload(WorkloadChoice::KeyValue(DataType::Set)));
     }
-    match resolve(&for_incident(&overrides, REFERENCE, None)?)?.options().acks {
+    let first = match mirror::is_subject(&overrides.options()) {
+        true => LINK_CUT,
+        false => REFERENCE,
+    };
+    match resolve(&for_incident(&overrides, first, None)?)?.options().acks {
         Acks::None => Err(usage_error(
             "an audit counts acknowledged records, and acks=0 acknowledges none; use `plimsoll test --acks 0`",
         ).into()),
@@ -114,6 +118,9 @@ pub fn for_incident(
     facts: Option<&ClusterFacts>,
 ) -> anyhow::Result<Overrides> {
     let options = setup.options();
+    if mirror::is_subject(&options) || mirror::OWN_INCIDENTS.contains(&incident) {
+        return mirror::for_incident(setup, incident);
+    }
     let (protocol, workload) = (protocol(&options)?, workload(setup)?);
     let has_groups = protocol == Protocol::Kafka && workload.properties().uses_topics;
     let has_isr = has_groups && options.mode.properties.has_isr;

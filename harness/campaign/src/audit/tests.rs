@@ -4,18 +4,20 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::diagnosis::{Diagnosed, Diagnosis};
 use plimsoll_checkers::history::pipeline::Reference;
+use plimsoll_checkers::mirror::{Alarm, GapFigures, MirrorFigures};
 use plimsoll_checkers::{DestroyedSite, Totals, Validity};
 use plimsoll_clusters::resolve;
 use plimsoll_engine::usage::{NotApplicable, Unsupported};
 use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::{Key, Overrides};
-use plimsoll_spec::scenario::INCIDENTS;
+use plimsoll_spec::scenario::{INCIDENTS, MIRROR_INCIDENTS};
 
 use super::catalog;
 use super::change::{self, Change};
 use super::gate::{Status, Thresholds};
 use super::luck::require_acks_all;
 use super::manifest::AuditManifest;
+use super::mirror;
 use super::progress;
 use super::report::headline::limits_of_pass;
 use super::result::{AuditResult, Recommendation, evaluate};
@@ -120,12 +122,13 @@ pub(super) fn recommendation(result: &AuditResult, index: usize) -> &Recommendat
 
 #[test]
 fn the_catalog_lists_every_incident_scenario() {
-    let mut names = Vec::from_iter(catalog::all_incident_names().map(catalog::scenario_name));
+    let others = || catalog::all_incident_names().filter(|it| !mirror::OWN_INCIDENTS.contains(it));
+    let mut names = Vec::from_iter(others().map(catalog::scenario_name));
     let mut scenarios = Vec::from_iter(INCIDENTS.iter().map(|(name, _)| *name));
     names.sort();
     scenarios.sort_unstable();
     assert_eq!(names, scenarios);
-    assert!(catalog::all_incident_names().all(|name| !catalog::title(name).is_empty()));
+    assert!(others().all(|name| !catalog::title(name).is_empty()));
 }
 
 #[test]
@@ -764,4 +767,49 @@ fn the_advice_for_recreated_containers_names_the_directory_without_a_volume() {
             .unwrap()
             .contains("/tmp/kraft of quorum")
     );
+}
+
+const MIRROR: &str = "system=compose:two.yml workload=mirror app-service=copier";
+
+#[test]
+fn a_mirror_has_incidents_and_scenarios_of_its_own() {
+    let setup = subject::with_audit_defaults(&overrides(MIRROR)).unwrap();
+    let incidents = catalog::select(&[], &[], &setup.options()).unwrap();
+    assert_eq!(incidents.len(), MIRROR_INCIDENTS.len());
+    for (incident, (scenario, _)) in incidents.iter().zip(MIRROR_INCIDENTS) {
+        let test = subject::for_incident(&setup, incident, None).unwrap();
+        assert_eq!(test.get(Key::Scenario).unwrap().text(), *scenario);
+        resolve(&test).unwrap();
+    }
+    for (setup, incident) in [(MIRROR, "broker-crash"), ("system=kafka", "retention-gap")] {
+        let error = subject::for_incident(&overrides(setup), incident, None).unwrap_err();
+        assert!(error.is::<NotApplicable>(), "{incident}");
+    }
+}
+
+#[test]
+fn max_lost_bounds_the_tail_of_a_mirror_but_not_a_gap_and_nothing_is_rerun() {
+    let mut manifest = manifest(&["site-destroyed", "retention-gap"]);
+    manifest.overrides = overrides(MIRROR);
+    let outcome = |trial: &Trial| {
+        assert!(trial.changes.is_empty());
+        let gap = (trial.incident == "retention-gap").then_some(GapFigures {
+            deleted: 40,
+            skipped: 0,
+            alarm: Alarm::Exited,
+        });
+        run(|it| {
+            it.totals.lost_acked = Some(40);
+            it.detail.mirror = Some(MirrorFigures {
+                gap,
+                ..MirrorFigures::default()
+            });
+        })
+    };
+    let result = audit(&manifest, outcome);
+    let statuses = Vec::from_iter(result.incidents.iter().map(|it| it.summary.status));
+    assert_eq!(statuses, [Status::Failed, Status::Survived]);
+    assert!(result.changes.is_empty() && recommendation(&result, 0).advice.is_some());
+    manifest.thresholds.max_lost = 40;
+    assert_eq!(audit(&manifest, outcome).valid, Validity::Valid);
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::diagnosis::Diagnosed;
+use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::models::Unit;
 use plimsoll_checkers::pipeline::{MALFORMED_COUNT, MISSED_COUNT};
 use plimsoll_checkers::{Latency, SiteMeasures, StoredVerdict, Totals, Validity};
@@ -56,7 +57,7 @@ pub struct Measurements {
     pub reason: Option<String>,
     /// The anomalies that the configuration does not permit.
     pub violations: Vec<String>,
-    /// The first violation of an application, as a sentence.
+    /// The first violation of an application or a mirror, as a sentence.
     #[serde(default)]
     pub finding: Option<String>,
     /// If a scenario has steps, the latency is that before the first fault.
@@ -106,6 +107,8 @@ pub struct WorkloadFigures {
     pub diagnoses: Vec<Diagnosed>,
     /// The `acks` of the application's outputs, if the proxy saw another value than `all`.
     pub output_acks: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mirror: Option<MirrorFigures>,
     #[serde(flatten)]
     pub sites: SiteMeasures,
 }
@@ -123,10 +126,11 @@ impl Measurements {
     pub fn new(run: Finished) -> Result<Self, String> {
         let verdict: StoredVerdict<WorkloadFigures> = run.verdict()?;
         let (reordered, steps) = (reordered(&verdict), run.scenario.as_ref());
+        let has_sentences = run.tests_application || verdict.detail.0.mirror.is_some();
         let finding = verdict
             .anomalies
             .iter()
-            .find(|it| !it.permitted && run.tests_application);
+            .find(|it| !it.permitted && has_sentences);
         let finding =
             finding.map(|it| format!("{}: {}", it.kind, it.message.trim_end_matches('.')));
         let (mut totals, mut detail) = (verdict.totals, verdict.detail.0);

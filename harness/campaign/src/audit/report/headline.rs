@@ -6,7 +6,7 @@ use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join, text_if};
 use plimsoll_workloads::WorkloadChoice;
 
-use super::{Report, application};
+use super::{Report, application, is_subject};
 use crate::audit::gate::Status;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::AuditResult;
@@ -29,7 +29,8 @@ impl Report<'_> {
             Validity::Unknown => self.gaps(),
             Validity::Invalid => String::new(),
         };
-        let (subject, text, explanation) = match application::name(&self.manifest.overrides) {
+        let name = application::name(&self.manifest.overrides);
+        let (subject, text, explanation) = match name.filter(|_| is_subject(self.options)) {
             Some(name) => (
                 format!("{name} on {system}"),
                 format!("{name} has {}.", self.findings_count()),

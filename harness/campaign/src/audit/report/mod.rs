@@ -2,6 +2,7 @@
 
 mod application;
 pub(super) mod headline;
+mod mirror;
 mod recipes;
 mod recommendations;
 mod sites;
@@ -10,6 +11,7 @@ use std::path::Path;
 
 use plimsoll_checkers::history::pipeline::Reference;
 use plimsoll_checkers::{Coverage, Validity};
+use plimsoll_clusters::Backup;
 use plimsoll_report::document::{self, Block, Cell, Document, Fact, Item, Section, Table};
 use plimsoll_report::numbers::{count, outage_ms};
 use plimsoll_report::text::{capitalize, text_if};
@@ -127,13 +129,16 @@ impl Report<'_> {
         let mut document = Document::new(self.headline());
         let incidents = self.result.incidents.iter();
         let rows = incidents.map(|it| (it.name.clone(), &it.summary));
-        let results = vec![
-            Block::Settings(self.settings()),
-            summary_table("incident", rows, medium).into(),
-            self.result.changed_timers.note(),
-            Block::Note(self.legend(medium)),
-            Block::List(self.explanations()),
-        ];
+        let results = match self.options.workload.is_mirror() {
+            true => self.mirror_results(medium),
+            false => vec![
+                Block::Settings(self.settings()),
+                summary_table("incident", rows, medium).into(),
+                self.result.changed_timers.note(),
+                Block::Note(self.legend(medium)),
+                Block::List(self.explanations()),
+            ],
+        };
         let sites = self.sites(medium);
         if !self.result.findings.is_empty() {
             document.stylesheet = diagnosis::STYLESHEET;
@@ -192,6 +197,8 @@ impl Report<'_> {
         let limits = &manifest.thresholds;
         let skipped = &self.result.skipped;
         let has_skipped = !manifest.are_required && !skipped.is_empty();
+        // A mirror has no limit by default.
+        let least_lost = u64::from(!self.options.workload.is_mirror());
         for (option, value) in [
             (
                 "incident",
@@ -204,7 +211,7 @@ impl Report<'_> {
             ),
             (
                 "max-lost",
-                (1..u64::MAX)
+                (least_lost..u64::MAX)
                     .contains(&limits.max_lost)
                     .then(|| limits.max_lost.to_string()),
             ),
@@ -239,6 +246,7 @@ impl Report<'_> {
             true => &SETTINGS[..],
             false => &STORE_SETTINGS[..],
         };
+        facts.extend(Backup::ROLES.into_iter().filter_map(row));
         facts.extend(keys.iter().copied().map(setting_label).filter_map(row));
         let offsets = setup.facts.offsets_replication_factor;
         facts.extend(
@@ -248,8 +256,11 @@ impl Report<'_> {
     }
 
     fn legend(&self, medium: Medium) -> String {
-        let legend =
-            format!("Downtime is that of the worst partition. {NOT_MEASURED} means not measured.");
+        let columns = match self.options.workload.is_mirror() {
+            true => self.mirror_columns(),
+            false => "Downtime is that of the worst partition.".to_owned(),
+        };
+        let legend = format!("{columns} {NOT_MEASURED} means not measured.");
         match medium {
             Medium::NarrowTerminal | Medium::Terminal => format!(
                 "{legend} Evidence: {}/INCIDENT/report.html",
@@ -336,10 +347,6 @@ pub fn summary_table<'a>(
         let number = |value: Option<u64>| value.map_or(NOT_MEASURED.to_owned(), count);
         let missing = summary.missing.map(|it| count(it) + " missing");
         let lost = missing.unwrap_or_else(|| number(summary.lost));
-        let evidence = summary.evidence.as_ref().map(|path| match medium {
-            Medium::Html => Cell::from("report").link(path),
-            _ => Cell::from(path),
-        });
         table.push(row![
             name,
             Cell::from(summary.status.label()).alert_if(summary.status == Status::Failed),
@@ -349,10 +356,18 @@ pub fn summary_table<'a>(
             downtime(summary.producer_downtime_ms),
             downtime(summary.consumer_downtime_ms),
             summary.trials.to_string(),
-            evidence.unwrap_or_default(),
+            evidence(summary, medium),
         ]);
     }
     table
+}
+
+fn evidence(summary: &Summary, medium: Medium) -> Cell {
+    let cell = summary.evidence.as_ref().map(|path| match medium {
+        Medium::Html => Cell::from("report").link(path),
+        _ => Cell::from(path),
+    });
+    cell.unwrap_or_default()
 }
 
 fn downtime(ms: Option<u64>) -> String {
