@@ -3,6 +3,7 @@
 mod app;
 mod audit;
 mod fixture;
+mod mirror;
 mod security;
 mod storage;
 
