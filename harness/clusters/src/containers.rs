@@ -70,9 +70,9 @@ pub fn capabilities(options: &Options) -> Capabilities {
     );
     if options.workload.is_mirror() {
         cluster.defaults.set(Setting::Rate(MIRROR_RATE));
-        cluster.refuse_faults(
-            FaultKind::needs_node,
-            "a test of a mirror has only process and network faults",
+        cluster.refuse_options(
+            &[Key::SiteLatency],
+            "it would not delay the mirror's link; remove it, or use --simulate with --sites",
         );
     }
     if options.app_service.is_some() {
@@ -118,22 +118,31 @@ fn discovered_capabilities(spec: &RunSpec, compose: &ComposeCluster) -> Capabili
     cluster
 }
 
-/// Selects the mirror workload if the compose file has two clusters and a mirror, and says so. Other
-/// options are returned as they are.
-pub fn with_mirror(given: Overrides) -> Overrides {
+/// Returns the mirror of the compose file, unless `given` asks for a test of something else.
+fn find_mirror(given: &Overrides) -> Option<MirrorService> {
     let options = given.options();
     let is_requested = options.workload.is_mirror();
     let is_possible = options.app.is_none() && (is_requested || !given.contains(Key::Workload));
-    let file = options
-        .system
-        .compose_file()
-        .filter(|it| is_possible && it.is_file());
+    let file = options.system.compose_file();
+    let file = file.filter(|it| is_possible && it.is_file())?;
     // The run itself reports a file that cannot be read.
-    let Some(model) = file.and_then(|it| model(it, &options).ok()) else {
-        return given;
-    };
-    let mirror = MirrorService::find(&model, options.app_service.as_deref());
-    let Some(mirror) = mirror.filter(|it| is_requested || it.has_two_clusters(&model)) else {
+    let model = model(file, &options).ok()?;
+    let mirror = MirrorService::find(&model, options.app_service.as_deref())?;
+    (is_requested || mirror.has_two_clusters(&model)).then_some(mirror)
+}
+
+/// Returns whether `given` names a compose file in which [`with_mirror`] finds a mirror.
+pub fn has_compose_mirror(given: &Overrides) -> bool {
+    find_mirror(given).is_some()
+}
+
+/// Selects the mirror workload if `--sites` or the compose file has a mirror, and says what it found in
+/// the file. Other options are returned as they are.
+pub fn with_mirror(given: Overrides) -> Overrides {
+    if given.options().mirror_site().is_some() && !given.contains(Key::Workload) {
+        return given.with(Setting::Workload(WorkloadChoice::Mirror));
+    }
+    let Some(mirror) = find_mirror(&given) else {
         return given;
     };
     match mirror.source_hosts.is_empty() {

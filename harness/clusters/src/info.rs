@@ -26,13 +26,10 @@ pub struct Backup {
     pub layout: Layout,
     /// Their port for client requests.
     pub port: u16,
-    /// Describes each of [`Backup::ROLES`].
-    pub roles: [String; 3],
-}
-
-impl Backup {
-    /// The labels under which reports list what was found.
-    pub const ROLES: [&str; 3] = ["primary", "backup", "mirror"];
+    /// The name of its site.
+    pub site: String,
+    /// What reports call the mirror.
+    pub mirror: String,
 }
 
 /// What a [`Cluster`](crate::Cluster) says about itself.

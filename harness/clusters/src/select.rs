@@ -2,7 +2,7 @@
 
 use anyhow::bail;
 use plimsoll_engine::runner::HarnessError;
-use plimsoll_nemesis::faults::Need;
+use plimsoll_nemesis::faults::{FaultKind, Need};
 use plimsoll_spec::options::{Key, Options, Overrides};
 use plimsoll_spec::{Capabilities, RunSpec};
 use plimsoll_systems::SystemChoice;
@@ -76,11 +76,8 @@ pub fn capabilities(options: &Options) -> Capabilities {
             "it replaces a container, so it requires --system compose:FILE; for other systems use wipe",
         );
     }
-    if kind != Kind::Containers && options.workload.is_mirror() {
-        cluster.refuse_options(
-            &[Key::Workload],
-            "a mirror requires --system compose:FILE with two clusters",
-        );
+    if options.workload.is_mirror() {
+        restrict_mirror(&mut cluster, kind, options);
     }
     if !options.system.properties.has_operations() {
         cluster.refuse_faults(
@@ -89,6 +86,28 @@ pub fn capabilities(options: &Options) -> Capabilities {
         );
     }
     cluster
+}
+
+fn restrict_mirror(cluster: &mut Capabilities, kind: Kind, options: &Options) {
+    cluster.refuse_faults(
+        FaultKind::needs_node,
+        "a test of a mirror has only process and network faults",
+    );
+    match (kind, options.mirror_site()) {
+        (Kind::Containers, _) => {}
+        (Kind::Simulator, Some(_)) => cluster.refuse_options(
+            &[Key::UncleanElections, Key::Mode],
+            "its mirror would not notice that a source partition was truncated",
+        ),
+        (_, Some(_)) => cluster.refuse_options(
+            &[Key::Sites],
+            "a site with a mirror requires --simulate; for a real mirror, use --system compose:FILE with two clusters",
+        ),
+        (_, None) => cluster.refuse_options(
+            &[Key::Workload],
+            "a mirror requires --system compose:FILE with two clusters, or --simulate with --sites east=n1+n2+n3,west=mirror",
+        ),
+    }
 }
 
 /// Resolves the user's options, and checks them against the cluster that they select.

@@ -1,5 +1,6 @@
 //! The built-in broker in virtual time, with the same settings as its real processes.
 
+use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -12,21 +13,23 @@ use plimsoll_engine::runner::real::stop::StopFlags;
 use plimsoll_engine::runner::simulated::{self, Inspector, Journal};
 use plimsoll_engine::runner::{HarnessError, LiveChecker, RunOutcome};
 use plimsoll_engine::session::{Placement, Side};
-use plimsoll_engine::system::NodeSpec;
-use plimsoll_nemesis::faults::Need;
+use plimsoll_engine::system::{Layout, NodeSpec};
+use plimsoll_nemesis::faults::{Need, instance_name};
 use plimsoll_spec::options::{Flush, Key, Options};
 use plimsoll_spec::{Capabilities, RunSpec};
 
 use crate::cluster::{BoundWorkload, Cluster, Execution};
 use crate::effective::Effective;
 use crate::evidence;
-use crate::info::ClusterInfo;
+use crate::info::{Backup, ClusterInfo};
 use crate::site_latency;
 use crate::system::ResolvedSystem;
 
 /// Separates the cluster's random stream from the others derived from the same seed.
 const STREAM_CLUSTER: u64 = 0x0063_6c75_7374_6572;
 const US: u64 = 1_000;
+/// The id of a mirror's machine. Those of nodes start at 1.
+const MIRROR_ID: i32 = 0;
 
 /// A simulated cluster. As a [`Cluster`] it records a run. [`Self::simulate`] runs one without files.
 pub struct Simulator {
@@ -98,7 +101,14 @@ impl Simulator {
     /// Describes the nodes of `spec`, which must run the built-in broker.
     pub fn new(spec: &RunSpec, system: ResolvedSystem) -> Self {
         let layout = spec.faults().layout(spec.options()).in_virtual_time();
+        let backup = spec.options().mirror_site().map(|site| Backup {
+            layout: backup_layout(&layout, site),
+            port: system.description.ports.client,
+            site: site.to_owned(),
+            mirror: "the simulated mirror".to_owned(),
+        });
         let info = ClusterInfo {
+            backup,
             title: format!("built-in broker {}, simulated", system.version),
             ..ClusterInfo::new(system, layout, "simulated", capabilities(spec.options()))
         };
@@ -113,17 +123,30 @@ impl Simulator {
     /// # Errors
     /// If the broker rejects its settings.
     pub fn nodes(&self, effective: &Effective<'_>) -> anyhow::Result<simulation::Cluster> {
-        let configs = self
-            .info
-            .layout
-            .nodes
-            .iter()
-            .map(|node| self.config(node, effective));
-        let configs = configs.collect::<anyhow::Result<Vec<_>>>()?;
+        let backup = self.info.backup.as_ref().map(|it| &it.layout);
+        let mut configs = Vec::new();
+        for layout in std::iter::once(&self.info.layout).chain(backup) {
+            for node in &layout.nodes {
+                configs.push(self.config(node, layout, effective)?);
+            }
+        }
         let seed = effective.seed ^ STREAM_CLUSTER;
         let mut cluster = simulation::Cluster::new(seed, timing(), configs);
-        site_latency::simulate(&effective.options, &self.info.layout, &mut cluster);
+        site_latency::simulate(&effective.options, &self.machines(), &mut cluster);
         Ok(cluster)
+    }
+
+    /// Returns the nodes, followed by those of a backup and by the machine of its mirror.
+    fn machines(&self) -> Layout {
+        let mirror = self.info.backup.as_ref().map(|backup| NodeSpec {
+            is_broker: false,
+            is_controller: false,
+            rack: Some(backup.site.clone()),
+            ..NodeSpec::new(instance_name(1), MIRROR_ID)
+        });
+        let mut machines = self.info.layout_with_backup();
+        machines.nodes.extend(mirror);
+        machines
     }
 
     /// Runs `workload` on new nodes, and records its operations in `journal`.
@@ -137,7 +160,7 @@ impl Simulator {
         journal: &mut dyn Journal,
         observer: Observer<'_>,
     ) -> anyhow::Result<simulated::RunOutcome> {
-        let nodes = &self.info.layout.nodes;
+        let nodes = self.machines().nodes;
         let side = |side| match side {
             Side::With(node) if node < nodes.len() => simulation::Side::Node(nodes[node].id),
             _ => simulation::Side::External,
@@ -168,10 +191,15 @@ impl Simulator {
     }
 
     /// Mirrors the command in `systems/builtin.toml`.
-    fn config(&self, node: &NodeSpec, effective: &Effective<'_>) -> anyhow::Result<NodeConfig> {
+    fn config(
+        &self,
+        node: &NodeSpec,
+        layout: &Layout,
+        effective: &Effective<'_>,
+    ) -> anyhow::Result<NodeConfig> {
         let (options, ports) = (&effective.options, self.info.system.description.ports);
         let address = |node: &NodeSpec, port: Option<u16>| Some(node.socket(port?).to_string());
-        let controllers = self.info.layout.nodes.iter().filter(|it| it.is_controller);
+        let controllers = layout.nodes.iter().filter(|it| it.is_controller);
         let voters = controllers
             .filter_map(|it| Some(format!("{}@{}", it.id, address(it, ports.controller)?)));
         let roles = [
@@ -254,6 +282,21 @@ impl Cluster for Simulator {
         let disks =
             evidence::read_simulated(&finished, &self.info.layout.nodes, &effective.options.topic);
         disks.store(dir.path()).context("saving the disk evidence")
+    }
+}
+
+/// Returns a cluster in `site` with as many brokers as `primary`. The two share one network, so its
+/// nodes have other ids and addresses.
+fn backup_layout(primary: &Layout, site: &str) -> Layout {
+    let last_id = primary.nodes.iter().map(|it| it.id).max().unwrap_or(0);
+    let brokers = primary.nodes.iter().filter(|it| it.is_broker);
+    let nodes = brokers.zip(1u8..).map(|(_, number)| NodeSpec {
+        addr: Ipv4Addr::new(10, 0, 1, number),
+        rack: Some(site.to_owned()),
+        ..NodeSpec::new(format!("b{number}"), last_id + i32::from(number))
+    });
+    Layout {
+        nodes: nodes.collect(),
     }
 }
 

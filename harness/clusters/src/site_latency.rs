@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use plimsoll_broker::simulation::{self, Link, LinkImpairment, Plane, Side};
-use plimsoll_engine::system::Layout;
+use plimsoll_engine::system::{Layout, NodeSpec};
 use plimsoll_nemesis::inject::SiteLatency;
 use plimsoll_spec::options::Options;
 
@@ -27,12 +27,16 @@ pub fn simulate(options: &Options, layout: &Layout, cluster: &mut simulation::Cl
     if !options.has_site_latency() {
         return;
     }
+    let is_mirror = |machine: &NodeSpec| !machine.is_broker && !machine.is_controller;
     let mut links = Vec::new();
     for (from, to) in layout.links_between_sites() {
-        let (from, to) = (Side::Node(from.id), Side::Node(to.id));
         // Between two nodes, the client plane carries only the requests of pinned clients.
-        let planes = [Plane::Replication, Plane::Controller];
-        links.extend(planes.map(|plane| Link { from, to, plane }));
+        let planes: &[Plane] = match is_mirror(from) || is_mirror(to) {
+            true => &[Plane::Client],
+            false => &[Plane::Replication, Plane::Controller],
+        };
+        let (from, to) = (Side::Node(from.id), Side::Node(to.id));
+        links.extend(planes.iter().map(|&plane| Link { from, to, plane }));
     }
     let delay = LinkImpairment::Delay {
         mean_ns: options.site_latency.ms * MS,

@@ -1,7 +1,6 @@
 //! Formats the settings of a run for its report.
 
-use plimsoll_clusters::Backup;
-use plimsoll_engine::system::Sites;
+use plimsoll_engine::system::{Layout, NodeSpec, Sites};
 use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_nemesis::faults::Plane;
 use plimsoll_spec::options::{Key, Options, Setting};
@@ -214,8 +213,24 @@ fn machine_rows(run: Run<'_>) -> impl Iterator<Item = (&'static str, String)> {
             upgrade.map(|kafka| format!("Kafka {}", kafka.version)),
         ),
     ];
-    let backup = run.cluster.backup.as_ref().map(|it| it.roles.clone());
     rows.into_iter()
         .filter_map(|(label, value)| Some((label, value?)))
-        .chain(Backup::ROLES.into_iter().zip(backup.into_iter().flatten()))
+        .chain(mirror_rows(run))
+}
+
+/// Returns the rows for the two clusters and the mirror between them, if the run has them.
+fn mirror_rows(run: Run<'_>) -> Vec<(&'static str, String)> {
+    let Some(backup) = &run.cluster.backup else {
+        return Vec::new();
+    };
+    let describe = |node: &NodeSpec| match run.cluster.node_services.get(&node.name) {
+        Some(service) => format!("{} ({service})", node.name),
+        None => node.name.clone(),
+    };
+    let list = |layout: &Layout| Vec::from_iter(layout.nodes.iter().map(&describe)).join(", ");
+    vec![
+        ("primary", list(&run.cluster.layout)),
+        ("backup", list(&backup.layout)),
+        ("mirror", backup.mirror.clone()),
+    ]
 }

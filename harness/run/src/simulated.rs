@@ -16,6 +16,7 @@ use plimsoll_clusters::{BoundWorkload, Cluster, Effective, Observer, ResolvedSys
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::HarnessError;
 use plimsoll_engine::runner::simulated::Journal;
+use plimsoll_engine::usage::usage_error;
 use plimsoll_nemesis::schedule::PlannedFault;
 use plimsoll_spec::RunSpec;
 
@@ -67,8 +68,12 @@ impl<'a> Simulation<'a> {
     /// Prepares a simulation of `spec` with `seed`.
     ///
     /// # Errors
-    /// If the simulator does not support its faults.
+    /// If the simulator does not support its faults, or it tests a mirror.
     pub fn new(spec: &'a RunSpec, system: &ResolvedSystem, seed: u64) -> anyhow::Result<Self> {
+        anyhow::ensure!(
+            !spec.options().workload.is_mirror(),
+            usage_error("only `test`, `audit` and `compare` can check a simulated mirror")
+        );
         let simulator = Simulator::new(spec, system.clone());
         let effective = Effective::new(spec, seed, &simulator.info().capabilities, system.elr)?;
         let record = RunRecord {

@@ -103,6 +103,7 @@ const TXN: WorkloadProperties = WorkloadProperties {
 };
 const MIRROR: WorkloadProperties = WorkloadProperties {
     runs_producer: true,
+    can_be_simulated: true,
     raw_timeouts: &[],
     ..PIPELINE
 };

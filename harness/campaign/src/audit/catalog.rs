@@ -73,7 +73,7 @@ pub fn all_incident_names() -> impl Iterator<Item = &'static str> {
 /// mirror, if there is one.
 pub fn defaults(options: &Options) -> Vec<&'static str> {
     if mirror::is_subject(options) {
-        return mirror::incident_names().collect();
+        return mirror::incident_names(options);
     }
     let relevant = application::CATALOG
         .iter()

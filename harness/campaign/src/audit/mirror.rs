@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use plimsoll_checkers::mirror::{Alarm, GapFigures};
-use plimsoll_engine::usage::not_applicable;
+use plimsoll_clusters::capabilities;
+use plimsoll_engine::usage::{not_applicable, unsupported};
 use plimsoll_report::text::join;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting, is_consumer_only};
 use plimsoll_spec::scenario;
@@ -35,9 +36,12 @@ pub fn is_subject(options: &Options) -> bool {
     options.workload.is_mirror()
 }
 
-/// Returns the incidents of a mirror, in execution order.
-pub fn incident_names() -> impl Iterator<Item = &'static str> {
-    BETWEEN_SITES.into_iter().chain(OWN_INCIDENTS)
+/// Returns the incidents that the mirror in `options` can be tested with, in execution order.
+pub fn incident_names(options: &Options) -> Vec<&'static str> {
+    match capabilities(options).has_virtual_time {
+        true => BETWEEN_SITES.into(),
+        false => BETWEEN_SITES.into_iter().chain(OWN_INCIDENTS).collect(),
+    }
 }
 
 /// Returns the value of `--scenario` that runs `incident`, unless that is a cluster's or an
@@ -58,7 +62,7 @@ pub fn title(incident: &str, options: &Options) -> Option<String> {
 ///
 /// # Errors
 /// [`NotApplicable`](plimsoll_engine::usage::NotApplicable) unless `setup` is a mirror and `incident`
-/// is one of a mirror.
+/// is one of a mirror. [`Unsupported`](plimsoll_engine::usage::Unsupported) if it cannot be simulated.
 pub fn for_incident(setup: &Overrides, incident: &str) -> anyhow::Result<Overrides> {
     let options = setup.options();
     if !is_subject(&options) {
@@ -67,6 +71,11 @@ pub fn for_incident(setup: &Overrides, incident: &str) -> anyhow::Result<Overrid
     let Some(name) = scenario_name(incident, &options) else {
         return Err(not_applicable("it is not an incident of a mirror"));
     };
+    if !incident_names(&options).contains(&incident) {
+        return Err(unsupported(
+            "the simulated mirror stores no position and translates no offsets; use --system compose:FILE with two clusters",
+        ));
+    }
     let mut test = setup.clone().with(Setting::Scenario(name.into()));
     edit_pairs(&mut test, Key::ClientConfig, |it| {
         it.filter(|name| !is_consumer_only(name))

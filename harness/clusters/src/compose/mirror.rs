@@ -8,7 +8,7 @@ use plimsoll_checkers::history::mirror::MirrorLog;
 use plimsoll_engine::system::excerpt;
 use plimsoll_nemesis::inject::Target;
 
-use super::discovery::{Member, Topology};
+use super::discovery::Member;
 use super::{ComposeCluster, Container, docker};
 use crate::info::Backup;
 
@@ -30,11 +30,8 @@ impl ComposeCluster {
         Ok(Some(Backup {
             layout: backup.layout(),
             port: self.runtime.block_on(port)?,
-            roles: [
-                describe(&self.topology),
-                describe(backup),
-                service.to_owned(),
-            ],
+            site: "backup".to_owned(),
+            mirror: service.to_owned(),
         }))
     }
 
@@ -73,13 +70,6 @@ impl ComposeCluster {
         );
         Ok(())
     }
-}
-
-/// Lists the nodes with their services, as in `b1 (backup)`.
-fn describe(topology: &Topology) -> String {
-    let nodes = topology.nodes.iter();
-    let nodes = nodes.map(|(spec, it)| format!("{} ({})", spec.name, it.container.service()));
-    Vec::from_iter(nodes).join(", ")
 }
 
 fn summarize(log: &str, topic: &str) -> MirrorLog {

@@ -257,7 +257,7 @@ impl ComposeCluster {
         let entry = |(spec, member): &(NodeSpec, Member)| {
             (spec.name.clone(), member.container.service().to_owned())
         };
-        self.topology.nodes.iter().map(entry).collect()
+        self.topology.all_nodes().map(entry).collect()
     }
 
     /// Returns the discovered topology as JSON, for the run directory.

@@ -41,7 +41,7 @@ pub enum Sites {
 pub struct Site {
     /// The name, which is also the rack of its nodes.
     pub name: String,
-    /// The names of its brokers and dedicated controllers.
+    /// The names of its brokers and dedicated controllers, or only `mirror`.
     pub nodes: Vec<String>,
 }
 
@@ -82,6 +82,15 @@ impl Sites {
         let counts = sites.iter().map(Site::broker_count);
         let counts = Vec::from_iter(counts.filter(|count| *count > 0));
         (counts.len() == 2 && counts.iter().all(|count| *count >= 2)).then_some(4)
+    }
+
+    /// Returns the name of the site that has a backup cluster and a mirror, as in `west=mirror`.
+    pub fn mirror_site(&self) -> Option<&str> {
+        let Sites::List(sites) = self else {
+            return None;
+        };
+        let site = sites.iter().find(|site| site.nodes == [MIRROR])?;
+        Some(&site.name)
     }
 
     /// Names a list without its nodes, as in `east + west`.
@@ -138,7 +147,9 @@ impl Site {
         }
         let nodes = Vec::from_iter(nodes.split('+').map(|node| node.trim().to_owned()));
         let is_node = |node: &str| BROKER.number(node).or(CONTROLLER.number(node)).is_some();
-        if let Some(unknown) = nodes.iter().find(|node| !is_node(node.as_str())) {
+        if let Some(unknown) = nodes.iter().find(|node| !is_node(node.as_str()))
+            && nodes != [MIRROR]
+        {
             return Err(format!(
                 "`{unknown}` is not a node; brokers are n1 to n{}, and dedicated controllers c1 to c{}",
                 BROKER.count_max, CONTROLLER.count_max
@@ -255,11 +266,9 @@ mod tests {
 
     #[test]
     fn a_short_name_has_the_sites_and_says_which_is_a_mirror() {
-        let site = |name: &str, node: &str| Site {
-            name: name.to_owned(),
-            nodes: vec![node.to_owned()],
-        };
-        let sites = Sites::List(vec![site("east", "n1"), site("west", MIRROR)]);
+        let sites: Sites = "east=n1,west=mirror".parse().unwrap();
+        assert_eq!(sites.node_counts(), Some((1, 0)));
+        assert_eq!(sites.mirror_site(), Some("west"));
         assert_eq!(sites.short_name().unwrap(), "east + mirror in west");
         assert_eq!(Sites::Count(2).short_name(), None);
     }
@@ -275,6 +284,7 @@ mod tests {
             ("a=n1,n2", "`n2` has no nodes"),
             ("a=n01", "`n01` is not a node"),
             ("a=n1+c10", "`c10` is not a node"),
+            ("a=n1,b=n2+mirror", "`mirror` is not a node"),
             ("a b=n1", "cannot name a site"),
             ("leader=n1", "choose another name"),
             ("0", "from 1 to 50"),

@@ -25,7 +25,7 @@ pub fn bundled(run: Run<'_>) -> anyhow::Result<BoundWorkload> {
     let codec = KafkaCodec::new(&run.options.topic).map_err(anyhow::Error::msg)?;
     match run.options.workload {
         WorkloadChoice::Log => Ok(kafka_log(run, codec)),
-        WorkloadChoice::Mirror => mirror::workload(run),
+        WorkloadChoice::Mirror => mirror::workload(run, codec),
         WorkloadChoice::Pipeline(kind) => pipeline::workload(run, kind),
         WorkloadChoice::KeyValue(kind) => Ok(key_value::workload(run, kind, codec)),
         other => anyhow::bail!("the {other} workload is not bundled"),

@@ -27,6 +27,11 @@ impl Options {
         self.site_latency.ms > 0
     }
 
+    /// Returns the site that has a backup cluster and a simulated mirror, if there is one.
+    pub fn mirror_site(&self) -> Option<&str> {
+        self.sites.as_ref()?.mirror_site()
+    }
+
     /// Returns the workload that an application or a key-value store needs.
     pub fn implied_workload(&self, protocol: Protocol) -> Option<WorkloadChoice> {
         match self.app.is_some() || self.app_service.is_some() {

@@ -219,6 +219,9 @@ impl Options {
                 "--sites {sites} exceeds --nodes {nodes}; raise --nodes or lower --sites"
             ));
         }
+        if sites.mirror_site().is_some() && !self.workload.is_mirror() {
+            return Some("a site with a mirror requires --workload mirror".to_owned());
+        }
         let (brokers, controllers) = sites.node_counts()?;
         for (key, value, listed) in [
             (Key::Nodes, nodes, brokers),

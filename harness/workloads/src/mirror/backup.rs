@@ -76,7 +76,7 @@ impl Cursor {
 }
 
 pub(super) struct Backup {
-    nodes: Vec<NodeInfo>,
+    pub nodes: Vec<NodeInfo>,
     turn: usize,
     topics: BTreeMap<String, Vec<PartitionMetadata>>,
     pub remote_topic: Option<String>,

@@ -10,6 +10,7 @@ mod arrivals;
 mod backup;
 mod group;
 mod orders;
+mod simulated;
 mod tasks;
 #[cfg(test)]
 mod tests;
@@ -28,6 +29,7 @@ use plimsoll_engine::{ClientError, Workload};
 use self::arrivals::Arrivals;
 use self::backup::Backup;
 use self::group::Group;
+pub use self::simulated::{MirrorRoute, SimulatedMirror};
 use self::tasks::{Ending, Task};
 use self::translation::Translation;
 use crate::clients::groups::GroupResponse;
@@ -40,6 +42,7 @@ const PAUSE_NS: u64 = 250 * MS;
 /// The same during setup, when the mirror needs the CPU to start.
 const SETUP_PAUSE_NS: u64 = 1_000 * MS;
 const REQUEST_TIMEOUT_MS: u64 = 10_000;
+const PRODUCE_TIMEOUT_MS: i32 = 8_000;
 const FETCH_BYTES_MAX: i32 = 256 * 1024;
 /// A mirror that exits this often before it has copied anything will not start.
 const SETUP_EXITS_MAX: u64 = 3;

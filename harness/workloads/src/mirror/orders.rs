@@ -5,7 +5,7 @@ use plimsoll_checkers::history::mirror::BackupWrite;
 use plimsoll_engine::ClientError;
 use plimsoll_engine::session::key;
 
-use super::{Call, Cx, MirrorWorkload, Reply, describe_error, fetch};
+use super::{Call, Cx, MirrorWorkload, PRODUCE_TIMEOUT_MS, Reply, describe_error, fetch};
 use crate::clients::groups::{GroupRequest, GroupResponse};
 use crate::clients::records::{ProduceBatch, Record};
 use crate::clients::{Compression, Produce, Request, Response};
@@ -14,7 +14,6 @@ use crate::log::TOPIC_ALREADY_EXISTS;
 const OFFSET_OUT_OF_RANGE: i16 = 1;
 const UNKNOWN_TOPIC: i16 = 3;
 const ACKS_ALL: i16 = -1;
-const PRODUCE_TIMEOUT_MS: i32 = 8_000;
 /// The offset that stands for the high watermark in DeleteRecords.
 const HIGH_WATERMARK: i64 = -1;
 

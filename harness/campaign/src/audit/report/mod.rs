@@ -11,7 +11,6 @@ use std::path::Path;
 
 use plimsoll_checkers::history::pipeline::Reference;
 use plimsoll_checkers::{Coverage, Validity};
-use plimsoll_clusters::Backup;
 use plimsoll_report::document::{self, Block, Cell, Document, Fact, Item, Section, Table};
 use plimsoll_report::numbers::{count, outage_ms};
 use plimsoll_report::text::{capitalize, text_if};
@@ -246,7 +245,6 @@ impl Report<'_> {
             true => &SETTINGS[..],
             false => &STORE_SETTINGS[..],
         };
-        facts.extend(Backup::ROLES.into_iter().filter_map(row));
         facts.extend(keys.iter().copied().map(setting_label).filter_map(row));
         let offsets = setup.facts.offsets_replication_factor;
         facts.extend(

@@ -64,7 +64,7 @@ pub struct Run<'a> {
     pub session: Box<dyn Driver>,
     /// The simulated cluster, with its nodes not yet started.
     pub cluster: Cluster,
-    /// The nodes in the session's order.
+    /// The machines in the session's order. One that the cluster lacks has only clients.
     pub nodes: Vec<(String, NodeId)>,
     /// Translates the workload's requests and responses.
     pub codec: Box<dyn Codec>,

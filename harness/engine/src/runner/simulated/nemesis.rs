@@ -82,6 +82,11 @@ impl Nemesis {
         view: &ClusterView,
     ) -> Result<FaultStep, String> {
         let id = planned.id;
+        let targets = planned.fault.selector().resolve(view).unwrap_or_default();
+        let hits_instance = targets.iter().any(|it| view.instances.contains(it));
+        if hits_instance && !planned.fault.kind().affects_links() {
+            return Err("only the links of a simulated mirror can fail".to_owned());
+        }
         match &planned.fault {
             Fault::Kill(kill) => self.kill(cluster, id, kill, view),
             Fault::Pause(pause) => {
