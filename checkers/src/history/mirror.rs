@@ -19,6 +19,20 @@ pub struct MirrorFound {
     pub remote_topic: String,
     /// The id of the group that consumes on the primary.
     pub group: String,
+    /// The replicas of the remote topic.
+    #[serde(default)]
+    pub replicas: Vec<RemoteReplica>,
+}
+
+/// A replica in the backup.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RemoteReplica {
+    /// The name of its node.
+    pub node: String,
+    /// The number of its partition.
+    pub partition: i32,
+    /// Whether it leads that partition.
+    pub is_leader: bool,
 }
 
 /// Records that a `read_committed` consumer saw in the backup.

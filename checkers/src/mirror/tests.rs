@@ -33,6 +33,7 @@ impl Run {
             primary: vec!["n1".to_owned()],
             remote_topic: "a.log".to_owned(),
             group: "g".to_owned(),
+            replicas: Vec::new(),
         });
         for value in 1..=count {
             run.send("send", value, 100 + value);

@@ -3,43 +3,73 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::events::{FaultEvent, NodePoll};
+use plimsoll_checkers::history::mirror::{MirrorFound, RemoteReplica};
 use plimsoll_checkers::history::{History, Observation};
 use plimsoll_engine::session::key;
 use plimsoll_engine::system::NodeSpec;
-use plimsoll_report::sites::{MappedNode, MappedSite, SiteMap, SiteRole};
+use plimsoll_report::sites::{MappedNode, MappedSite, MirrorLink, SiteMap, SiteRole};
 
 use crate::context::Run;
 
 /// Whether each replica is a leader, by node name and partition key.
 type Replicas = BTreeMap<(String, String), bool>;
 
-/// Returns the map of `run` without its spares, or `None` if no node has a site.
+/// The site of a mirror's primary whose nodes have no rack.
+const PRIMARY_SITE: &str = "primary";
+
+/// Returns the map of `run` without its spares, or `None` if it has neither a site nor a backup.
 pub fn site_map(run: Run<'_>, history: &History) -> Option<SiteMap> {
-    let layout = &run.cluster.layout;
-    // The racks of a mirror's primary are only half of the picture.
-    if layout.site_count() == 0 || run.cluster.backup.is_some() {
+    let (layout, backup) = (&run.cluster.layout, run.cluster.backup.as_ref());
+    let has_sites = layout.site_count() > 0;
+    if !has_sites && backup.is_none() {
         return None;
     }
-    let replicas = replicas_before_faults(history);
+    let mut replicas = replicas_before_faults(history);
+    replicas.extend(remote_replicas(run, history));
     let mut map = SiteMap {
         latency_ms: run.options.site_latency.ms,
         ..SiteMap::default()
     };
     for spec in layout.nodes.iter().filter(|it| !it.is_spare) {
-        let Some(name) = &spec.rack else {
+        let Some(name) = spec
+            .rack
+            .as_deref()
+            .or((!has_sites).then_some(PRIMARY_SITE))
+        else {
             map.unplaced.push(spec.name.clone());
             continue;
         };
         let node = node(run, spec, &replicas);
-        match map.sites.iter_mut().find(|it| it.name == *name) {
+        match map.sites.iter_mut().find(|it| it.name == name) {
             Some(site) => site.nodes.push(node),
             None => map.sites.push(MappedSite {
-                name: name.clone(),
+                name: name.to_owned(),
                 nodes: vec![node],
             }),
         }
     }
+    if let Some(backup) = backup {
+        let nodes = backup.layout.nodes.iter();
+        map.sites.push(MappedSite {
+            name: backup.site.clone(),
+            nodes: nodes.map(|it| node(run, it, &replicas)).collect(),
+        });
+        map.mirror = Some(MirrorLink {
+            name: backup.mirror.clone(),
+            backup_site: backup.site.clone(),
+        });
+    }
     Some(map)
+}
+
+/// Returns the replicas in a backup, under the keys of their source partitions.
+fn remote_replicas(run: Run<'_>, history: &History) -> Replicas {
+    let found = history.observations::<MirrorFound>().take(1);
+    let entry = |it: RemoteReplica| {
+        let source = key(&run.options.topic, it.partition);
+        ((it.node, source), it.is_leader)
+    };
+    found.flat_map(|(_, it)| it.replicas).map(entry).collect()
 }
 
 /// A node reports only the partitions of which it has a replica.

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use plimsoll_checkers::history::Observation;
-use plimsoll_checkers::history::mirror::{BackupRead, BackupRecords};
+use plimsoll_checkers::history::mirror::{BackupRead, BackupRecords, RemoteReplica};
 use plimsoll_engine::session::{NodeIndex, NodeInfo, key};
 
 use super::arrivals::Arrivals;
@@ -110,6 +110,24 @@ impl Backup {
 
     pub fn node_index(&self, id: i32) -> Option<NodeIndex> {
         self.nodes.iter().position(|it| it.id == id)
+    }
+
+    pub fn replicas(&self, topic: &str) -> Vec<RemoteReplica> {
+        let mut replicas = Vec::new();
+        for partition in self.topics.get(topic).into_iter().flatten() {
+            let is_replica = |node: &&NodeInfo| partition.replicas.contains(&node.id);
+            replicas.extend(
+                self.nodes
+                    .iter()
+                    .filter(is_replica)
+                    .map(|node| RemoteReplica {
+                        node: node.name.clone(),
+                        partition: partition.partition,
+                        is_leader: node.id == partition.leader,
+                    }),
+            );
+        }
+        replicas
     }
 
     /// Returns a call to the next broker in turn.

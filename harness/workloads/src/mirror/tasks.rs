@@ -343,6 +343,7 @@ impl MirrorWorkload {
         self.startup_ns = self.started_ns.map(|ns| cx.now_ns - ns);
         let found = MirrorFound {
             primary: cx.settings.brokers().map(|it| it.name.clone()).collect(),
+            replicas: self.backup.replicas(&remote_topic),
             remote_topic,
             group: self.group.id.clone(),
         };

@@ -1,88 +1,57 @@
-//! The results of a mirror's audit: what each incident lost, and how long a failover took.
+//! What the report on a mirror says besides its table of site incidents.
 
 use plimsoll_checkers::mirror::{FAILOVER_NOTE, MirrorFigures};
-use plimsoll_report::document::{Block, Cell, Item, Table};
-use plimsoll_report::numbers::count;
+use plimsoll_report::document::{Block, Item};
+use plimsoll_report::numbers::{after_ms, counted};
 use plimsoll_report::text::{join, sentence, text_if};
 
-use super::{Medium, NOT_MEASURED, Report, downtime, evidence};
-use crate::audit::gate::Status;
+use super::{Medium, Report};
+use crate::audit::gate::{Status, Summary};
 use crate::audit::result::IncidentResult;
 
-const COLUMNS: [&str; 7] = [
-    "incident",
-    "result",
-    "records lost",
-    "data lost",
-    "duplicates",
-    "writes resume",
-    "evidence",
-];
-const NARROW_COLUMNS: [&str; 6] = [
-    "incident",
-    "result",
-    "lost",
-    "data lost",
-    "dup",
-    "writes resume",
-];
+impl Summary {
+    /// Returns whether a mirror's primary was seen to take writes throughout the incident.
+    pub fn has_kept_writing(&self) -> bool {
+        let figures = self.mirror.as_ref();
+        // An inconclusive scenario may have ended between the loss of the primary and the failover.
+        figures.is_some_and(|it| it.writes_resumed_ms.is_none())
+            && self.status != Status::Inconclusive
+            && self.producer_downtime_ms == Some(0)
+    }
+
+    /// Says when writes resumed after a mirror's failover, as in "in the backup: 12 ms".
+    pub fn failover(&self) -> Option<String> {
+        let ms = self.mirror.as_ref()?.writes_resumed_ms?;
+        Some(format!("in the backup: {}", after_ms(ms)))
+    }
+}
 
 impl Report<'_> {
-    /// Returns the table of incidents, and the sentences about the group and the gaps.
+    /// Returns the settings, and the sentences about duplicates, the group and the gaps.
     pub(super) fn mirror_results(&self, medium: Medium) -> Vec<Block> {
-        let incidents = &self.result.incidents;
         vec![
             Block::Settings(self.settings()),
-            table(incidents, medium).into(),
             self.result.changed_timers.note(),
-            Block::Note(self.legend(medium)),
-            Block::List(incidents.iter().flat_map(sentences).collect()),
+            Block::List(self.result.incidents.iter().flat_map(sentences).collect()),
             Block::List(self.explanations()),
+            Block::Note(self.evidence_note(medium)),
         ]
     }
 
-    /// Explains the columns of that table.
-    pub(super) fn mirror_columns(&self) -> String {
+    /// Returns what the legend of the table adds for a mirror.
+    pub(super) fn mirror_legend(&self) -> String {
         let is_unbounded = self.manifest.thresholds.max_lost == u64::MAX;
-        let sentences = [
-            "Data lost is the time in which the lost records were acknowledged (RPO).".to_owned(),
-            text_if(
-                is_unbounded,
-                "A lost tail fails an incident only with --max-lost.",
-            ),
-            sentence(FAILOVER_NOTE),
-        ];
-        join(sentences, " ")
+        let tail = "A lost tail fails an incident only with --max-lost.";
+        join([sentence(FAILOVER_NOTE), text_if(is_unbounded, tail)], " ")
     }
-}
-
-fn table(incidents: &[IncidentResult], medium: Medium) -> Table {
-    let columns: &[&str] = match medium {
-        Medium::NarrowTerminal => &NARROW_COLUMNS,
-        Medium::Terminal => &COLUMNS[..COLUMNS.len() - 1],
-        Medium::Markdown | Medium::Html => &COLUMNS,
-    };
-    let mut table = Table::new(columns).align_right(2..6);
-    let number = |value: Option<u64>| value.map_or(NOT_MEASURED.to_owned(), count);
-    for IncidentResult { name, summary, .. } in incidents {
-        let resumed_ms = summary.mirror.as_ref().and_then(|it| it.writes_resumed_ms);
-        table.push(row![
-            name,
-            Cell::from(summary.status.label()).alert_if(summary.status == Status::Failed),
-            Cell::from(number(summary.lost)).alert_if(summary.lost > Some(0)),
-            downtime(summary.lost_ms),
-            number(summary.duplicated),
-            downtime(resumed_ms),
-            evidence(summary, medium),
-        ]);
-    }
-    table
 }
 
 fn sentences(incident: &IncidentResult) -> Vec<Item> {
-    let figures = incident.summary.mirror.iter();
-    figures
-        .flat_map(MirrorFigures::sentences)
-        .map(|text| Item::from(format!("{}: {text}.", incident.name)))
-        .collect()
+    let summary = &incident.summary;
+    let duplicated = summary.duplicated.filter(|it| *it > 0);
+    let duplicates =
+        duplicated.map(|it| format!("the mirror duplicated {}", counted(it, "record")));
+    let figures = summary.mirror.iter().flat_map(MirrorFigures::sentences);
+    let item = |text: String| Item::from(format!("{}: {text}.", incident.name));
+    duplicates.into_iter().chain(figures).map(item).collect()
 }

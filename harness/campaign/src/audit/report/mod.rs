@@ -13,7 +13,7 @@ use plimsoll_checkers::history::pipeline::Reference;
 use plimsoll_checkers::{Coverage, Validity};
 use plimsoll_report::document::{self, Block, Cell, Document, Fact, Item, Section, Table};
 use plimsoll_report::numbers::{count, outage_ms};
-use plimsoll_report::text::{capitalize, text_if};
+use plimsoll_report::text::{capitalize, join, text_if};
 use plimsoll_report::{Screen, diagnosis, render};
 use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
@@ -254,18 +254,17 @@ impl Report<'_> {
     }
 
     fn legend(&self, medium: Medium) -> String {
-        let columns = match self.options.workload.is_mirror() {
-            true => self.mirror_columns(),
-            false => "Downtime is that of the worst partition.".to_owned(),
-        };
-        let legend = format!("{columns} {NOT_MEASURED} means not measured.");
-        match medium {
-            Medium::NarrowTerminal | Medium::Terminal => format!(
-                "{legend} Evidence: {}/INCIDENT/report.html",
-                self.dir.display()
-            ),
-            _ => legend,
-        }
+        let columns =
+            format!("Downtime is that of the worst partition. {NOT_MEASURED} means not measured.");
+        join([columns, self.evidence_note(medium)], " ")
+    }
+
+    /// Says where the reports of the runs are, because a terminal has no links to them.
+    fn evidence_note(&self, medium: Medium) -> String {
+        text_if(
+            matches!(medium, Medium::NarrowTerminal | Medium::Terminal),
+            format!("Evidence: {}/INCIDENT/report.html", self.dir.display()),
+        )
     }
 
     /// Returns whether the findings say all that is known about the failure of `incident`.

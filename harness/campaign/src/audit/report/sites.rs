@@ -1,4 +1,5 @@
-//! The opening of the report on a cluster with sites: its layout, and what each site incident cost.
+//! The opening of the report on a cluster with sites or a mirror: its layout, and what each site
+//! incident cost.
 
 use plimsoll_report::document::{Block, Cell, Table};
 use plimsoll_report::numbers::{NOT_MEASURED, after_ms, measured};
@@ -11,13 +12,14 @@ use crate::audit::catalog::SITE_INCIDENTS;
 use crate::audit::gate::{Status, Summary};
 
 const COLUMNS: [&str; 5] = [
-    "site incident",
+    "incident",
     "result",
     "records lost",
     "seconds of data lost",
     "writes resume",
 ];
-const LEGEND: &str = "Seconds of data lost is the time in which the lost records were acknowledged. Writes have resumed once every partition accepts them. If they did not, the fault's duration is in parentheses.";
+const LEGEND: &str = "Seconds of data lost is the time in which the lost records were acknowledged. Writes have resumed once every partition accepts them.";
+const OUTAGE_LEGEND: &str = "If they did not, the fault's duration is in parentheses.";
 const TRIALS_LEGEND: &str = "Records are summed over the trials, seconds are those of the worst trial, and writes those of the one that decided the result.";
 
 impl Medium {
@@ -36,33 +38,41 @@ impl Medium {
 }
 
 impl Report<'_> {
-    /// Returns no blocks unless the subject is a cluster whose sites the user chose.
+    /// Returns no blocks unless the subject is a mirror, or a cluster whose sites the user chose.
     pub(super) fn sites(&self, medium: Medium) -> Vec<Block> {
         let setup = self.result.setup.as_ref();
         let map = setup.and_then(|it| it.site_map.as_ref());
         let is_chosen = !self.manifest.has_default_racks && !is_subject(self.options);
-        let Some(map) = map.filter(|_| is_chosen) else {
+        let is_mirror = self.options.workload.is_mirror();
+        if !is_mirror && map.filter(|_| is_chosen).is_none() {
             return Vec::new();
-        };
+        }
         let mut incidents = Vec::from_iter(&self.result.incidents);
-        incidents.retain(|it| SITE_INCIDENTS.contains(&it.name.as_str()));
+        incidents.retain(|it| is_mirror || SITE_INCIDENTS.contains(&it.name.as_str()));
         let mut table = Table::new(&COLUMNS).align_right(2..4);
         for incident in &incidents {
             table.push(cells(&incident.name, &incident.summary, medium));
         }
         let legend = [
             LEGEND.to_owned(),
+            match is_mirror {
+                true => self.mirror_legend(),
+                false => OUTAGE_LEGEND.to_owned(),
+            },
             text_if(self.manifest.trials > 1, TRIALS_LEGEND),
         ];
         let legend = text_if(!incidents.is_empty(), join(legend, " "));
-        let mut blocks = medium.site_map(map);
+        let mut blocks = map.map(|it| medium.site_map(it)).unwrap_or_default();
         blocks.extend([Block::Table(table), Block::Note(legend)]);
         blocks
     }
 }
 
 fn cells(name: &str, summary: &Summary, medium: Medium) -> Vec<Cell> {
-    let status = Cell::from(summary.status.label()).alert_if(summary.status == Status::Failed);
+    let mut status = Cell::from(summary.status.label()).alert_if(summary.status == Status::Failed);
+    if let Some(path) = &summary.evidence {
+        status = status.link(path);
+    }
     if summary.status == Status::NotApplicable {
         return row![name, status];
     }
@@ -73,9 +83,11 @@ fn cells(name: &str, summary: &Summary, medium: Medium) -> Vec<Cell> {
         Some(ms) => after_ms(ms),
     };
     let recoveries = SiteRecovery::all(&summary.sites);
-    let resumed = match recoveries.is_empty() {
-        true => NOT_MEASURED.to_owned(),
-        false => medium.cell_lines(recoveries.iter().map(SiteRecovery::describe)),
+    let recoveries = recoveries.iter().map(SiteRecovery::describe);
+    let resumed = match medium.cell_lines(recoveries.chain(summary.failover())) {
+        _ if summary.has_kept_writing() => "never stopped".to_owned(),
+        lines if lines.is_empty() => NOT_MEASURED.to_owned(),
+        lines => lines,
     };
     row![
         name,
