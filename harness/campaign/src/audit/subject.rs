@@ -11,7 +11,7 @@ use plimsoll_spec::options::{
     Acks, Key, Options, Overrides, PER_RUN_OPTIONS, Setting, equivalent_option, is_consumer_only,
     is_producer_only,
 };
-use plimsoll_spec::scenario;
+use plimsoll_spec::{RunSpec, scenario};
 use plimsoll_systems::{BrokerConfig, Description, Protocol, SystemChoice};
 use plimsoll_workloads::clients::is_cleanup_setting;
 use plimsoll_workloads::{DataType, PipelineKind, WorkloadChoice};
@@ -60,16 +60,21 @@ pub fn with_audit_defaults(given: &Overrides) -> anyhow::Result<Overrides> {
     if !given.contains(Key::Workload) && workload(given)?.data_type().is_some() {
         overrides.set(Setting::Workload(WorkloadChoice::KeyValue(DataType::Set)));
     }
-    let first = match mirror::is_subject(&overrides.options()) {
-        true => LINK_CUT,
-        false => REFERENCE,
-    };
-    match resolve(&for_incident(&overrides, first, None)?)?.options().acks {
+    match resolve_any_incident(&overrides)?.options().acks {
         Acks::None => Err(usage_error(
             "an audit counts acknowledged records, and acks=0 acknowledges none; use `plimsoll test --acks 0`",
         ).into()),
         _ => Ok(overrides),
     }
+}
+
+/// Resolves the test of an incident that applies to every setup of this kind.
+pub fn resolve_any_incident(setup: &Overrides) -> anyhow::Result<RunSpec> {
+    let incident = match mirror::is_subject(&setup.options()) {
+        true => LINK_CUT,
+        false => REFERENCE,
+    };
+    resolve(&for_incident(setup, incident, None)?)
 }
 
 /// Returns the defaults in which an incident differs from a test.

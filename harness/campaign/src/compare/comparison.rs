@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use plimsoll_clusters::{capabilities, declares_racks, resolve};
+use plimsoll_clusters::{capabilities, declares_racks, has_compose_mirror, resolve, with_mirror};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::and_list;
@@ -12,7 +12,8 @@ use plimsoll_spec::options::{Acks, Key, Matrix, Options, Overrides, Setting};
 use super::labels;
 use super::manifest::CompareManifest;
 use crate::audit::catalog::{
-    self, FORCED_ELECTION, LAGGING_FOLLOWERS, POWER_OUTAGE, REFERENCE, SITE_INCIDENTS,
+    self, BETWEEN_SITES, FORCED_ELECTION, LAGGING_FOLLOWERS, POWER_OUTAGE, REFERENCE,
+    SITE_INCIDENTS,
 };
 use crate::audit::{FAULT_OPTIONS, subject};
 use crate::engine::default_jobs;
@@ -75,7 +76,7 @@ impl Configuration {
             // The brokers' default of one replica would leave nothing to compare.
             let defaults = Overrides::from_iter(subject::defaults(&setup.options()));
             setup = defaults.without(&[Key::ClusterDefaults]).with_all(&setup);
-            resolve(&subject::for_incident(&setup, REFERENCE, None)?)?
+            subject::resolve_any_incident(&setup)?
         } else {
             resolve(&setup)?
         };
@@ -84,6 +85,10 @@ impl Configuration {
             label => label,
         };
         Ok(Self { label, setup, spec })
+    }
+
+    pub fn is_mirror(&self) -> bool {
+        self.spec.options().workload.is_mirror()
     }
 
     /// Returns the value of an option, also if a Kafka setting implies it.
@@ -145,6 +150,9 @@ impl Comparison {
     }
 
     fn relevant_incidents(&self, matrix: &Matrix) -> Vec<String> {
+        if self.configurations.iter().all(Configuration::is_mirror) {
+            return BETWEEN_SITES.map(str::to_owned).into();
+        }
         // The controllers and replicas that a layout implies are tested by the incidents of its sites.
         let is_chosen = |key: Key| {
             let axes = self.layout_axes.iter().filter(|it| **it != Key::Sites);
@@ -217,13 +225,15 @@ impl fmt::Display for Comparison {
     }
 }
 
-/// Returns whether `matrix` has several systems, each of which is a compose file with racks.
+/// Returns whether `matrix` has several systems, each of which is a compose file with racks or a mirror.
 pub fn varies_compose_sites(matrix: &Matrix) -> bool {
     let has_racks = |setting: &Setting| match setting {
         Setting::System(system) => system.compose_file().is_some_and(declares_racks),
         _ => false,
     };
-    matrix.axes().contains(&Key::System) && matrix.values(Key::System).all(has_racks)
+    let has_mirror = |system: &Setting| has_compose_mirror(&matrix.last().with(system.clone()));
+    let mut systems = matrix.values(Key::System);
+    matrix.axes().contains(&Key::System) && systems.all(|it| has_racks(it) || has_mirror(it))
 }
 
 fn varies_layout(manifest: &CompareManifest) -> bool {
@@ -268,7 +278,7 @@ fn combinations(
             .filter_map(|axis| given.get(*axis))
             .cloned()
             .collect();
-        let mut configuration = Configuration::new(given, &varied, has_incidents)?;
+        let mut configuration = Configuration::new(with_mirror(given), &varied, has_incidents)?;
         if varies_layout(manifest) {
             configuration.label = labels::of_layout(&varied, &manifest.matrix);
         }

@@ -1,5 +1,6 @@
 //! Sets layouts of sites side by side: what a write costs in each, and what each incident does to it.
 
+use plimsoll_checkers::mirror::FAILOVER_NOTE;
 use plimsoll_report::document::{self, Block, Fact, Item, Section, Table};
 use plimsoll_report::numbers::{NOT_MEASURED, after_ms, count};
 use plimsoll_report::sites::SiteRecovery;
@@ -7,6 +8,7 @@ use plimsoll_report::text::{join, text_if};
 use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
 
+use super::comparison::Configuration;
 use super::latency;
 use super::result::{Cell, ComparisonResult};
 use crate::audit::catalog::{LINK_CUT, RACK_OUTAGE, SITE_DESTROYED};
@@ -60,10 +62,15 @@ impl ComparisonResult<'_> {
             0 | 1 => "Write latency is the median of one run, before its first fault.",
             _ => "Write latency is the median before the first fault, as a range over runs.",
         };
+        let mut configurations = self.comparison.configurations.iter();
+        let mirror = format!(
+            "A mirror's clients write to its primary. If that is destroyed, {FAILOVER_NOTE}."
+        );
         let sentences = [
             latency.to_owned(),
             "A time in parentheses is how many seconds of data were lost.".to_owned(),
             "Writes resume after the time shown. \"No\" means not while the fault lasted, and \"partly\" on only some partitions.".to_owned(),
+            text_if(configurations.any(Configuration::is_mirror), mirror),
             text_if(
                 runs > 1,
                 format!("Losses are sums over up to {runs} runs, and each time is that of one run."),
@@ -112,11 +119,15 @@ fn write_latency(row: &[Cell]) -> String {
 /// Shows the loss and when writes resumed. An incident that hit no site has its usual cell.
 fn outcome(cell: &Cell, medium: Medium) -> document::Cell {
     let recoveries = SiteRecovery::all(&cell.summary.sites);
-    if recoveries.is_empty() {
-        return cell.linked(cell.to_string());
-    }
-    let mut lines = vec![loss(cell), "writes resume".to_owned()];
-    lines.extend(recoveries.iter().map(SiteRecovery::abbreviate));
+    let recoveries = recoveries.iter().map(SiteRecovery::abbreviate);
+    let resumed = Vec::from_iter(recoveries.chain(cell.summary.failover()));
+    let writes = match cell.summary.has_kept_writing() {
+        true => "writes never stopped",
+        false if resumed.is_empty() => return cell.linked(cell.to_string()),
+        false => "writes resume",
+    };
+    let mut lines = vec![loss(cell), writes.to_owned()];
+    lines.extend(resumed);
     lines.extend(cell.remarks());
     cell.linked(medium.cell_lines(lines))
 }

@@ -19,7 +19,7 @@ pub struct CompareManifest {
     pub header: Header,
     #[serde(rename = "options")]
     pub matrix: Matrix,
-    /// Whether the systems are compose files that all have racks. A merge may not have those files.
+    /// Whether the systems are compose files that all have racks or a mirror. A merge may not have those files.
     #[serde(default)]
     pub varies_compose_sites: bool,
     /// The incidents that the user named.

@@ -189,7 +189,10 @@ impl ComparisonResult<'_> {
         if incident.is_none_or(|it| it == REFERENCE) && !self.comparison.compares_layouts() {
             blocks.extend(self.latencies(&cells));
         }
-        blocks.push(metrics(&cells).into());
+        // Only a mirror has metrics among layouts, and the matrix has them for every layout.
+        if !self.comparison.compares_layouts() {
+            blocks.push(metrics(&cells).into());
+        }
         Section::new(incident.unwrap_or("Details"), blocks)
     }
 

@@ -307,6 +307,21 @@ fn layouts_have_short_labels_their_own_replication_and_the_site_incidents() {
 }
 
 #[test]
+fn only_the_layout_with_a_mirror_gets_its_workload() {
+    let mirror = "simulate sites=east=n1+n2+n3,west=mirror";
+    let layouts = comparison(&format!("{STRETCH} {mirror}"));
+    let rows = layouts.configurations.iter();
+    assert_eq!(
+        Vec::from_iter(rows.map(|it| (it.label.as_str(), it.is_mirror()))),
+        [("east + west", false), ("east + mirror in west", true)]
+    );
+    assert_eq!(
+        comparison(&format!("{mirror} acks=1 acks=all")).to_string(),
+        "2 configurations under link-cut and site-destroyed"
+    );
+}
+
+#[test]
 fn compose_files_are_layouts_only_if_all_have_racks() {
     let dir = tempfile::tempdir().unwrap();
     let system = |name: &str, text: &str| {
