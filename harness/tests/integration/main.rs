@@ -34,6 +34,7 @@ mod lab;
 mod loss_causes;
 mod machine_faults;
 mod maintenance;
+mod mirror;
 mod nats;
 mod programs;
 mod public_api;

@@ -7,9 +7,9 @@ use crate::binary::{assert_exit_code, stderr, stdout_json};
 use crate::prerequisites::require_java;
 use crate::sandbox::Sandbox;
 
-const TWO_SITES: &str = "east=n1+n2+c1+c2,west=n3+n4+c3";
+pub const TWO_SITES: &str = "east=n1+n2+c1+c2,west=n3+n4+c3";
 const WITH_TIEBREAKER: &str = "east=n1+n2+c1,west=n3+n4+c2,third=c3";
-const THREE_SITES: &str = "east=n1,west=n2,north=n3";
+pub const THREE_SITES: &str = "east=n1,west=n2,north=n3";
 
 /// Runs a test that must be valid, and returns its verdict and its report.
 fn run_valid(options: &str) -> (Value, String) {
@@ -63,12 +63,12 @@ fn a_comparison_takes_each_list_of_sites_as_one_value() {
     assert_eq!(labels, ["east + west + third", "east + west + north"]);
 }
 
-fn read(sandbox: &Sandbox, file: &str) -> String {
+pub fn read(sandbox: &Sandbox, file: &str) -> String {
     std::fs::read_to_string(sandbox.path().join(file)).unwrap()
 }
 
 #[track_caller]
-fn assert_contains(text: &str, parts: &[&str]) {
+pub fn assert_contains(text: &str, parts: &[&str]) {
     for part in parts {
         assert!(text.contains(part), "missing {part:?} in:\n{text}");
     }
