@@ -1,10 +1,17 @@
 // The adapter for KafkaJS. docs/reference/clients.md describes the protocol.
 const readline = require('node:readline')
-const { CompressionTypes, Kafka, Partitioners, logLevel } = require('kafkajs')
+const { unzipSync } = require('node:zlib')
+const { CompressionCodecs, CompressionTypes, Kafka, Partitioners, logLevel } = require('kafkajs')
 const { version } = require('kafkajs/package.json')
 
 // Keep library output out of the protocol stream.
 console.log = console.info = console.error
+
+// The library sends no heartbeat while it decodes a fetch, and waits for another thread for each
+// compressed batch. On a busy machine that outlasts a session, although every poll returns at once.
+// Decoding on this thread is faster, and delays the polls, which shows that the process was slow.
+const gzip = CompressionCodecs[CompressionTypes.GZIP]()
+CompressionCodecs[CompressionTypes.GZIP] = () => ({ ...gzip, decompress: async bytes => unzipSync(bytes) })
 
 const FEATURES = ['key', 'payload', 'headers', 'group', 'seek', 'transactions']
 const DEFAULT_RETRIES = 5
