@@ -15,9 +15,12 @@ const SESSION_TIMEOUT: Timer = ("session.timeout.ms", 6000, 45_000);
 const MAX_POLL_INTERVAL: Timer = ("max.poll.interval.ms", 7000, 300_000);
 /// Some libraries also apply it to JoinGroup, so the short value exceeds the rebalance timeout.
 const REQUEST_TIMEOUT: Timer = ("request.timeout.ms", 10_000, 30_000);
-const EVERY_PROTOCOL: [Timer; 5] = [
+/// KafkaJS waits 5 s by default, and neither sends a heartbeat nor rejoins during a fetch.
+const FETCH_WAIT: Timer = ("fetch.max.wait.ms", 500, 500);
+const EVERY_PROTOCOL: [Timer; 6] = [
     MAX_POLL_INTERVAL,
     REQUEST_TIMEOUT,
+    FETCH_WAIT,
     ("default.api.timeout.ms", 15_000, 60_000),
     ("auto.commit.interval.ms", 1000, 5000),
     ("metadata.max.age.ms", 5000, 300_000),
@@ -209,4 +212,16 @@ fn the_assignment_limit_follows_the_session_timeout_that_is_in_force() {
         };
         assert_eq!(config.recorded().assignment_limit_ms, expected_ms);
     }
+}
+
+#[cfg(test)]
+#[test]
+fn a_member_that_waits_for_its_fetches_rejoins_in_half_the_rebalance_timeout() {
+    let short_ms = |name: &str| {
+        let mut timers = EVERY_PROTOCOL.iter().chain(&CLASSIC_PROTOCOL);
+        timers.find(|it| it.0 == name).unwrap().1
+    };
+    // One fetch delays the heartbeat that learns of the rebalance, and another the JoinGroup.
+    let rejoin_ms = short_ms("heartbeat.interval.ms") + 2 * short_ms("fetch.max.wait.ms");
+    assert!(rejoin_ms <= short_ms("max.poll.interval.ms") / 2);
 }
