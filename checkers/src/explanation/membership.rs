@@ -33,15 +33,21 @@ pub(super) fn eviction(transcript: &Transcript, events: &[&Op]) -> Option<Infere
         let patience_ns = connected.patience_ms?.saturating_mul(1_000_000);
         let next_times = own.iter().skip(1).map(|(_, it)| it.sent_ns);
         let mut gaps = own.iter().zip(next_times.chain([after.time]));
-        // A member need not send anything while it waits for a rebalance.
         let ((position, _), _) = gaps.find(|((_, it), next_ns)| {
-            HEARTBEATS.contains(&it.api)
-                && *next_ns >= before.time
-                && next_ns.saturating_sub(it.sent_ns) >= patience_ns
+            let silence_ns = session_start_ns(it).map(|ns| next_ns.saturating_sub(ns));
+            *next_ns >= before.time && silence_ns.is_some_and(|ns| ns >= patience_ns)
         })?;
         let conclusion = Some((None, Mechanism::MissedHeartbeats));
         Some(Inference::new(conclusion, [*position]))
     })
+}
+
+/// Returns from when a member owes its next heartbeat. It owes none while it waits for a rebalance.
+fn session_start_ns(request: &Request) -> Option<u64> {
+    match request.api {
+        Api::SyncGroup => request.received.as_ref().map(|it| it.time_ns),
+        api => HEARTBEATS.contains(&api).then_some(request.sent_ns),
+    }
 }
 
 /// Looks for what any member did between the first and the last rebalance.

@@ -848,11 +848,13 @@ fn a_lost_commit_is_due_to_the_client_only_if_no_request_can_have_made_it() {
 }
 
 #[test]
-fn an_eviction_is_explained_only_by_a_leave_or_by_silence_after_a_heartbeat() {
+fn an_eviction_is_explained_only_by_a_leave_or_by_silence_after_a_heartbeat_or_sync() {
     for (api, silence_ns, mechanism) in [
         (Api::LeaveGroup, 0, Some(Mechanism::LeftGroup)),
         (Api::Heartbeat, 1_000_000, Some(Mechanism::MissedHeartbeats)),
         (Api::Heartbeat, 0, None),
+        (Api::SyncGroup, 1_000_000, Some(Mechanism::MissedHeartbeats)),
+        (Api::SyncGroup, 0, None),
         (Api::JoinGroup, 1_000_000, None),
     ] {
         let mut run = Run::default();
