@@ -108,6 +108,10 @@ fn unconsumed_role(cx: &PipelineContext, topic: &Topic, consumed: &Offsets) -> S
 /// Returns the names of the other topics that have records, as far as they can be found.
 pub(super) async fn written(cx: &PipelineContext) -> Vec<String> {
     let mut names = Vec::new();
+    // In the other workloads, plimsoll itself or another user of the cluster wrote them.
+    if cx.config.kind != PipelineKind::App {
+        return names;
+    }
     for topic in try_list(cx).await.unwrap_or_default() {
         names.extend((has_records(cx, &topic).await == Some(true)).then_some(topic.name));
     }
