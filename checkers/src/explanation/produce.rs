@@ -9,6 +9,7 @@ use crate::anomalies::producer_order;
 use crate::attribution::Component::{Broker, Client};
 use crate::attribution::Mechanism;
 use crate::changing_topics;
+use crate::history::events::TopicRead;
 use crate::history::txn::TXN;
 use crate::history::{History, OpType};
 
@@ -73,6 +74,8 @@ pub(super) struct Records<'a> {
     reports: BTreeMap<RecordId<'a>, (OpType, Option<i64>)>,
     /// The records that a read returned.
     stored: BTreeSet<RecordId<'a>>,
+    /// The contents of the topics that change, by the index of their event.
+    topic_reads: BTreeMap<u64, TopicRead>,
     /// The producer ids and epochs that the brokers gave out more than once.
     reissued: BTreeSet<(i64, i16)>,
     /// Whether the transcript has every Produce request.
@@ -86,6 +89,8 @@ impl<'a> Records<'a> {
         for (position, request) in requests.filter(|(_, it)| it.api == Api::Produce) {
             records.add(position, request);
         }
+        let reads = history.observations::<TopicRead>();
+        records.topic_reads = reads.map(|(op, read)| (op.index, read)).collect();
         let mut issued = BTreeSet::new();
         let all = transcript.requests.iter();
         records.reissued = all
@@ -147,8 +152,7 @@ impl<'a> Records<'a> {
             (producer_order::NAME, &[earlier, later]) => {
                 self.reordering((key, earlier), (key, later))
             }
-            // Sequence numbers and offsets start again in a recreated topic, so they prove nothing.
-            (changing_topics::LOSS, &[value]) => unearned_success(self.attempts((key, value))),
+            (changing_topics::LOSS, &[value]) => self.changed_topic_loss(violation, (key, value)),
             _ => ids().find_map(|id| self.false_report(id, is_loss)),
         };
         let rivals = attempts().filter_map(|it| self.rival(it));
@@ -199,12 +203,30 @@ impl<'a> Records<'a> {
         };
         match attempts.iter().rfind(|it| it.is_acknowledged()) {
             None => unearned_success(attempts),
-            Some(last) if self.rival(last).is_some() => {
-                let producer = last.request.fields.producer?;
-                (!self.reissued.contains(&producer)).then_some(Mechanism::ReusedSequence)
-            }
+            Some(last) if self.rival(last).is_some() => self.reuse(last),
             Some(last) => is_misreported(last).then_some(Mechanism::MisreportedOffset),
         }
+    }
+
+    /// Sequence numbers and offsets start again in a recreated topic, so a rival counts only if the read
+    /// that lacks the record has that rival at the acknowledged offset.
+    fn changed_topic_loss(&self, violation: &Violation, id: RecordId<'_>) -> Option<Mechanism> {
+        let attempts = self.attempts(id);
+        let Some(last) = attempts.iter().rfind(|it| it.is_acknowledged()) else {
+            return unearned_success(attempts);
+        };
+        let read = self.topic_reads.get(violation.ops.last()?)?;
+        let (offset, rivals) = (last.offset()?, self.earlier_uses(last));
+        let has_rival = rivals
+            .iter()
+            .any(|it| read.records.contains(&(offset, it.value)));
+        self.reuse(last).filter(|_| has_rival)
+    }
+
+    /// Names the reuse of the attempt's sequence number, unless the brokers reused its producer id.
+    fn reuse(&self, attempt: &Attempt<'_>) -> Option<Mechanism> {
+        let producer = attempt.request.fields.producer?;
+        (!self.reissued.contains(&producer)).then_some(Mechanism::ReusedSequence)
     }
 
     /// Returns a mechanism if the client sent `later` first. A request without a response may have been

@@ -6,7 +6,7 @@ use super::*;
 use crate::attribution::Component::{Broker, Client, Unknown};
 use crate::history::calls::CallSettings;
 use crate::history::events::{
-    InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone, StepOutcome,
+    InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone, StepOutcome, TopicRead,
 };
 use crate::history::member::{
     COMMIT, CONNECT, CommitMode, GroupSettings, RebalanceProtocol, commit_value,
@@ -223,7 +223,7 @@ fn a_loss_is_due_to_the_broker_only_if_it_acknowledged_a_new_sequence_number() {
 }
 
 #[test]
-fn a_loss_in_a_changed_topic_is_due_to_the_client_only_without_an_acknowledgment() {
+fn a_loss_in_a_changed_topic_is_due_to_the_client_without_an_acknowledgment() {
     for (value, code, expected) in [
         (1, 0, (Client, Some(Mechanism::NeverSent))),
         (2, TIMED_OUT, (Client, Some(Mechanism::NeverAcknowledged))),
@@ -231,6 +231,22 @@ fn a_loss_in_a_changed_topic_is_due_to_the_client_only_without_an_acknowledgment
     ] {
         let mut run = Run::default();
         run.produce(value, 0, Some(code));
+        assert_eq!(run.attribute("changed-topic-loss", &[2]), expected);
+    }
+}
+
+#[test]
+fn a_sequence_number_was_reused_in_a_changed_topic_only_if_that_topic_has_the_other_record() {
+    for (records, expected) in [
+        (vec![(0, 1)], (Client, Some(Mechanism::ReusedSequence))),
+        (Vec::new(), (Unknown, None)),
+    ] {
+        let mut run = Run::default();
+        run.produce(1, 0, Some(0)).produce(2, 0, Some(0));
+        run.observe(&TopicRead {
+            records,
+            ..TopicRead::default()
+        });
         assert_eq!(run.attribute("changed-topic-loss", &[2]), expected);
     }
 }

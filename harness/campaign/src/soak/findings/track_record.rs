@@ -37,7 +37,12 @@ pub struct KnownBug {
 
 const ANY: Version = [0, 0, 0];
 /// A record that is acknowledged at the offset of another can also be stored later.
-const MISPLACED: &[&str] = &["lost-write", "duplicate", "inconsistent-offsets"];
+const MISPLACED: &[&str] = &[
+    "lost-write",
+    "duplicate",
+    "inconsistent-offsets",
+    "changed-topic-loss",
+];
 const KAFKA: KnownBug = KnownBug {
     name: "",
     link: "",
