@@ -75,6 +75,11 @@ fn mechanism(
                 RecordState::Open | RecordState::Unknown => None,
             }
         }
+        // It is a G1a whose producer did not learn of the abort.
+        "vanished-read" => {
+            let state = transactions.state(finding.key.as_deref()?, value);
+            matches!(state, RecordState::Aborted).then_some(Mechanism::AbortedInLog)
+        }
         _ => None,
     }
 }

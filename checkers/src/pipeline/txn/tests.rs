@@ -375,3 +375,17 @@ fn a_torn_transaction_accounts_for_its_other_findings_and_a_skipped_input_does_n
         .finish(&FIRST[1..], &FIRST[..1]);
     assert_eq!(mechanism(&skipped, "lost-input"), Some(SkippedAfterAbort));
 }
+
+#[test]
+fn a_read_of_an_aborted_record_has_one_mechanism_whatever_its_producer_learned() {
+    for (outcome, anomaly) in [(Fail, "G1a"), (Info, "vanished-read")] {
+        let verdict = TxnRun::new()
+            .txn(outcome, &FIRST)
+            .poll(READ_COMMITTED, &FIRST)
+            .txn(Ok, &RETRY)
+            .finish(&RETRY, &FIRST);
+        let found = verdict.anomalies.iter().find(|it| it.kind == anomaly);
+        let mechanism = found.unwrap().attribution().mechanism;
+        assert_eq!(mechanism, Some(crate::Mechanism::AbortedInLog));
+    }
+}

@@ -270,7 +270,7 @@ static BUGS: &[KnownBug] = &[
         name: "KafkaJS's aborted reads",
         versions: ([2, 2, 4], [2, 2, 4]),
         workload: "txn",
-        anomalies: &["G1a"],
+        anomalies: &["G1a", "precommitted-read", "vanished-read"],
         mechanisms: &[AbortedInLog],
         ..library(KafkaJs)
     },
