@@ -4,7 +4,6 @@ use std::path::Path;
 
 use plimsoll_clusters::capabilities;
 use plimsoll_engine::usage::{UsageError, usage_error};
-use plimsoll_spec::PlannedFaults;
 use plimsoll_spec::options::Options;
 use plimsoll_spec::scenario::{self, INCIDENT_PREFIX};
 
@@ -91,15 +90,10 @@ pub fn defaults(options: &Options) -> Vec<&'static str> {
 
 /// Returns `false` for an incident of a kind of cluster that `options` rule out.
 fn may_apply(incident: &str, options: &Options) -> bool {
-    let has_sites = || {
-        PlannedFaults::new(options, None)
-            .layout(options)
-            .site_count()
-            > 1
-    };
+    let has_sites = options.sites.as_ref().is_some_and(|it| it.site_count() > 1);
     match incident {
         LINK_CUT | SITE_DESTROYED => {
-            options.workload.is_log() && (capabilities(options).is_discovered || has_sites())
+            options.workload.is_log() && (capabilities(options).is_discovered || has_sites)
         }
         RECREATED_CONTAINERS => options.system.compose_file().is_some(),
         _ => true,

@@ -711,6 +711,7 @@ fn the_defaults_leave_out_the_incidents_of_other_kinds_of_cluster() {
     for (setup, has_sites, has_containers) in [
         ("system=kafka", false, false),
         ("system=kafka racks=2", true, false),
+        ("sites=east=n1+n2+n3,west=n4+n5+n6", true, false),
         ("racks=3 workload=set", false, false),
         ("system=compose:x.yml", true, true),
     ] {

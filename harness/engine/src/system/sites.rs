@@ -64,6 +64,14 @@ impl Sites {
         (!sites.is_empty()).then_some(Sites::List(sites))
     }
 
+    /// Returns the number of sites.
+    pub fn site_count(&self) -> usize {
+        match self {
+            Sites::Count(count) => usize::from(*count),
+            Sites::List(sites) => sites.len(),
+        }
+    }
+
     /// Returns the numbers of brokers and of dedicated controllers that a list names.
     pub fn node_counts(&self) -> Option<(u16, u16)> {
         match self {
