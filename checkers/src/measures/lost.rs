@@ -101,12 +101,12 @@ pub(crate) fn lost_ms(measures: &Measures) -> Option<u64> {
     let has_times = !measures.is_from_proxy && measures.lost.iter().any(|it| it.acked_ns > 0);
     let acks = measures.lost.iter();
     let acks = acks.map(|it| ((it.key.as_str(), it.cause), it.acked_ns));
-    has_times.then(|| covered_ns(acks).div_ceil(1_000_000).max(1))
+    has_times.then(|| covered_ms(acks))
 }
 
 /// Each loss covers the time from its first acknowledgment to its last. The time between two losses does
-/// not count, and time that several share counts once.
-pub(crate) fn covered_ns<Loss: Ord>(acks: impl Iterator<Item = (Loss, u64)>) -> u64 {
+/// not count, and time that several share counts once. The result is 0 only if there is no loss.
+pub(crate) fn covered_ms<Loss: Ord>(acks: impl Iterator<Item = (Loss, u64)>) -> u64 {
     let mut spans: BTreeMap<Loss, (u64, u64)> = BTreeMap::new();
     for (loss, time_ns) in acks {
         let span = spans.entry(loss).or_insert((time_ns, time_ns));
@@ -114,12 +114,13 @@ pub(crate) fn covered_ns<Loss: Ord>(acks: impl Iterator<Item = (Loss, u64)>) -> 
     }
     let mut spans = Vec::from_iter(spans.into_values());
     spans.sort_unstable();
-    let (mut total_ns, mut counted_until_ns) = (0, 0);
+    let least_ms = u64::from(!spans.is_empty());
+    let (mut total_ns, mut counted_until_ns) = (0_u64, 0_u64);
     for (from_ns, to_ns) in spans {
         total_ns += to_ns.saturating_sub(from_ns.max(counted_until_ns));
         counted_until_ns = to_ns.max(counted_until_ns);
     }
-    total_ns
+    total_ns.div_ceil(1_000_000).max(least_ms)
 }
 
 #[cfg(test)]
@@ -129,7 +130,8 @@ mod tests {
     #[test]
     fn overlapping_losses_count_once_and_the_time_between_losses_does_not_count() {
         let acks = [(1, 10), (2, 15), (1, 20), (2, 30), (3, 100), (3, 105)];
-        assert_eq!(covered_ns(acks.into_iter()), 25);
+        let acks = acks.map(|(loss, ms): (u8, u64)| (loss, ms * 1_000_000));
+        assert_eq!(covered_ms(acks.into_iter()), 25);
     }
 
     #[test]

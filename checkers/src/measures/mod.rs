@@ -22,7 +22,7 @@ pub use counts::RemovedRecords;
 pub use latency::Latency;
 pub(crate) use latency::LatencyHistogram;
 pub use lost::LostRecord;
-pub(crate) use lost::{covered_ns, list as list_lost, lost_ms};
+pub(crate) use lost::{covered_ms, list as list_lost, lost_ms};
 pub(crate) use outages::{MIN_OUTAGE_NS, OutageTracker};
 pub use realtime_lag::{Lag, realtime_lag};
 pub use sites::{DestroyedSite, DownSite, SideAvailability, SiteMeasures, SiteWrites};

@@ -177,6 +177,12 @@ impl<'h> Facts<'h> {
         }
     }
 
+    /// Returns the number of acknowledged records that the final read of the backup lacks.
+    pub fn count_absent(&self) -> u64 {
+        let acked = self.records.values().filter(|it| it.ack.is_some());
+        acked.filter(|it| it.copies == 0).count() as u64
+    }
+
     /// Returns whether the harness deleted this position of the source partition `key`.
     pub fn was_deleted(&self, key: &str, (generation, offset): Position) -> bool {
         generation < self.recreations.len()

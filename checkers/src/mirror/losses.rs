@@ -8,9 +8,10 @@ use super::records;
 use crate::attribution::Component;
 use crate::guarantees::Scope;
 use crate::history::Op;
-use crate::measures::covered_ns;
+use crate::measures::covered_ms;
 use crate::models::{Anomaly, Unit};
 use crate::pipeline::VerdictBuilder;
+use crate::totals::measured;
 
 /// Why a record is missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,9 +101,10 @@ pub(super) fn check<'h>(
     let numbered = ranges.iter().enumerate();
     let acks =
         numbered.flat_map(|(number, range)| range.iter().map(move |it| (number, it.ack.time)));
-    let lost_ms = covered_ns(acks).div_ceil(1_000_000);
-    let lost_ms = Some(lost_ms.max(u64::from(!missing.is_empty())));
-    verdict.totals().lost_acked = Some(missing.len() as u64);
+    // An absent record that `find` could not classify may be lost.
+    let lost = measured(missing.len() as u64, facts.count_absent() == 0);
+    let lost_ms = lost.map(|_| covered_ms(acks));
+    verdict.totals().lost_acked = lost;
     verdict.totals().lost_ms = lost_ms;
     verdict.metric("data lost", lost_ms, Unit::Milliseconds);
     missing
@@ -178,10 +180,10 @@ fn finding(facts: &Facts<'_>, range: &[Missing<'_>], alarm: Option<&Alarm>) -> O
     let (first, last) = range.first().zip(range.last())?;
     let (name, definition) = first.loss.anomaly();
     let message = format!(
-        "The backup lacks {} from offset {} of {} on: {definition}.",
+        "The backup lacks {} of {}, starting at offset {}: {definition}.",
         records(range.len() as u64),
-        first.position.1,
-        first.key
+        first.key,
+        first.position.1
     );
     let mut finding = Anomaly::from_events(name, message, [first.ack, last.ack])
         .with_key(first.key)

@@ -69,7 +69,7 @@ fn check_backup(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> MirrorFigure
         gap::check(facts, found, verdict);
     }
     measure(&figures, verdict);
-    verdict.summary(summary(facts, missing.len() as u64));
+    verdict.summary(summary(facts));
     figures
 }
 
@@ -87,14 +87,14 @@ fn measure(figures: &MirrorFigures, verdict: &mut VerdictBuilder) {
     }
 }
 
-fn summary(facts: &Facts<'_>, missing: u64) -> String {
+fn summary(facts: &Facts<'_>) -> String {
     let acked = facts.records.values().filter(|it| it.ack.is_some());
     let acked = with_separators(acked.count() as u64);
-    match missing {
+    match facts.count_absent() {
         0 => format!("The backup has all {acked} acknowledged records."),
-        _ => format!(
+        absent => format!(
             "The backup lacks {} of {acked} acknowledged records.",
-            with_separators(missing)
+            with_separators(absent)
         ),
     }
 }

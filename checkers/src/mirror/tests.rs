@@ -187,6 +187,8 @@ fn a_missing_tail_is_a_stall_only_if_the_primary_has_recovered() {
     assert_eq!(verdict.violations, ["mirror-stalled"]);
     let verdict = Run::new(3).heal().read_backup(&[1]).check();
     assert_unknown(&verdict, "unable to read");
+    let totals = verdict.totals;
+    assert_eq!((totals.lost_acked, totals.lost_ms), (None, None));
 }
 
 #[test]
