@@ -80,9 +80,15 @@ fn summarize(log: &str, topic: &str) -> MirrorLog {
     MirrorLog {
         lines: lines().count() as u64,
         warning: lines()
-            .find(|it| it.contains(topic) && is_warning(it, topic))
+            .find(|it| names_topic(it, topic) && is_warning(it, topic))
             .map(excerpt),
     }
+}
+
+/// A partition such as `orders-0` names its topic, but the group `orders-group` does not.
+fn names_topic(line: &str, topic: &str) -> bool {
+    let mut rests = line.split(topic).skip(1);
+    rests.any(|it| !it.trim_start_matches('-').starts_with(char::is_alphabetic))
 }
 
 /// Mirrors log in any format. A level comes before the message, so the first such word decides. An
@@ -116,6 +122,7 @@ mod tests {
                 false,
             ),
             ("[1] WARN The configuration 'x' is unknown", 1, false),
+            ("[1] WARN Unable to sync orders-group", 1, false),
             ("[1] WARN Truncation of orders-0", 1, true),
             (
                 "[1] WARN Failure\na.b.OffsetOutOfRangeException: orders-0",
