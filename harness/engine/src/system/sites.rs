@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
-use plimsoll_nemesis::faults::TargetRole;
+use plimsoll_nemesis::faults::{ClusterView, TargetRole};
 
 use super::layout::{Layout, NodeSpec};
 
@@ -148,9 +148,9 @@ impl Site {
                 "`{name}` cannot name a site; use letters, digits, '.', '_' or '-'"
             ));
         }
-        if name == TargetRole::LEADER_RACK {
+        if [TargetRole::LEADER_RACK, ClusterView::MINORITY_RACK].contains(&name) {
             return Err(format!(
-                "rack:{name} is the target for the leader's site; choose another name"
+                "rack:{name} is a reserved fault target; choose another name"
             ));
         }
         let nodes = Vec::from_iter(nodes.split('+').map(|node| node.trim().to_owned()));
@@ -295,6 +295,7 @@ mod tests {
             ("a=n1,b=n2+mirror", "`mirror` is not a node"),
             ("a b=n1", "cannot name a site"),
             ("leader=n1", "choose another name"),
+            ("minority=n1", "choose another name"),
             ("0", "from 1 to 50"),
         ] {
             let error = text.parse::<Sites>().unwrap_err();

@@ -38,9 +38,13 @@ impl Options {
         }
         let (nodes, factor) = (self.nodes, self.replication_factor);
         if factor > nodes {
+            let more = match self.sites {
+                Some(Sites::List(_)) => "add brokers to --sites",
+                _ => "raise --nodes",
+            };
             return Some(format!(
                 "Replication factor: {factor} larger than available brokers: {nodes}; \
-                 raise --nodes or lower --replication-factor"
+                 {more} or lower --replication-factor"
             ));
         }
         if self.min_insync() > factor {
