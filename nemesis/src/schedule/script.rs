@@ -62,6 +62,19 @@ pub enum MirrorAction {
     RecreateSource,
 }
 
+/// Formats the action as the object of "wait for".
+impl fmt::Display for MirrorAction {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::FailOver => "the failover to the backup",
+            Self::MoveGroup => "the group to move to the backup",
+            Self::ReadBackup => "the final read of the backup",
+            Self::TrimSource => "the deletion of the committed source records",
+            Self::RecreateSource => "the source topic to be recreated",
+        })
+    }
+}
+
 /// A state of a mirror.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MirrorState {

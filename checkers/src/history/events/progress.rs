@@ -99,7 +99,7 @@ pub enum StepOutcome {
     },
     /// It waited for a condition.
     Waited {
-        /// The nemesis's `Condition`. Null in older histories.
+        /// The nemesis's `Condition`. Null for a `mirror` step, and in older histories.
         #[serde(default)]
         condition: Json,
         /// Describes the condition.

@@ -59,7 +59,10 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
         needs_reads && verdict.refutable_reads == 0,
         "However, no read could have revealed one.",
     );
-    let coverage = summarize_faults(&context.events.faults, verdict.totals.leader_changes);
+    // A mirror's failover is to another cluster, and changes no leader.
+    let is_mirror = verdict.model == Model::Mirror;
+    let leader_changes = verdict.totals.leader_changes.filter(|_| !is_mirror);
+    let coverage = summarize_faults(&context.events.faults, leader_changes);
     let coverage = text_if(verdict.totals.faults.is_some(), coverage);
     let text = format!("The {} checker found no violation.", verdict.checker_name());
     let status = if verdict.permitted.is_empty() {
@@ -77,14 +80,18 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
 
 fn pipeline_metrics(verdict: &ModelVerdict) -> Vec<Fact> {
     let totals = &verdict.totals;
+    let noun = match verdict.model {
+        Model::Mirror => "records",
+        _ => "inputs",
+    };
     let mut metrics = vec![
-        Fact::new("inputs", measured(totals.acked)).note("acknowledged"),
+        Fact::new(noun, measured(totals.acked)).note("acknowledged"),
         problem_count("lost", totals.lost_acked),
         problem_count("duplicated", totals.duplicates),
     ];
     let indeterminate = totals.indeterminate.unwrap_or(0);
     metrics.extend(if_nonzero(
-        "indeterminate inputs",
+        &format!("indeterminate {noun}"),
         indeterminate,
         "checked if stored",
     ));

@@ -33,8 +33,9 @@ impl Scenario {
     /// Updates the expectation for the user's options. It becomes unknown if they change a relevant
     /// option that `expect-loss-with` does not cover.
     pub fn adjust_expectation(&mut self, overrides: &Overrides) {
-        // Such a scenario says what any application should do, and predicts no outcome.
-        if self.options.options().is_app() && self.expect_loss.is_none() {
+        // Such a scenario says what any application or mirror should do, and predicts no outcome.
+        let options = self.options.options();
+        if (options.is_app() || options.workload.is_mirror()) && self.expect_loss.is_none() {
             return;
         }
         let changes = overrides.iter().filter(|setting| {

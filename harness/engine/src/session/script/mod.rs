@@ -493,9 +493,12 @@ impl ScriptRunner {
         }
         let elapsed_ms = self.step_elapsed_ms(context);
         match &context.cluster.mirror.obstacle {
-            None => Ok(Progress::Done(StepOutcome::Other(
-                json!({ "mirror": action }),
-            ))),
+            None => Ok(Progress::Done(StepOutcome::Waited {
+                condition: serde_json::Value::Null,
+                waited_for: action.to_string(),
+                waited_ms: elapsed_ms,
+                timed_out: None,
+            })),
             Some(obstacle) if elapsed_ms > MIRROR_ACTION_MS_MAX => Err(format!(
                 "timed out after {} s: {obstacle}",
                 elapsed_ms / 1000
