@@ -71,9 +71,8 @@ pub use facts::faults::{FAULT_MARGIN_NS, FaultWindow};
 pub use fault_description::{DataLoss, FaultDescription, FaultEffect};
 pub use finding::Finding;
 pub use measures::{
-    Availability, DestroyedSite, DownSite, Downtime, FaultWindowMeasures, Lag, Latency,
-    LocationAvailability, LostRecord, Measures, RemovedRecords, SideAvailability, SiteMeasures,
-    SiteWrites, realtime_lag,
+    Availability, Downtime, FaultWindowMeasures, Lag, Latency, LocationAvailability, LostRecord,
+    LostSite, Measures, RemovedRecords, SideAvailability, SiteMeasures, SiteWrites, realtime_lag,
 };
 pub use models::Anomaly;
 pub use run_status::missing_features;

@@ -25,7 +25,7 @@ pub use lost::LostRecord;
 pub(crate) use lost::{covered_ms, list as list_lost, lost_ms};
 pub(crate) use outages::{MIN_OUTAGE_NS, OutageTracker};
 pub use realtime_lag::{Lag, realtime_lag};
-pub use sites::{DestroyedSite, DownSite, SideAvailability, SiteMeasures, SiteWrites};
+pub use sites::{LostSite, SideAvailability, SiteMeasures, SiteWrites};
 pub(crate) use topic_outages::TopicOutages;
 pub use windows::FaultWindowMeasures;
 pub(crate) use windows::{CumulativeCount, by_window};

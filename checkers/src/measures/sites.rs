@@ -19,21 +19,21 @@ const MS: u64 = 1_000_000;
 pub struct SiteMeasures {
     /// The sites whose nodes were all stopped, and later restarted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub down_sites: Vec<DownSite>,
+    pub down_sites: Vec<LostSite>,
     /// Both sides of each cut between sites, if clients belong to sites.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sides: Vec<SideAvailability>,
     /// The sites that were destroyed with their data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub destroyed_sites: Vec<DestroyedSite>,
+    pub destroyed_sites: Vec<LostSite>,
 }
 
-/// A site that was down for a while.
+/// A site whose nodes were all stopped for a while.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DownSite {
+pub struct LostSite {
     /// Its name.
     pub site: String,
-    /// The writes of all clients until it returned. `None` if there were none to measure.
+    /// The writes of all clients until it returned or was replaced. `None` if there were none to measure.
     pub writes: Option<SiteWrites>,
 }
 
@@ -45,15 +45,6 @@ pub struct SideAvailability {
     /// The sites on this side.
     pub sites: Vec<String>,
     /// The writes of their clients during the cut. `None` if there were none to measure.
-    pub writes: Option<SiteWrites>,
-}
-
-/// A site that was destroyed with its data, and later replaced.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DestroyedSite {
-    /// Its name.
-    pub site: String,
-    /// The writes of all clients until it was replaced. `None` if there were none to measure.
     pub writes: Option<SiteWrites>,
 }
 
@@ -84,12 +75,13 @@ impl SiteMeasures {
             };
             let fault = SiteFault::new(history, header, &window);
             if window.description.stops_node() {
-                let (site, writes) = (site.clone(), fault.writes(|_| true));
+                let lost = LostSite {
+                    site: site.clone(),
+                    writes: fault.writes(|_| true),
+                };
                 match window.description.data_loss {
-                    DataLoss::Any => {
-                        (measures.destroyed_sites).push(DestroyedSite { site, writes })
-                    }
-                    _ => measures.down_sites.push(DownSite { site, writes }),
+                    DataLoss::Any => measures.destroyed_sites.push(lost),
+                    _ => measures.down_sites.push(lost),
                 }
             } else if has_site_clients && isolates_targets(&window, racks.len()) {
                 let others = BTreeSet::from_iter(racks.values().filter(|it| *it != site));

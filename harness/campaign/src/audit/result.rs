@@ -8,7 +8,7 @@ use plimsoll_report::text::and_list;
 use plimsoll_spec::options::Options;
 use serde::Serialize;
 
-use super::catalog::{self, BETWEEN_SITES, RACK_OUTAGE, REFERENCE, SITE_DESTROYED};
+use super::catalog::{self, BETWEEN_SITES, REFERENCE, SITE_DESTROYED, SITE_INCIDENTS};
 use super::change::{self, Change, Scope};
 use super::cost::{self, Cost};
 use super::findings::{self, Finding};
@@ -429,7 +429,7 @@ impl<'a> Trials<'a> {
     /// Returns whether `incident` is a site incident that was survived, and may fail with `changes`.
     fn is_at_risk(&self, incident: &str, summary: &Summary, changes: &[Change]) -> bool {
         let is_affected = |run: &&Measurements| placement::is_affected(run, changes);
-        (incident == RACK_OUTAGE || BETWEEN_SITES.contains(&incident))
+        SITE_INCIDENTS.contains(&incident)
             && summary.status == Status::Survived
             && self.runs(incident).first().is_some_and(is_affected)
     }

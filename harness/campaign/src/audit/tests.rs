@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::diagnosis::{Diagnosed, Diagnosis};
 use plimsoll_checkers::history::pipeline::Reference;
 use plimsoll_checkers::mirror::{Alarm, GapFigures, MirrorFigures};
-use plimsoll_checkers::{DestroyedSite, Totals, Validity};
+use plimsoll_checkers::{LostSite, Totals, Validity};
 use plimsoll_clusters::resolve;
 use plimsoll_engine::usage::{NotApplicable, Unsupported};
 use plimsoll_run::ClusterFacts;
@@ -741,7 +741,7 @@ fn writes_may_stop_until_a_destroyed_site_is_replaced_but_none_may_be_lost() {
             run(|it| {
                 (it.facts.site_count, it.totals.lost_acked) = (2, Some(lost));
                 it.writes_stalled_ms = Some(10_000);
-                it.detail.sites.destroyed_sites = vec![DestroyedSite {
+                it.detail.sites.destroyed_sites = vec![LostSite {
                     site: "west".to_owned(),
                     writes: None,
                 }];

@@ -1,6 +1,6 @@
 //! Comparisons whose runs are made up instead of executed.
 
-use plimsoll_checkers::{DestroyedSite, DownSite, SideAvailability, SiteWrites, Validity};
+use plimsoll_checkers::{LostSite, SideAvailability, SiteWrites, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::document::Document;
 use plimsoll_report::{Screen, render};
@@ -363,9 +363,9 @@ fn site_outcome(trial: &Trial) -> Outcome {
         let (site, writes) = ("west".to_owned(), Some(writes(true)));
         let sites = &mut it.detail.sites;
         match incident {
-            "rack-outage" => sites.down_sites = vec![DownSite { site, writes }],
+            "rack-outage" => sites.down_sites = vec![LostSite { site, writes }],
             "link-cut" => sites.sides = vec![side("west", !is_first), side("east", true)],
-            _ => sites.destroyed_sites = vec![DestroyedSite { site, writes }],
+            _ => sites.destroyed_sites = vec![LostSite { site, writes }],
         }
         if incident == "site-destroyed" && is_first {
             (it.totals.lost_acked, it.totals.lost_ms) = (Some(95), Some(3100));

@@ -13,8 +13,7 @@ use super::arrivals::Arrivals;
 use super::{Call, Cx, Reply, fetch};
 use crate::clients::records::{LogEntry, LogSlice};
 use crate::clients::{PartitionMetadata, Request, Response, identify};
-
-const OFFSET_OUT_OF_RANGE: i16 = 1;
+use crate::log::OFFSET_OUT_OF_RANGE;
 
 /// A topic and the number of a partition.
 type Partition = (String, i32);

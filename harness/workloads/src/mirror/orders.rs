@@ -9,9 +9,8 @@ use super::{Call, Cx, MirrorWorkload, PRODUCE_TIMEOUT_MS, Reply, describe_error,
 use crate::clients::groups::{GroupRequest, GroupResponse};
 use crate::clients::records::{ProduceBatch, Record};
 use crate::clients::{Compression, Produce, Request, Response};
-use crate::log::TOPIC_ALREADY_EXISTS;
+use crate::log::{OFFSET_OUT_OF_RANGE, TOPIC_ALREADY_EXISTS};
 
-const OFFSET_OUT_OF_RANGE: i16 = 1;
 const UNKNOWN_TOPIC: i16 = 3;
 const ACKS_ALL: i16 = -1;
 /// The offset that stands for the high watermark in DeleteRecords.

@@ -1,6 +1,6 @@
 //! Audits of imaginary clusters that span sites.
 
-use plimsoll_checkers::{DestroyedSite, SideAvailability, Validity};
+use plimsoll_checkers::{LostSite, SideAvailability, Validity};
 use plimsoll_engine::system::{Site, Sites};
 use plimsoll_report::sites::{MappedNode, MappedSite, SiteMap, SiteRole};
 
@@ -92,7 +92,7 @@ fn simulate(trial: &Trial, run: &mut Measurements) {
         }
         "site-destroyed" => {
             run.totals.lost_acked = Some(u64::from(factor.div_ceil(2) >= min_insync));
-            run.detail.sites.destroyed_sites = vec![DestroyedSite {
+            run.detail.sites.destroyed_sites = vec![LostSite {
                 site: "b".to_owned(),
                 writes: None,
             }];
