@@ -123,9 +123,10 @@ pub fn scenario_name(incident: &str) -> String {
     format!("{INCIDENT_PREFIX}{incident}")
 }
 
-/// Returns a one-line description.
-pub fn title(incident: &str) -> String {
-    let scenario = scenario::find(Path::new(&scenario_name(incident)));
+/// Returns a one-line description of what `incident` does to the subject in `options`.
+pub fn title(incident: &str, options: &Options) -> String {
+    let name = mirror::scenario_name(incident, options).unwrap_or_else(|| scenario_name(incident));
+    let scenario = scenario::find(Path::new(&name));
     scenario.map(|it| it.title).unwrap_or_default()
 }
 

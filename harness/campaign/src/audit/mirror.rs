@@ -1,13 +1,10 @@
 //! The incidents that an audit aims at a mirror between two clusters, and what to do about a failure.
 
-use std::path::Path;
-
 use plimsoll_checkers::mirror::{Alarm, GapFigures};
 use plimsoll_clusters::capabilities;
 use plimsoll_engine::usage::{not_applicable, unsupported};
 use plimsoll_report::text::join;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting, is_consumer_only};
-use plimsoll_spec::scenario;
 
 use super::catalog::BETWEEN_SITES;
 use super::gate::{FailureKind, Summary};
@@ -50,12 +47,6 @@ pub fn scenario_name(incident: &str, options: &Options) -> Option<String> {
     let is_shared = is_subject(options) && BETWEEN_SITES.contains(&incident);
     let name = incident.trim_start_matches(SCENARIO_PREFIX);
     (is_shared || OWN_INCIDENTS.contains(&incident)).then(|| format!("{SCENARIO_PREFIX}{name}"))
-}
-
-/// Returns a one-line description of such an incident.
-pub fn title(incident: &str, options: &Options) -> Option<String> {
-    let scenario = scenario::find(Path::new(&scenario_name(incident, options)?));
-    Some(scenario.ok()?.title)
 }
 
 /// Returns the options of the test that runs `incident` against the mirror in `setup`.

@@ -316,10 +316,9 @@ impl<'a> Trials<'a> {
         let baseline = self.manifest.baseline.as_ref();
         let regression = baseline
             .and_then(|it| baseline::regression(it.get(name), &summary, &self.manifest.thresholds));
-        let title = mirror::title(name, &self.manifest.overrides.options());
         IncidentResult {
             name: name.to_owned(),
-            title: title.unwrap_or_else(|| catalog::title(name)),
+            title: catalog::title(name, &self.manifest.overrides.options()),
             fails_audit: regression.is_some()
                 || baseline.is_none() && summary.status == Status::Failed,
             summary,

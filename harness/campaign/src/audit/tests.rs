@@ -122,13 +122,14 @@ pub(super) fn recommendation(result: &AuditResult, index: usize) -> &Recommendat
 
 #[test]
 fn the_catalog_lists_every_incident_scenario() {
-    let others = || catalog::all_incident_names().filter(|it| !mirror::OWN_INCIDENTS.contains(it));
-    let mut names = Vec::from_iter(others().map(catalog::scenario_name));
+    let others = catalog::all_incident_names().filter(|it| !mirror::OWN_INCIDENTS.contains(it));
+    let mut names = Vec::from_iter(others.map(catalog::scenario_name));
     let mut scenarios = Vec::from_iter(INCIDENTS.iter().map(|(name, _)| *name));
     names.sort();
     scenarios.sort_unstable();
     assert_eq!(names, scenarios);
-    assert!(others().all(|name| !catalog::title(name).is_empty()));
+    let options = Overrides::default().options();
+    assert!(catalog::all_incident_names().all(|name| !catalog::title(name, &options).is_empty()));
 }
 
 #[test]

@@ -169,17 +169,20 @@ impl ComparisonResult<'_> {
         system.into_iter().chain(settings).collect()
     }
 
+    /// Describes `incident`, which is a different scenario for a mirror than for one cluster.
+    fn titles(&self, incident: &str) -> String {
+        let configurations = self.comparison.configurations.iter();
+        let titles = configurations.map(|it| catalog::title(incident, it.spec.options()) + ".");
+        join(BTreeSet::from_iter(titles), " ")
+    }
+
     /// Shows the details of the incident in one `column` of the matrix.
     fn section(&self, column: usize, medium: Medium) -> Section {
         let cells = Vec::from_iter(self.rows.iter().map(|row| &row[column]));
         let incident = self.comparison.incidents[column].as_deref();
         let rows = cells.iter().map(|it| (it.label.clone(), &it.summary));
         let mut blocks = vec![
-            Block::Paragraph(
-                incident
-                    .map(|it| catalog::title(it) + ".")
-                    .unwrap_or_default(),
-            ),
+            Block::Paragraph(incident.map(|it| self.titles(it)).unwrap_or_default()),
             summary_table(KEY_COLUMN, rows, medium).into(),
         ];
         if cells.iter().any(|it| it.summary.trials > 1) {
