@@ -94,10 +94,10 @@ fn an_audit_leads_with_the_sites_and_what_their_incidents_cost() {
         &[
             "| west | n3 | broker |",
             "20 ms one way",
-            "east down: not while the site was down",
+            "east down: no",
             "west down: after",
             "in east: after",
-            "in west: not during the cut",
+            "in west: no",
             "west destroyed: after",
         ],
     );

@@ -69,11 +69,14 @@ impl ComparisonResult<'_> {
         let sentences = [
             latency.to_owned(),
             "A time in parentheses is how many seconds of data were lost.".to_owned(),
-            "Writes resume after the time shown. \"No\" means not while the fault lasted, and \"partly\" on only some partitions.".to_owned(),
+            "Writes resume after the time shown.".to_owned(),
+            SiteRecovery::LEGEND.to_owned(),
             text_if(configurations.any(Configuration::is_mirror), mirror),
             text_if(
                 runs > 1,
-                format!("Losses are sums over up to {runs} runs, and each time is that of one run."),
+                format!(
+                    "Losses are sums over up to {runs} runs, and each time is that of one run."
+                ),
             ),
         ];
         join(sentences, " ")
@@ -121,10 +124,10 @@ fn outcome(cell: &Cell, medium: Medium) -> document::Cell {
     let recoveries = SiteRecovery::all(&cell.summary.sites);
     let recoveries = recoveries.iter().map(SiteRecovery::abbreviate);
     let resumed = Vec::from_iter(recoveries.chain(cell.summary.failover()));
-    let writes = match cell.summary.has_kept_writing() {
-        true => "writes never stopped",
-        false if resumed.is_empty() => return cell.linked(cell.to_string()),
-        false => "writes resume",
+    let writes = match cell.summary.primary_downtime_ms() {
+        Some(0) => "writes never stopped",
+        _ if resumed.is_empty() => return cell.linked(cell.to_string()),
+        _ => "writes resume",
     };
     let mut lines = vec![loss(cell), writes.to_owned()];
     lines.extend(resumed);

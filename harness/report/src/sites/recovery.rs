@@ -24,6 +24,10 @@ enum Fault<'a> {
 }
 
 impl<'a> SiteRecovery<'a> {
+    /// Explains the words of [`Self::describe`] and [`Self::abbreviate`].
+    pub const LEGEND: &'static str =
+        "\"No\" means not while the fault lasted, and \"partly\" on only some partitions.";
+
     /// Returns one for each site that was down or destroyed, and one for each side of a cut.
     pub fn all(measures: &'a SiteMeasures) -> Vec<Self> {
         let new = |site: &'a str, fault: Fault<'a>, writes: Option<SiteWrites>| Self {
@@ -44,22 +48,25 @@ impl<'a> SiteRecovery<'a> {
         all
     }
 
-    /// Says when writes resumed, as in "in west: not during the cut (21.0 s)".
+    /// Says when writes resumed, as in "in east: after 2.0 s" or "in west: no".
     pub fn describe(&self) -> String {
         let case = self.side().unwrap_or_else(|| self.fault_name());
-        format!("{case}: {}", self.outcome())
+        format!("{case}: {}", self.answer("after "))
     }
 
-    /// Says the same for a narrow column, as in "in west: no".
+    /// Says the same for a narrow column, as in "in east: 2.0 s".
     pub fn abbreviate(&self) -> String {
         let case = self.side().unwrap_or_else(|| format!("{} down", self.site));
-        let outcome = match self.writes.map(|it| (it.resumed_ms, it.acked)) {
+        format!("{case}: {}", self.answer(""))
+    }
+
+    fn answer(&self, time_prefix: &str) -> String {
+        match self.writes.map(|it| (it.resumed_ms, it.acked)) {
             None => NOT_MEASURED.to_owned(),
-            Some((Some(ms), _)) => after_ms(ms),
+            Some((Some(ms), _)) => format!("{time_prefix}{}", after_ms(ms)),
             Some((None, 0)) => "no".to_owned(),
             Some((None, _)) => "partly".to_owned(),
-        };
-        format!("{case}: {outcome}")
+        }
     }
 
     /// Returns a phrase such as "in west during the cut", if writes were seen not to resume.
@@ -156,7 +163,7 @@ mod tests {
                 fault: Fault::Down,
                 writes,
             };
-            assert_eq!(recovery.describe(), format!("west down: {long}"));
+            assert_eq!(recovery.outcome(), long);
             assert_eq!(recovery.abbreviate(), format!("west down: {short}"));
             assert_eq!(recovery.outage().is_some(), is_outage);
         }

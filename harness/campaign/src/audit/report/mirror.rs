@@ -10,13 +10,12 @@ use crate::audit::gate::{Status, Summary};
 use crate::audit::result::IncidentResult;
 
 impl Summary {
-    /// Returns whether a mirror's primary was seen to take writes throughout the incident.
-    pub fn has_kept_writing(&self) -> bool {
-        let figures = self.mirror.as_ref();
+    /// Returns for how long a mirror's primary took no writes, in an incident without a failover.
+    pub fn primary_downtime_ms(&self) -> Option<u64> {
+        let has_failover = self.mirror.as_ref()?.writes_resumed_ms.is_some();
         // An inconclusive scenario may have ended between the loss of the primary and the failover.
-        figures.is_some_and(|it| it.writes_resumed_ms.is_none())
-            && self.status != Status::Inconclusive
-            && self.producer_downtime_ms == Some(0)
+        let is_known = !has_failover && self.status != Status::Inconclusive;
+        self.producer_downtime_ms.filter(|_| is_known)
     }
 
     /// Says when writes resumed after a mirror's failover, as in "in the backup: 12 ms".

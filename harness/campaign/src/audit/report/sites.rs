@@ -11,15 +11,15 @@ use crate::audit::application::is_subject;
 use crate::audit::catalog::SITE_INCIDENTS;
 use crate::audit::gate::{Status, Summary};
 
+/// The line breaks leave a terminal's width to the last column.
 const COLUMNS: [&str; 5] = [
     "incident",
     "result",
-    "records lost",
-    "seconds of data lost",
+    "records\nlost",
+    "seconds\nof data\nlost",
     "writes resume",
 ];
 const LEGEND: &str = "Seconds of data lost is the time in which the lost records were acknowledged. Writes have resumed once every partition accepts them.";
-const OUTAGE_LEGEND: &str = "If they did not, the fault's duration is in parentheses.";
 const TRIALS_LEGEND: &str = "Records are summed over the trials, seconds are those of the worst trial, and writes those of the one that decided the result.";
 
 impl Medium {
@@ -57,7 +57,7 @@ impl Report<'_> {
             LEGEND.to_owned(),
             match is_mirror {
                 true => self.mirror_legend(),
-                false => OUTAGE_LEGEND.to_owned(),
+                false => SiteRecovery::LEGEND.to_owned(),
             },
             text_if(self.manifest.trials > 1, TRIALS_LEGEND),
         ];
@@ -73,10 +73,11 @@ fn cells(name: &str, summary: &Summary, medium: Medium) -> Vec<Cell> {
     if let Some(path) = &summary.evidence {
         status = status.link(path);
     }
-    if summary.status == Status::NotApplicable {
+    let has_loss = summary.lost > Some(0);
+    // A run that ended before its fault has lost nothing, but that is not the incident's result.
+    if !has_loss && matches!(summary.status, Status::NotApplicable | Status::Inconclusive) {
         return row![name, status];
     }
-    let has_loss = summary.lost > Some(0);
     let lost_time = match summary.lost_ms {
         None => NOT_MEASURED.to_owned(),
         Some(0) if !has_loss => "0 s".to_owned(),
@@ -84,10 +85,12 @@ fn cells(name: &str, summary: &Summary, medium: Medium) -> Vec<Cell> {
     };
     let recoveries = SiteRecovery::all(&summary.sites);
     let recoveries = recoveries.iter().map(SiteRecovery::describe);
-    let resumed = match medium.cell_lines(recoveries.chain(summary.failover())) {
-        _ if summary.has_kept_writing() => "never stopped".to_owned(),
-        lines if lines.is_empty() => NOT_MEASURED.to_owned(),
-        lines => lines,
+    let lines = medium.cell_lines(recoveries.chain(summary.failover()));
+    let resumed = match summary.primary_downtime_ms() {
+        Some(0) => "never stopped".to_owned(),
+        Some(ms) => format!("stopped for {}", after_ms(ms)),
+        None if lines.is_empty() => NOT_MEASURED.to_owned(),
+        None => lines,
     };
     row![
         name,
