@@ -146,9 +146,9 @@ pub fn with_mirror(given: Overrides) -> Overrides {
         return given;
     };
     match mirror.source_hosts.is_empty() {
-        true => say!("found two clusters and the mirror {}", mirror.name),
+        true => say!("found a mirror in the service {}", mirror.name),
         false => say!(
-            "found the mirror {}, which copies from the primary at {} to the backup at {}",
+            "found a mirror in the service {} (source: {}; target: {})",
             mirror.name,
             mirror.source_hosts.join(", "),
             mirror.target_hosts.join(", ")

@@ -174,9 +174,7 @@ impl Change {
             Self::MinInsyncOverSites(_) => Some(
                 "Writes stop while a site with half of the replicas is lost or cut off, so rack-outage and link-cut fail.",
             ),
-            Self::SpreadControllers => Some(
-                "A controller has to run in another site. A rerun only assigns it to that site, and you have to move the machine.",
-            ),
+            Self::SpreadControllers => Some("A controller needs a machine in another site."),
             _ => None,
         }
     }

@@ -256,7 +256,7 @@ impl Thresholds {
         let sites = &run.detail.sites;
         let fault = match &run.stalled_rack {
             Some(rack) if !sites.sides.is_empty() => format!("site {rack} was cut off"),
-            Some(rack) => format!("rack {rack} was down"),
+            Some(rack) => format!("site {rack} was down"),
             None => "the fault lasted".to_owned(),
         };
         let stopped = |who: &str, ms: Option<u64>| {

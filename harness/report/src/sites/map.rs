@@ -105,7 +105,7 @@ impl SiteMap {
         let latency = text_if(self.sites.len() > 1, latency);
         let mirror = self.mirror.as_ref().map(|it| {
             let (name, site) = (&it.name, &it.backup_site);
-            format!("{site} has a backup cluster, to which {name} copies the records.")
+            format!("Site {site} is a separate cluster, to which {name} copies the records.")
         });
         let note = join([latency, mirror.unwrap_or_default(), self.omissions()], " ");
         vec![table.into(), Block::Note(note)]

@@ -33,7 +33,7 @@ pub fn advice(nodes: &[SiteNode]) -> String {
     let describe = |site: &String| {
         let names = Vec::from_iter(in_site(nodes, site).into_iter().map(display_name));
         format!(
-            "The quorum is lost with {site}, which has {} of {} controllers ({}).",
+            "There is no quorum without site {site}, which has {} of {} controllers ({}).",
             names.len(),
             count(nodes),
             and_list(&names)
@@ -53,7 +53,7 @@ pub fn instructions(nodes: &[SiteNode]) -> String {
         format!("{} from {} to {target}", display_name(node), node.site)
     };
     let action = match (sites_option(nodes), moves(nodes)) {
-        (Some(sites), _) => format!("Use --sites {sites} instead of --nodes and --controllers"),
+        (Some(sites), _) => format!("Use --sites {sites}"),
         (None, Some(moves)) => {
             let moves = Vec::from_iter(moves.iter().map(describe));
             format!("Move {}", and_list(&moves))
@@ -76,9 +76,12 @@ pub fn sites_option(nodes: &[SiteNode]) -> Option<Sites> {
     }
     let are_dedicated = !nodes.iter().any(|it| it.is_broker && it.is_controller);
     let kept = spread(nodes).filter(|_| are_dedicated);
-    let nodes = kept.or_else(|| spread(&with_three_controllers(nodes)))?;
-    let sites = site_names(&nodes).into_iter().map(|name| {
-        let members = nodes.iter().filter(|it| it.site == name);
+    let moved = kept.or_else(|| spread(&with_three_controllers(nodes)))?;
+    let mut names = Vec::from_iter(site_names(&moved));
+    // A new site comes last.
+    names.sort_by_key(|name| nodes.iter().all(|it| it.site != *name));
+    let sites = names.into_iter().map(|name| {
+        let members = moved.iter().filter(|it| it.site == name);
         let nodes = Vec::from_iter(members.map(|it| it.name.clone()));
         Site { name, nodes }
     });

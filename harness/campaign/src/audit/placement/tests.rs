@@ -170,6 +170,7 @@ fn the_new_sites_keep_the_brokers_and_give_no_site_half_of_the_controllers() {
             "a=n1+c1+c2+c3,b=n2+c4+c5",
             Some("a=n1+c1+c2,b=n2+c4+c5,third=c3"),
         ),
+        ("a=n1,west=n2", Some("a=n1+c1,west=n2+c2,third=c3")),
         ("a=n1+n2+n3", None),
     ] {
         let found = controllers::sites_option(&nodes(sites)).map(|it| it.to_string());
@@ -187,7 +188,7 @@ fn a_label_moves_only_a_dedicated_controller() {
     assert!(!controllers::can_rerun(&combined));
     assert_eq!(
         controllers::advice(&combined),
-        "The quorum is lost with a, which has 2 of 3 controllers (kafka-n1 and kafka-n2). \
+        "There is no quorum without site a, which has 2 of 3 controllers (kafka-n1 and kafka-n2). \
          Move kafka-n2 from a to a third site, so that no site has half of the controllers."
     );
 }

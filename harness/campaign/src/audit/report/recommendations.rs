@@ -123,7 +123,8 @@ impl Report<'_> {
             );
             notes.extend(self.alternative(*change));
         }
-        notes.extend(advice.verified.then(|| costs(advice.costs.as_deref())));
+        let costs = describe_costs(advice.costs.as_deref(), self.options.simulate);
+        notes.extend(advice.verified.then_some(costs));
         notes.extend(
             advice
                 .advice
@@ -146,7 +147,11 @@ impl Report<'_> {
     }
 }
 
-fn costs(costs: Option<&[Cost]>) -> String {
+fn describe_costs(costs: Option<&[Cost]>, is_simulated: bool) -> String {
+    let place = match is_simulated {
+        true => "in the simulator",
+        false => "on this machine",
+    };
     let range = |ms: [f64; 2]| ms.map(duration_ms).join(" to ");
     let describe = |it: &Cost| {
         let (before, after) = (range(it.before_ms), range(it.after_ms));
@@ -159,9 +164,11 @@ fn costs(costs: Option<&[Cost]>) -> String {
         None => {
             "The cost was not measured, because a trial of broker-crash has no result.".to_owned()
         }
-        Some([]) => "No cost in latency or downtime exceeded the noise on this machine.".to_owned(),
+        Some([]) => {
+            format!("In broker-crash, no rise in latency or downtime exceeded the noise {place}.")
+        }
         Some(costs) => format!(
-            "Cost on this machine, in repeated trials: {}.",
+            "Cost {place}, in repeated trials: {}.",
             join(costs.iter().map(describe), "; ")
         ),
     }
