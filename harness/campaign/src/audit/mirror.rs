@@ -22,7 +22,7 @@ pub const WEIGHT: u32 = 6;
 const SCENARIO_PREFIX: &str = "mirror-";
 
 const LOSS_ADVICE: &str = "The primary acknowledges a record before the mirror has copied it. Alert on the mirror's lag. Only a cluster whose acks=all spans two sites avoids the loss.";
-const SILENT_GAP_ADVICE: &str = "Keep the source's retention well above the mirror's longest outage, and alert on the mirror's lag.";
+const SILENT_GAP_ADVICE: &str = "The mirror does not report records that are deleted before it has copied them. Alert on its lag, and let it catch up before retention or an operator deletes any.";
 const OLD_POSITION_ADVICE: &str = "The mirror applied its old position to the new topic. Reset that position whenever you recreate a topic, or use a new name.";
 const SKIPPED_ADVICE: &str = "Do not fail over with these offsets, and reset groups to a time before the outage instead. MirrorMaker before 3.5 has known bugs in offset translation.";
 const DEFAULT_ADVICE: &str =

@@ -59,9 +59,12 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
         needs_reads && verdict.refutable_reads == 0,
         "However, no read could have revealed one.",
     );
-    // A mirror's failover is to another cluster, and changes no leader.
+    // A mirror's failover is to another cluster, so it can be tested without a leader change.
     let is_mirror = verdict.model == Model::Mirror;
-    let leader_changes = verdict.totals.leader_changes.filter(|_| !is_mirror);
+    let leader_changes = verdict
+        .totals
+        .leader_changes
+        .filter(|it| *it > 0 || !is_mirror);
     let coverage = summarize_faults(&context.events.faults, leader_changes);
     let coverage = text_if(verdict.totals.faults.is_some(), coverage);
     let text = format!("The {} checker found no violation.", verdict.checker_name());
