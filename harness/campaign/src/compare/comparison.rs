@@ -110,7 +110,7 @@ impl Comparison {
         let has_incidents = fault_option.is_none();
         let is_plain =
             manifest.matrix.axes().is_empty() && custom.is_none() && !given.contains(Key::Scenario);
-        let configurations = match is_plain.then(|| plain(&given, has_incidents)) {
+        let configurations = match is_plain.then(|| plain(&with_mirror(given), has_incidents)) {
             Some(plain) if plain.len() > 1 => plain,
             _ => combinations(manifest, has_incidents)?,
         };
