@@ -72,7 +72,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
         cluster.defaults.set(Setting::Rate(MIRROR_RATE));
         cluster.refuse_options(
             &[Key::SiteLatency],
-            "it would not delay the mirror's link; remove it, or use --simulate with --sites",
+            "it would not delay the mirror's link; remove it, or use --simulate with `sites`",
         );
     }
     if options.app_service.is_some() {
@@ -136,7 +136,7 @@ pub fn has_compose_mirror(given: &Overrides) -> bool {
     find_mirror(given).is_some()
 }
 
-/// Selects the mirror workload if `--sites` or the compose file has a mirror, and says what it found in
+/// Selects the mirror workload if `sites` or the compose file has a mirror, and says what it found in
 /// the file. Other options are returned as they are.
 pub fn with_mirror(given: Overrides) -> Overrides {
     if given.options().mirror_site().is_some() && !given.contains(Key::Workload) {
@@ -280,7 +280,7 @@ impl Containers {
         } else if let Some(failure) = &mut outcome.failure
             && outcome.session.phase() == Phase::Setup
         {
-            failure.0 += &format!(". As for the mirror, {}", self.compose.mirror_log_tail()?);
+            failure.0 += &format!("; {}", self.compose.mirror_log_tail()?);
         }
         Ok(())
     }
@@ -320,7 +320,7 @@ impl Cluster for Containers {
             && let Some(reason) = self.compose.topology.network_bypass()
         {
             return Err(unsupported(format!(
-                "{reason}; change the compose file or remove --site-latency"
+                "{reason}; change the compose file or remove `site-latency`"
             )));
         }
         plimsoll_spec::conflict(options)?;

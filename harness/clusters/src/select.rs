@@ -105,7 +105,7 @@ fn restrict_mirror(cluster: &mut Capabilities, kind: Kind, options: &Options) {
         ),
         (_, None) => cluster.refuse_options(
             &[Key::Workload],
-            "a mirror requires --system compose:FILE with two clusters, or --simulate with --sites east=n1+n2+n3,west=mirror",
+            "a mirror requires --system compose:FILE with two clusters, or --simulate with --set sites=east=n1+n2+n3,west=mirror",
         ),
     }
 }

@@ -1,4 +1,4 @@
-//! Translates `--site-latency` for real and for simulated networks.
+//! Translates `site-latency` for real and for simulated networks.
 
 use std::time::Duration;
 

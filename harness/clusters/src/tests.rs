@@ -87,10 +87,10 @@ fn a_list_of_sites_implies_the_nodes_over_a_scenario_and_a_system() {
     assert_refused(
         "sites=east=n1+n2,west=n3+n4",
         &[
-            ("nodes=3", "--nodes 3 contradicts --sites, which names 4"),
+            ("nodes=3", "--nodes 3 contradicts `sites`, which names 4"),
             ("controllers=3", "remove --controllers"),
             ("system=kafka-zookeeper", "no ZooKeeper server"),
-            ("system=compose:x.yml", "--sites does not apply"),
+            ("system=compose:x.yml", "`sites` does not apply"),
         ],
     );
 }
@@ -114,7 +114,7 @@ fn a_site_latency_is_refused_where_it_would_have_no_effect() {
     assert_refused(
         "site-latency=20ms",
         &[
-            ("simulate", "--site-latency requires sites"),
+            ("simulate", "`site-latency` requires sites"),
             ("sites=2 isolation=none", "it requires the lab"),
             ("bootstrap-server=a:1", "does not control its nodes"),
         ],
@@ -293,9 +293,9 @@ fn a_fault_that_could_not_work_is_refused_with_the_reason() {
         "",
         &[
             ("faults=recreate", "compose:FILE"),
-            ("fault-target=rack", "--sites N"),
+            ("fault-target=rack", "--set sites=N"),
             ("racks=4", "exceeds --nodes"),
-            ("system=compose:x.yml racks=3", "--sites does not apply"),
+            ("system=compose:x.yml racks=3", "`sites` does not apply"),
             ("system=compose:x.yml faults=clock-jump", "host's clock"),
             ("scenario=replace-broker system=builtin", "--system kafka"),
             ("upgrade-to=4.1.0", "upgrade step"),

@@ -95,10 +95,10 @@ mod tests {
                 "--min-insync 1 --min-insync 2 --min-insync 3",
             ),
             ("--elr=false,true", "--elr=false --elr"),
-            ("--set racks=1,3", "--sites 1 --sites 3"),
+            ("--set racks=1,3", "--set sites=1 --set sites=3"),
             (
-                "--sites a=n1,b=n2 --sites a=n1+n2",
-                "--sites a=n1,b=n2 --sites a=n1+n2",
+                "--set sites=a=n1,b=n2 --set sites=a=n1+n2",
+                "--set sites=a=n1,b=n2 --set sites=a=n1+n2",
             ),
             ("--system kafka,nats", "--system kafka --system nats"),
             ("--mode isr,raft", "--mode isr --mode raft"),

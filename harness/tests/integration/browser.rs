@@ -120,8 +120,8 @@ fn compare_page() {
 #[ignore = "nightly: requires Chromium and the Python package playwright"]
 fn nightly_layouts_page() {
     let sandbox = Sandbox::new();
-    let line = "compare --simulate --seed 2 --rate 100 --partitions 12 --site-latency 20ms --out layouts \
-        --sites east=n1+n2+c1+c2,west=n3+n4+c3 --sites a=n1,b=n2,c=n3,d=n4,e=n5 --incident site-destroyed";
+    let line = "compare --simulate --seed 2 --rate 100 --partitions 12 --set site-latency=20ms --out layouts \
+        --set sites=east=n1+n2+c1+c2,west=n3+n4+c3 --set sites=a=n1,b=n2,c=n3,d=n4,e=n5 --incident site-destroyed";
     assert_exit_code(&sandbox.run(line), 0);
     assert_pages_pass(&sandbox.path().join("layouts"));
 }

@@ -5,9 +5,9 @@ use crate::binary::{assert_exit_code, stderr};
 use crate::sandbox::Sandbox;
 use crate::sites::{THREE_SITES, TWO_SITES, assert_contains, read};
 
-const MIRRORED: &str = "--sites east=n1+n2+n3,west=mirror";
+const MIRRORED: &str = "--set sites=east=n1+n2+n3,west=mirror";
 /// At this rate, some records are nearly always waiting for the mirror's next fetch.
-const SIMULATED: &str = "--simulate --seed 2 --rate 200 --site-latency 50ms";
+const SIMULATED: &str = "--simulate --seed 2 --rate 200 --set site-latency=50ms";
 
 #[test]
 fn a_mirror_catches_up_after_a_cut_and_loses_only_a_tail_with_its_primary() {
@@ -71,7 +71,7 @@ fn what_the_simulator_lacks_points_to_compose() {
 fn a_stretch_cluster_refuses_writes_on_one_side_and_a_mirror_loses_the_tail() {
     let sandbox = Sandbox::new();
     let output = sandbox.run(&format!(
-        "compare {SIMULATED} --sites {TWO_SITES} --sites {THREE_SITES} {MIRRORED} --out layouts"
+        "compare {SIMULATED} --set sites={TWO_SITES} --set sites={THREE_SITES} {MIRRORED} --out layouts"
     ));
     assert_exit_code(&output, 0);
     assert_contains(

@@ -10,9 +10,9 @@ use crate::sandbox::Sandbox;
 
 const SIMULATED: &str = "--simulate --seed 2 --rate 100 --no-reruns";
 /// Two brokers in each site. Two of the three controllers are in r1.
-const STRETCHED: &str = "--sites 2 --nodes 4 --controllers 3 --replication-factor 4";
+const STRETCHED: &str = "--set sites=2 --nodes 4 --controllers 3 --replication-factor 4";
 /// Two brokers and a controller in each of two sites, and a controller in a third.
-const WITH_TIEBREAKER: &str = "--sites east=n1+n2+c1,west=n3+n4+c2,third=c3";
+const WITH_TIEBREAKER: &str = "--set sites=east=n1+n2+c1,west=n3+n4+c2,third=c3";
 const WITH_RERUNS: &str = "--simulate --seed 2 --rate 50";
 
 /// Asserts that the clients in `majority` wrote again during the cut, and that no write from `minority`
@@ -85,13 +85,13 @@ fn a_destroyed_site_loses_records_only_if_it_can_acknowledge_them_alone() {
 
 #[test]
 fn no_site_is_destroyed_if_the_quorum_would_go_with_it() {
-    let layout = "--sites 2 --nodes 4 --replication-factor 4";
+    let layout = "--set sites=2 --nodes 4 --replication-factor 4";
     let options = format!("{SIMULATED} {layout} --incident site-destroyed");
     let result = audit(&Sandbox::new(), &options, 2);
     let reason = incident(&result, "site-destroyed")["reason"].to_string();
     assert!(reason.contains("controller quorum"), "{reason}");
     let advice = recommendation(&result, "site-destroyed")["advice"].to_string();
-    let sites = "--sites r1=n1+n3+c1,r2=n2+n4+c2,third=c3";
+    let sites = "--set sites=r1=n1+n3+c1,r2=n2+n4+c2,third=c3";
     assert!(advice.contains(sites), "{advice}");
 }
 
@@ -159,13 +159,13 @@ fn a_lower_minimum_is_not_recommended_if_a_site_could_then_acknowledge_alone() {
 #[test]
 fn controllers_in_three_sites_and_another_replica_are_verified_together() {
     for controllers in [0, 3] {
-        let layout = format!("--sites 2 --nodes 4 --controllers {controllers}");
+        let layout = format!("--set sites=2 --nodes 4 --controllers {controllers}");
         let settings = "--replication-factor 3 --min-insync 2 --incident rack-outage";
         let options = format!("{WITH_RERUNS} {layout} {settings}");
         let result = audit(&Sandbox::new(), &options, 1);
         let fix = recommendation(&result, "rack-outage");
         assert_eq!(fix["verified"], true, "{fix:#}");
-        let sites = "--sites r1=n1+n3+c1,r2=n2+n4+c2,third=c3";
+        let sites = "--set sites=r1=n1+n3+c1,r2=n2+n4+c2,third=c3";
         assert!(fix["placement"].to_string().contains(sites), "{fix:#}");
         assert_eq!(result["changes"], json!({"replication.factor": "4"}));
     }

@@ -27,8 +27,9 @@ fn median_latency_ms(verdict: &Value) -> f64 {
 #[test]
 fn a_write_waits_for_other_sites_only_if_it_is_replicated() {
     for sites in [TWO_SITES, WITH_TIEBREAKER, THREE_SITES] {
-        let line =
-            format!("--simulate --faults none --time-limit 3 --sites {sites} --site-latency 20ms");
+        let line = format!(
+            "--simulate --faults none --time-limit 3 --set sites={sites} --set site-latency=20ms"
+        );
         let (replicated, report) = run_valid(&line);
         assert!(median_latency_ms(&replicated) > 35.0, "{replicated:#}");
         assert_eq!(replicated["faults"], 0);
@@ -44,7 +45,7 @@ fn only_a_controller_in_a_third_site_survives_the_loss_of_either_site() {
         // Two replicas survive only if they are in different sites.
         let output = Sandbox::new().run(&format!(
             "audit --simulate --seed 1 --rate 20 --incident rack-outage --no-reruns \
-             --replication-factor 2 --min-insync 1 --sites {sites}"
+             --replication-factor 2 --min-insync 1 --set sites={sites}"
         ));
         assert_exit_code(&output, code);
     }
@@ -54,7 +55,7 @@ fn only_a_controller_in_a_third_site_survives_the_loss_of_either_site() {
 fn a_comparison_takes_each_list_of_sites_as_one_value() {
     let output = Sandbox::new().run(&format!(
         "compare --format json --simulate --seed 1 --rate 20 --incident broker-crash \
-         --sites {WITH_TIEBREAKER} --sites {THREE_SITES}"
+         --set sites={WITH_TIEBREAKER} --set sites={THREE_SITES}"
     ));
     assert_exit_code(&output, 0);
     let result = stdout_json(&output);
@@ -78,7 +79,7 @@ pub fn assert_contains(text: &str, parts: &[&str]) {
 fn an_audit_leads_with_the_sites_and_what_their_incidents_cost() {
     let sandbox = Sandbox::new();
     let options = format!(
-        "--simulate --seed 2 --rate 100 --no-reruns --site-latency 20ms --sites {TWO_SITES} \
+        "--simulate --seed 2 --rate 100 --no-reruns --set site-latency=20ms --set sites={TWO_SITES} \
          --incident rack-outage,link-cut,site-destroyed --out audit"
     );
     let map = audit(&sandbox, &options, 1)["site_map"].clone();
@@ -105,7 +106,7 @@ fn an_audit_leads_with_the_sites_and_what_their_incidents_cost() {
 
 #[test]
 fn an_audit_does_not_draw_the_racks_that_it_adds_by_default() {
-    for (sites, is_drawn) in [("", false), ("--sites 3", true)] {
+    for (sites, is_drawn) in [("", false), ("--set sites=3", true)] {
         let sandbox = Sandbox::new();
         let options = "--simulate --seed 1 --rate 20 --incident rack-outage --out audit";
         audit(&sandbox, &format!("{options} {sites}"), 0);
@@ -118,8 +119,8 @@ fn an_audit_does_not_draw_the_racks_that_it_adds_by_default() {
 fn a_comparison_sets_layouts_side_by_side() {
     let sandbox = Sandbox::new();
     let mut command = sandbox.command(&format!(
-        "compare --simulate --seed 2 --rate 100 --site-latency 20ms --sites {TWO_SITES} \
-         --sites {THREE_SITES} --out layouts"
+        "compare --simulate --seed 2 --rate 100 --set site-latency=20ms --set sites={TWO_SITES} \
+         --set sites={THREE_SITES} --out layouts"
     ));
     let output = command.env("COLUMNS", "100").output().unwrap();
     assert_exit_code(&output, 0);
@@ -150,7 +151,7 @@ fn the_latency_between_real_nodes_outlasts_a_packet_fault() {
         ]";
     std::fs::write(&scenario, steps).unwrap();
     let (verdict, _) = run_valid(&format!(
-        "--sites {THREE_SITES} --site-latency 20ms --scenario {}",
+        "--set sites={THREE_SITES} --set site-latency=20ms --scenario {}",
         scenario.display()
     ));
     assert_eq!(verdict["faults"], 1);
@@ -161,7 +162,7 @@ fn the_latency_between_real_nodes_outlasts_a_packet_fault() {
 fn read_in_the_west(options: &str) -> String {
     require_java();
     let (_, report) = run_valid(&format!(
-        "--system kafka --sites {THREE_SITES} --client-config client.rack=west {options}"
+        "--system kafka --set sites={THREE_SITES} --client-config client.rack=west {options}"
     ));
     report
 }
@@ -170,7 +171,7 @@ fn read_in_the_west(options: &str) -> String {
 #[ignore = "nightly: requires Java and Maven"]
 fn nightly_consumers_with_a_rack_read_from_followers() {
     for options in [
-        "--site-latency 10ms --faults kill,partition",
+        "--set site-latency=10ms --faults kill,partition",
         "--workload group --faults none --time-limit 20",
     ] {
         let report = read_in_the_west(options);
@@ -183,7 +184,7 @@ fn nightly_consumers_with_a_rack_read_from_followers() {
 fn nightly_the_report_says_if_no_follower_served_a_read() {
     require_java();
     let (_, report) = run_valid(
-        "--system kafka --sites 3 --client-config client.rack=elsewhere --faults none --time-limit 5",
+        "--system kafka --set sites=3 --client-config client.rack=elsewhere --faults none --time-limit 5",
     );
     assert!(report.contains("No follower was seen"), "{report}");
 }

@@ -47,7 +47,7 @@ pub fn delay_sites(lab: &Lab, options: &Options, layout: &Layout) -> anyhow::Res
     };
     let switch = lab
         .switch()
-        .context("--site-latency requires the lab's switch")?;
+        .context("`site-latency` requires the lab's switch")?;
     Ok(latency.install(&switch, lab.namespaces())?)
 }
 

@@ -48,9 +48,9 @@ declare_options! {
         /// or a list such as east=n1+n2+c1,west=n3+n4+c2,third=c3, which implies --nodes and --controllers.
         /// Two listed sites with several brokers each have --replication-factor 4 by default.
         /// With --simulate, west=mirror is a site with a backup cluster and a mirror
-        Sites sites: Sites => "sites", Sites::from_str, value("N|SITE=NODES,...").word_or_pairs().generic();
+        Sites sites: Sites => "sites", Sites::from_str, value("N|SITE=NODES,...").word_or_pairs().generic().tuning();
         /// One-way delay between nodes of different sites, such as 20ms. Clients are not delayed
-        SiteLatency site_latency: Duration = "0s" => "site-latency", parse::site_latency, value("TIME").generic();
+        SiteLatency site_latency: Duration = "0s" => "site-latency", parse::site_latency, value("TIME").generic().tuning();
         /// Run nodes in rootless namespaces (the lab), or as plain processes, which support no
         /// network faults
         Isolation isolation: Isolation = "namespaces"
@@ -130,7 +130,7 @@ declare_options! {
         /// Workload: log, app, group, txn, mirror, register, set or counter. They test a replicated
         /// log, your application, consumer groups, transactions, a mirror between two clusters, and
         /// (the last three) a key-value store. It defaults to app with --app, to mirror if the
-        /// compose file or --sites has one, and to register on a key-value store
+        /// compose file or `sites` has one, and to register on a key-value store
         Workload workload: WorkloadChoice = "log"
             => "workload", WorkloadChoice::parse, value("NAME").common();
         /// Topic that the app, group and txn workloads feed. Defaults to `input`. For an application

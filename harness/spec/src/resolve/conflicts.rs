@@ -39,7 +39,7 @@ impl Options {
         let (nodes, factor) = (self.nodes, self.replication_factor);
         if factor > nodes {
             let more = match self.sites {
-                Some(Sites::List(_)) => "add brokers to --sites",
+                Some(Sites::List(_)) => "add brokers to `sites`",
                 _ => "raise --nodes",
             };
             return Some(format!(
@@ -220,7 +220,7 @@ impl Options {
         let (sites, nodes) = (self.sites.as_ref()?, self.nodes);
         if matches!(sites, Sites::Count(count) if *count > nodes) {
             return Some(format!(
-                "--sites {sites} exceeds --nodes {nodes}; raise --nodes or lower --sites"
+                "sites={sites} exceeds --nodes {nodes}; raise --nodes or lower `sites`"
             ));
         }
         if sites.mirror_site().is_some() && !self.workload.is_mirror() {
@@ -233,12 +233,12 @@ impl Options {
         ] {
             if value != listed {
                 return Some(format!(
-                    "{key} {value} contradicts --sites, which names {listed}; remove {key}"
+                    "{key} {value} contradicts `sites`, which names {listed}; remove {key}"
                 ));
             }
         }
         let kafka = self.system.properties.kafka;
         (controllers == 0 && kafka.is_some_and(|it| it.uses_zookeeper))
-            .then(|| "--sites names no ZooKeeper server; add c1, c2 and so on".to_owned())
+            .then(|| "`sites` names no ZooKeeper server; add c1, c2 and so on".to_owned())
     }
 }

@@ -185,12 +185,12 @@ fn check_racks(
     let visits_racks = scenario.is_some_and(Scenario::visits_racks);
     if racks.is_empty() && (visits_racks || faults.0.iter().any(|(_, role)| role.is_rack())) {
         return Err(not_applicable(
-            "faults target a rack, but no node has one; add --sites N, or set broker.rack in the compose file",
+            "faults target a rack, but no node has one; add --set sites=N, or set broker.rack in the compose file",
         ));
     }
     if racks.is_empty() && options.has_site_latency() {
         return Err(unsupported(
-            "--site-latency requires sites; add --sites N, or set broker.rack in the compose file",
+            "`site-latency` requires sites; add --set sites=N, or set broker.rack in the compose file",
         ));
     }
     // A controller in no site would survive every outage, and be close to every site.

@@ -53,7 +53,7 @@ pub fn instructions(nodes: &[SiteNode]) -> String {
         format!("{} from {} to {target}", display_name(node), node.site)
     };
     let action = match (sites_option(nodes), moves(nodes)) {
-        (Some(sites), _) => format!("Use --sites {sites}"),
+        (Some(sites), _) => format!("Use --set sites={sites}"),
         (None, Some(moves)) => {
             let moves = Vec::from_iter(moves.iter().map(describe));
             format!("Move {}", and_list(&moves))
