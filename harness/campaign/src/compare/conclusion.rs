@@ -163,6 +163,10 @@ fn describe(row: &[Cell]) -> Option<String> {
         .iter()
         .filter_map(|it| it.summary.producer_downtime_ms)
         .max();
+    // The table counts only from the destruction of a site, which a stall precedes.
+    let has_stalled = row
+        .iter()
+        .any(|it| !it.summary.sites.destroyed_sites.is_empty());
     let outages = Vec::from_iter(row.iter().flat_map(Cell::site_outages));
     let downtime = match (
         during(row, |it| it.summary.has(FailureKind::WritesStopped)),
@@ -171,7 +175,11 @@ fn describe(row: &[Cell]) -> Option<String> {
         _ if !outages.is_empty() => format!("writes failed {}", and_list(&outages)),
         (Some(incidents), _) => format!("writes stopped until the fault was healed{incidents}"),
         (_, Some(0)) => "writes were never down".to_owned(),
-        (_, Some(ms)) => format!("writes were down for up to {}", duration_ms(ms as f64)),
+        (_, Some(ms)) => format!(
+            "writes were down for up to {}{}",
+            duration_ms(ms as f64),
+            text_if(has_stalled, ", including while replication stalled")
+        ),
         (_, None) => text_if(
             row.iter().any(|it| it.summary.missing.is_some()),
             "its downtime is not measurable",
