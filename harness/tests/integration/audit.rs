@@ -30,7 +30,7 @@ pub fn assert_stopped_without(audit: &Value, rack: &str) {
     let failure = &incident(audit, "rack-outage")["failures"][0];
     assert_eq!(failure["kind"], "writes-stopped", "{audit:#}");
     let message = failure["message"].as_str().unwrap();
-    assert!(message.contains(&format!("rack {rack} ")), "{message}");
+    assert!(message.contains(&format!("site {rack} ")), "{message}");
 }
 
 fn with_status<'a>(audit: &'a Value, status: &str) -> Vec<&'a str> {

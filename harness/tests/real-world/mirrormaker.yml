@@ -1,4 +1,5 @@
-# Two clusters and MirrorMaker 2. The jars of connect-mirror must be in ./mirror-libs.
+# Two clusters and MirrorMaker 2. Build the image with build-kafka-image, and download the mirror with:
+#   mvn -f mirror-libs.xml dependency:copy-dependencies -DoutputDirectory=mirror-libs
 services:
   primary:
     image: kafka-local

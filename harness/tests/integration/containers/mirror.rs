@@ -6,31 +6,13 @@ use super::fixture::{Fixture, real_world};
 use crate::audit::incident;
 use crate::binary::{assert_exit_code, plimsoll, stdout_json};
 
-const VERSION: &str = "4.4.0";
-
 fn with_mirror_maker() -> Fixture {
-    let fixture = Fixture::kafka("mirrormaker.yml", VERSION);
-    fs::copy(real_world("mm2.properties"), fixture.path("mm2.properties")).unwrap();
-    let dependencies = [
-        ("org.apache.kafka", "connect-mirror", VERSION),
-        ("org.apache.kafka", "connect-runtime", VERSION),
-        // Without a log, it would be unknown whether a gap is silent.
-        ("org.slf4j", "slf4j-simple", "1.7.36"),
-    ]
-    .map(|(group, name, version)| {
-        format!(
-            "<dependency><groupId>{group}</groupId><artifactId>{name}</artifactId><version>{version}</version></dependency>"
-        )
-    });
-    let pom = format!(
-        "<project><modelVersion>4.0.0</modelVersion>\
-         <groupId>test</groupId><artifactId>mirror</artifactId><version>1</version>\
-         <dependencies>{}</dependencies></project>",
-        dependencies.concat()
-    );
-    fixture.write("pom.xml", &pom);
+    let fixture = Fixture::kafka("mirrormaker.yml", "4.4.0");
+    for file in ["mm2.properties", "mirror-libs.xml"] {
+        fs::copy(real_world(file), fixture.path(file)).unwrap();
+    }
     fixture.shell(
-        "mvn -B -q dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=mirror-libs >&2",
+        "mvn -B -q -f mirror-libs.xml dependency:copy-dependencies -DoutputDirectory=mirror-libs >&2",
     );
     fixture
 }
