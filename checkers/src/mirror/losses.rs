@@ -99,15 +99,24 @@ pub(super) fn check<'h>(
         }
     }
     let numbered = ranges.iter().enumerate();
-    let acks =
-        numbered.flat_map(|(number, range)| range.iter().map(move |it| (number, it.ack.time)));
+    let acks = numbered.flat_map(|(number, range)| {
+        let lost = range.iter().filter(move |it| !is_waiting(it.loss, alarm));
+        lost.map(move |it| (number, it.ack.time))
+    });
+    let acks = Vec::from_iter(acks);
     // An absent record that `find` could not classify may be lost.
-    let lost = measured(missing.len() as u64, facts.count_absent() == 0);
-    let lost_ms = lost.map(|_| covered_ms(acks));
+    let is_classified = facts.count_absent() == missing.len() as u64;
+    let lost = measured(acks.len() as u64, is_classified);
+    let lost_ms = lost.map(|_| covered_ms(acks.into_iter()));
     verdict.totals().lost_acked = lost;
     verdict.totals().lost_ms = lost_ms;
     verdict.metric("data lost", lost_ms, Unit::Milliseconds);
     missing
+}
+
+/// A mirror may stop at a gap that it reports. The primary still has what follows, so that is not lost.
+fn is_waiting(loss: Loss, alarm: Option<&Alarm>) -> bool {
+    loss == Loss::Stalled && alarm.is_some_and(Alarm::is_raised)
 }
 
 /// Returns the missing records in the order of the source topic.
@@ -213,7 +222,7 @@ fn permission<'h>(facts: &Facts<'h>, loss: Loss, alarm: Option<&Alarm>) -> Optio
     match loss {
         Loss::Tail => Some("a mirror is asynchronous"),
         Loss::Deleted => Some("no mirror can copy a deleted record"),
-        Loss::Stalled if alarm.is_some_and(Alarm::is_raised) => {
+        Loss::Stalled if is_waiting(loss, alarm) => {
             Some("the mirror reported a gap in its source, and may wait for an operator")
         }
         Loss::Primary => {

@@ -286,6 +286,9 @@ fn a_mirror_may_stop_at_a_gap() {
     let verdict = trimmed().observe(exit).end(&[4], &[1]);
     assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
     assert_eq!(figures(&verdict).gap.unwrap().alarm, Alarm::Exited);
+    // Records 2 and 3 were deleted, but record 4 waits in the primary.
+    let totals = verdict.totals;
+    assert_eq!((totals.lost_acked, totals.lost_ms), (Some(2), Some(2000)));
 }
 
 #[test]
