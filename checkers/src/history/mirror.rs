@@ -109,7 +109,8 @@ pub struct SourceRecreated {}
 /// What the mirror has printed since its last start. It is recorded after the run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MirrorLog {
-    /// The number of lines, without those in which a logging library says that it cannot work.
+    /// The number of lines with a level such as INFO, without those in which a logging library says that
+    /// it cannot work.
     pub lines: u64,
     /// The first warning or error that names the source topic.
     pub warning: Option<String>,

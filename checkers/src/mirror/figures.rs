@@ -58,7 +58,7 @@ pub enum Alarm {
     Logged(String),
     /// It did neither, although it has a log.
     Silent,
-    /// It kept running and printed no log.
+    /// It kept running and printed no log with levels.
     Unknown,
 }
 
@@ -111,7 +111,7 @@ impl GapFigures {
             Alarm::Exited => "It exited, so the gap is not silent".to_owned(),
             Alarm::Logged(line) => format!("The gap is not silent, because it logged: {line}"),
             Alarm::Silent => "The gap is silent".to_owned(),
-            Alarm::Unknown => "It printed no log, so the gap may be silent".to_owned(),
+            Alarm::Unknown => "It printed no log with levels, so the gap may be silent".to_owned(),
         };
         format!("the mirror missed {gap}. {reaction}")
     }

@@ -38,7 +38,7 @@ pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut VerdictBu
             verdict.unknown("the mirror had copied every record that was deleted, so no gap was tested");
         }
         Alarm::Unknown => verdict.unknown(
-            "the mirror printed no log, so it is unknown whether it reports a gap. Make it log warnings to its standard output",
+            "the mirror printed no log with levels such as INFO and WARN, so it is unknown whether it reports a gap. Make it write one to its standard output",
         ),
         Alarm::Silent => {
             let message = format!(

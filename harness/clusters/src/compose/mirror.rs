@@ -72,36 +72,53 @@ impl ComposeCluster {
     }
 }
 
+/// Without levels, a warning looks like any other line, so only lines that have one are counted.
 fn summarize(log: &str, topic: &str) -> MirrorLog {
-    let is_own = |line: &&str| {
-        !line.trim().is_empty() && !NOT_LOG_LINES.iter().any(|it| line.starts_with(it))
-    };
+    let is_own = |line: &&str| !NOT_LOG_LINES.iter().any(|it| line.starts_with(it));
     let lines = || log.lines().filter(is_own);
     MirrorLog {
-        lines: lines().count() as u64,
+        lines: lines().filter_map(|it| level(it, topic)).count() as u64,
         warning: lines()
-            .find(|it| names_topic(it, topic) && is_warning(it, topic))
+            .find(|it| names_topic(it, topic) && level(it, topic) == Some(Level::Warning))
             .map(excerpt),
     }
 }
 
-/// A partition such as `orders-0` names its topic, but the group `orders-group` does not.
+/// A partition such as `orders-0` names its topic. The group `orders-group` does not, and neither do
+/// other topics such as `orders2` and the copy `primary.orders`.
 fn names_topic(line: &str, topic: &str) -> bool {
-    let mut rests = line.split(topic).skip(1);
-    rests.any(|it| !it.trim_start_matches('-').starts_with(char::is_alphabetic))
+    let is_in_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+    let mut names = line.split(|c: char| !is_in_name(c));
+    names.any(|name| {
+        let rest = name.trim_end_matches('.').strip_prefix(topic);
+        rest.is_some_and(|it| it.is_empty() || is_partition_suffix(it))
+    })
+}
+
+fn is_partition_suffix(text: &str) -> bool {
+    let number = text.strip_prefix('-');
+    number.is_some_and(|it| it.parse::<u32>().is_ok())
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Level {
+    Routine,
+    /// A warning or anything more severe.
+    Warning,
 }
 
 /// Mirrors log in any format. A level comes before the message, so the first such word decides. An
 /// exception is on a line of its own, below its level.
-fn is_warning(line: &str, topic: &str) -> bool {
+fn level(line: &str, topic: &str) -> Option<Level> {
     let line = line.replace(topic, "").to_lowercase();
     let mut words = line.split(|c: char| !c.is_alphabetic());
-    let level = words.find_map(|word| match word {
-        "trace" | "debug" | "info" => Some(false),
-        "warn" | "warning" | "error" | "fatal" => Some(true),
-        _ => word.ends_with("exception").then_some(true),
-    });
-    level == Some(true)
+    words.find_map(|word| match word {
+        "trace" | "debug" | "dbg" | "info" | "inf" => Some(Level::Routine),
+        "warn" | "warning" | "wrn" | "error" | "err" | "severe" | "critical" | "fatal" => {
+            Some(Level::Warning)
+        }
+        _ => word.ends_with("exception").then_some(Level::Warning),
+    })
 }
 
 #[cfg(test)]
@@ -123,7 +140,12 @@ mod tests {
             ),
             ("[1] WARN The configuration 'x' is unknown", 1, false),
             ("[1] WARN Unable to sync orders-group", 1, false),
+            ("[1] WARN Cannot produce to primary.orders-0", 1, false),
+            ("[1] WARN No leader for orders2, orders_eu", 1, false),
+            ("12:00:00 skipped 9 records of orders-0", 0, false),
             ("[1] WARN Truncation of orders-0", 1, true),
+            ("12:00 WRN gap topic=orders", 1, true),
+            ("SEVERE: There is a gap in orders.", 1, true),
             (
                 "[1] WARN Failure\na.b.OffsetOutOfRangeException: orders-0",
                 2,
