@@ -358,7 +358,7 @@ impl<'a> Trials<'a> {
         }
         if mirror::is_subject(options) {
             return Some(Recommendation {
-                advice: Some(mirror::advice(summary)),
+                advice: Some(mirror::advice(incident, summary)),
                 ..Recommendation::default()
             });
         }

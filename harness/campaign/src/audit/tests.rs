@@ -815,3 +815,27 @@ fn max_lost_bounds_the_tail_of_a_mirror_but_not_a_gap_and_nothing_is_rerun() {
     manifest.thresholds.max_lost = 40;
     assert_eq!(audit(&manifest, outcome).valid, Validity::Valid);
 }
+
+#[test]
+fn only_a_recreated_topic_explains_skipped_records_by_an_old_position() {
+    let mut manifest = manifest(&["retention-gap", "topic-recreated"]);
+    manifest.overrides = overrides(MIRROR);
+    let outcome = |_: &Trial| {
+        run(|it| {
+            it.valid = Validity::Invalid;
+            it.detail.mirror = Some(MirrorFigures {
+                gap: Some(GapFigures {
+                    deleted: 40,
+                    skipped: 9,
+                    alarm: Alarm::Exited,
+                }),
+                ..MirrorFigures::default()
+            });
+        })
+    };
+    let result = audit(&manifest, outcome);
+    for (index, cause) in [(0, "auto.offset.reset"), (1, "old position")] {
+        let advice = recommendation(&result, index).advice.clone().unwrap();
+        assert!(advice.contains(cause), "{advice}");
+    }
+}
