@@ -78,7 +78,7 @@ impl ClusterView {
     }
 
     /// Returns the rack whose loss puts the most records at risk, among those that the controller quorum
-    /// outlives. It leads a partition, and has the most replicas of one that it leads.
+    /// outlives. It leads a partition, and none of them has more replicas of any.
     ///
     /// # Errors
     /// Returns the reason if there is no such rack.
@@ -92,13 +92,19 @@ impl ClusterView {
         if racks.is_empty() {
             return Err("the loss of any site with brokers would also destroy the controller quorum, which no election repairs; put a controller in a third site".to_owned());
         }
-        let led_replicas = racks.into_iter().filter_map(|(name, rack)| {
+        let held = |rack: &[String]| {
             let partitions = self.partitions.values();
-            let led = partitions.filter(|it| count(rack, it.leader.as_slice()) > 0);
-            Some((led.map(|it| count(rack, &it.replicas)).max()?, name))
+            partitions.map(|it| count(rack, &it.replicas)).max()
+        };
+        let most = racks.iter().filter_map(|(_, rack)| held(rack)).max();
+        // The loss of a rack with fewer replicas would say nothing about that of the others.
+        let chosen = racks.into_iter().rfind(|(_, rack)| {
+            self.partitions.values().any(|it| {
+                count(rack, it.leader.as_slice()) > 0 && Some(count(rack, &it.replicas)) == most
+            })
         });
-        let (_, name) = led_replicas.max().ok_or(
-            "no site whose loss leaves a controller quorum leads a partition; raise --partitions to the number of brokers",
+        let (name, _) = chosen.ok_or(
+            "of the sites whose loss leaves a controller quorum, none with the most replicas leads a partition; raise --partitions to the number of brokers",
         )?;
         Ok(name)
     }
@@ -186,6 +192,7 @@ mod tests {
             (&two[..], "c1 c2 c3", &both[..], Ok("b")),
             (&three[..], "c1 c2 c3", &both[..], Ok("a")),
             (&two[..], "c1 c2 c3", &first[..], Err("--partitions")),
+            (&three[..], "c1 c2 c3", &both[1..], Err("--partitions")),
             (&two[..], "n1 n2 n3 n4", &both[..], Err("third site")),
         ] {
             let view = view(racks, voters, partitions);
