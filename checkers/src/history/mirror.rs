@@ -22,6 +22,10 @@ pub struct MirrorFound {
     /// The replicas of the remote topic.
     #[serde(default)]
     pub replicas: Vec<RemoteReplica>,
+    /// The values of the records in front of which the group stands still. They have no send, and
+    /// matter only to its failover.
+    #[serde(default)]
+    pub unprocessed: Vec<i64>,
 }
 
 /// A replica in the backup.

@@ -163,9 +163,13 @@ impl<'h> Facts<'h> {
     }
 
     fn add_copies(&mut self, batches: Vec<(&'h Op, BackupRecords)>) {
+        let unprocessed = self.found.as_ref().map_or(&[][..], |it| &it.unprocessed);
         for (op, batch) in batches {
             let partition = self.backup.entry(batch.key).or_default();
             for (offset, value) in batch.records {
+                if batch.is_final && unprocessed.contains(&value) {
+                    partition.insert(offset, value);
+                }
                 let Some(record) = self.records.get_mut(&value) else {
                     continue;
                 };

@@ -34,6 +34,7 @@ impl Run {
             remote_topic: "a.log".to_owned(),
             group: "g".to_owned(),
             replicas: Vec::new(),
+            unprocessed: Vec::new(),
         });
         for value in 1..=count {
             run.send("send", value, 100 + value);

@@ -39,10 +39,16 @@ impl Effective<'_> {
             (Key::Flush, TOPIC_FLUSH, flush),
         ];
         let given = options.topic_config.clone().pairs();
+        // A mirror's topic has one that stays empty, and one on which the group stands still. The
+        // simulated mirror translates no offsets, so it has no use for the second.
+        let extra_partitions = match (options.workload.is_mirror(), self.has_virtual_time) {
+            (false, _) => 0,
+            (true, true) => 1,
+            (true, false) => 2,
+        };
         NewTopic {
             name: options.topic.clone(),
-            // A mirror's topic has one more, which stays empty.
-            partitions: i32::from(options.partitions) + i32::from(options.workload.is_mirror()),
+            partitions: i32::from(options.partitions) + extra_partitions,
             replication_factor: i16::try_from(options.replication_factor).unwrap_or(i16::MAX),
             configs: configs
                 .into_iter()

@@ -2,9 +2,10 @@
 //!
 //! On clusters that several runs share, the mirror also copies the topics of earlier runs. Each topic
 //! therefore has its own range of numbers: first one probe per partition, then the record of a
-//! failover, and then the producers' records.
+//! failover, and then the producers' records. The records that the group never processes come last.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use super::Cx;
 
@@ -12,6 +13,8 @@ const RANGES: i64 = 899_981;
 const RANGE_SIZE: i64 = 100_000_000;
 /// More than the partitions that a topic may have.
 const PROBES_MAX: i64 = 10_000;
+/// Few enough that MirrorMaker syncs only the offset of the first, and so translates it exactly.
+const UNPROCESSED: i64 = 5;
 
 pub(super) struct Arrivals {
     base: i64,
@@ -44,6 +47,17 @@ impl Arrivals {
     /// Returns the value of the producers' first record.
     pub fn first_value(&self) -> i64 {
         self.failover_value() + 1
+    }
+
+    /// Returns the values of the records in front of which the group stands still.
+    pub fn unprocessed_values(&self) -> Range<i64> {
+        let end = self.base + RANGE_SIZE;
+        end - UNPROCESSED..end
+    }
+
+    pub fn has_unprocessed(&self) -> bool {
+        self.unprocessed_values()
+            .any(|it| self.arrived.contains(&it))
     }
 
     pub fn is_of_this_run(&self, value: i64) -> bool {

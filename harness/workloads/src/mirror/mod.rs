@@ -52,8 +52,9 @@ type Reply = Result<Response, ClientError>;
 
 /// The settings of a [`MirrorWorkload`].
 pub struct MirrorConfig {
-    /// The source topic and its producers. Partitions beyond those of the session stay empty, because
-    /// a mirror has nothing to translate their offsets from (KAFKA-12635).
+    /// The source topic and its producers. The first partition beyond those of the session stays empty,
+    /// because a mirror has nothing to translate its offset from (KAFKA-12635). A second one gets a few
+    /// records that the group never processes: elsewhere, it overtakes an offset that is too high.
     pub log: LogConfig,
     /// The nodes of the backup, brokers first. Their ids may also be those of the primary's nodes.
     pub backup: Vec<NodeInfo>,
@@ -83,6 +84,8 @@ pub struct MirrorWorkload {
     topic: NewTopic,
     format: RecordFormat,
     padding: usize,
+    /// The partition on which the group stands still in front of records.
+    standstill: Option<i32>,
     /// Each lane has two clients from here on: one for the primary, then one for the backup.
     first_client: ClientId,
     /// Whether each lane has a request in flight.
@@ -108,11 +111,12 @@ impl MirrorWorkload {
             padding,
         } = config;
         let (topic, format) = (log.topic.clone(), log.send.format);
-        let tasks = tasks::setup(&topic, log.topic_exists, padding);
+        let exists = log.topic_exists;
+        let standstill = Some(settings.partitions + 1).filter(|it| *it < topic.partitions);
         (log.topic.partitions, log.topic_exists) = (settings.partitions, true);
         let arrivals = Arrivals::new(&topic.name);
         let log = LogWorkload::new(log, settings).embedded(arrivals.first_value());
-        Self {
+        let mut workload = Self {
             first_client: log.first_unused_client(),
             group: Group::new(format!("{}-group", topic.name)),
             backup: Backup::new(backup),
@@ -120,14 +124,17 @@ impl MirrorWorkload {
             topic,
             format,
             padding,
+            standstill,
             is_busy: [false; LANES.len()],
-            tasks,
+            tasks: VecDeque::new(),
             arrivals,
             translation: Translation::default(),
             started_ns: None,
             startup_ns: None,
             ending: None,
-        }
+        };
+        workload.tasks = workload.plan_setup(exists);
+        workload
     }
 
     /// Returns the clients that talk to the backup. Their node indexes refer to its nodes.

@@ -28,6 +28,10 @@ pub(super) enum Order {
     DeletePadding(i32),
     Trim(i32, i64),
     Probe(i32),
+    WriteUnprocessed {
+        partition: i32,
+        value: i64,
+    },
     WriteToBackup(i32),
     FindCoordinator,
     ReadSyncedOffsets,
@@ -68,6 +72,9 @@ impl MirrorWorkload {
             }
             Order::Probe(partition) => {
                 let value = self.arrivals.probe_value(partition);
+                to_leader(partition, self.produce(partition, value))
+            }
+            Order::WriteUnprocessed { partition, value } => {
                 to_leader(partition, self.produce(partition, value))
             }
             Order::WriteToBackup(partition) => {
@@ -144,7 +151,7 @@ impl MirrorWorkload {
             (Order::CreateSource { may_exist: true }, Response::TopicCreated { code: TOPIC_ALREADY_EXISTS, .. })
             | (Order::CreateSource { .. }, Response::TopicCreated { code: 0, .. })
             | (Order::DeleteSource, Response::TopicDeleted { code: 0 | UNKNOWN_TOPIC })
-            | (Order::Pad(_) | Order::Probe(_), Response::Produced { code: 0, .. })
+            | (Order::Pad(_) | Order::Probe(_) | Order::WriteUnprocessed { .. }, Response::Produced { code: 0, .. })
             | (Order::Trim(..), Response::RecordsDeleted { code: 0, .. })
             // The checker reports an offset beyond the end.
             | (Order::ResumeGroup(..), Response::Fetched { code: 0 | OFFSET_OUT_OF_RANGE, .. }) => {}

@@ -13,7 +13,6 @@ use plimsoll_nemesis::schedule::script::MirrorAction;
 use super::group::Offsets;
 use super::orders::{Order, Progress};
 use super::{Call, Cx, Lane, MS, MirrorWorkload, Reply};
-use crate::clients::NewTopic;
 use crate::clients::kafka::Checkpoint;
 
 /// A mirror that has copied nothing new for this long has flushed what it had fetched.
@@ -71,26 +70,37 @@ pub(super) struct Ending {
     pub is_done: bool,
 }
 
-/// A mirror may look for new topics and groups only every ten minutes, so both exist before it starts.
-pub(super) fn setup(topic: &NewTopic, exists: bool, padding: usize) -> VecDeque<Task> {
-    let create = (!exists).then_some(Task::Send(Order::CreateSource { may_exist: false }));
-    let start = [Task::Do(Effect::StartMirror), Task::Do(Effect::CheckProbes)];
-    let tasks = create.into_iter().chain(prepare(topic, padding));
-    tasks.chain(start).collect()
-}
-
-/// Moves the start of a new topic, and commits the group there.
-fn prepare(topic: &NewTopic, padding: usize) -> Vec<Task> {
-    let partitions = (0..topic.partitions).filter(|_| padding > 0);
-    let orders = partitions.flat_map(|it| [Order::Pad(it), Order::DeletePadding(it)]);
-    let commit = [
-        Task::Do(Effect::ResumeClients),
-        Task::Await(State::Committed),
-    ];
-    orders.map(Task::Send).chain(commit).collect()
-}
-
 impl MirrorWorkload {
+    /// A mirror may look for new topics and groups only every ten minutes, so both exist before it starts.
+    pub(super) fn plan_setup(&self, exists: bool) -> VecDeque<Task> {
+        let create = (!exists).then_some(Task::Send(Order::CreateSource { may_exist: false }));
+        let start = [Task::Do(Effect::StartMirror), Task::Do(Effect::CheckProbes)];
+        let tasks = create.into_iter().chain(self.prepare());
+        tasks.chain(start).collect()
+    }
+
+    /// Moves the start of a new topic, and commits the group there.
+    ///
+    /// A recreated topic gets the unprocessed records again. Otherwise the mirror's position would be
+    /// beyond the end of their partition, which would give the recreation away.
+    fn prepare(&self) -> Vec<Task> {
+        let partitions = (0..self.topic.partitions).filter(|_| self.padding > 0);
+        let padding = partitions.flat_map(|it| [Order::Pad(it), Order::DeletePadding(it)]);
+        let unprocessed = self.standstill.into_iter().flat_map(|partition| {
+            let values = self.arrivals.unprocessed_values();
+            values.map(move |value| Order::WriteUnprocessed { partition, value })
+        });
+        let commit = [
+            Task::Do(Effect::ResumeClients),
+            Task::Await(State::Committed),
+        ];
+        padding
+            .chain(unprocessed)
+            .map(Task::Send)
+            .chain(commit)
+            .collect()
+    }
+
     /// Runs tasks until one sends a request or has to wait.
     pub(super) fn next_task(&mut self, cx: &mut Cx) -> Option<Call> {
         self.replan(cx);
@@ -186,7 +196,7 @@ impl MirrorWorkload {
                     Task::Send(Order::CreateSource { may_exist: false }),
                 ];
                 let grow = vec![Task::Await(State::Longer(self.group.ends.clone()))];
-                [recreate, prepare(&self.topic, self.padding), grow].concat()
+                [recreate, self.prepare(), grow].concat()
             }
         }
     }
@@ -307,9 +317,11 @@ impl MirrorWorkload {
             }
             Effect::CheckProbes => self.check_probes(cx),
             Effect::ReportTranslation => {
-                let partitions = cx.settings.partitions;
+                // A mirror that starts at the end of the log has not copied the unprocessed records.
+                let standstill = self.standstill.filter(|_| self.arrivals.has_unprocessed());
+                let partitions = Vec::from_iter((0..cx.settings.partitions).chain(standstill));
                 let covers =
-                    |offsets: &Offsets| (0..partitions).all(|it| offsets.contains_key(&it));
+                    |offsets: &Offsets| partitions.iter().all(|it| offsets.contains_key(it));
                 cx.cluster.mirror.has_checkpoints = covers(&self.translation.checkpoints);
                 cx.cluster.mirror.has_synced_offsets = covers(&self.translation.synced);
             }
@@ -341,11 +353,13 @@ impl MirrorWorkload {
             return;
         };
         self.startup_ns = self.started_ns.map(|ns| cx.now_ns - ns);
+        let unprocessed = self.standstill.map(|_| self.arrivals.unprocessed_values());
         let found = MirrorFound {
             primary: cx.settings.brokers().map(|it| it.name.clone()).collect(),
             replicas: self.backup.replicas(&remote_topic),
             remote_topic,
             group: self.group.id.clone(),
+            unprocessed: unprocessed.into_iter().flatten().collect(),
         };
         cx.record(found.to_op());
     }

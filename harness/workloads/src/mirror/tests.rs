@@ -22,6 +22,8 @@ use crate::clients::{BrokerMetadata, ClusterMetadata, Fetched, Metadata, Partiti
 use crate::log::{SendMode, SendPolicy};
 
 const PARTITIONS: i32 = 2;
+/// One more stays empty, and the group stands still on the last.
+const TOPIC_PARTITIONS: i32 = PARTITIONS + 2;
 const MIRROR: &str = "app-1";
 const REMOTE: &str = "copied";
 
@@ -42,10 +44,10 @@ impl Log {
     }
 }
 
-/// Both nodes have the id 1. The topic has one more partition than the session.
+/// Both nodes have the id 1.
 #[derive(Default)]
 struct Node {
-    logs: [Log; PARTITIONS as usize + 1],
+    logs: [Log; TOPIC_PARTITIONS as usize],
     committed: BTreeMap<i32, i64>,
 }
 
@@ -60,7 +62,7 @@ fn partitions() -> Vec<PartitionMetadata> {
         leader: 1,
         ..PartitionMetadata::default()
     };
-    (0..=PARTITIONS).map(partition).collect()
+    (0..TOPIC_PARTITIONS).map(partition).collect()
 }
 
 impl Node {
@@ -170,6 +172,10 @@ struct Sites {
     origins: BTreeMap<i32, Vec<i64>>,
     /// Whether the mirror commits the source's offsets on the backup as they are.
     skips_translation: bool,
+    /// Whether it commits the ends of the backup's logs, so long ago that the group has passed them.
+    translates_to_end: bool,
+    /// A partition for which it commits nothing.
+    untranslated: Option<i32>,
 }
 
 impl Sites {
@@ -178,7 +184,8 @@ impl Sites {
     }
 
     fn mirror(&mut self) {
-        for partition in (0..=PARTITIONS).filter(|_| self.has_started_mirror && self.down.is_none())
+        for partition in
+            (0..TOPIC_PARTITIONS).filter(|_| self.has_started_mirror && self.down.is_none())
         {
             let (source, origins) = (
                 self.primary.log(partition),
@@ -194,7 +201,12 @@ impl Sites {
                 true => committed,
                 false => origins.iter().filter(|it| **it < committed).count() as i64,
             };
-            self.backup.committed.insert(partition, translated);
+            if self.translates_to_end {
+                let end = self.backup.log(partition).end();
+                self.backup.committed.entry(partition).or_insert(end);
+            } else if self.untranslated != Some(partition) {
+                self.backup.committed.insert(partition, translated);
+            }
         }
     }
 
@@ -210,7 +222,7 @@ impl Sites {
         };
         let report = (!self.is_primary_down()).then(|| NodeReport {
             node_id: 1,
-            partitions: (0..=PARTITIONS).map(replica).collect(),
+            partitions: (0..TOPIC_PARTITIONS).map(replica).collect(),
             ..NodeReport::default()
         });
         Event::Node { node: 0, report }
@@ -289,7 +301,7 @@ fn config() -> MirrorConfig {
     let log = LogConfig {
         topic: NewTopic {
             name: "log".to_owned(),
-            partitions: PARTITIONS + 1,
+            partitions: TOPIC_PARTITIONS,
             replication_factor: 1,
             configs: Vec::new(),
             broker_racks: Vec::new(),
@@ -427,6 +439,27 @@ fn offsets_that_are_not_translated_skip_records() {
         ..Sites::default()
     };
     assert_eq!(run(sites, failover()).violations(), ["skipped-record"]);
+}
+
+#[test]
+fn stale_offsets_at_the_end_of_the_backup_skip_records() {
+    let sites = Sites {
+        translates_to_end: true,
+        ..Sites::default()
+    };
+    assert_eq!(run(sites, failover()).violations(), ["skipped-record"]);
+}
+
+#[test]
+fn unprocessed_records_without_a_translated_offset_are_not_skipped() {
+    let sites = Sites {
+        untranslated: Some(TOPIC_PARTITIONS - 1),
+        ..Sites::default()
+    };
+    // The wait for synced offsets would time out.
+    let verdict = run(sites, failover().split_off(1));
+    assert_eq!(verdict.valid(), Validity::Unknown, "{verdict:#?}");
+    assert!(verdict.reason().unwrap().contains("translated no offset"));
 }
 
 #[test]
