@@ -100,6 +100,7 @@ fn an_audit_leads_with_the_sites_and_what_their_incidents_cost() {
             "in east: after",
             "in west: no",
             "west destroyed: after",
+            "Site east has half or more of the controllers",
         ],
     );
 }

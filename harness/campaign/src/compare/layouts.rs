@@ -3,7 +3,7 @@
 use plimsoll_checkers::mirror::FAILOVER_NOTE;
 use plimsoll_report::document::{self, Block, Fact, Item, Section, Table};
 use plimsoll_report::numbers::{NOT_MEASURED, after_ms, count};
-use plimsoll_report::sites::SiteRecovery;
+use plimsoll_report::sites::{SiteMap, SiteRecovery};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
@@ -66,12 +66,27 @@ impl ComparisonResult<'_> {
         let mirror = format!(
             "A mirror's clients write to its primary. If that is destroyed, {FAILOVER_NOTE}."
         );
+        let destructions = self
+            .cells()
+            .filter(|it| it.incident.as_deref() == Some(SITE_DESTROYED));
+        let maps =
+            Vec::from_iter(destructions.filter_map(|it| it.first_run.as_ref()?.site_map.as_ref()));
+        let caveat = maps
+            .iter()
+            .copied()
+            .map(SiteMap::mirror_caveat)
+            .find(|it| !it.is_empty());
+        let spared = format!(
+            "No election repairs the loss of a site with half or more of the controllers, so {SITE_DESTROYED} spares it and says nothing about its loss."
+        );
         let sentences = [
             latency.to_owned(),
             "A time in parentheses is how many seconds of data were lost.".to_owned(),
             "Writes resume after the time shown.".to_owned(),
             SiteRecovery::LEGEND.to_owned(),
             text_if(configurations.any(Configuration::is_mirror), mirror),
+            caveat.unwrap_or_default(),
+            text_if(maps.iter().any(|it| !it.quorum_sites().is_empty()), spared),
             text_if(
                 runs > 1,
                 format!(

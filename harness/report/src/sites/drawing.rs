@@ -157,6 +157,34 @@ mod tests {
     }
 
     #[test]
+    fn only_a_mirror_without_latency_has_a_caveat() {
+        for (is_mirror, latency_ms, has_caveat) in
+            [(true, 0, true), (true, 20, false), (false, 0, false)]
+        {
+            let mut map = map(&["east", "west"], 1);
+            map.latency_ms = latency_ms;
+            map.mirror = is_mirror.then(|| MirrorLink {
+                name: "mm2".to_owned(),
+                backup_site: "west".to_owned(),
+            });
+            assert_eq!(map.mirror_caveat().contains("no latency"), has_caveat);
+        }
+    }
+
+    #[test]
+    fn a_site_with_half_of_the_controllers_holds_the_quorum() {
+        let mut map = map(&["a", "b", "c"], 1);
+        assert!(map.quorum_sites().is_empty());
+        for (site, expected) in [&["a"][..], &["a", "b"][..], &[][..]]
+            .into_iter()
+            .enumerate()
+        {
+            map.sites[site].nodes[0].role = SiteRole::Combined;
+            assert_eq!(map.quorum_sites(), expected);
+        }
+    }
+
+    #[test]
     fn both_forms_say_what_they_leave_out() {
         let mut map = map(&["east"], 40);
         map.unplaced = vec!["c1".to_owned()];

@@ -75,6 +75,10 @@ pub enum SiteRole {
 }
 
 impl SiteRole {
+    fn votes(self) -> bool {
+        matches!(self, Self::Controller | Self::Combined | Self::ZooKeeper)
+    }
+
     pub(super) fn label(self) -> &'static str {
         match self {
             Self::Broker => "broker",
@@ -109,6 +113,26 @@ impl SiteMap {
         });
         let note = join([latency, mirror.unwrap_or_default(), self.omissions()], " ");
         vec![table.into(), Block::Note(note)]
+    }
+
+    /// Returns a warning if a mirror's link had no latency, and otherwise an empty text.
+    pub fn mirror_caveat(&self) -> String {
+        text_if(
+            self.mirror.is_some() && self.latency_ms == 0,
+            "The mirror's link had no latency, so a real one loses more; add one with --set site-latency=TIME.",
+        )
+    }
+
+    /// Returns the sites of a stretch cluster that have half or more of its controllers.
+    pub fn quorum_sites(&self) -> Vec<String> {
+        if self.mirror.is_some() || !self.unplaced.is_empty() {
+            return Vec::new();
+        }
+        let voters = |site: &MappedSite| site.nodes.iter().filter(|it| it.role.votes()).count();
+        let all: usize = self.sites.iter().map(voters).sum();
+        let sites = self.sites.iter();
+        let sites = sites.filter(|it| all > 0 && 2 * voters(it) >= all);
+        sites.map(|it| it.name.clone()).collect()
     }
 
     pub(super) fn latency(&self) -> String {

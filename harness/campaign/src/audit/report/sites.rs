@@ -8,7 +8,7 @@ use plimsoll_report::text::{join, text_if};
 
 use super::{Medium, Report};
 use crate::audit::application::is_subject;
-use crate::audit::catalog::SITE_INCIDENTS;
+use crate::audit::catalog::{SITE_DESTROYED, SITE_INCIDENTS};
 use crate::audit::gate::{Status, Summary};
 
 /// The line breaks leave a terminal's width to the last column.
@@ -53,12 +53,17 @@ impl Report<'_> {
         for incident in &incidents {
             table.push(cells(&incident.name, &incident.summary, medium));
         }
+        let has_destruction = incidents.iter().any(|it| it.name == SITE_DESTROYED);
         let legend = [
             LEGEND.to_owned(),
             match is_mirror {
                 true => self.mirror_legend(),
                 false => SiteRecovery::LEGEND.to_owned(),
             },
+            map.map(SiteMap::mirror_caveat).unwrap_or_default(),
+            map.filter(|_| has_destruction)
+                .map(spared_sites)
+                .unwrap_or_default(),
             text_if(self.manifest.trials > 1, TRIALS_LEGEND),
         ];
         let legend = text_if(!incidents.is_empty(), join(legend, " "));
@@ -66,6 +71,16 @@ impl Report<'_> {
         blocks.extend([Block::Table(table), Block::Note(legend)]);
         blocks
     }
+}
+
+/// Keeps the survival of a small site's loss from reading as that of any site's.
+fn spared_sites(map: &SiteMap) -> String {
+    let sentences = map.quorum_sites().into_iter().map(|site| {
+        format!(
+            "Site {site} has half or more of the controllers. It was not destroyed, because no election repairs that, so {SITE_DESTROYED} says nothing about its loss."
+        )
+    });
+    join(sentences, " ")
 }
 
 fn cells(name: &str, summary: &Summary, medium: Medium) -> Vec<Cell> {
