@@ -90,6 +90,9 @@ pub fn capabilities(options: &Options) -> Capabilities {
             "it does not recompress; set compression.type in --client-config instead",
         );
     }
+    if let Some(reason) = site_latency::simulated_obstacle(options) {
+        cluster.refuse_options(&[Key::SiteLatency], reason);
+    }
     cluster.refuse_faults(
         |kind| kind.needs(Need::Real),
         "it cannot be simulated; remove --simulate",

@@ -10,6 +10,28 @@ use plimsoll_spec::options::Options;
 /// No fault has this id, so nothing heals the delay.
 const PERMANENT: u64 = u64::MAX;
 const MS: u64 = 1_000_000;
+/// The built-in controllers wait this long for a vote. No option changes that.
+const ELECTION_TIMEOUT_MS: u64 = 600;
+/// A built-in broker waits this fraction of its session timeout for the response to a heartbeat.
+const HEARTBEATS_PER_SESSION: u64 = 3;
+
+/// Returns why a simulated stretch cluster cannot start, if a round trip outlasts one of its timers.
+pub fn simulated_obstacle(options: &Options) -> Option<&'static str> {
+    let round_trip_ms = 2 * options.site_latency.ms;
+    if !options.has_site_latency() || options.mirror_site().is_some() {
+        None
+    } else if round_trip_ms >= ELECTION_TIMEOUT_MS {
+        Some(
+            "its controllers wait 600ms for a vote, so the latency must be below 300ms; lower it, or use --system kafka without --simulate",
+        )
+    } else if round_trip_ms >= options.session_timeout.ms / HEARTBEATS_PER_SESSION {
+        Some(
+            "its heartbeats time out unless the latency is below a sixth of `broker-session-timeout` (250ms by default); raise that timeout",
+        )
+    } else {
+        None
+    }
+}
 
 /// Returns the links that a real cluster's switch must delay, if there is a latency.
 pub fn for_switch(options: &Options, layout: &Layout) -> Option<SiteLatency> {

@@ -110,6 +110,27 @@ fn only_two_sites_with_several_brokers_each_default_to_four_replicas() {
 }
 
 #[test]
+fn a_simulated_round_trip_must_fit_the_brokers_timers() {
+    assert_refused(
+        "simulate sites=3",
+        &[
+            ("site-latency=250ms", "`broker-session-timeout`"),
+            (
+                "site-latency=300ms broker-session-timeout=12s",
+                "below 300ms",
+            ),
+        ],
+    );
+    for line in [
+        "sites=3 site-latency=240ms",
+        "sites=3 site-latency=250ms broker-session-timeout=3s",
+        "sites=east=n1+n2+n3,west=mirror site-latency=1s",
+    ] {
+        parse(&format!("simulate {line}")).expect(line);
+    }
+}
+
+#[test]
 fn a_site_latency_is_refused_where_it_would_have_no_effect() {
     assert_refused(
         "site-latency=20ms",
