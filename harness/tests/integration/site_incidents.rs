@@ -95,6 +95,32 @@ fn no_site_is_destroyed_if_the_quorum_would_go_with_it() {
     assert!(advice.contains(sites), "{advice}");
 }
 
+#[test]
+fn a_destruction_is_not_tested_if_the_spared_site_can_acknowledge_alone() {
+    let layout = "--set sites=fra=n1+n2,ams=n3 --incident site-destroyed";
+    let result = audit(&Sandbox::new(), &format!("{SIMULATED} {layout}"), 2);
+    let reason = incident(&result, "site-destroyed")["reason"].to_string();
+    for part in ["site fra can acknowledge", "min.insync.replicas to 3"] {
+        assert!(reason.contains(part), "{reason}");
+    }
+}
+
+#[test]
+fn a_comparison_names_the_spared_site_and_repeats_the_time_of_its_table() {
+    let sandbox = Sandbox::new();
+    let output = sandbox.run(
+        "compare --simulate --seed 1 --rate 100 --set sites=east=n1+n2,west=n3 --out layouts \
+         --set site-latency=8ms --set site-latency=20ms --incident site-destroyed",
+    );
+    assert_eq!(output.status.code(), Some(0));
+    let report = fs::read_to_string(sandbox.path().join("layouts/compare.md")).unwrap();
+    let sentence = "lost nothing, but east was not destroyed; writes resumed within ";
+    let (_, rest) = report.split_once(sentence).expect(&report);
+    let (time, _) = rest.split_once(".\n").unwrap();
+    let cell = format!("without west: {time}");
+    assert!(report.contains(&cell), "{report}");
+}
+
 fn recommendation<'a>(audit: &'a Value, name: &str) -> &'a Value {
     &incident(audit, name)["recommendation"]
 }

@@ -95,11 +95,10 @@ fn an_audit_leads_with_the_sites_and_what_their_incidents_cost() {
         &[
             "| west | n3 | broker |",
             "20 ms one way",
-            "east down: no",
-            "west down: after",
+            "without east: no",
+            "without west: after",
             "in east: after",
             "in west: no",
-            "west destroyed: after",
             "Site east has half or more of the controllers",
         ],
     );
@@ -131,7 +130,7 @@ fn a_comparison_sets_layouts_side_by_side() {
             "1 of 2 layouts lost records, and 2 left clients unable to write",
             "replication factor 4",
             "replication factor 3",
-            "east down: no",
+            "without east: no",
             "in west: no",
         ],
     );

@@ -21,7 +21,7 @@ mod manifest;
 mod mirror;
 
 mod output;
-mod placement;
+pub(crate) mod placement;
 mod progress;
 mod recipe;
 mod remedy;

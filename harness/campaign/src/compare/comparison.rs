@@ -150,7 +150,7 @@ impl Comparison {
     }
 
     fn relevant_incidents(&self, matrix: &Matrix) -> Vec<String> {
-        if self.configurations.iter().all(Configuration::is_mirror) {
+        if self.has_only_mirrors() {
             return BETWEEN_SITES.map(str::to_owned).into();
         }
         // The controllers and replicas that a layout implies are tested by the incidents of its sites.
@@ -172,7 +172,11 @@ impl Comparison {
 
     /// Returns whether the configurations are layouts of sites that meet incidents.
     pub fn compares_layouts(&self) -> bool {
-        self.has_incidents() && !self.layout_axes.is_empty()
+        self.has_incidents() && (!self.layout_axes.is_empty() || self.has_only_mirrors())
+    }
+
+    fn has_only_mirrors(&self) -> bool {
+        self.configurations.iter().all(Configuration::is_mirror)
     }
 
     /// Returns what a report calls one configuration.
@@ -237,7 +241,8 @@ pub fn varies_compose_sites(matrix: &Matrix) -> bool {
 }
 
 fn varies_layout(manifest: &CompareManifest) -> bool {
-    manifest.varies_compose_sites || manifest.matrix.axes().contains(&Key::Sites)
+    let axes = manifest.matrix.axes();
+    manifest.varies_compose_sites || axes.contains(&Key::Sites) || axes.contains(&Key::SiteLatency)
 }
 
 /// Returns the configurations of [`PLAIN`] that the system and the `given` options allow.

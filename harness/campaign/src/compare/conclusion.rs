@@ -9,6 +9,7 @@ use plimsoll_spec::options::Key;
 
 use super::result::{Cell, ComparisonResult};
 use crate::audit::gate::{FailureKind, Status};
+use crate::audit::placement::SparedSite;
 
 /// With more configurations, the matrix is easier to read than a sentence for each.
 const SENTENCES_MAX: usize = 6;
@@ -114,7 +115,7 @@ impl ComparisonResult<'_> {
                 self.rows
                     .iter()
                     .filter(is_shown)
-                    .filter_map(|row| describe(row)),
+                    .filter_map(|row| describe(row, self.comparison.compares_layouts())),
             );
         }
         if self.runs.is_empty() {
@@ -138,7 +139,7 @@ impl ComparisonResult<'_> {
 }
 
 /// Describes one configuration, unless none of its runs has a verdict.
-fn describe(row: &[Cell]) -> Option<String> {
+fn describe(row: &[Cell], is_layout: bool) -> Option<String> {
     let label = &row.iter().find(|it| it.summary.trials > 0)?.label;
     let sum =
         |get: fn(&Cell) -> Option<u64>| sum_measured(row.iter().map(get)).filter(|it| *it > 0);
@@ -157,16 +158,22 @@ fn describe(row: &[Cell]) -> Option<String> {
         (Some(missing), ..) => share(missing, "unacknowledged record"),
         (_, Some(lost), _) => share(lost, "acknowledged record"),
         (_, _, Some(incidents)) => format!("was inconclusive{incidents}"),
-        _ => "lost nothing".to_owned(),
+        _ => match row
+            .iter()
+            .find_map(|it| SparedSite::of(it.first_run.as_ref()?))
+        {
+            Some(site) => format!("lost nothing, but {} was not destroyed", site.name),
+            None => "lost nothing".to_owned(),
+        },
     };
     let longest_ms = row
         .iter()
-        .filter_map(|it| it.summary.producer_downtime_ms)
+        .filter_map(|it| match is_layout {
+            true => it.resumed_ms(),
+            false => it.summary.producer_downtime_ms,
+        })
         .max();
-    // The table counts only from the destruction of a site, which a stall precedes.
-    let has_stalled = row
-        .iter()
-        .any(|it| !it.summary.sites.destroyed_sites.is_empty());
+    let has_failover = row.iter().any(|it| it.summary.failover().is_some());
     let outages = Vec::from_iter(row.iter().flat_map(Cell::site_outages));
     let downtime = match (
         during(row, |it| it.summary.has(FailureKind::WritesStopped)),
@@ -174,12 +181,13 @@ fn describe(row: &[Cell]) -> Option<String> {
     ) {
         _ if !outages.is_empty() => format!("writes failed {}", and_list(&outages)),
         (Some(incidents), _) => format!("writes stopped until the fault was healed{incidents}"),
-        (_, Some(0)) => "writes were never down".to_owned(),
-        (_, Some(ms)) => format!(
-            "writes were down for up to {}{}",
-            duration_ms(ms as f64),
-            text_if(has_stalled, ", including while replication stalled")
+        (_, Some(0)) if !has_failover => "writes were never down".to_owned(),
+        (_, Some(ms)) if is_layout => format!(
+            "writes resumed within {}{}",
+            duration_ms(ms.max(1) as f64),
+            text_if(has_failover, ", assuming an immediate failover")
         ),
+        (_, Some(ms)) => format!("writes were down for up to {}", duration_ms(ms as f64)),
         (_, None) => text_if(
             row.iter().any(|it| it.summary.missing.is_some()),
             "its downtime is not measurable",

@@ -114,6 +114,20 @@ impl ComparisonResult<'_> {
     }
 }
 
+impl Cell {
+    /// Returns the longest time until writes resumed that the table of layouts shows for this cell.
+    pub(super) fn resumed_ms(&self) -> Option<u64> {
+        let summary = &self.summary;
+        let recoveries = SiteRecovery::all(&summary.sites);
+        let failover_ms = summary.mirror.as_ref().and_then(|it| it.writes_resumed_ms);
+        if recoveries.is_empty() && failover_ms.is_none() {
+            return summary.producer_downtime_ms;
+        }
+        let times = recoveries.iter().filter_map(SiteRecovery::resumed_ms);
+        times.chain(failover_ms).max()
+    }
+}
+
 /// Returns the layout's label, and the replication that was in force, which may depend on the layout.
 fn heading(row: &[Cell]) -> Vec<String> {
     let run = row.iter().find_map(|it| it.first_run.as_ref());

@@ -322,6 +322,17 @@ fn only_the_layout_with_a_mirror_gets_its_workload() {
 }
 
 #[test]
+fn mirrors_and_latencies_are_compared_as_layouts() {
+    for line in [
+        "simulate sites=east=n1+n2+n3,west=mirror acks=1 acks=all",
+        "simulate sites=east=n1+n2,west=n3 site-latency=8ms site-latency=50ms",
+    ] {
+        assert!(comparison(line).compares_layouts(), "{line}");
+    }
+    assert!(!comparison("simulate acks=1 acks=all").compares_layouts());
+}
+
+#[test]
 fn compose_files_are_layouts_only_if_all_have_racks() {
     let dir = tempfile::tempdir().unwrap();
     let system = |name: &str, text: &str| {
@@ -391,7 +402,8 @@ fn one_table_has_the_latency_loss_and_outages_of_each_layout() {
         "95 lost (3.1 s)",
         "in west: no",
         "in east: 12.1 s",
-        "west down: 12.1 s",
+        "without west: 12.1 s",
+        "resumed within 12.1 s",
         "not applicable",
     ] {
         assert!(text.contains(part), "{part}: {text}");

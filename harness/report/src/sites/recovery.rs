@@ -50,14 +50,22 @@ impl<'a> SiteRecovery<'a> {
 
     /// Says when writes resumed, as in "in east: after 2.0 s" or "in west: no".
     pub fn describe(&self) -> String {
-        let case = self.side().unwrap_or_else(|| self.fault_name());
-        format!("{case}: {}", self.answer("after "))
+        format!("{}: {}", self.case(), self.answer("after "))
     }
 
     /// Says the same for a narrow column, as in "in east: 2.0 s".
     pub fn abbreviate(&self) -> String {
-        let case = self.side().unwrap_or_else(|| format!("{} down", self.site));
-        format!("{case}: {}", self.answer(""))
+        format!("{}: {}", self.case(), self.answer(""))
+    }
+
+    /// Returns the time after which writes resumed, if they were seen to.
+    pub fn resumed_ms(&self) -> Option<u64> {
+        self.writes?.resumed_ms
+    }
+
+    fn case(&self) -> String {
+        self.side()
+            .unwrap_or_else(|| format!("without {}", self.site))
     }
 
     fn answer(&self, time_prefix: &str) -> String {
@@ -164,7 +172,7 @@ mod tests {
                 writes,
             };
             assert_eq!(recovery.outcome(), long);
-            assert_eq!(recovery.abbreviate(), format!("west down: {short}"));
+            assert_eq!(recovery.abbreviate(), format!("without west: {short}"));
             assert_eq!(recovery.outage().is_some(), is_outage);
         }
     }

@@ -224,6 +224,10 @@ impl Node {
 
     /// An array has several values of the option, unless it is flat and the option takes a list.
     fn settings(&self, key: Key) -> Result<Vec<Setting>, String> {
+        let is_table = |it: &Node| matches!(it, Node::Table(_));
+        if key == Key::Sites && self.elements().iter().any(is_table) {
+            return Err(r#"`sites` is not a table; write sites = "east=n1+n2,west=n3""#.to_owned());
+        }
         let is_flat = self
             .elements()
             .iter()
@@ -330,6 +334,14 @@ mod tests {
              --topic-config 'cleanup.policy=[compact,delete],retention.ms=5000'"
         );
         assert_eq!(read(&given.to_toml()).unwrap().last(), given);
+    }
+
+    #[test]
+    fn a_table_of_sites_is_refused_with_the_form_to_use() {
+        let error = read("[sites]\neast = ['n1', 'n2']\nwest = 'n3'")
+            .err()
+            .unwrap();
+        assert!(error.contains(r#"sites = "east=n1+n2,west=n3""#), "{error}");
     }
 
     #[test]

@@ -30,6 +30,19 @@ pub fn advice_if_no_site_can_be_lost(nodes: &[SiteNode]) -> Option<String> {
 
 /// Names the sites that the quorum depends on, and says how to change that.
 pub fn advice(nodes: &[SiteNode]) -> String {
+    format!("{} {}", causes(nodes), instructions(nodes))
+}
+
+/// Returns the advice for an incident that has another cause too. It has no value to paste, because
+/// that layout would still fail.
+pub fn partial_advice(nodes: &[SiteNode]) -> String {
+    format!(
+        "{} Spreading the controllers over three sites is necessary, but not enough.",
+        causes(nodes)
+    )
+}
+
+fn causes(nodes: &[SiteNode]) -> String {
     let describe = |site: &String| {
         let names = Vec::from_iter(in_site(nodes, site).into_iter().map(display_name));
         format!(
@@ -39,8 +52,7 @@ pub fn advice(nodes: &[SiteNode]) -> String {
             and_list(&names)
         )
     };
-    let causes = join(critical_sites(nodes).iter().map(describe), " ");
-    format!("{causes} {}", instructions(nodes))
+    join(critical_sites(nodes).iter().map(describe), " ")
 }
 
 /// Says how to spread the controllers.

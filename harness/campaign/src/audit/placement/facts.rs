@@ -57,7 +57,8 @@ impl SiteNode {
     }
 }
 
-fn most_replicas(site: &MappedSite) -> u16 {
+/// Returns the most replicas of one partition that `site` has.
+pub fn most_replicas(site: &MappedSite) -> u16 {
     let mut replicas: BTreeMap<u16, u16> = BTreeMap::new();
     for node in &site.nodes {
         for partition in node.leads.iter().chain(&node.follows) {

@@ -4,6 +4,7 @@
 pub mod controllers;
 mod facts;
 mod replicas;
+mod spared;
 #[cfg(test)]
 mod tests;
 
@@ -13,6 +14,7 @@ use plimsoll_run::ClusterFacts;
 pub use self::facts::SiteFacts;
 use self::facts::SiteNode;
 use self::replicas::Replicas;
+pub use self::spared::SparedSite;
 use super::change::Change;
 use super::gate::{FailureKind, Summary};
 use super::trial::Measurements;
@@ -87,6 +89,7 @@ impl<'a> Placement<'a> {
         let advice = self.causes.iter().rev().map(|cause| match cause {
             Cause::SiteAcknowledgesAlone => self.replicas.loss_advice(),
             Cause::TooFewReplicas => self.replicas.stop_advice(),
+            Cause::NoQuorum if self.causes.len() > 1 => controllers::partial_advice(self.nodes),
             Cause::NoQuorum => controllers::advice(self.nodes),
         });
         join(advice, " ")

@@ -256,3 +256,11 @@ fn an_untested_site_gets_the_advice_on_controllers_only_if_they_are_the_reason()
         assert_eq!(advice.is_some(), has_advice, "{sites}");
     }
 }
+
+#[test]
+fn a_move_that_does_not_fix_the_incident_has_no_value_to_paste() {
+    let result = audit_of(&cluster(TWO_ZONES, 3, 2), &["rack-outage"]);
+    let advice = recommendation(&result, 0).advice.as_ref().unwrap();
+    assert!(advice.contains("not enough"), "{advice}");
+    assert!(!advice.contains("--set"), "{advice}");
+}
