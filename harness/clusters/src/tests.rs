@@ -124,7 +124,7 @@ fn a_simulated_round_trip_must_fit_the_brokers_timers() {
     for line in [
         "sites=3 site-latency=240ms",
         "sites=3 site-latency=250ms broker-session-timeout=3s",
-        "sites=east=n1+n2+n3,west=mirror site-latency=1s",
+        "sites=east=n1+n2+n3,west=mirror workload=mirror site-latency=1s",
     ] {
         parse(&format!("simulate {line}")).expect(line);
     }
