@@ -35,8 +35,8 @@ fn a_finding_gets_a_page_and_a_smaller_scenario_that_repeats_it() {
         .filter(|it| text(&it["signature"]).starts_with("lost-write.log"))
         .max_by_key(|it| it["hits"].as_u64());
     let (finding, soak_dir) = (finding.expect("a loss"), Path::new(text(&summary["dir"])));
-    // The hit rate is that of other seeds. The scenario's own seed is replayed below.
-    assert!(finding["trials"].as_u64() > Some(0), "{finding:#}");
+    // Other seeds measure the hit rate only if time is left, so the scenario is replayed below instead.
+    assert!(finding["trials"].is_u64(), "{finding:#}");
     let page = std::fs::read_to_string(soak_dir.join(text(&finding["page"]))).unwrap();
     for part in ["Shrunk", "Hit rate", "acks", "inject =", "is missing"] {
         assert!(page.contains(part), "{part}: {page}");
