@@ -176,11 +176,17 @@ pub(super) fn find_producer(history: &History) -> Option<Violation> {
     Some(violation(STALLED_PRODUCER, end, message, attribution))
 }
 
-/// Returns a producer's fatal error, if `transcript` proves that no response justifies it.
+/// Returns a producer's fatal error, if `transcript` proves that no response to it justifies that.
 pub(super) fn find_fatal_error(history: &History, transcript: &Transcript) -> Option<Violation> {
     let (op, ProducerFailed { instance, error }) =
         history.observations::<ProducerFailed>().next()?;
-    let requests = transcript.requests.iter();
+    // Without namespaces, the proxy cannot tell whose request it sees.
+    let is_named = transcript.requests.iter().any(|it| it.client == instance);
+    let earlier = transcript
+        .requests
+        .iter()
+        .filter(|it| it.sent_ns <= op.time);
+    let requests = earlier.filter(|it| !is_named || it.client == instance);
     let mut errors = requests.filter_map(|it| it.received.as_ref()?.error.as_ref());
     if transcript.has_gaps || errors.any(|(code, _)| FATAL_ERRORS.contains(code)) {
         return None;

@@ -800,6 +800,22 @@ fn a_fatal_error_is_a_finding_only_if_no_response_justifies_it() {
 }
 
 #[test]
+fn the_error_of_another_producer_does_not_justify_a_fatal_error() {
+    const PRODUCER_FENCED: i16 = 90;
+    for (instance, is_finding) in [(CLIENT, true), ("other", false), ("unnamed", false)] {
+        let mut run = Run::default();
+        run.produce(1, 4, Some(PRODUCER_FENCED));
+        run.transcript.requests[0].client = "other".to_owned();
+        run.produce(2, 5, Some(TIMED_OUT)).observe(&ProducerFailed {
+            instance: instance.to_owned(),
+            error: "broken".to_owned(),
+        });
+        let found = stall::find_fatal_error(&run.history(), &run.transcript);
+        assert_eq!(found.is_some(), is_finding, "{instance}");
+    }
+}
+
+#[test]
 fn a_wait_for_consumers_is_no_stall_of_the_producer() {
     for (stalled, expected) in [
         (Stall::Producer, Some(STALLED_PRODUCER)),
