@@ -187,6 +187,18 @@ impl<'h> Facts<'h> {
         acked.filter(|it| it.copies == 0).count() as u64
     }
 
+    /// Returns the positions that the mirror has copied from each source partition.
+    pub fn copied_positions(&self) -> BTreeMap<&'h str, BTreeSet<Position>> {
+        let mut copied: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+        for record in self.records.values().filter(|it| it.arrival.is_some()) {
+            copied
+                .entry(record.key)
+                .or_default()
+                .extend(record.position());
+        }
+        copied
+    }
+
     /// Returns whether the harness deleted this position of the source partition `key`.
     pub fn was_deleted(&self, key: &str, (generation, offset): Position) -> bool {
         generation < self.recreations.len()

@@ -42,8 +42,11 @@ pub struct GroupFigures {
 pub struct GapFigures {
     /// The acknowledged records that were deleted before the mirror had copied them.
     pub deleted: u64,
-    /// Those that it skipped, although the primary still had them.
+    /// Those that it skipped before its first copy after the gap, although the primary still had them.
     pub skipped: u64,
+    /// Whether it skipped them by continuing a recreated topic where it had left the old one.
+    #[serde(default)]
+    pub has_stale_position: bool,
     /// Whether the mirror said so.
     pub alarm: Alarm,
 }

@@ -1,7 +1,8 @@
 //! Checks that a mirror says so when records vanish from its source before it has copied them.
 
-use super::facts::Facts;
+use super::facts::{Facts, Position};
 use super::figures::{Alarm, GapFigures};
+use super::losses::{self, Loss, Missing};
 use super::records;
 use crate::attribution::Component;
 use crate::history::events::InstanceExit;
@@ -25,6 +26,34 @@ pub(super) fn alarm(facts: &Facts<'_>) -> Option<Alarm> {
         None if log.lines > 0 => Alarm::Silent,
         None => Alarm::Unknown,
     })
+}
+
+/// Counts what the gap cost. A hole after the mirror has resumed has another cause, and does not count.
+pub(super) fn measure(facts: &Facts<'_>, missing: &[Missing<'_>], alarm: Alarm) -> GapFigures {
+    let mut gap = GapFigures {
+        deleted: losses::count(missing, Loss::Deleted),
+        skipped: 0,
+        has_stale_position: false,
+        alarm,
+    };
+    for (key, copied) in facts.copied_positions() {
+        let Some(&resumed) = copied.iter().find(|it| !facts.was_deleted(key, **it)) else {
+            continue;
+        };
+        let holes = missing
+            .iter()
+            .filter(|it| it.key == key && it.loss == Loss::Hole);
+        let skipped = holes.filter(|it| it.position < resumed).count() as u64;
+        let stopped = copied.range(..resumed).next_back();
+        gap.skipped += skipped;
+        gap.has_stale_position |= skipped > 0 && stopped.is_some_and(|it| is_stale(*it, resumed));
+    }
+    gap
+}
+
+/// A stored position is at most that after the last copy, and less if the mirror stores it rarely.
+fn is_stale((old_topic, last_copied): Position, (topic, resumed): Position) -> bool {
+    topic > old_topic && resumed <= last_copied.saturating_add(1)
 }
 
 pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut VerdictBuilder) {

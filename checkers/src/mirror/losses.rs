@@ -1,7 +1,5 @@
 //! Finds the acknowledged records that are not in the backup, and why each is missing.
 
-use std::collections::BTreeMap;
-
 use super::facts::{Facts, Position, Record};
 use super::figures::Alarm;
 use super::records;
@@ -68,8 +66,8 @@ impl Loss {
 /// An acknowledged record that is not in the backup.
 pub(super) struct Missing<'h> {
     pub loss: Loss,
-    key: &'h str,
-    position: Position,
+    pub key: &'h str,
+    pub position: Position,
     value: i64,
     ack: &'h Op,
 }
@@ -80,6 +78,10 @@ impl Missing<'_> {
         (self.key, self.loss) == (next.key, next.loss)
             && next.position == (generation, offset.saturating_add(1))
     }
+}
+
+pub(super) fn count(missing: &[Missing<'_>], loss: Loss) -> u64 {
+    missing.iter().filter(|it| it.loss == loss).count() as u64
 }
 
 /// Reports each range of missing records, and returns the records.
@@ -121,7 +123,7 @@ fn is_waiting(loss: Loss, alarm: Option<&Alarm>) -> bool {
 
 /// Returns the missing records in the order of the source topic.
 fn find<'h>(facts: &Facts<'h>, verdict: &mut VerdictBuilder) -> Vec<Missing<'h>> {
-    let (ends, is_destroyed) = (mirrored_ends(facts), facts.is_primary_destroyed());
+    let (copied, is_destroyed) = (facts.copied_positions(), facts.is_primary_destroyed());
     let is_overdue = facts.was_read_after_heal();
     let mut missing = Vec::new();
     for (&value, record) in &facts.records {
@@ -133,7 +135,8 @@ fn find<'h>(facts: &Facts<'h>, verdict: &mut VerdictBuilder) -> Vec<Missing<'h>>
                 .unknown("a record is not in the backup, and the client reported no offset for it");
             continue;
         };
-        let is_tail = ends.get(key).is_none_or(|end| position > *end);
+        let last_copied = copied.get(key).and_then(|it| it.last());
+        let is_tail = last_copied.is_none_or(|end| position > *end);
         let loss = classify(facts, record, position, is_tail, is_destroyed);
         if loss == Loss::Stalled && !(is_overdue && record.is_in_primary) {
             verdict.unknown("the backup lacks the last records, but the mirror may have been unable to read them");
@@ -149,18 +152,6 @@ fn find<'h>(facts: &Facts<'h>, verdict: &mut VerdictBuilder) -> Vec<Missing<'h>>
     }
     missing.sort_by_key(|it| (it.key, it.position));
     missing
-}
-
-/// Returns the last position that the mirror has copied from each source partition.
-fn mirrored_ends<'h>(facts: &Facts<'h>) -> BTreeMap<&'h str, Position> {
-    let mut ends = BTreeMap::new();
-    for record in facts.records.values().filter(|it| it.arrival.is_some()) {
-        if let Some(position) = record.position() {
-            let end = ends.entry(record.key).or_insert(position);
-            *end = position.max(*end);
-        }
-    }
-    ends
 }
 
 fn classify(

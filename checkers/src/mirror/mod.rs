@@ -53,17 +53,12 @@ fn check_backup(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> MirrorFigure
     let alarm = gap::alarm(facts);
     let missing = losses::check(facts, alarm.as_ref(), verdict);
     copies::check(facts, verdict);
-    let count = |loss: Loss| missing.iter().filter(|it| it.loss == loss).count() as u64;
     let figures = MirrorFigures {
         remote_topic: facts.found.as_ref().map(|it| it.remote_topic.clone()),
-        tail: count(Loss::Tail),
+        tail: losses::count(&missing, Loss::Tail),
         writes_resumed_ms: failover::writes_resumed_ms(facts),
         group: failover::check_group(facts, verdict),
-        gap: alarm.map(|alarm| GapFigures {
-            deleted: count(Loss::Deleted),
-            skipped: count(Loss::Hole),
-            alarm,
-        }),
+        gap: alarm.map(|alarm| gap::measure(facts, &missing, alarm)),
     };
     if let Some(found) = &figures.gap {
         gap::check(facts, found, verdict);

@@ -307,3 +307,29 @@ fn a_mirror_must_copy_a_recreated_topic_from_its_start() {
         assert_eq!(verdict.violations, violations);
     }
 }
+
+#[test]
+fn the_place_where_a_mirror_resumes_shows_why_it_skipped_records() {
+    // The new topic has records 3 to 7, from the offset that record 1 had in the old one.
+    let new_topic = Vec::from_iter((101..).zip(3..=7));
+    for (backup, skipped, has_stale_position) in [
+        (&[1, 2, 5, 6, 7][..], 2, true),
+        (&[1, 2, 7][..], 4, false),
+        (&[1, 2, 3, 5, 6, 7][..], 0, false),
+    ] {
+        let mut run = Run::new(2);
+        run.observe(SourceRecreated {})
+            .observe(log(9, Some("WARN")));
+        for &(offset, value) in &new_topic {
+            run.send("send", value, offset);
+        }
+        run.heal().read_backup(backup);
+        let verdict = run.read_primary(new_topic.clone()).check();
+        assert_eq!(verdict.violations, ["mirror-hole"]);
+        let gap = figures(&verdict).gap.unwrap();
+        assert_eq!(
+            (gap.skipped, gap.has_stale_position),
+            (skipped, has_stale_position)
+        );
+    }
+}

@@ -14,15 +14,14 @@ use super::subject::edit_pairs;
 pub const OWN_INCIDENTS: [&str; 4] = [
     "mirror-crash",
     "retention-gap",
-    TOPIC_RECREATED,
+    "topic-recreated",
     "group-failover",
 ];
 /// Their typical duration, relative to those that a mirror shares with a stretch cluster.
 pub const WEIGHT: u32 = 6;
-const TOPIC_RECREATED: &str = "topic-recreated";
 const SCENARIO_PREFIX: &str = "mirror-";
 
-const LOSS_ADVICE: &str = "The primary acknowledges a record before the mirror has copied it. Alert on the mirror's lag. Only a cluster whose acks=all spans two sites avoids the loss.";
+const TAIL_ADVICE: &str = "The primary acknowledges a record before the mirror has copied it. Alert on the mirror's lag. Only a cluster whose acks=all spans two sites avoids the loss.";
 const SILENT_GAP_ADVICE: &str = "The mirror does not report records that are deleted before it has copied them. Alert on its lag, and let it catch up before retention or an operator deletes any.";
 const OLD_POSITION_ADVICE: &str = "The mirror applied its old position to the new topic. Reset that position whenever you recreate a topic, or use a new name.";
 const RESET_ADVICE: &str = "The mirror also skipped records that the primary still has. Check that it continues at the start of the log after a gap, as with auto.offset.reset=earliest.";
@@ -77,16 +76,19 @@ pub fn for_incident(setup: &Overrides, incident: &str) -> anyhow::Result<Overrid
 }
 
 /// Says what to do about a failed incident. No setting of the primary fixes one.
-pub fn advice(incident: &str, summary: &Summary) -> String {
+pub fn advice(summary: &Summary) -> String {
     let figures = summary.mirror.clone().unwrap_or_default();
     let has_gap = |test: fn(&GapFigures) -> bool| figures.gap.as_ref().is_some_and(test);
     let has_skipped = figures.group.as_ref().is_some_and(|it| it.skipped > 0);
-    let hole_advice = match incident {
-        TOPIC_RECREATED => OLD_POSITION_ADVICE,
-        _ => RESET_ADVICE,
+    let hole_advice = match has_gap(|it| it.has_stale_position) {
+        true => OLD_POSITION_ADVICE,
+        false => RESET_ADVICE,
     };
     let advice = [
-        (summary.has(FailureKind::Loss), LOSS_ADVICE),
+        (
+            summary.has(FailureKind::Loss) && figures.tail > 0,
+            TAIL_ADVICE,
+        ),
         (has_gap(|it| it.skipped > 0), hole_advice),
         (
             has_gap(|it| it.deleted > 0 && it.alarm == Alarm::Silent),

@@ -365,7 +365,7 @@ impl<'a> Trials<'a> {
         }
         if mirror::is_subject(options) {
             return Some(Recommendation {
-                advice: Some(mirror::advice(incident, summary)),
+                advice: Some(mirror::advice(summary)),
                 ..Recommendation::default()
             });
         }

@@ -798,6 +798,7 @@ fn max_lost_bounds_the_tail_of_a_mirror_but_not_a_gap_and_nothing_is_rerun() {
         let gap = (trial.incident == "retention-gap").then_some(GapFigures {
             deleted: 40,
             skipped: 0,
+            has_stale_position: false,
             alarm: Alarm::Exited,
         });
         run(|it| {
@@ -817,25 +818,32 @@ fn max_lost_bounds_the_tail_of_a_mirror_but_not_a_gap_and_nothing_is_rerun() {
 }
 
 #[test]
-fn only_a_recreated_topic_explains_skipped_records_by_an_old_position() {
-    let mut manifest = manifest(&["retention-gap", "topic-recreated"]);
+fn the_advice_for_a_mirror_follows_what_it_did_and_not_the_incident() {
+    let mut manifest = manifest(&["topic-recreated"]);
     manifest.overrides = overrides(MIRROR);
-    let outcome = |_: &Trial| {
-        run(|it| {
-            it.valid = Validity::Invalid;
-            it.detail.mirror = Some(MirrorFigures {
-                gap: Some(GapFigures {
-                    deleted: 40,
-                    skipped: 9,
-                    alarm: Alarm::Exited,
-                }),
-                ..MirrorFigures::default()
-            });
-        })
-    };
-    let result = audit(&manifest, outcome);
-    for (index, cause) in [(0, "auto.offset.reset"), (1, "old position")] {
-        let advice = recommendation(&result, index).advice.clone().unwrap();
-        assert!(advice.contains(cause), "{advice}");
+    for (skipped, has_stale_position, start) in [
+        (9, true, "The mirror applied its old position"),
+        (9, false, "The mirror also skipped records"),
+        // Neither a gap nor a lost tail explains these nine records.
+        (0, false, "The incident's report has the affected records"),
+    ] {
+        let outcome = |_: &Trial| {
+            run(|it| {
+                it.valid = Validity::Invalid;
+                it.totals.lost_acked = Some(49);
+                it.detail.mirror = Some(MirrorFigures {
+                    gap: Some(GapFigures {
+                        deleted: 40,
+                        skipped,
+                        has_stale_position,
+                        alarm: Alarm::Exited,
+                    }),
+                    ..MirrorFigures::default()
+                });
+            })
+        };
+        let result = audit(&manifest, outcome);
+        let advice = recommendation(&result, 0).advice.clone().unwrap();
+        assert!(advice.starts_with(start), "{advice}");
     }
 }
