@@ -70,10 +70,6 @@ pub fn capabilities(options: &Options) -> Capabilities {
     );
     if options.workload.is_mirror() {
         cluster.defaults.set(Setting::Rate(MIRROR_RATE));
-        cluster.refuse_options(
-            &[Key::SiteLatency],
-            "it would not delay the mirror's link; remove it, or use --simulate with `sites`",
-        );
     }
     if options.app_service.is_some() {
         cluster.refuse_faults(
@@ -346,7 +342,11 @@ impl Cluster for Containers {
         }
         self.live.nemeses = plimsoll_nemesis::inject::process_nemeses();
         let has_link_faults = effective.faults().any(FaultKind::affects_links);
-        let latency = site_latency::for_switch(&effective.options, &self.info.layout);
+        let mut latency = site_latency::for_switch(&effective.options, &self.info.layout);
+        if let Some((latency, backup)) = latency.as_mut().zip(self.info.backup.as_ref()) {
+            let links = site_latency::links_to_backup(&self.info.layout, &backup.layout);
+            latency.links.extend(links);
+        }
         if has_link_faults || latency.is_some() {
             self.compose.build_overlay(latency)?;
         }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use plimsoll_broker::simulation::{self, Link, LinkImpairment, Plane, Side};
 use plimsoll_engine::system::{Layout, NodeSpec};
+use plimsoll_nemesis::faults::{NodePair, instance_name};
 use plimsoll_nemesis::inject::SiteLatency;
 use plimsoll_spec::options::Options;
 
@@ -42,6 +43,19 @@ pub fn for_switch(options: &Options, layout: &Layout) -> Option<SiteLatency> {
             .map(|(from, to)| (from.name.clone(), to.name.clone()))
             .collect(),
     })
+}
+
+/// Returns the links between a `primary` and the site of its `backup`, in both directions. The mirror
+/// runs in that site, as Kafka's documentation recommends.
+pub fn links_to_backup(primary: &Layout, backup: &Layout) -> Vec<NodePair> {
+    let mut links = Vec::new();
+    for remote in backup.names().into_iter().chain([instance_name(1)]) {
+        for local in primary.names() {
+            links.push((local.clone(), remote.clone()));
+            links.push((remote.clone(), local));
+        }
+    }
+    links
 }
 
 /// Delays the links between the sites of a simulated `cluster`, if there is a latency.

@@ -1,6 +1,7 @@
 //! Tests of how options resolve against each kind of cluster.
 
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
+use plimsoll_engine::system::{Layout, NodeSpec};
 use plimsoll_engine::usage::{NotApplicable, Unsupported, UsageError};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Key, Options};
@@ -128,6 +129,16 @@ fn a_simulated_round_trip_must_fit_the_brokers_timers() {
     ] {
         parse(&format!("simulate {line}")).expect(line);
     }
+}
+
+#[test]
+fn a_mirror_is_far_from_the_primary_and_close_to_the_backup() {
+    let layout = |name: &str| Layout {
+        nodes: vec![NodeSpec::new(name.to_owned(), 1)],
+    };
+    let links = crate::site_latency::links_to_backup(&layout("n1"), &layout("b1"));
+    let links = Vec::from_iter(links.iter().map(|(from, to)| format!("{from}>{to}")));
+    assert_eq!(links, ["n1>b1", "b1>n1", "n1>app-1", "app-1>n1"]);
 }
 
 #[test]

@@ -119,7 +119,7 @@ impl SiteMap {
     pub fn mirror_caveat(&self) -> String {
         text_if(
             self.mirror.is_some() && self.latency_ms == 0,
-            "The mirror's link had no latency, so a real one loses more.",
+            "The mirror's link had no latency, so a real one loses more; add one with --set site-latency=TIME.",
         )
     }
 

@@ -188,7 +188,9 @@ fn check_racks(
             "faults target a rack, but no node has one; add --set sites=N, or set broker.rack in the compose file",
         ));
     }
-    if racks.is_empty() && options.has_site_latency() {
+    // The two clusters of a mirror are sites even without racks.
+    let delays_racks = options.has_site_latency() && !options.workload.is_mirror();
+    if racks.is_empty() && delays_racks {
         return Err(unsupported(
             "`site-latency` requires sites; add --set sites=N, or set broker.rack in the compose file",
         ));
@@ -196,7 +198,7 @@ fn check_racks(
     // A controller in no site would survive every outage, and be close to every site.
     let unplaced = layout.nodes.iter().filter(|node| node.rack.is_none());
     let unplaced = Vec::from_iter(unplaced.map(|node| node.name.as_str()));
-    if (visits_racks || options.has_site_latency()) && !unplaced.is_empty() {
+    if (visits_racks || delays_racks) && !unplaced.is_empty() {
         return Err(unsupported(format!(
             "the rack of {} is unknown; in the compose file, give each node broker.rack or the label plimsoll.rack",
             unplaced.join(", ")

@@ -52,3 +52,17 @@ fn nightly_an_audit_finds_mirror_maker_and_measures_each_incident() {
         assert_exit_code(&plimsoll(&fixture.path(""), &line), code);
     }
 }
+
+#[test]
+#[ignore = "nightly: requires Docker, Java and Maven"]
+fn nightly_a_distant_mirror_loses_a_tail_which_max_lost_bounds() {
+    let fixture = with_mirror_maker();
+    let line = "audit --system compose:compose.yml --format json --incident site-destroyed \
+                --set site-latency=200ms --max-lost 0 --trials 2";
+    let output = plimsoll(&fixture.path(""), line);
+    assert_exit_code(&output, 1);
+    let audit = stdout_json(&output);
+    let result = incident(&audit, "site-destroyed");
+    assert_eq!(result["failures"][0]["kind"], "loss", "{result:#}");
+    assert!(result["mirror"]["tail"].as_u64() > Some(0), "{result:#}");
+}
