@@ -24,7 +24,7 @@ pub struct Evidence {
     pub upgrade_version: String,
     pub settings: BTreeMap<String, String>,
     pub sentences: Vec<String>,
-    /// For a valid run, what permits its loss, what would prevent it, and how it happened.
+    /// What a conclusive run lost, whether the settings permit that, and how it happened.
     pub ruling: String,
     /// By signature.
     pub explanations: BTreeMap<String, Explanation>,
@@ -69,7 +69,7 @@ impl Evidence {
         let narrative = run.verdict["loss_report"]["narrative"].as_str();
         let ruling = join([run.headline.as_str(), narrative.unwrap_or_default()], " ");
         Self {
-            ruling: text_if(verdict.valid == Validity::Valid, ruling),
+            ruling: text_if(verdict.valid != Validity::Unknown, ruling),
             cited_logs: (explanations.iter())
                 .map(|(name, it)| (name.clone(), logs.condensed(&it.requests)))
                 .collect(),

@@ -248,10 +248,16 @@ impl Page<'_> {
         };
         let faults = steps.as_deref().map(wording::faults);
         let need = need_for_faults(triage);
+        let is_shrunk = triage.is_some_and(|it| it.steps.len() < it.original_steps);
         let text = match &faults {
             _ if self.finding.first.faults == Some(0) => NO_FAULT.to_owned(),
             Some(faults) if faults.is_empty() => NO_FAULT.to_owned(),
-            Some(_) => format!("{need} The smallest scenario that showed it has these:"),
+            Some(_) if is_shrunk => {
+                format!("{need} The smallest scenario that showed it has these:")
+            }
+            Some(_) => {
+                format!("{need} Its scenario was not shrunk, so it may not need all of these:")
+            }
             None => format!("{need} The report of the run lists its faults."),
         };
         let faults = faults.filter(|_| self.finding.first.faults != Some(0));
@@ -322,6 +328,10 @@ impl Page<'_> {
         let report = self.link("Report and timeline", "report.html");
         let files = self.link("History and logs", "");
         vec![
+            Block::Paragraph(text_if(
+                !self.finding.is_permitted_loss(),
+                &self.evidence.ruling,
+            )),
             Block::List(sentences.collect()),
             Block::Facts(report.into_iter().chain(files).collect()),
         ]
@@ -415,6 +425,7 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         "client": {"title": "confluent-kafka 2.10.0", "producer": {}, "consumer": {}, "logs": ""},
         "definitions": {"client-crash": "a process exited"},
         "explanations": {CRASH: {"violation": violation, "requests": [], "calls": calls}},
+        "ruling": "3 records were lost.",
         "client_log": log("unrelated line"),
         "cited_logs": {CRASH: log("own line"), "other": log("unrelated line")},
         "last_lines": {CRASH: "assert: subscription"},
@@ -440,6 +451,7 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         "\nassert: subscription\n",
         "2x  own line\n",
         "**unsubscribe**",
+        "3 records were lost.",
     ] {
         assert!(text.contains(expected), "{expected}: {text}");
     }
