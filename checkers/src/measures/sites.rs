@@ -91,6 +91,19 @@ impl SiteMeasures {
         }
         measures
     }
+
+    /// Returns how long a destroyed site was gone, if writes did not resume without it.
+    pub fn down_until_replaced_ms(&self) -> Option<u64> {
+        let mut writes = self.destroyed_sites.iter().filter_map(|it| it.writes);
+        let stopped = writes.find(|it| it.resumed_ms.is_none())?;
+        Some(stopped.fault_ms)
+    }
+
+    /// Returns the longest time from the destruction of a site until writes resumed without it.
+    pub fn resumed_after_destruction_ms(&self) -> Option<u64> {
+        let sites = self.destroyed_sites.iter();
+        sites.filter_map(|it| it.writes?.resumed_ms).max()
+    }
 }
 
 fn with_racks(header: &Header) -> Option<(&Header, &BTreeMap<String, String>)> {

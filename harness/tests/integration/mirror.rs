@@ -77,7 +77,7 @@ fn a_stretch_cluster_refuses_writes_on_one_side_and_a_mirror_loses_the_tail() {
     assert_contains(
         &read(&sandbox, "layouts/compare.md"),
         &[
-            "2 of 3 layouts lost records, and 2 left clients unable to write",
+            "2 of 3 layouts lost records, and 1 stopped taking writes",
             "in west: no",
             "0 lost; writes never stopped",
             "spares it and says nothing about its loss",

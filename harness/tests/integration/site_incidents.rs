@@ -119,6 +119,36 @@ fn a_comparison_names_the_spared_site_and_repeats_the_time_of_its_table() {
     let (time, _) = rest.split_once(".\n").unwrap();
     let cell = format!("without west: {time}");
     assert!(report.contains(&cell), "{report}");
+    assert!(report.contains("east: not tested"), "{report}");
+}
+
+#[test]
+fn a_comparison_of_settings_includes_the_incidents_of_the_given_sites() {
+    for incidents in ["", "--incident site-destroyed"] {
+        let sandbox = Sandbox::new();
+        let output = sandbox.run(&format!(
+            "compare --simulate --seed 1 --rate 50 {WITH_TIEBREAKER} --min-insync 2,3 --out c {incidents}"
+        ));
+        assert_eq!(output.status.code(), Some(0));
+        let report = fs::read_to_string(sandbox.path().join("c/compare.md")).unwrap();
+        for part in ["records in site-destroyed", "down until replaced"] {
+            assert!(report.contains(part), "{report}");
+        }
+        assert!(!report.contains("did not exercise"), "{report}");
+    }
+}
+
+#[test]
+fn max_downtime_bounds_the_time_from_a_destruction_until_writes_resume() {
+    let options = format!("{SIMULATED} --incident site-destroyed");
+    for (limit, code) in [("5s", 0), ("100ms", 1)] {
+        let options = format!("{options} --set sites=3 --max-downtime {limit}");
+        audit(&Sandbox::new(), &options, code);
+    }
+    let options = format!("{options} {WITH_TIEBREAKER} --min-insync 3 --max-downtime 10m");
+    let result = audit(&Sandbox::new(), &options, 1);
+    let failure = &incident(&result, "site-destroyed")["failures"][0];
+    assert_eq!(failure["kind"], "writes-stopped");
 }
 
 fn recommendation<'a>(audit: &'a Value, name: &str) -> &'a Value {

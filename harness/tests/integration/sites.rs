@@ -127,7 +127,7 @@ fn a_comparison_sets_layouts_side_by_side() {
     assert_contains(
         &stderr(&output),
         &[
-            "1 of 2 layouts lost records, and 2 left clients unable to write",
+            "1 of 2 layouts lost records, and 1 stopped taking writes",
             "replication factor 4",
             "replication factor 3",
             "without east: no",

@@ -265,16 +265,17 @@ impl Thresholds {
                 time(ms?)
             ))
         };
-        // To refuse writes without the destroyed site is the price of not losing any.
-        let may_stall = !sites.destroyed_sites.is_empty();
-        let writes = stopped("writes", run.writes_stalled_ms.filter(|_| !may_stall));
+        let writes = stopped("writes", self.forbidden_stall_ms(run));
         // Without writes there is nothing to consume.
         let consumers = stopped(
             "consumers",
             run.consumers_stalled_ms.filter(|_| writes.is_none()),
         );
         let downtime = totals.unavailable_ms.max(totals.reads_unavailable_ms);
-        let downtime = downtime
+        // Before a destruction, the scenario decides for how long the degraded link stops writes.
+        let downtime = sites
+            .resumed_after_destruction_ms()
+            .or(downtime)
             .zip(self.max_downtime_ms)
             .filter(|(ms, limit)| ms > limit && writes.is_none() && consumers.is_none())
             .map(|(ms, limit)| format!("{} of downtime exceeds {}", time(ms), time(limit)));
@@ -298,6 +299,17 @@ impl Thresholds {
             })
         };
         found.into_iter().filter_map(failure).collect()
+    }
+
+    /// Returns for how long writes were awaited in vain, unless that is acceptable.
+    fn forbidden_stall_ms(&self, run: &Measurements) -> Option<u64> {
+        let sites = &run.detail.sites;
+        if sites.destroyed_sites.is_empty() {
+            return run.writes_stalled_ms;
+        }
+        // To refuse writes without a destroyed site is the price of not losing any. That lasts until
+        // somebody replaces the site, so it meets no limit.
+        self.max_downtime_ms.and(sites.down_until_replaced_ms())
     }
 
     /// Explains why a trial without failures does not show that the setup survived.

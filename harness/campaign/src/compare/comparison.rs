@@ -166,7 +166,12 @@ impl Comparison {
         let varied = RELEVANT
             .iter()
             .filter(|(key, _)| self.varies(*key) && is_chosen(*key));
-        let names = varied.flat_map(|(_, names)| *names).chain(always);
+        let has_sites = matrix.last().contains(Key::Sites);
+        let of_sites = SITE_INCIDENTS.iter().filter(|_| has_sites);
+        let names = varied
+            .flat_map(|(_, names)| *names)
+            .chain(always)
+            .chain(of_sites);
         names.map(|name| (*name).to_owned()).collect()
     }
 

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use plimsoll_report::numbers::{count, counted, duration_ms, sum_measured};
+use plimsoll_report::sites::SiteMap;
 use plimsoll_report::text::{and_list, join, sentence, text_if};
 use plimsoll_run::Situation;
 use plimsoll_spec::options::Key;
 
 use super::result::{Cell, ComparisonResult};
 use crate::audit::gate::{FailureKind, Status};
-use crate::audit::placement::SparedSite;
 
 /// With more configurations, the matrix is easier to read than a sentence for each.
 const SENTENCES_MAX: usize = 6;
@@ -37,7 +37,7 @@ impl ComparisonResult<'_> {
     pub fn unexercised(&self) -> Vec<(&'static str, &'static str)> {
         let all = || self.comparison.configurations.iter().zip(&self.rows);
         let is_exercised = |key, situation| {
-            let has_met = |row: &[Cell]| row.iter().any(|it| it.situations.contains(&situation));
+            let has_met = |row: &[Cell]| row.iter().any(|it| has_reached(it, situation));
             let met = Vec::from_iter(all().filter(|it| has_met(it.1)).map(|it| it.0.get(key)));
             all().all(|(it, _)| met.contains(&it.get(key)))
         };
@@ -95,11 +95,12 @@ impl ComparisonResult<'_> {
         if self.rows.iter().any(|row| !row.iter().any(Cell::applies)) {
             return INCONCLUSIVE.to_owned();
         }
-        let is_unavailable =
-            |it: &Cell| it.summary.has(FailureKind::WritesStopped) || !it.site_outages().is_empty();
+        // No layout takes writes on both sides of a cut, so one side's outage does not count.
         let rows = self.rows.iter();
-        let unavailable = rows.filter(|row| row.iter().any(is_unavailable)).count();
-        let outages = format!(", and {unavailable} left clients unable to write");
+        let unavailable = rows
+            .filter(|row| row.iter().any(Cell::has_stopped_writes))
+            .count();
+        let outages = format!(", and {unavailable} stopped taking writes");
         format!("{lossy} of {all} lost records") + &text_if(unavailable > 0, outages)
     }
 
@@ -138,6 +139,12 @@ impl ComparisonResult<'_> {
     }
 }
 
+/// A site is destroyed only once the ISR is within it, which loses the last in-sync replicas together.
+fn has_reached(cell: &Cell, situation: Situation) -> bool {
+    let has_lost_site = !cell.summary.sites.destroyed_sites.is_empty();
+    cell.situations.contains(&situation) || has_lost_site && situation == Situation::LastReplicaLost
+}
+
 /// Describes one configuration, unless none of its runs has a verdict.
 fn describe(row: &[Cell], is_layout: bool) -> Option<String> {
     let label = &row.iter().find(|it| it.summary.trials > 0)?.label;
@@ -158,11 +165,11 @@ fn describe(row: &[Cell], is_layout: bool) -> Option<String> {
         (Some(missing), ..) => share(missing, "unacknowledged record"),
         (_, Some(lost), _) => share(lost, "acknowledged record"),
         (_, _, Some(incidents)) => format!("was inconclusive{incidents}"),
-        _ => match row
-            .iter()
-            .find_map(|it| SparedSite::of(it.first_run.as_ref()?))
-        {
-            Some(site) => format!("lost nothing, but {} was not destroyed", site.name),
+        _ => match row.iter().find_map(Cell::spared_site) {
+            Some(site) => format!("lost nothing, but {site} was not destroyed"),
+            None if row.iter().any(has_undelayed_mirror) => {
+                "lost nothing, but its link had no latency".to_owned()
+            }
             None => "lost nothing".to_owned(),
         },
     };
@@ -194,6 +201,11 @@ fn describe(row: &[Cell], is_layout: bool) -> Option<String> {
         ),
     };
     Some(format!("{label} {}.", join([loss, downtime], "; ")))
+}
+
+fn has_undelayed_mirror(cell: &Cell) -> bool {
+    let map = cell.first_run.as_ref().and_then(|it| it.site_map.as_ref());
+    map.is_some_and(SiteMap::has_undelayed_mirror)
 }
 
 /// Returns " in a and b" for the incidents whose cell matches, or `None` if none does.

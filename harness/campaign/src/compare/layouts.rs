@@ -13,6 +13,8 @@ use super::latency;
 use super::result::{Cell, ComparisonResult};
 use crate::audit::catalog::{LINK_CUT, RACK_OUTAGE, SITE_DESTROYED};
 use crate::audit::cost::range;
+use crate::audit::gate::{FailureKind, Status};
+use crate::audit::placement::SparedSite;
 use crate::audit::report::Medium;
 
 /// What each incident does, for a reader who has not seen an audit.
@@ -21,7 +23,7 @@ const MEANINGS: [(&str, &str); 3] = [
     (LINK_CUT, "a site is cut off, with clients on both sides."),
     (
         SITE_DESTROYED,
-        "a site is lost with its data. In a cluster that spans sites, its replication stalls first.",
+        "a site is lost with its data. A cluster that spans sites meets its worst case: replication stalls for some seconds first, and an operator then forces an election at once. A mirror's link stays healthy.",
     ),
 ];
 /// The settings that decide how many sites have a record when it is acknowledged.
@@ -115,6 +117,17 @@ impl ComparisonResult<'_> {
 }
 
 impl Cell {
+    /// Returns the site that was not destroyed, although that could have lost records.
+    pub(super) fn spared_site(&self) -> Option<String> {
+        SparedSite::of(self.first_run.as_ref()?).map(|it| it.name)
+    }
+
+    /// Returns whether no client could write to every partition for as long as the fault lasted.
+    pub(super) fn has_stopped_writes(&self) -> bool {
+        let summary = &self.summary;
+        summary.has(FailureKind::WritesStopped) || summary.sites.down_until_replaced_ms().is_some()
+    }
+
     /// Returns the longest time until writes resumed that the table of layouts shows for this cell.
     pub(super) fn resumed_ms(&self) -> Option<u64> {
         let summary = &self.summary;
@@ -150,6 +163,10 @@ fn write_latency(row: &[Cell]) -> String {
 
 /// Shows the loss and when writes resumed. An incident that hit no site has its usual cell.
 fn outcome(cell: &Cell, medium: Medium) -> document::Cell {
+    // A run that ended before its fault has lost nothing, but that is not the incident's result.
+    if cell.summary.status == Status::Inconclusive && cell.runs_with_loss == 0 {
+        return cell.linked("inconclusive".to_owned());
+    }
     let recoveries = SiteRecovery::all(&cell.summary.sites);
     let recoveries = recoveries.iter().map(SiteRecovery::abbreviate);
     let resumed = Vec::from_iter(recoveries.chain(cell.summary.failover()));
@@ -160,6 +177,7 @@ fn outcome(cell: &Cell, medium: Medium) -> document::Cell {
     };
     let mut lines = vec![loss(cell), writes.to_owned()];
     lines.extend(resumed);
+    lines.extend(cell.spared_site().map(|name| format!("{name}: not tested")));
     lines.extend(cell.remarks());
     cell.linked(medium.cell_lines(lines))
 }

@@ -165,6 +165,9 @@ impl fmt::Display for Cell {
         };
         let downtime = match summary.producer_downtime_ms {
             _ if summary.has(FailureKind::WritesStopped) => "down until healed".to_owned(),
+            _ if summary.sites.down_until_replaced_ms().is_some() => {
+                "down until replaced".to_owned()
+            }
             Some(0) => "no downtime".to_owned(),
             Some(ms) => duration_ms(ms as f64) + " down",
             None => String::new(),

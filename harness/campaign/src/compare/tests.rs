@@ -389,10 +389,7 @@ fn one_table_has_the_latency_loss_and_outages_of_each_layout() {
     let manifest = manifest(&format!("{STRETCH} {THREE_SITES}"));
     let (exit, document) = report(manifest, Medium::Terminal, site_outcome);
     assert_eq!(exit, Exit::Valid);
-    assert_eq!(
-        document.headline.text,
-        "1 of 2 layouts lost records, and 1 left clients unable to write."
-    );
+    assert_eq!(document.headline.text, "1 of 2 layouts lost records.");
     let text = render::terminal(&document, Screen::PLAIN);
     for part in [
         "41 ms",

@@ -115,10 +115,15 @@ impl SiteMap {
         vec![table.into(), Block::Note(note)]
     }
 
+    /// Returns whether there is a mirror whose link had no latency.
+    pub fn has_undelayed_mirror(&self) -> bool {
+        self.mirror.is_some() && self.latency_ms == 0
+    }
+
     /// Returns a warning if a mirror's link had no latency, and otherwise an empty text.
     pub fn mirror_caveat(&self) -> String {
         text_if(
-            self.mirror.is_some() && self.latency_ms == 0,
+            self.has_undelayed_mirror(),
             "The mirror's link had no latency, so a real one loses more; add one with --set site-latency=TIME.",
         )
     }

@@ -20,7 +20,7 @@ use super::gate::{FailureKind, Summary};
 use super::trial::Measurements;
 
 /// Why a placement cannot be both safe and available.
-pub const TRADE_OFF: &str = "This is the CAP choice: the loss of a site that has half of a partition's replicas either loses acknowledged records or stops writes. To avoid both, put replicas in three sites, with fewer than half in each.";
+pub const TRADE_OFF: &str = "This is the CAP choice: the loss of a site that has half of a partition's replicas either loses acknowledged records or stops writes. To avoid both, put replicas in three sites, with fewer than half in each, and set min.insync.replicas to a majority of them.";
 
 /// A property of the placement that makes a site incident fail.
 #[derive(Clone, Copy)]
@@ -56,11 +56,12 @@ impl<'a> Placement<'a> {
         if is_destroyed && summary.has(FailureKind::Loss) && replicas.is_one_site_enough() {
             causes.push(Cause::SiteAcknowledgesAlone);
         }
-        if has_site_stall && summary.has_stopped() {
+        if (has_site_stall || is_destroyed) && summary.has_stopped() {
             if replicas.depend_on_one_site() {
                 causes.push(Cause::TooFewReplicas);
             }
-            if controllers::can_lose_quorum(nodes, is_cut) {
+            // A site that the quorum needs is never destroyed.
+            if !is_destroyed && controllers::can_lose_quorum(nodes, is_cut) {
                 causes.push(Cause::NoQuorum);
             }
         }

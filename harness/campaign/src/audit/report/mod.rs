@@ -344,13 +344,17 @@ pub fn summary_table<'a>(
         let number = |value: Option<u64>| value.map_or(NOT_MEASURED.to_owned(), count);
         let missing = summary.missing.map(|it| count(it) + " missing");
         let lost = missing.unwrap_or_else(|| number(summary.lost));
+        let writes = match summary.sites.down_until_replaced_ms() {
+            Some(_) => "no end".to_owned(),
+            None => downtime(summary.producer_downtime_ms),
+        };
         table.push(row![
             name,
             Cell::from(summary.status.label()).alert_if(summary.status == Status::Failed),
             Cell::from(lost).alert_if(summary.lost.or(summary.missing) > Some(0)),
             number(summary.duplicated),
             number(summary.reordered),
-            downtime(summary.producer_downtime_ms),
+            writes,
             downtime(summary.consumer_downtime_ms),
             summary.trials.to_string(),
             evidence(summary, medium),

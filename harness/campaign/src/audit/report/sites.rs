@@ -20,6 +20,7 @@ const COLUMNS: [&str; 5] = [
     "writes resume",
 ];
 const LEGEND: &str = "Seconds of data lost is the time in which the lost records were acknowledged. Writes have resumed once every partition accepts them.";
+const DESTRUCTION_LEGEND: &str = "In site-destroyed, the time is counted from the destruction, and assumes that an operator forces an election at once. Its downtime below also includes the degraded link before.";
 const TRIALS_LEGEND: &str = "Records are summed over the trials, seconds are those of the worst trial, and writes those of the one that decided the result.";
 
 impl Medium {
@@ -60,6 +61,7 @@ impl Report<'_> {
                 true => self.mirror_legend(),
                 false => SiteRecovery::LEGEND.to_owned(),
             },
+            text_if(has_destruction && !is_mirror, DESTRUCTION_LEGEND),
             map.map(SiteMap::mirror_caveat).unwrap_or_default(),
             map.filter(|_| has_destruction)
                 .map(spared_sites)
