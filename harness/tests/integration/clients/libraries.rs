@@ -7,6 +7,7 @@ use plimsoll_engine::journal::read_history;
 
 use super::{LOCAL, run, setting};
 use crate::binary::{PLIMSOLL, assert_exit_code, stderr, stdout_json};
+use crate::fixtures::fixture_path;
 
 #[test]
 fn a_missing_toolchain_is_named_and_leaves_no_cache_entry() {
@@ -69,6 +70,18 @@ fn what_a_library_lacks_is_refused_before_the_cluster_starts() {
         64,
         "asynchronous commits",
     );
+}
+
+#[test]
+#[ignore = "requires Node.js"]
+fn the_kafkajs_adapter_refuses_a_commit_that_crossed_a_rejoin() {
+    let output = Command::new("node")
+        .arg(fixture_path("scripts/kafkajs_rejoin.js"))
+        .arg(fixture_path(
+            "../systems/src/client_library/kafkajs/adapter.js",
+        ))
+        .output();
+    assert_exit_code(&output.unwrap(), 0);
 }
 
 #[test]

@@ -205,6 +205,7 @@ class Member {
   onJoin({ memberAssignment, memberId }) {
     // An evicted member rejoins without another event.
     this.unassign('lost')
+    this.hasJoinedSincePoll = true
     this.assignment = Object.entries(memberAssignment)
       .flatMap(([topic, partitions]) => partitions.map(partition => ({ topic, partition })))
     emit({ event: 'assigned', partitions: this.assignment, member_id: memberId })
@@ -235,6 +236,7 @@ class Member {
     if (this.crash) throw failure(this.crash.message, 'fatal')
     if (this.offers.length === 0) await new Promise(resolve => setTimeout((this.wake = resolve), timeoutMs))
     this.held = this.offers.shift()
+    this.hasJoinedSincePoll = false
     const { topic, partition, chunk = [] } = this.held ?? {}
     const records = chunk.map(({ offset, key, value, headers = {} }) => ({
       topic, partition, offset: Number(offset), key: text(key), payload: text(value),
@@ -244,6 +246,8 @@ class Member {
   }
 
   async commit(offsets) {
+    // The library rejoins between polls too, so this request may have crossed the event about the lost partitions.
+    if (this.hasJoinedSincePoll) throw failure('the consumer has rejoined since its last poll', 'other', true)
     await this.consumer.commitOffsets(offsets.map(textOffset))
     // The call also resolves, without committing, if the consumer has stopped.
     if (this.assignment.length === 0) throw new Error('the consumer has no assignment')
