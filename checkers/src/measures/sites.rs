@@ -1,13 +1,13 @@
 //! The availability of a log while a site is down, cut off or destroyed.
 //!
-//! Only a write that began after the fault was verified shows that writes have resumed. A write that
-//! is lost later counts as acknowledged.
+//! An acknowledgment that may have been on its way when the fault began does not show that writes have
+//! resumed. A write that is lost later counts as acknowledged.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::facts::faults::FaultWindow;
+use crate::facts::faults::{FAULT_MARGIN_NS, FaultWindow};
 use crate::fault_description::DataLoss;
 use crate::history::events::{StepDone, StepOutcome};
 use crate::history::{Header, History, Operation};
@@ -53,7 +53,7 @@ pub struct SideAvailability {
 pub struct SiteWrites {
     /// How long the fault lasted, in milliseconds.
     pub fault_ms: u64,
-    /// The writes that began during the fault, or were open throughout. It is never 0.
+    /// The writes that began during the fault, or were held up by it. It is never 0.
     pub attempted: u64,
     /// Those of them that were acknowledged during the fault.
     pub acked: u64,
@@ -198,13 +198,15 @@ impl<'h> SiteFault<'h> {
         })
     }
 
-    /// Returns whether `operation` awaits an acknowledgment, and began during the fault or outlasted it.
+    /// Returns whether `operation` awaits an acknowledgment, and began during the fault or was held up
+    /// by it. A library retries, so its first acknowledgment after an outage is that of an earlier write.
     fn meets(&self, operation: &Operation<'_>) -> bool {
         let invocation = operation.invocation;
-        let outlasts = operation.completion.is_none_or(|it| it.time > self.to_ns);
+        let settled_ns = self.to_ns.min(self.from_ns.saturating_add(FAULT_MARGIN_NS));
+        let is_held_up = operation.completion.is_none_or(|it| it.time > settled_ns);
         invocation.acks != Some(0)
             && invocation.time < self.to_ns
-            && (invocation.time >= self.from_ns || outlasts)
+            && (invocation.time >= self.from_ns || is_held_up)
     }
 }
 
@@ -220,6 +222,10 @@ mod tests {
 
     /// Measures a fault on the site `west` from 100 to 200 ms.
     fn measure(fault: &str, role: &str, writes: &[Write]) -> SiteMeasures {
+        measure_until(200, fault, role, writes)
+    }
+
+    fn measure_until(healed_ms: u64, fault: &str, role: &str, writes: &[Write]) -> SiteMeasures {
         let header = json!({
             "plimsoll": 1,
             "topics": { "log-0": {}, "log-1": {} },
@@ -236,7 +242,7 @@ mod tests {
                 ..Op::new(Process::Nemesis, OpType::Info, fault, Value::Other(value))
             }
         };
-        let mut ops = vec![event("installed", 100), event("healed", 200)];
+        let mut ops = vec![event("installed", 100), event("healed", healed_ms)];
         for (&(client, key, start_ms, end_ms, result), number) in writes.iter().zip(0_u8..) {
             let send = SendMop {
                 key: key.to_owned(),
@@ -304,6 +310,18 @@ mod tests {
             Some((2, 2, Some(60)))
         );
         assert!(measures.destroyed_sites.is_empty());
+    }
+
+    #[test]
+    fn an_earlier_write_shows_a_recovery_only_if_the_fault_held_it_up() {
+        for (acked_ms, resumed_ms) in [(9_100, Some(9_000)), (110, None)] {
+            let writes = [
+                ("p1", "log-0", 110, 120, OpType::Ok),
+                ("p1", "log-1", 90, acked_ms, OpType::Ok),
+            ];
+            let measures = measure_until(9_200, "wipe", "rack:west", &writes);
+            assert_eq!(measures.resumed_after_destruction_ms(), resumed_ms);
+        }
     }
 
     #[test]
