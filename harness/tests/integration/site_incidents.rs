@@ -106,6 +106,14 @@ fn a_destruction_is_not_tested_if_the_spared_site_can_acknowledge_alone() {
 }
 
 #[test]
+fn an_outage_does_not_pass_if_it_takes_the_quorum_and_no_replica() {
+    let layout = "--set sites=a=n1,b=n2,c=n3,d=c1+c2+c3 --incident rack-outage";
+    let result = audit(&Sandbox::new(), &format!("{SIMULATED} {layout}"), 2);
+    let reason = incident(&result, "rack-outage")["reason"].to_string();
+    assert!(reason.contains("no quorum without site d"), "{reason}");
+}
+
+#[test]
 fn a_comparison_names_the_spared_site_and_repeats_the_time_of_its_table() {
     let sandbox = Sandbox::new();
     let output = sandbox.run(

@@ -14,7 +14,7 @@ use super::cost::{self, Cost};
 use super::findings::{self, Finding};
 use super::gate::{Status, Summary, Thresholds};
 use super::manifest::AuditManifest;
-use super::placement::{self, SiteFacts, SparedSite, controllers};
+use super::placement::{self, SiteFacts, controllers};
 use super::remedy::{Problem, weak_settings};
 use super::trial::{Measurements, Trial, TrialRecord};
 use super::{application, baseline, mirror};
@@ -299,10 +299,10 @@ impl<'a> Trials<'a> {
         let mut summary = Summary::new(&records, self.manifest.trials, &self.manifest.thresholds);
         let mut runs = records.iter().filter_map(|it| it.measurements());
         if summary.status == Status::Survived
-            && let Some(site) = runs.find_map(SparedSite::of)
+            && let Some(reason) = runs.find_map(placement::doubt)
         {
             summary.status = Status::Inconclusive;
-            summary.reason = Some(site.reason());
+            summary.reason = Some(reason);
         }
         let mut is_final = true;
         if !records.iter().any(|it| it.is_refused()) {

@@ -20,7 +20,7 @@ use super::gate::{FailureKind, Summary};
 use super::trial::Measurements;
 
 /// Why a placement cannot be both safe and available.
-pub const TRADE_OFF: &str = "This is the CAP choice: the loss of a site that has half of a partition's replicas either loses acknowledged records or stops writes. To avoid both, put replicas in three sites, with fewer than half in each, and set min.insync.replicas to a majority of them.";
+pub const TRADE_OFF: &str = "This is the CAP choice: the loss of a site that has half of a partition's replicas either loses acknowledged records or stops writes. To avoid both, put replicas in three sites, with fewer than half in each, and set min.insync.replicas to a majority of them. One replica in each of three sites is enough.";
 
 /// A property of the placement that makes a site incident fail.
 #[derive(Clone, Copy)]
@@ -95,6 +95,19 @@ impl<'a> Placement<'a> {
         });
         join(advice, " ")
     }
+}
+
+/// Says why a `run` without a failure does not show that the layout survives the loss of a site.
+pub fn doubt(run: &Measurements) -> Option<String> {
+    if let Some(site) = SparedSite::of(run) {
+        return Some(site.reason());
+    }
+    let quorum_sites = run.site_map.as_ref()?.quorum_sites();
+    let mut down = run.detail.sites.down_sites.iter().map(|it| &it.site);
+    let site = down.find(|it| quorum_sites.contains(it))?;
+    Some(format!(
+        "the controllers had no quorum without site {site}, and writes continued only because no partition needed a new leader or ISR; spread the controllers over three sites"
+    ))
 }
 
 /// Returns whether `changes` can make a site incident fail although the crash of one broker does not.

@@ -97,7 +97,7 @@ impl Replicas {
         let fix = match self.against_stop() {
             Some(change) => format!("Set {change}."),
             None => format!(
-                "With these brokers, no replication factor fixes that safely, and neither does a lower minimum. {TRADE_OFF}"
+                "With these brokers, no higher replication factor fixes that safely, and neither does a lower minimum. {TRADE_OFF}"
             ),
         };
         format!(
