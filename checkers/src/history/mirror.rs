@@ -4,6 +4,7 @@
 //! `(offset, value)` pairs, and a `key` names a partition, such as `log-0`.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +27,9 @@ pub struct MirrorFound {
     /// matter only to its failover.
     #[serde(default)]
     pub unprocessed: Vec<i64>,
+    /// The number of record keys, if records have any. See [`record_key`](super::record_key).
+    #[serde(default)]
+    pub record_keys: Option<NonZeroU32>,
 }
 
 /// A replica in the backup.
@@ -48,6 +52,13 @@ pub struct BackupRecords {
     pub records: Vec<(i64, i64)>,
     /// Whether they belong to the final read.
     pub is_final: bool,
+}
+
+/// Copies in the final read of the backup that lack the record key with which they were sent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeysChanged {
+    /// Their values.
+    pub values: Vec<i64>,
 }
 
 /// The final read of the backup has reached the end of every partition.
@@ -116,14 +127,18 @@ pub struct MirrorLog {
     /// The number of lines with a level such as INFO, without those in which a logging library says that
     /// it cannot work.
     pub lines: u64,
-    /// The first warning or error that names the source topic.
+    /// The first warning or error that names the source topic and speaks of a gap.
     pub warning: Option<String>,
+    /// The first one that names the topic and does not.
+    #[serde(default)]
+    pub other_warning: Option<String>,
 }
 
 super::observation::observations! {
     MirrorFound = "mirror-found",
     MirrorLog = "mirror-log",
     BackupRecords = "backup-records",
+    KeysChanged = "keys-changed",
     BackupRead = "backup-read",
     BackupWrite = "backup-write",
     GroupProcessed = "group-processed",

@@ -187,6 +187,13 @@ impl<'h> Facts<'h> {
         acked.filter(|it| it.copies == 0).count() as u64
     }
 
+    /// Returns whether records were written before the mirror first started, and the backup has none.
+    pub fn lacks_earlier_records(&self) -> bool {
+        let earlier = self.found.as_ref().map_or(&[][..], |it| &it.unprocessed);
+        let mut copies = self.backup.values().flat_map(BTreeMap::values);
+        !earlier.is_empty() && !copies.any(|it| earlier.contains(it))
+    }
+
     /// Returns the positions that the mirror has copied from each source partition.
     pub fn copied_positions(&self) -> BTreeMap<&'h str, BTreeSet<Position>> {
         let mut copied: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();

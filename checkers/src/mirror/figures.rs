@@ -8,6 +8,8 @@ use crate::statistics::seconds;
 /// Qualifies the times of a failover. It has no final period.
 pub const FAILOVER_NOTE: &str = "the harness fails over at once, so add the time that you need to notice the loss and to redirect clients";
 
+const EARLIER_RECORDS_NOTE: &str = "the backup also lacks the records from before the mirror's first start, which are not counted as lost";
+
 /// What an incident did to a mirror, besides the totals.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -16,6 +18,8 @@ pub struct MirrorFigures {
     pub remote_topic: Option<String>,
     /// The acknowledged records that the mirror had yet to copy when the primary was destroyed.
     pub tail: u64,
+    /// Whether the mirror left out what the topic had when it first started. That is not counted as lost.
+    pub lacks_earlier_records: bool,
     /// The time from the primary's last acknowledgment until the backup took writes, after a failover.
     pub writes_resumed_ms: Option<u64>,
     /// Present if the group moved to the backup with translated offsets.
@@ -55,11 +59,15 @@ pub struct GapFigures {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Alarm {
-    /// It exited by itself.
+    /// It exited by itself, and copied nothing afterward.
     Exited,
-    /// It logged this warning or error about the topic.
+    /// It logged this warning or error about a gap in the topic.
     Logged(String),
-    /// It did neither, although it has a log.
+    /// It exited by itself, but continued without a warning when it was restarted.
+    Restarted,
+    /// It logged this warning or error about the topic, which may have another cause.
+    Unclear(String),
+    /// It did none of these, although it has a log.
     Silent,
     /// It kept running and printed no log with levels.
     Unknown,
@@ -72,11 +80,15 @@ impl Alarm {
 }
 
 impl MirrorFigures {
-    /// Describes the group and the gap. The sentences have no final period.
+    /// Describes what the totals do not show. The sentences have no final period.
     pub fn sentences(&self) -> Vec<String> {
         let group = self.group.iter().map(GroupFigures::sentence);
         group
             .chain(self.gap.iter().map(GapFigures::sentence))
+            .chain(
+                self.lacks_earlier_records
+                    .then(|| EARLIER_RECORDS_NOTE.to_owned()),
+            )
             .collect()
     }
 }
@@ -113,6 +125,12 @@ impl GapFigures {
         let reaction = match &self.alarm {
             Alarm::Exited => "It exited, so the gap is not silent".to_owned(),
             Alarm::Logged(line) => format!("The gap is not silent, because it logged: {line}"),
+            Alarm::Restarted => {
+                "It exited, but then continued, so the gap may be silent".to_owned()
+            }
+            Alarm::Unclear(line) => {
+                format!("The gap may be silent, because it only logged: {line}")
+            }
             Alarm::Silent => "The gap is silent".to_owned(),
             Alarm::Unknown => "It printed no log with levels, so the gap may be silent".to_owned(),
         };

@@ -16,13 +16,21 @@ const SILENT: &str = "silent-gap";
 pub(super) fn alarm(facts: &Facts<'_>) -> Option<Alarm> {
     let deletion = facts.first_deletion()?;
     let mut exits = facts.history.observations::<InstanceExit>();
-    if exits.any(|(op, exit)| op.index > deletion.index && !exit.expected) {
-        return Some(Alarm::Exited);
-    }
+    let exit = exits.rfind(|(op, exit)| op.index > deletion.index && !exit.expected);
     let log = facts.history.observations::<MirrorLog>().next_back();
     let log = log.map(|(_, log)| log).unwrap_or_default();
-    Some(match log.warning {
-        Some(line) => Alarm::Logged(line),
+    if let Some(line) = log.warning {
+        return Some(Alarm::Logged(line));
+    }
+    if let Some((exit, _)) = exit {
+        let mut arrivals = facts.records.values().filter_map(|it| it.arrival);
+        return Some(match arrivals.any(|it| it.index > exit.index) {
+            true => Alarm::Restarted,
+            false => Alarm::Exited,
+        });
+    }
+    Some(match log.other_warning {
+        Some(line) => Alarm::Unclear(line),
         None if log.lines > 0 => Alarm::Silent,
         None => Alarm::Unknown,
     })
@@ -66,6 +74,9 @@ pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut VerdictBu
         _ if gap.size() == 0 => {
             verdict.unknown("the mirror had copied every record that was deleted, so no gap was tested");
         }
+        Alarm::Restarted | Alarm::Unclear(_) => verdict.unknown(
+            "the mirror exited or warned after the gap, but perhaps for another reason. Read its log",
+        ),
         Alarm::Unknown => verdict.unknown(
             "the mirror printed no log with levels such as INFO and WARN, so it is unknown whether it reports a gap. Make it write one to its standard output",
         ),

@@ -9,6 +9,7 @@ mod facts;
 mod failover;
 mod figures;
 mod gap;
+mod keys;
 mod losses;
 #[cfg(test)]
 mod tests;
@@ -53,9 +54,11 @@ fn check_backup(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> MirrorFigure
     let alarm = gap::alarm(facts);
     let missing = losses::check(facts, alarm.as_ref(), verdict);
     copies::check(facts, verdict);
+    keys::check(facts, verdict);
     let figures = MirrorFigures {
         remote_topic: facts.found.as_ref().map(|it| it.remote_topic.clone()),
         tail: losses::count(&missing, Loss::Tail),
+        lacks_earlier_records: facts.lacks_earlier_records(),
         writes_resumed_ms: failover::writes_resumed_ms(facts),
         group: failover::check_group(facts, verdict),
         gap: alarm.map(|alarm| gap::measure(facts, &missing, alarm)),

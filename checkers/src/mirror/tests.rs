@@ -1,13 +1,15 @@
 //! Small histories of one source partition, in which record N is at offset 100 + N.
 
+use std::num::NonZeroU32;
+
 use serde::Deserialize;
 use serde_json::json;
 
 use super::{Alarm, MirrorChecker, MirrorFigures};
 use crate::history::events::{InstanceExit, Phase, PhaseStart};
 use crate::history::mirror::{
-    BackupRead, BackupRecords, BackupWrite, GroupMoved, GroupProcessed, GroupResumed, MirrorFound,
-    MirrorLog, Offsets, SourceRecreated, SourceTrimmed,
+    BackupRead, BackupRecords, BackupWrite, GroupMoved, GroupProcessed, GroupResumed, KeysChanged,
+    MirrorFound, MirrorLog, Offsets, SourceRecreated, SourceTrimmed,
 };
 use crate::history::{Header, History, Model, Observation, Op, OpType, Process, SendMop, Value};
 use crate::models::ModelVerdict;
@@ -16,6 +18,8 @@ use crate::{AnyVerdict, Validity, check_all};
 const SOURCE: &str = "log-0";
 const REMOTE: &str = "a.log-0";
 const STEP_NS: u64 = 1_000_000_000;
+/// A record from before the mirror's first start.
+const EARLIER: i64 = 900;
 const BARRIER_OFFSET: i64 = 999;
 
 #[derive(Default)]
@@ -34,7 +38,8 @@ impl Run {
             remote_topic: "a.log".to_owned(),
             group: "g".to_owned(),
             replicas: Vec::new(),
-            unprocessed: Vec::new(),
+            unprocessed: vec![EARLIER],
+            record_keys: NonZeroU32::new(2),
         });
         for value in 1..=count {
             run.send("send", value, 100 + value);
@@ -265,7 +270,11 @@ fn trimmed() -> Run {
 
 fn log(lines: u64, warning: Option<&str>) -> MirrorLog {
     let warning = warning.map(str::to_owned);
-    MirrorLog { lines, warning }
+    MirrorLog {
+        lines,
+        warning,
+        other_warning: None,
+    }
 }
 
 #[test]
@@ -280,11 +289,27 @@ fn a_gap_must_not_be_silent() {
     assert_unknown(&untested, "no gap was tested");
 }
 
+fn exit() -> InstanceExit {
+    InstanceExit::deserialize(json!({"instance": "app-1", "expected": false})).unwrap()
+}
+
+#[test]
+fn an_exit_or_a_warning_with_another_cause_does_not_report_a_gap() {
+    let verdict = trimmed().observe(exit()).end(&[4], &[1, 4]);
+    assert_unknown(&verdict, "another reason");
+    let unrelated = MirrorLog {
+        other_warning: Some("WARN log exists".to_owned()),
+        ..log(9, None)
+    };
+    assert_unknown(
+        &trimmed().observe(unrelated).end(&[4], &[1, 4]),
+        "another reason",
+    );
+}
+
 #[test]
 fn a_mirror_may_stop_at_a_gap() {
-    let exit = json!({"instance": "app-1", "expected": false});
-    let exit = InstanceExit::deserialize(exit).unwrap();
-    let verdict = trimmed().observe(exit).end(&[4], &[1]);
+    let verdict = trimmed().see(&[1], false).observe(exit()).end(&[4], &[1]);
     assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
     assert_eq!(figures(&verdict).gap.unwrap().alarm, Alarm::Exited);
     // Records 2 and 3 were deleted, but record 4 waits in the primary.
@@ -331,5 +356,33 @@ fn the_place_where_a_mirror_resumes_shows_why_it_skipped_records() {
             (gap.skipped, gap.has_stale_position),
             (skipped, has_stale_position)
         );
+    }
+}
+
+#[test]
+fn a_copy_must_keep_its_key() {
+    let changed = KeysChanged { values: vec![2] };
+    let verdict = Run::new(2).observe(changed).end(&[1, 2], &[1, 2]);
+    assert_eq!(verdict.violations, ["changed-key"]);
+}
+
+#[test]
+fn a_mirror_may_repartition_only_by_key() {
+    for (moved, kept, violations) in [(2, [1, 3], &[][..]), (3, [1, 2], &["split-key"][..])] {
+        let other_partition = BackupRecords {
+            key: "a.log-1".to_owned(),
+            records: vec![(0, moved)],
+            is_final: true,
+        };
+        let verdict = Run::new(3).observe(other_partition).end(&[1, 2, 3], &kept);
+        assert_eq!(verdict.violations, violations);
+    }
+}
+
+#[test]
+fn a_mirror_that_starts_at_the_end_of_the_log_gets_a_note() {
+    for (backup, has_note) in [(&[EARLIER, 1][..], false), (&[1][..], true)] {
+        let notes = figures(&Run::new(1).end(&[1], backup)).sentences();
+        assert_eq!(notes.concat().contains("first start"), has_note);
     }
 }

@@ -25,6 +25,8 @@ use crate::site_latency;
 
 /// Records per second. Two clusters and a mirror share the machine.
 const MIRROR_RATE: f64 = 200.0;
+/// A mirror must keep keys, so its records have some. Each recurs many times in a run.
+const MIRROR_KEYS: u32 = 64;
 
 /// Fields are dropped in this order, so the containers outlive their users.
 struct Containers {
@@ -70,6 +72,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
     );
     if options.workload.is_mirror() {
         cluster.defaults.set(Setting::Rate(MIRROR_RATE));
+        cluster.defaults.set(Setting::Keys(MIRROR_KEYS));
     }
     if options.app_service.is_some() {
         cluster.refuse_faults(

@@ -16,6 +16,21 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The starts of the lines in which the JVM or a logging library talks about itself.
 const NOT_LOG_LINES: [&str; 4] = ["SLF4J", "log4j:", "WARNING: ", "Picked up "];
+/// The starts of the words with which a log line speaks of a gap.
+const GAP_WORDS: [&str; 12] = [
+    "gap",
+    "range",
+    "offsetoutofrange",
+    "truncat",
+    "skip",
+    "missed",
+    "lost",
+    "loss",
+    "dataloss",
+    "delet",
+    "recreat",
+    "resetting",
+];
 
 impl ComposeCluster {
     /// Starts the gateway of the backup, if there is one. `service` is the mirror's.
@@ -74,14 +89,28 @@ impl ComposeCluster {
 
 /// Without levels, a warning looks like any other line, so only lines that have one are counted.
 fn summarize(log: &str, topic: &str) -> MirrorLog {
+    let log = console::strip_ansi_codes(log);
     let is_own = |line: &&str| !NOT_LOG_LINES.iter().any(|it| line.starts_with(it));
     let lines = || log.lines().filter(is_own);
+    let warnings =
+        || lines().filter(|it| names_topic(it, topic) && level(it, topic) == Some(Level::Warning));
     MirrorLog {
         lines: lines().filter_map(|it| level(it, topic)).count() as u64,
-        warning: lines()
-            .find(|it| names_topic(it, topic) && level(it, topic) == Some(Level::Warning))
-            .map(excerpt),
+        warning: warnings().find(|it| speaks_of_gap(it, topic)).map(excerpt),
+        other_warning: warnings().find(|it| !speaks_of_gap(it, topic)).map(excerpt),
     }
+}
+
+fn speaks_of_gap(line: &str, topic: &str) -> bool {
+    let is_about_gap = |word: &String| GAP_WORDS.iter().any(|it| word.starts_with(it));
+    words(line, topic).iter().any(is_about_gap)
+}
+
+/// Returns the words of `line` in lower case, without those in the name of `topic`.
+fn words(line: &str, topic: &str) -> Vec<String> {
+    let line = line.replace(topic, "");
+    let words = line.split(|c: char| !c.is_alphabetic());
+    words.map(str::to_lowercase).collect()
 }
 
 /// A partition such as `orders-0` names its topic. The group `orders-group` does not, and neither do
@@ -110,9 +139,8 @@ enum Level {
 /// Mirrors log in any format. A level comes before the message, so the first such word decides. An
 /// exception is on a line of its own, below its level.
 fn level(line: &str, topic: &str) -> Option<Level> {
-    let line = line.replace(topic, "").to_lowercase();
-    let mut words = line.split(|c: char| !c.is_alphabetic());
-    words.find_map(|word| match word {
+    let mut words = words(line, topic).into_iter();
+    words.find_map(|word| match word.as_str() {
         "trace" | "debug" | "dbg" | "info" | "inf" => Some(Level::Routine),
         "warn" | "warning" | "wrn" | "error" | "err" | "severe" | "critical" | "fatal" => {
             Some(Level::Warning)
@@ -126,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_warning_about_the_topic_counts() {
+    fn only_a_warning_about_a_gap_in_the_topic_counts() {
         for (log, lines, has_warning) in [
             (
                 "SLF4J: No providers\nlog4j:WARN No appenders for orders\n",
@@ -139,10 +167,12 @@ mod tests {
                 false,
             ),
             ("[1] WARN The configuration 'x' is unknown", 1, false),
-            ("[1] WARN Unable to sync orders-group", 1, false),
-            ("[1] WARN Cannot produce to primary.orders-0", 1, false),
-            ("[1] WARN No leader for orders2, orders_eu", 1, false),
+            ("[1] WARN Skipping the sync of orders-group", 1, false),
+            ("[1] WARN Truncation of primary.orders-0", 1, false),
+            ("[1] WARN Truncation of orders2, orders_eu", 1, false),
             ("12:00:00 skipped 9 records of orders-0", 0, false),
+            ("WARN Topic 'orders' already exists", 1, false),
+            ("\x1b[31mWARN\x1b[0m gap in orders-0", 1, true),
             ("[1] WARN Truncation of orders-0", 1, true),
             ("12:00 WRN gap topic=orders", 1, true),
             ("SEVERE: There is a gap in orders.", 1, true),

@@ -23,6 +23,8 @@ pub(super) struct Arrivals {
     awaited: BTreeMap<i64, (i32, u64)>,
     /// When a record last arrived for the first time.
     pub latest_ns: u64,
+    /// The longest time between two such arrivals.
+    pub pause_ns_max: u64,
 }
 
 impl Arrivals {
@@ -33,6 +35,7 @@ impl Arrivals {
             arrived: BTreeSet::new(),
             awaited: BTreeMap::new(),
             latest_ns: 0,
+            pause_ns_max: 0,
         }
     }
 
@@ -80,6 +83,9 @@ impl Arrivals {
     pub fn arrive(&mut self, value: i64, cx: &mut Cx) -> bool {
         let is_new = self.arrived.insert(value);
         if is_new {
+            if self.arrived.len() > 1 {
+                self.pause_ns_max = self.pause_ns_max.max(cx.now_ns - self.latest_ns);
+            }
             self.latest_ns = cx.now_ns;
             self.stop_awaiting(value, cx);
         }

@@ -6,13 +6,13 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use plimsoll_checkers::history::Observation;
-use plimsoll_checkers::history::mirror::{BackupRead, BackupRecords, RemoteReplica};
+use plimsoll_checkers::history::mirror::{BackupRead, BackupRecords, KeysChanged, RemoteReplica};
 use plimsoll_engine::session::{NodeIndex, NodeInfo, key};
 
 use super::arrivals::Arrivals;
 use super::{Call, Cx, Reply, fetch};
 use crate::clients::records::{LogEntry, LogSlice};
-use crate::clients::{PartitionMetadata, Request, Response, identify};
+use crate::clients::{PartitionMetadata, RecordFormat, Request, Response, identify};
 use crate::log::OFFSET_OUT_OF_RANGE;
 
 /// A topic and the number of a partition.
@@ -76,6 +76,7 @@ impl Cursor {
 
 pub(super) struct Backup {
     pub nodes: Vec<NodeInfo>,
+    format: RecordFormat,
     turn: usize,
     topics: BTreeMap<String, Vec<PartitionMetadata>>,
     pub remote_topic: Option<String>,
@@ -86,9 +87,10 @@ pub(super) struct Backup {
 }
 
 impl Backup {
-    pub fn new(nodes: Vec<NodeInfo>) -> Self {
+    pub fn new(nodes: Vec<NodeInfo>, format: RecordFormat) -> Self {
         Self {
             nodes,
+            format,
             turn: 0,
             topics: BTreeMap::new(),
             remote_topic: None,
@@ -249,6 +251,9 @@ impl Backup {
     }
 
     fn read(&mut self, from: Partition, slice: LogSlice, arrivals: &mut Arrivals, cx: &mut Cx) {
+        if self.mode == Mode::FinalRead {
+            self.record_changed_keys(&slice, cx);
+        }
         let cursor = self.cursors.entry(from.clone()).or_default();
         let has_more = (cursor.offset + 1..slice.high_watermark).contains(&slice.next_offset);
         let mut records = cursor.advance(slice);
@@ -263,6 +268,22 @@ impl Backup {
             self.mode = Mode::Done;
             self.round.clear();
             cx.record(BackupRead {}.to_op());
+        }
+    }
+
+    fn record_changed_keys(&self, slice: &LogSlice, cx: &mut Cx) {
+        let mut values = Vec::new();
+        for (_, entry) in &slice.entries {
+            if let LogEntry::Record { record, .. } = entry
+                && let Some(value) = identify(record)
+                && let Some(sent) = self.format.record(value).key
+                && record.key.as_ref() != Some(&sent)
+            {
+                values.push(value);
+            }
+        }
+        if !values.is_empty() {
+            cx.record(KeysChanged { values }.to_op());
         }
     }
 
@@ -293,7 +314,6 @@ impl Backup {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clients::RecordFormat;
 
     #[test]
     fn records_of_a_transaction_count_only_once_it_commits() {

@@ -119,7 +119,7 @@ impl MirrorWorkload {
         let mut workload = Self {
             first_client: log.first_unused_client(),
             group: Group::new(format!("{}-group", topic.name)),
-            backup: Backup::new(backup),
+            backup: Backup::new(backup, format),
             log,
             topic,
             format,

@@ -281,8 +281,9 @@ impl MirrorWorkload {
                 (0..cx.settings.partitions).all(|it| self.group.ends.get(&it) > before.get(&it)),
                 "the new topic is not yet longer than the old one",
             ),
+            // A mirror that writes in large batches may hold records for as long as it did before.
             State::Quiet(since_ns) => (
-                quiet_ns(*since_ns) >= QUIET_NS,
+                quiet_ns(*since_ns) >= self.arrivals.pause_ns_max + QUIET_NS,
                 "the backup is still growing",
             ),
             State::CaughtUpOrStalled => {
@@ -360,6 +361,7 @@ impl MirrorWorkload {
             remote_topic,
             group: self.group.id.clone(),
             unprocessed: unprocessed.into_iter().flatten().collect(),
+            record_keys: self.format.keys,
         };
         cx.record(found.to_op());
     }

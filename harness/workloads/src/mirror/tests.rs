@@ -1,6 +1,7 @@
 //! Runs scenarios against two single-node clusters and a mirror, all in memory.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 
 use plimsoll_checkers::history::{Header, History, Op};
 use plimsoll_checkers::{AnyVerdict, Validity, check_all};
@@ -49,6 +50,15 @@ impl Log {
 struct Node {
     logs: [Log; TOPIC_PARTITIONS as usize],
     committed: BTreeMap<i32, i64>,
+    /// Whether its records have lost their keys.
+    lacks_keys: bool,
+}
+
+fn format(has_keys: bool) -> RecordFormat {
+    RecordFormat {
+        keys: NonZeroU32::new(8).filter(|_| has_keys),
+        ..RecordFormat::default()
+    }
 }
 
 fn broker() -> BrokerMetadata {
@@ -127,9 +137,10 @@ impl Node {
     }
 
     fn fetch_log(&mut self, fetch: &Fetch) -> Response {
+        let format = format(!self.lacks_keys);
         let log = self.log(fetch.partition);
         let entries = log.read(fetch.offset).into_iter().map(|(offset, value)| {
-            let (transaction, record) = (None, RecordFormat::default().record(value));
+            let (transaction, record) = (None, format.record(value));
             (
                 offset,
                 LogEntry::Record {
@@ -176,6 +187,8 @@ struct Sites {
     translates_to_end: bool,
     /// A partition for which it commits nothing.
     untranslated: Option<i32>,
+    /// If set, it fetches every record at once, but writes only this often.
+    flush_interval_ms: Option<u64>,
 }
 
 impl Sites {
@@ -183,10 +196,12 @@ impl Sites {
         self.down.as_deref() == Some("n1")
     }
 
-    fn mirror(&mut self) {
-        for partition in
-            (0..TOPIC_PARTITIONS).filter(|_| self.has_started_mirror && self.down.is_none())
-        {
+    fn mirror(&mut self, now_ms: u64) {
+        let is_due = match self.flush_interval_ms {
+            Some(interval_ms) => now_ms.is_multiple_of(interval_ms),
+            None => self.down.is_none(),
+        };
+        for partition in (0..TOPIC_PARTITIONS).filter(|_| self.has_started_mirror && is_due) {
             let (source, origins) = (
                 self.primary.log(partition),
                 self.origins.entry(partition).or_default(),
@@ -313,7 +328,7 @@ fn config() -> MirrorConfig {
             retries: 0,
             idempotent: false,
             request_timeout_ms: 1000,
-            format: RecordFormat::default(),
+            format: format(true),
         },
         starts_settled: true,
         client_rack: None,
@@ -356,7 +371,7 @@ fn run(mut sites: Sites, actions: Vec<Action>) -> AnyVerdict {
     for now_ms in (0..200_000).step_by(5) {
         events.push(Event::Timer);
         if now_ms % 300 == 0 {
-            sites.mirror();
+            sites.mirror(now_ms);
             events.push(sites.poll());
         }
         for event in events.drain(..) {
@@ -476,4 +491,25 @@ fn retention_overtakes_a_stopped_mirror() {
 fn a_mirror_that_keeps_its_position_skips_the_start_of_a_recreated_topic() {
     let steps = while_stopped(Some(MirrorAction::RecreateSource));
     assert_eq!(run(Sites::default(), steps).violations(), ["mirror-hole"]);
+}
+
+#[test]
+fn copies_without_their_keys_are_found() {
+    let mut sites = Sites::default();
+    sites.backup.lacks_keys = true;
+    assert_eq!(
+        run(sites, while_stopped(None)).violations(),
+        ["changed-key"]
+    );
+}
+
+#[test]
+fn records_that_a_mirror_has_yet_to_flush_are_not_lost() {
+    let sites = Sites {
+        flush_interval_ms: Some(9_000),
+        ..Sites::default()
+    };
+    let verdict = run(sites, failover());
+    assert_eq!(verdict.valid(), Validity::Valid, "{verdict:#?}");
+    assert_eq!(verdict.totals().lost_acked, Some(0));
 }
