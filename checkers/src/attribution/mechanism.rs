@@ -96,6 +96,8 @@ mechanisms! {
 
     /// A member gave up a partition in an eager rebalance without the automatic commit of its position.
     UncommittedRevocation = "uncommitted-revocation",
+    /// A member sent its last commit only after LeaveGroup, so the coordinator rejected it.
+    CommitAfterLeave = "commit-after-leave",
     /// The new owner of a partition started below the committed offset.
     IgnoredCommit = "ignored-commit",
     /// A commit of a partition's former owner succeeded after one of its new owner.

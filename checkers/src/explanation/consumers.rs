@@ -25,6 +25,7 @@ pub(super) fn infer(
         "lost-commit" => stale_commit(history, transcript, violation)
             .or_else(|| missing_commit(history, transcript, violation)),
         "wrong-committed-offset" => missing_commit(history, transcript, violation),
+        "redelivery" => commit_after_leave(history, transcript, violation),
         "spurious-eviction" => membership::eviction(transcript, &events()),
         "rebalance-storm" => membership::storm(transcript, &events()),
         "stuck-partition" => failed_offset_fetch(history, transcript, violation)
@@ -106,6 +107,34 @@ fn missing_commit(
         .all(|it| it.1.fields.offset >= offset);
     let conclusion = Some((None, Mechanism::AcceptedCommit));
     (request.is_accepted() && is_kept).then(|| Inference::new(conclusion, [position]))
+}
+
+/// Looks for a rejected commit after the LeaveGroup that ended a member's ownership of the partition.
+fn commit_after_leave(
+    history: &History,
+    transcript: &Transcript,
+    violation: &Violation,
+) -> Option<Inference> {
+    let known = violation.attribution.mechanism?;
+    matches!(
+        known,
+        Mechanism::UncommittedRevocation | Mechanism::CommitAfterLeave
+    )
+    .then_some(())?;
+    let (revoked, _) = violation.first_and_last(history)?;
+    let all = transcript.requests.iter().enumerate();
+    let own = Vec::from_iter(all.filter(|(_, it)| Some(&it.client) == revoked.client.as_ref()));
+    let assigned = own
+        .iter()
+        .rposition(|(_, it)| it.api == Api::SyncGroup && it.sent_ns <= revoked.time)?;
+    let mut generation = own[assigned..]
+        .iter()
+        .take_while(|(_, it)| it.api != Api::JoinGroup);
+    let leave = generation.find(|(_, it)| it.api == Api::LeaveGroup)?;
+    let commit =
+        generation.find(|(_, it)| it.api == Api::OffsetCommit && it.is_about(&violation.key))?;
+    let conclusion = Some((Some(Client), Mechanism::CommitAfterLeave));
+    (!commit.1.is_accepted()).then(|| Inference::new(conclusion, [leave.0, commit.0]))
 }
 
 /// Looks for a lookup after the replaced seek to whose result the member then jumped.

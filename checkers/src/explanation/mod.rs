@@ -101,6 +101,8 @@ impl<'a> Analysis<'a> {
             Some(Mechanism::Consequence) => false,
             // The history shows only that the jump fits a replaced seek.
             Some(Mechanism::StaleSeek) => true,
+            // Nor does it show whether a missing commit was sent too late.
+            Some(Mechanism::UncommittedRevocation) => true,
             _ => known.component == Component::Unknown,
         };
         if !is_open {

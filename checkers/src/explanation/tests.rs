@@ -410,6 +410,37 @@ fn a_rollback_is_due_to_the_client_only_if_it_sent_the_lower_offset() {
 }
 
 #[test]
+fn a_redelivery_is_explained_by_a_commit_that_follows_the_leave() {
+    use Api::{JoinGroup, LeaveGroup, OffsetCommit};
+    const UNKNOWN_MEMBER_ID: i16 = 25;
+    let unexplained = Mechanism::UncommittedRevocation;
+    for (apis, expected) in [
+        (&[LeaveGroup, OffsetCommit][..], Mechanism::CommitAfterLeave),
+        (&[OffsetCommit, LeaveGroup], unexplained),
+        (&[JoinGroup, LeaveGroup, OffsetCommit], unexplained),
+    ] {
+        let mut run = Run::default();
+        run.request(Api::SyncGroup, Fields::default(), Some(0))
+            .read(&[]);
+        for &api in apis {
+            let code = if api == OffsetCommit {
+                UNKNOWN_MEMBER_ID
+            } else {
+                0
+            };
+            run.request(api, Fields::default(), Some(code));
+        }
+        let mut found = run.cite(violation("redelivery", &[], Some(unexplained)));
+        found.attribution.component = Client;
+        let attribution = Analysis::new(&run.history(), &run.transcript).attribute(found);
+        assert_eq!(
+            (attribution.component, attribution.mechanism),
+            (Client, Some(expected))
+        );
+    }
+}
+
+#[test]
 fn the_commits_of_a_rollback_are_examined_although_it_has_a_mechanism() {
     let mut run = Run::default();
     run.commit(8, 1).commit(4, 1);

@@ -246,6 +246,12 @@ static BUGS: &[KnownBug] = &[
         ..LIBRDKAFKA_GROUP
     },
     KnownBug {
+        name: "librdkafka's late commit in close()",
+        anomalies: &["redelivery"],
+        mechanisms: &[CommitAfterLeave],
+        ..LIBRDKAFKA_GROUP
+    },
+    KnownBug {
         name: "Sarama's reused sequence number",
         versions: ([1, 45, 2], [1, 60, 0]),
         anomalies: MISPLACED,
