@@ -179,6 +179,14 @@ static BUGS: &[KnownBug] = &[
         ..library(Java)
     },
     KnownBug {
+        name: "The Java client's premature auto-commit",
+        versions: ([4, 2, 0], [4, 4, 0]),
+        workload: "group",
+        anomalies: &["premature-commit"],
+        mechanisms: &[CommittedBeforeProcessing],
+        ..library(Java)
+    },
+    KnownBug {
         name: "KAFKA-14196",
         link: "https://issues.apache.org/jira/browse/KAFKA-14196",
         versions: ([3, 2, 1], [3, 2, 1]),
