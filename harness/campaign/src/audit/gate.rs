@@ -307,8 +307,8 @@ impl Thresholds {
         if sites.destroyed_sites.is_empty() {
             return run.writes_stalled_ms;
         }
-        // To refuse writes without a destroyed site is the price of not losing any. That lasts until
-        // somebody replaces the site, so it meets no limit.
+        // A cluster may refuse writes without a destroyed site, to avoid losing records. That outage
+        // lasts until the site is replaced, so it exceeds any `--max-downtime`.
         self.max_downtime_ms.and(sites.down_until_replaced_ms())
     }
 
