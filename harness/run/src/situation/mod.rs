@@ -63,7 +63,7 @@ situations! {
         RepeatedFailover: "the leader changed again before the previous one was back in the ISR",
         IsrShrank: "a replica left the ISR",
         LastReplicaCrashed: "the leader crashed while it was the only ISR member",
-        LastReplicaLost: "the only ISR member lost data or was replaced",
+        LastReplicaLost: "the last ISR members lost data, or the only one was replaced",
         NoInSyncReplica: "a partition lost its leader, and no ISR member took over",
         FailureDuringCatchUp: "the leader failed while a replica was catching up",
         Truncation: "a follower truncated its log",

@@ -39,6 +39,14 @@ impl Replicas {
         self.leader.iter().any(|it| it.isr.len() == 1)
     }
 
+    /// Returns whether `nodes` have every ISR member, and those are only one or not all replicas.
+    pub fn has_shrunk_to(&self, nodes: &[String]) -> bool {
+        let ids = Vec::from_iter(nodes.iter().filter_map(|it| self.by_node.get(it)?.id));
+        let mut isr = self.leader.iter().flat_map(|it| &it.isr);
+        let has_shrunk = self.out_of_sync().next().is_some() && isr.all(|id| ids.contains(id));
+        self.is_led_by(nodes) && (self.has_one_in_sync() || has_shrunk)
+    }
+
     pub fn count(&self) -> usize {
         self.by_node.len()
     }

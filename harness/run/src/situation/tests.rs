@@ -131,3 +131,18 @@ fn a_recovery_in_between_is_not_a_second_failure() {
 fn a_replica_without_a_leader_is_not_a_follower_that_truncates() {
     assert!(!reaches(&[report(2, (-1, 1), &[], 7)], Truncation));
 }
+
+#[test]
+fn the_last_replicas_are_lost_only_if_the_isr_has_shrunk_to_them() {
+    for (isr, targets, is_reached) in [
+        (&[1, 2][..], &["n1", "n2"][..], true),
+        (&[1, 3], &["n1", "n2"], false),
+        (&[1, 2, 3], &["n1", "n2", "n3"], false),
+    ] {
+        let description = json!({"effect": "crash", "data_loss": "any"});
+        let wipe =
+            json!({"id": 1, "phase": "installed", "targets": targets, "description": description});
+        let ops = [report(1, (1, 0), isr, 9), event("fault", wipe)];
+        assert_eq!(reaches(&ops, LastReplicaLost), is_reached, "{isr:?}");
+    }
+}

@@ -168,7 +168,7 @@ impl Tracker {
         self.reach(SeveralNodesLostData, self.damaged.len() > 1);
         for partition in self.partitions.values_mut() {
             nodes.iter().for_each(|it| partition.forget_log_end(it));
-            if partition.is_led_by(nodes) && partition.has_one_in_sync() {
+            if partition.has_shrunk_to(nodes) {
                 self.reached.insert(LastReplicaLost);
             }
         }
