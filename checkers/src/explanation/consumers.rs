@@ -134,7 +134,8 @@ fn commit_after_leave(
     let commit =
         generation.find(|(_, it)| it.api == Api::OffsetCommit && it.is_about(&violation.key))?;
     let conclusion = Some((Some(Client), Mechanism::CommitAfterLeave));
-    (!commit.1.is_accepted()).then(|| Inference::new(conclusion, [leave.0, commit.0]))
+    let is_rejected = commit.1.response.as_ref()?.error.is_some();
+    is_rejected.then(|| Inference::new(conclusion, [leave.0, commit.0]))
 }
 
 /// Looks for a lookup after the replaced seek to whose result the member then jumped.

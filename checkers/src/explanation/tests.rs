@@ -414,21 +414,31 @@ fn a_redelivery_is_explained_by_a_commit_that_follows_the_leave() {
     use Api::{JoinGroup, LeaveGroup, OffsetCommit};
     const UNKNOWN_MEMBER_ID: i16 = 25;
     let unexplained = Mechanism::UncommittedRevocation;
-    for (apis, expected) in [
-        (&[LeaveGroup, OffsetCommit][..], Mechanism::CommitAfterLeave),
-        (&[OffsetCommit, LeaveGroup], unexplained),
-        (&[JoinGroup, LeaveGroup, OffsetCommit], unexplained),
+    let rejected = Some(UNKNOWN_MEMBER_ID);
+    for (apis, response, expected) in [
+        (
+            &[LeaveGroup, OffsetCommit][..],
+            rejected,
+            Mechanism::CommitAfterLeave,
+        ),
+        (&[LeaveGroup, OffsetCommit], None, unexplained),
+        (&[OffsetCommit, LeaveGroup], rejected, unexplained),
+        (
+            &[JoinGroup, LeaveGroup, OffsetCommit],
+            rejected,
+            unexplained,
+        ),
     ] {
         let mut run = Run::default();
         run.request(Api::SyncGroup, Fields::default(), Some(0))
             .read(&[]);
         for &api in apis {
             let code = if api == OffsetCommit {
-                UNKNOWN_MEMBER_ID
+                response
             } else {
-                0
+                Some(0)
             };
-            run.request(api, Fields::default(), Some(code));
+            run.request(api, Fields::default(), code);
         }
         let mut found = run.cite(violation("redelivery", &[], Some(unexplained)));
         found.attribution.component = Client;

@@ -129,6 +129,10 @@ impl Triage {
         )
     }
 
+    pub fn is_shrunk(&self) -> bool {
+        self.steps.len() < self.original_steps
+    }
+
     pub fn is_better_than(&self, other: &Self) -> bool {
         let rank = |it: &Self| (it.hits == 0, it.steps.len(), it.awaits_shrinking);
         rank(self) < rank(other)

@@ -172,10 +172,7 @@ impl Page<'_> {
                 false => format!("{}. {}", it.component, it.evidence),
             }
         });
-        let shrunk = finding
-            .triage
-            .as_ref()
-            .filter(|it| it.steps.len() < it.original_steps);
+        let shrunk = finding.triage.as_ref().filter(|it| it.is_shrunk());
         let shrunk =
             shrunk.map(|it| format!("from {} steps to {}", it.original_steps, it.steps.len()));
         let seen = format!(
@@ -248,7 +245,7 @@ impl Page<'_> {
         };
         let faults = steps.as_deref().map(wording::faults);
         let need = need_for_faults(triage);
-        let is_shrunk = triage.is_some_and(|it| it.steps.len() < it.original_steps);
+        let is_shrunk = triage.is_some_and(|it| it.is_shrunk());
         let text = match &faults {
             _ if self.finding.first.faults == Some(0) => NO_FAULT.to_owned(),
             Some(faults) if faults.is_empty() => NO_FAULT.to_owned(),
