@@ -114,17 +114,36 @@ fn an_outage_does_not_pass_if_it_takes_the_quorum_and_no_replica() {
 }
 
 #[test]
+fn a_comparison_does_not_pass_an_outage_that_takes_the_quorum() {
+    for (sites, code) in [
+        ("a=n1,b=n2,c=n3,d=c1+c2+c3", 2),
+        ("a=n1+c1,b=n2+c2,c=n3,d=c3", 0),
+    ] {
+        let sandbox = Sandbox::new();
+        let output = sandbox.run(&format!(
+            "compare --simulate --seed 1 --rate 50 --incident rack-outage --out c \
+             --set sites={sites} --set sites=3"
+        ));
+        assert_eq!(output.status.code(), Some(code));
+        let report = fs::read_to_string(sandbox.path().join("c/compare.md")).unwrap();
+        for part in ["1 could not be tested in full", "no quorum without d"] {
+            assert_eq!(report.contains(part), code == 2, "{report}");
+        }
+    }
+}
+
+#[test]
 fn a_comparison_names_the_spared_site_and_repeats_the_time_of_its_table() {
     let sandbox = Sandbox::new();
     let output = sandbox.run(
         "compare --simulate --seed 1 --rate 100 --set sites=east=n1+n2,west=n3 --out layouts \
          --set site-latency=8ms --set site-latency=20ms --incident site-destroyed",
     );
-    assert_eq!(output.status.code(), Some(0));
+    assert_eq!(output.status.code(), Some(2));
     let report = fs::read_to_string(sandbox.path().join("layouts/compare.md")).unwrap();
-    let sentence = "lost nothing, but east was not destroyed; writes resumed within ";
+    let sentence = "lost nothing; writes resumed within ";
     let (_, rest) = report.split_once(sentence).expect(&report);
-    let (time, _) = rest.split_once(".\n").unwrap();
+    let (time, _) = rest.split_once(". But site east can").expect(&report);
     let cell = format!("without west: {time}");
     assert!(report.contains(&cell), "{report}");
     assert!(report.contains("east: not tested"), "{report}");

@@ -90,13 +90,18 @@ fn an_audit_leads_with_the_sites_and_what_their_incidents_cost() {
     assert_eq!(page.matches("leader of partition").count(), 4, "{map:#}");
     assert_eq!(page.matches("follower of partition").count(), 12, "{map:#}");
     assert!(page.find("<figure").unwrap() < page.find("<table").unwrap());
+    let report = read(&sandbox, "audit/audit.md");
+    for name in ["rack-outage", "site-destroyed"] {
+        let mut rows = report.lines().filter(|it| it.starts_with('|'));
+        let row = rows.find(|it| it.contains(name)).expect(&report);
+        assert_contains(row, &["without west: after"]);
+    }
     assert_contains(
-        &read(&sandbox, "audit/audit.md"),
+        &report,
         &[
             "| west | n3 | broker |",
             "20 ms one way",
             "without east: no",
-            "without west: after",
             "in east: after",
             "in west: no",
             "Site east has half or more of the controllers",

@@ -5,6 +5,7 @@ use plimsoll_checkers::{SiteMeasures, Validity};
 use plimsoll_report::numbers::{count, counted, duration_ms, sum_measured};
 use serde::{Deserialize, Serialize};
 
+use super::placement::UntestedSite;
 use super::trial::{Measurements, Outcome, TrialRecord};
 
 /// The limits beyond which an incident fails. Each applies to every trial.
@@ -337,7 +338,7 @@ impl Thresholds {
         } else if self.max_duplicates.is_some() && totals.duplicates.is_none() {
             "--max-duplicates is set, but duplicates were not measured"
         } else {
-            return None;
+            &UntestedSite::of(run)?.reason
         };
         Some((Status::Inconclusive, reason.to_owned()))
     }

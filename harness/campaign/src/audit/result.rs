@@ -296,14 +296,7 @@ impl<'a> Trials<'a> {
             repeats += usize::from(is_repeated);
             !is_repeated
         });
-        let mut summary = Summary::new(&records, self.manifest.trials, &self.manifest.thresholds);
-        let mut runs = records.iter().filter_map(|it| it.measurements());
-        if summary.status == Status::Survived
-            && let Some(reason) = runs.find_map(placement::doubt)
-        {
-            summary.status = Status::Inconclusive;
-            summary.reason = Some(reason);
-        }
+        let summary = Summary::new(&records, self.manifest.trials, &self.manifest.thresholds);
         let mut is_final = true;
         if !records.iter().any(|it| it.is_refused()) {
             for number in 0..self.manifest.trials + repeats {

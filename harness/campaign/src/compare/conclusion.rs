@@ -21,7 +21,7 @@ const REQUIRED: [(Key, Situation, &str); 5] = [
     (
         Key::MinInsync,
         Situation::LastReplicaLost,
-        "the ISR shrinks to the leader and that leader's data is lost",
+        "the ISR shrinks and its last members lose their data",
     ),
     (
         Key::UncleanElections,
@@ -37,7 +37,7 @@ impl ComparisonResult<'_> {
     pub fn unexercised(&self) -> Vec<(&'static str, &'static str)> {
         let all = || self.comparison.configurations.iter().zip(&self.rows);
         let is_exercised = |key, situation| {
-            let has_met = |row: &[Cell]| row.iter().any(|it| has_reached(it, situation));
+            let has_met = |row: &[Cell]| row.iter().any(|it| it.situations.contains(&situation));
             let met = Vec::from_iter(all().filter(|it| has_met(it.1)).map(|it| it.0.get(key)));
             all().all(|(it, _)| met.contains(&it.get(key)))
         };
@@ -72,7 +72,7 @@ impl ComparisonResult<'_> {
         let survivors = Vec::from_iter(survivors.filter_map(|row| Some(&row.first()?.label)));
         let is_decided = self.comparison.has_incidents() && self.cells().all(Cell::applies);
         let incidents = counted(self.rows.first().map_or(0, Vec::len) as u64, "incident");
-        match &survivors[..] {
+        let result = match &survivors[..] {
             _ if invalid > 0 => format!("{invalid} of {all} violated a guarantee"),
             _ if is_inconclusive => INCONCLUSIVE.to_owned(),
             _ if !unexercised.is_empty() => {
@@ -87,7 +87,13 @@ impl ComparisonResult<'_> {
                 "{} of {all} survived the {incidents} tested",
                 survivors.len()
             ),
-        }
+        };
+        let untested = rows_with(|it| it.untested_site.is_some());
+        result
+            + &text_if(
+                untested > 0,
+                format!("; {untested} could not be tested in full"),
+            )
     }
 
     /// A layout can survive an incident by refusing writes, so its survival would say too little.
@@ -139,12 +145,6 @@ impl ComparisonResult<'_> {
     }
 }
 
-/// A site is destroyed only once the ISR is within it, which loses the last in-sync replicas together.
-fn has_reached(cell: &Cell, situation: Situation) -> bool {
-    let has_lost_site = !cell.summary.sites.destroyed_sites.is_empty();
-    cell.situations.contains(&situation) || has_lost_site && situation == Situation::LastReplicaLost
-}
-
 /// Describes one configuration, unless none of its runs has a verdict.
 fn describe(row: &[Cell], is_layout: bool) -> Option<String> {
     let label = &row.iter().find(|it| it.summary.trials > 0)?.label;
@@ -165,13 +165,10 @@ fn describe(row: &[Cell], is_layout: bool) -> Option<String> {
         (Some(missing), ..) => share(missing, "unacknowledged record"),
         (_, Some(lost), _) => share(lost, "acknowledged record"),
         (_, _, Some(incidents)) => format!("was inconclusive{incidents}"),
-        _ => match row.iter().find_map(Cell::spared_site) {
-            Some(site) => format!("lost nothing, but {site} was not destroyed"),
-            None if row.iter().any(has_undelayed_mirror) => {
-                "lost nothing, but its link had no latency".to_owned()
-            }
-            None => "lost nothing".to_owned(),
-        },
+        _ if row.iter().any(has_undelayed_mirror) => {
+            "lost nothing, but its link had no latency".to_owned()
+        }
+        _ => "lost nothing".to_owned(),
     };
     let longest_ms = row
         .iter()
@@ -200,7 +197,11 @@ fn describe(row: &[Cell], is_layout: bool) -> Option<String> {
             "its downtime is not measurable",
         ),
     };
-    Some(format!("{label} {}.", join([loss, downtime], "; ")))
+    let untested = row.iter().find_map(|it| it.untested_site.as_ref());
+    let caveat = untested
+        .map(|it| format!(" But {}.", it.reason))
+        .unwrap_or_default();
+    Some(format!("{label} {}.{caveat}", join([loss, downtime], "; ")))
 }
 
 fn has_undelayed_mirror(cell: &Cell) -> bool {

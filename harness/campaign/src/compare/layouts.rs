@@ -14,7 +14,6 @@ use super::result::{Cell, ComparisonResult};
 use crate::audit::catalog::{LINK_CUT, RACK_OUTAGE, SITE_DESTROYED};
 use crate::audit::cost::range;
 use crate::audit::gate::{FailureKind, Status};
-use crate::audit::placement::SparedSite;
 use crate::audit::report::Medium;
 
 /// What each incident does, for a reader who has not seen an audit.
@@ -117,11 +116,6 @@ impl ComparisonResult<'_> {
 }
 
 impl Cell {
-    /// Returns the site that was not destroyed, although that could have lost records.
-    pub(super) fn spared_site(&self) -> Option<String> {
-        SparedSite::of(self.first_run.as_ref()?).map(|it| it.name)
-    }
-
     /// Returns whether no client could write to every partition for as long as the fault lasted.
     pub(super) fn has_stopped_writes(&self) -> bool {
         let summary = &self.summary;
@@ -164,7 +158,8 @@ fn write_latency(row: &[Cell]) -> String {
 /// Shows the loss and when writes resumed. An incident that hit no site has its usual cell.
 fn outcome(cell: &Cell, medium: Medium) -> document::Cell {
     // A run that ended before its fault has lost nothing, but that is not the incident's result.
-    if cell.summary.status == Status::Inconclusive && cell.runs_with_loss == 0 {
+    let has_result = cell.runs_with_loss > 0 || cell.untested_site.is_some();
+    if cell.summary.status == Status::Inconclusive && !has_result {
         return cell.linked("inconclusive".to_owned());
     }
     let recoveries = SiteRecovery::all(&cell.summary.sites);
@@ -177,7 +172,6 @@ fn outcome(cell: &Cell, medium: Medium) -> document::Cell {
     };
     let mut lines = vec![loss(cell), writes.to_owned()];
     lines.extend(resumed);
-    lines.extend(cell.spared_site().map(|name| format!("{name}: not tested")));
     lines.extend(cell.remarks());
     cell.linked(medium.cell_lines(lines))
 }

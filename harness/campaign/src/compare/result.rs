@@ -19,6 +19,7 @@ use super::comparison::Comparison;
 use super::intervals::{Interval, ratio};
 use super::manifest::{CompareManifest, RunRecord};
 use crate::audit::gate::{FailureKind, Status, Summary, Thresholds};
+use crate::audit::placement::UntestedSite;
 use crate::audit::trial::{Measurements, Metric, Outcome};
 
 /// The runs of one configuration under one incident. docs/reference/results.md describes the fields.
@@ -50,6 +51,9 @@ pub struct Cell {
     /// The first run that has a verdict, which describes the setup.
     #[serde(skip)]
     pub first_run: Option<Measurements>,
+    /// A site whose loss the runs leave open, unless the incident failed anyway.
+    #[serde(skip)]
+    pub untested_site: Option<UntestedSite>,
 }
 
 /// The cells of a comparison.
@@ -89,10 +93,13 @@ impl Cell {
         let errors = records
             .iter()
             .filter(|it| matches!(it.outcome, Outcome::Error(_)));
+        let summary = Summary::new(records, 1, &Thresholds::default());
+        let untested_site = runs.iter().find_map(|it| UntestedSite::of(it));
         Self {
             label: label.to_owned(),
             incident: incident.map(str::to_owned),
-            summary: Summary::new(records, 1, &Thresholds::default()),
+            untested_site: untested_site.filter(|_| summary.status == Status::Inconclusive),
+            summary,
             invalid: with(Validity::Invalid),
             unknown: with(Validity::Unknown),
             unknown_reason: runs.iter().find_map(|it| it.reason.clone()),
@@ -126,14 +133,18 @@ impl Cell {
     }
 
     /// Returns what is notable besides the loss and the downtime. Each remark may be empty.
-    pub fn remarks(&self) -> [String; 5] {
+    pub fn remarks(&self) -> [String; 6] {
         let extra = |number: Option<u64>, what: &str| {
             number
                 .filter(|it| *it > 0)
                 .map(|it| format!("{} {what}", count(it)))
                 .unwrap_or_default()
         };
+        let untested_site = self.untested_site.as_ref();
         [
+            untested_site
+                .map(|it| it.remark.clone())
+                .unwrap_or_default(),
             extra(self.summary.duplicated, "duplicated"),
             extra(self.summary.reordered, "reordered"),
             extra(self.unverified, "unverified"),
@@ -273,7 +284,8 @@ fn exit(rows: &[Vec<Cell>], failures: &[String], manifest: &CompareManifest) -> 
     let cells = || rows.iter().flatten();
     let coverage = |cell: &Cell| {
         // An incident that the user named must apply.
-        if cell.is_inconclusive() || !cell.applies() && !manifest.incidents.is_empty() {
+        let is_missing = !cell.applies() && !manifest.incidents.is_empty();
+        if is_missing || cell.is_inconclusive() || cell.untested_site.is_some() {
             Coverage::Untested(cell.summary.explanation().into())
         } else if cell.applies() {
             Coverage::Exercised

@@ -4,9 +4,9 @@
 pub mod controllers;
 mod facts;
 mod replicas;
-mod spared;
 #[cfg(test)]
 mod tests;
+mod untested;
 
 use plimsoll_report::text::join;
 use plimsoll_run::ClusterFacts;
@@ -14,7 +14,7 @@ use plimsoll_run::ClusterFacts;
 pub use self::facts::SiteFacts;
 use self::facts::SiteNode;
 use self::replicas::Replicas;
-pub use self::spared::SparedSite;
+pub use self::untested::UntestedSite;
 use super::change::Change;
 use super::gate::{FailureKind, Summary};
 use super::trial::Measurements;
@@ -95,19 +95,6 @@ impl<'a> Placement<'a> {
         });
         join(advice, " ")
     }
-}
-
-/// Says why a `run` without a failure does not show that the layout survives the loss of a site.
-pub fn doubt(run: &Measurements) -> Option<String> {
-    if let Some(site) = SparedSite::of(run) {
-        return Some(site.reason());
-    }
-    let quorum_sites = run.site_map.as_ref()?.quorum_sites();
-    let mut down = run.detail.sites.down_sites.iter().map(|it| &it.site);
-    let site = down.find(|it| quorum_sites.contains(it))?;
-    Some(format!(
-        "the controllers had no quorum without site {site}, and writes continued only because no partition needed a new leader or ISR; spread the controllers over three sites"
-    ))
 }
 
 /// Returns whether `changes` can make a site incident fail although the crash of one broker does not.

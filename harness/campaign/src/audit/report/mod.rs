@@ -345,7 +345,7 @@ pub fn summary_table<'a>(
         let missing = summary.missing.map(|it| count(it) + " missing");
         let lost = missing.unwrap_or_else(|| number(summary.lost));
         let writes = match summary.sites.down_until_replaced_ms() {
-            Some(_) => "no end".to_owned(),
+            Some(_) => "until replaced".to_owned(),
             None => downtime(summary.producer_downtime_ms),
         };
         table.push(row![
