@@ -121,17 +121,25 @@ pub struct SourceTrimmed {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SourceRecreated {}
 
-/// What the mirror has printed since its last start. It is recorded after the run.
+/// What the mirror has printed since the harness last shut it down. It is recorded after the run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MirrorLog {
     /// The number of lines with a level such as INFO, without those in which a logging library says that
     /// it cannot work.
     pub lines: u64,
-    /// The first warning or error that names the source topic and speaks of a gap.
-    pub warning: Option<String>,
-    /// The first one that names the topic and does not.
-    #[serde(default)]
-    pub other_warning: Option<String>,
+    /// The first warnings and errors of each wording that name the source topic.
+    pub warnings: Vec<MirrorWarning>,
+}
+
+/// A warning or error in a [`MirrorLog`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MirrorWarning {
+    /// The line, which may be shortened.
+    pub line: String,
+    /// The numbers in the whole line.
+    pub numbers: Vec<i64>,
+    /// Whether the mirror had also printed it, with any numbers, between its previous start and the shutdown.
+    pub is_routine: bool,
 }
 
 super::observation::observations! {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::facts::faults::FaultWindow;
 use crate::history::events::Phase;
 use crate::history::mirror::{
-    BackupRead, BackupRecords, BackupWrite, GroupMoved, GroupProcessed, MirrorFound,
+    BackupRead, BackupRecords, BackupWrite, GroupMoved, GroupProcessed, KeysChanged, MirrorFound,
     SourceRecreated, SourceTrimmed,
 };
 use crate::history::{History, HistoryError, Observation, Op};
@@ -53,6 +53,10 @@ pub(super) struct Facts<'h> {
     pub found: Option<MirrorFound>,
     /// The records by value.
     pub records: BTreeMap<i64, Record<'h>>,
+    /// The positions that the mirror has copied from each source partition.
+    pub copied: BTreeMap<&'h str, BTreeSet<Position>>,
+    /// The values of the records that have a copy with another record key.
+    pub changed_keys: BTreeSet<i64>,
     /// The values in the final read of the backup, by partition and offset.
     pub backup: BTreeMap<String, BTreeMap<i64, i64>>,
     /// The end of that read.
@@ -61,7 +65,7 @@ pub(super) struct Facts<'h> {
     pub read_sources: BTreeSet<&'h str>,
     pub writes: Vec<(&'h Op, BackupWrite)>,
     pub moved: Option<(&'h Op, GroupMoved)>,
-    trims: Vec<(&'h Op, SourceTrimmed)>,
+    pub trims: Vec<(&'h Op, SourceTrimmed)>,
     recreations: Vec<(&'h Op, SourceRecreated)>,
 }
 
@@ -82,11 +86,14 @@ fn all<T: Observation>(history: &History) -> Result<Vec<(&Op, T)>, HistoryError>
 
 impl<'h> Facts<'h> {
     pub fn new(history: &'h History) -> Result<Self, HistoryError> {
+        let changed_keys = all::<KeysChanged>(history)?.into_iter();
         let mut facts = Self {
             history,
             faults: FaultWindow::from_ops(history.ops().iter()),
             found: all::<MirrorFound>(history)?.pop().map(|(_, it)| it),
             records: BTreeMap::new(),
+            copied: BTreeMap::new(),
+            changed_keys: changed_keys.flat_map(|(_, it)| it.values).collect(),
             backup: BTreeMap::new(),
             read: all::<BackupRead>(history)?.first().map(|(op, _)| *op),
             read_sources: BTreeSet::new(),
@@ -174,6 +181,8 @@ impl<'h> Facts<'h> {
                     continue;
                 };
                 record.arrival.get_or_insert(op);
+                let copied = self.copied.entry(record.key).or_default();
+                copied.extend(record.position());
                 if batch.is_final && partition.insert(offset, value).is_none() {
                     record.copies += 1;
                 }
@@ -192,18 +201,6 @@ impl<'h> Facts<'h> {
         let earlier = self.found.as_ref().map_or(&[][..], |it| &it.unprocessed);
         let mut copies = self.backup.values().flat_map(BTreeMap::values);
         !earlier.is_empty() && !copies.any(|it| earlier.contains(it))
-    }
-
-    /// Returns the positions that the mirror has copied from each source partition.
-    pub fn copied_positions(&self) -> BTreeMap<&'h str, BTreeSet<Position>> {
-        let mut copied: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-        for record in self.records.values().filter(|it| it.arrival.is_some()) {
-            copied
-                .entry(record.key)
-                .or_default()
-                .extend(record.position());
-        }
-        copied
     }
 
     /// Returns whether the harness deleted this position of the source partition `key`.

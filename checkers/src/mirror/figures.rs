@@ -61,7 +61,7 @@ pub struct GapFigures {
 pub enum Alarm {
     /// It exited by itself, and copied nothing afterward.
     Exited,
-    /// It logged this warning or error about a gap in the topic.
+    /// It logged this warning or error, which has an offset or the size of the gap.
     Logged(String),
     /// It exited by itself, but continued without a warning when it was restarted.
     Restarted,
@@ -74,8 +74,8 @@ pub enum Alarm {
 }
 
 impl Alarm {
-    pub(super) fn is_raised(&self) -> bool {
-        matches!(self, Self::Exited | Self::Logged(_))
+    pub(super) fn may_be_raised(&self) -> bool {
+        matches!(self, Self::Exited | Self::Logged(_) | Self::Unclear(_))
     }
 }
 

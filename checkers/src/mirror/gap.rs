@@ -6,7 +6,7 @@ use super::losses::{self, Loss, Missing};
 use super::records;
 use crate::attribution::Component;
 use crate::history::events::InstanceExit;
-use crate::history::mirror::MirrorLog;
+use crate::history::mirror::{MirrorLog, MirrorWarning};
 use crate::models::Anomaly;
 use crate::pipeline::VerdictBuilder;
 
@@ -19,8 +19,11 @@ pub(super) fn alarm(facts: &Facts<'_>) -> Option<Alarm> {
     let exit = exits.rfind(|(op, exit)| op.index > deletion.index && !exit.expected);
     let log = facts.history.observations::<MirrorLog>().next_back();
     let log = log.map(|(_, log)| log).unwrap_or_default();
-    if let Some(line) = log.warning {
-        return Some(Alarm::Logged(line));
+    let numbers = gap_numbers(facts);
+    let cites_gap = |it: &MirrorWarning| it.numbers.iter().any(|it| numbers.contains(it));
+    let warnings = || log.warnings.iter();
+    if let Some(report) = warnings().find(|it| !it.is_routine && cites_gap(it)) {
+        return Some(Alarm::Logged(report.line.clone()));
     }
     if let Some((exit, _)) = exit {
         let mut arrivals = facts.records.values().filter_map(|it| it.arrival);
@@ -29,11 +32,30 @@ pub(super) fn alarm(facts: &Facts<'_>) -> Option<Alarm> {
             false => Alarm::Exited,
         });
     }
-    Some(match log.other_warning {
-        Some(line) => Alarm::Unclear(line),
+    let unclear = warnings().find(|it| !it.is_routine || cites_gap(it));
+    Some(match unclear {
+        Some(warning) => Alarm::Unclear(warning.line.clone()),
         None if log.lines > 0 => Alarm::Silent,
         None => Alarm::Unknown,
     })
+}
+
+/// Returns the offsets on both sides of each end of a gap, and its size. Unlike words, they tie a
+/// warning in any format to the gap. Of a recreated topic, a mirror knows only where it had stopped.
+fn gap_numbers(facts: &Facts<'_>) -> Vec<i64> {
+    let mut numbers = Vec::new();
+    for (key, copied) in &facts.copied {
+        let Some(&(_, last)) = copied.iter().rfind(|it| facts.was_deleted(key, **it)) else {
+            continue;
+        };
+        let start = last.saturating_add(1);
+        numbers.extend([last, start]);
+        let trims = facts.trims.iter().filter(|(_, it)| it.key == *key);
+        for end in trims.map(|(_, it)| it.offset).filter(|it| *it > start) {
+            numbers.extend([end - 1, end, end.saturating_sub(start)]);
+        }
+    }
+    numbers
 }
 
 /// Counts what the gap cost. A hole after the mirror has resumed has another cause, and does not count.
@@ -44,7 +66,7 @@ pub(super) fn measure(facts: &Facts<'_>, missing: &[Missing<'_>], alarm: Alarm) 
         has_stale_position: false,
         alarm,
     };
-    for (key, copied) in facts.copied_positions() {
+    for (&key, copied) in &facts.copied {
         let Some(&resumed) = copied.iter().find(|it| !facts.was_deleted(key, **it)) else {
             continue;
         };
@@ -75,7 +97,7 @@ pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut VerdictBu
             verdict.unknown("the mirror had copied every record that was deleted, so no gap was tested");
         }
         Alarm::Restarted | Alarm::Unclear(_) => verdict.unknown(
-            "the mirror exited or warned after the gap, but perhaps for another reason. Read its log",
+            "the mirror exited or warned after the gap, but perhaps for another reason. A warning counts if it names the topic and an offset or the size of the gap, and a restart alone does not cause it",
         ),
         Alarm::Unknown => verdict.unknown(
             "the mirror printed no log with levels such as INFO and WARN, so it is unknown whether it reports a gap. Make it write one to its standard output",
@@ -85,7 +107,7 @@ pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut VerdictBu
                 "The mirror missed {}, and continued without a warning.",
                 records(gap.size())
             );
-            let evidence = "It did not exit, and no warning or error in its log names the topic.";
+            let evidence = "It did not exit, and logged no warning or error about the topic that it does not also log without a gap.";
             let finding = Anomaly::from_events(SILENT, message, facts.first_deletion());
             verdict.add(finding.attributed_to(Component::Application, evidence));
         }

@@ -1,13 +1,12 @@
 //! Checks that a mirror keeps each record's key, and keeps the records of one key together. Compaction
 //! and the order of a key's records depend on both.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use super::facts::Facts;
 use super::records;
 use crate::attribution::Component;
-use crate::history::mirror::KeysChanged;
 use crate::history::record_key;
 use crate::models::Anomaly;
 use crate::pipeline::VerdictBuilder;
@@ -32,9 +31,8 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) {
 }
 
 fn find_changed(facts: &Facts<'_>) -> Option<Anomaly> {
-    let batches = facts.history.observations::<KeysChanged>();
-    let values = BTreeSet::from_iter(batches.flat_map(|(_, it)| it.values));
-    let changed = Vec::from_iter(values.iter().filter_map(|it| facts.records.get(it)));
+    let values = facts.changed_keys.iter();
+    let changed = Vec::from_iter(values.filter_map(|it| facts.records.get(it)));
     let message = format!(
         "The mirror dropped or changed the key of {}.",
         records(changed.len() as u64)

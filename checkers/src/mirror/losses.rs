@@ -118,12 +118,12 @@ pub(super) fn check<'h>(
 
 /// A mirror may stop at a gap that it reports. The primary still has what follows, so that is not lost.
 fn is_waiting(loss: Loss, alarm: Option<&Alarm>) -> bool {
-    loss == Loss::Stalled && alarm.is_some_and(Alarm::is_raised)
+    loss == Loss::Stalled && alarm.is_some_and(Alarm::may_be_raised)
 }
 
 /// Returns the missing records in the order of the source topic.
 fn find<'h>(facts: &Facts<'h>, verdict: &mut VerdictBuilder) -> Vec<Missing<'h>> {
-    let (copied, is_destroyed) = (facts.copied_positions(), facts.is_primary_destroyed());
+    let (copied, is_destroyed) = (&facts.copied, facts.is_primary_destroyed());
     let is_overdue = facts.was_read_after_heal();
     let mut missing = Vec::new();
     for (&value, record) in &facts.records {

@@ -9,7 +9,7 @@ use super::{Alarm, MirrorChecker, MirrorFigures};
 use crate::history::events::{InstanceExit, Phase, PhaseStart};
 use crate::history::mirror::{
     BackupRead, BackupRecords, BackupWrite, GroupMoved, GroupProcessed, GroupResumed, KeysChanged,
-    MirrorFound, MirrorLog, Offsets, SourceRecreated, SourceTrimmed,
+    MirrorFound, MirrorLog, MirrorWarning, Offsets, SourceRecreated, SourceTrimmed,
 };
 use crate::history::{Header, History, Model, Observation, Op, OpType, Process, SendMop, Value};
 use crate::models::ModelVerdict;
@@ -268,19 +268,19 @@ fn trimmed() -> Run {
     run
 }
 
-fn log(lines: u64, warning: Option<&str>) -> MirrorLog {
-    let warning = warning.map(str::to_owned);
-    MirrorLog {
-        lines,
-        warning,
-        other_warning: None,
-    }
+/// Returns a log with a warning that has `number`, if there is one.
+fn log(lines: u64, number: Option<i64>) -> MirrorLog {
+    let warnings = Vec::from_iter(number.map(|it| MirrorWarning {
+        numbers: vec![0, it],
+        ..MirrorWarning::default()
+    }));
+    MirrorLog { lines, warnings }
 }
 
 #[test]
 fn a_gap_must_not_be_silent() {
     let verdict = |log: MirrorLog| trimmed().observe(log).end(&[4], &[1, 4]);
-    let reported = verdict(log(9, Some("WARN log-0 was truncated")));
+    let reported = verdict(log(9, Some(102)));
     assert_eq!(reported.valid, Validity::Valid, "{reported:#?}");
     assert_eq!(figures(&reported).gap.unwrap().deleted, 2);
     assert_eq!(verdict(log(9, None)).violations, ["silent-gap"]);
@@ -294,17 +294,32 @@ fn exit() -> InstanceExit {
 }
 
 #[test]
-fn an_exit_or_a_warning_with_another_cause_does_not_report_a_gap() {
+fn an_exit_with_another_cause_does_not_report_a_gap() {
     let verdict = trimmed().observe(exit()).end(&[4], &[1, 4]);
     assert_unknown(&verdict, "another reason");
-    let unrelated = MirrorLog {
-        other_warning: Some("WARN log exists".to_owned()),
-        ..log(9, None)
-    };
-    assert_unknown(
-        &trimmed().observe(unrelated).end(&[4], &[1, 4]),
-        "another reason",
-    );
+}
+
+#[test]
+fn a_warning_reports_a_gap_if_it_is_new_and_has_an_offset_or_the_size() {
+    for (number, is_routine, expected) in [
+        (102, false, Validity::Valid),
+        (104, false, Validity::Valid),
+        (2, false, Validity::Valid),
+        (9092, false, Validity::Unknown),
+        (102, true, Validity::Unknown),
+        (9092, true, Validity::Invalid),
+    ] {
+        let mut log = log(9, Some(number));
+        log.warnings[0].is_routine = is_routine;
+        let verdict = trimmed().observe(log).end(&[4], &[1, 4]);
+        assert_eq!(verdict.valid, expected, "{number}, {is_routine}");
+    }
+}
+
+#[test]
+fn a_mirror_that_stops_with_an_unclear_warning_does_not_fail() {
+    let verdict = trimmed().observe(log(9, Some(9092))).end(&[4], &[1]);
+    assert_unknown(&verdict, "another reason");
 }
 
 #[test]
@@ -324,8 +339,7 @@ fn a_mirror_must_copy_a_recreated_topic_from_its_start() {
         (&[1, 2, 4][..], &["mirror-hole"][..]),
     ] {
         let mut run = Run::new(2);
-        run.observe(SourceRecreated {})
-            .observe(log(9, Some("WARN")));
+        run.observe(SourceRecreated {}).observe(log(9, Some(103)));
         run.send("send", 3, 101).send("send", 4, 102);
         run.heal().read_backup(backup);
         let verdict = run.read_primary(vec![(101, 3), (102, 4)]).check();
@@ -343,8 +357,7 @@ fn the_place_where_a_mirror_resumes_shows_why_it_skipped_records() {
         (&[1, 2, 3, 5, 6, 7][..], 0, false),
     ] {
         let mut run = Run::new(2);
-        run.observe(SourceRecreated {})
-            .observe(log(9, Some("WARN")));
+        run.observe(SourceRecreated {}).observe(log(9, Some(103)));
         for &(offset, value) in &new_topic {
             run.send("send", value, offset);
         }

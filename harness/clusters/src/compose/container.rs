@@ -52,6 +52,14 @@ struct State {
     started_at: String,
     /// The logs of the containers that this node had before.
     earlier_logs: Vec<String>,
+    last_shutdown: Option<Shutdown>,
+}
+
+/// The times of the starts before and after a shutdown that the harness asked for.
+#[derive(Clone)]
+struct Shutdown {
+    started_at: String,
+    restarted_at: Option<String>,
 }
 
 /// One node's container. Clones share their state.
@@ -86,6 +94,7 @@ impl Container {
                 id: inspected.id.clone(),
                 started_at: inspected.started_at.clone(),
                 earlier_logs: Vec::new(),
+                last_shutdown: None,
             })),
         }
     }
@@ -105,10 +114,23 @@ impl Container {
         docker::recent_log(&self.id(), &since)
     }
 
-    /// Returns the output since the last start by the harness.
-    pub(super) fn log_since_start(&self) -> anyhow::Result<String> {
-        let since = lock(&self.state).started_at.clone();
-        docker::log_since(&self.id(), &since, 100_000)
+    /// Returns the output of the process that the harness last shut down, and all output since. Without
+    /// such a restart, returns nothing and the output since the last start.
+    pub(super) fn logs_around_shutdown(&self) -> anyhow::Result<(String, String)> {
+        let log = |since: &str, until| docker::log_between(&self.id(), since, until, 100_000);
+        let shutdown = lock(&self.state).last_shutdown.clone();
+        let Some(Shutdown {
+            started_at,
+            restarted_at: Some(restarted_at),
+        }) = &shutdown
+        else {
+            let since = lock(&self.state).started_at.clone();
+            return Ok((String::new(), log(&since, None)?));
+        };
+        Ok((
+            log(started_at, Some(restarted_at))?,
+            log(restarted_at, None)?,
+        ))
     }
 
     fn dirs(&self) -> &[NodeDir] {
@@ -188,6 +210,11 @@ impl Container {
         self.docker(&["start"])?;
         let inspected = self.inspect()?;
         let attachment = inspected.attachment();
+        if let Some(shutdown) = &mut lock(&self.state).last_shutdown {
+            shutdown
+                .restarted_at
+                .get_or_insert(inspected.started_at.clone());
+        }
         lock(&self.state).started_at = inspected.started_at;
         lock(&self.state).attachment.clone_from(&attachment);
         // If it has exited again already, the watcher deals with that.
@@ -199,6 +226,11 @@ impl Container {
     }
 
     fn terminate(&self) -> io::Result<()> {
+        let started_at = lock(&self.state).started_at.clone();
+        lock(&self.state).last_shutdown = Some(Shutdown {
+            started_at,
+            restarted_at: None,
+        });
         let signal = self.initial.stop_signal.as_deref().unwrap_or("TERM");
         self.unless_exited(self.docker(&["kill", "--signal", signal]))?;
         let forward = |at: Attachment| {

@@ -98,13 +98,22 @@ pub fn save_log(id: &str, path: &Path) -> anyhow::Result<()> {
 /// Returns the last 2,000 lines of a container's output since the timestamp `since`, or else the
 /// reason that they are unavailable.
 pub fn recent_log(id: &str, since: &str) -> String {
-    log_since(id, since, 2000).unwrap_or_else(|error| format!("{error:#}"))
+    log_between(id, since, None, 2000).unwrap_or_else(|error| format!("{error:#}"))
 }
 
-/// Returns the last `lines` of a container's output since the timestamp `since`.
-pub fn log_since(id: &str, since: &str, lines: usize) -> anyhow::Result<String> {
+/// Returns the last `lines` of a container's output that are between two timestamps.
+pub fn log_between(
+    id: &str,
+    since: &str,
+    until: Option<&str>,
+    lines: usize,
+) -> anyhow::Result<String> {
     let (tail, since) = (format!("--tail={lines}"), format!("--since={since}"));
-    let log = start(&["logs", &tail, &since, id])?.finish()?;
+    let until = until.map(|it| format!("--until={it}"));
+    let mut args = vec!["logs", &tail, &since];
+    args.extend(until.as_deref());
+    args.push(id);
+    let log = start(&args)?.finish()?;
     Ok(String::from_utf8_lossy(&[log.stdout, log.stderr].concat()).into_owned())
 }
 

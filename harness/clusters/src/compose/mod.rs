@@ -17,6 +17,7 @@ mod inspect;
 mod instance;
 mod interrupt;
 mod mirror;
+mod mirror_log;
 mod project;
 mod racks;
 mod storage;

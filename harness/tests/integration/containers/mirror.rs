@@ -66,3 +66,34 @@ fn nightly_a_distant_mirror_loses_a_tail_which_max_lost_bounds() {
     assert_eq!(result["failures"][0]["kind"], "loss", "{result:#}");
     assert!(result["mirror"]["tail"].as_u64() > Some(0), "{result:#}");
 }
+
+#[test]
+#[ignore = "nightly: requires Docker, Java and Maven"]
+fn nightly_another_mirror_fails_only_with_a_defect() {
+    let fixture = with_mirror_maker();
+    fixture.shell(&format!(
+        "javac -cp 'mirror-libs/*' -d mirror-libs '{}'",
+        real_world("SimpleMirror.java").display()
+    ));
+    let compose = fs::read_to_string(fixture.path("compose.yml")).unwrap();
+    let mirror_maker =
+        r#""/mmlibs/*", "org.apache.kafka.connect.mirror.MirrorMaker", "/mm2.properties""#;
+    assert!(compose.contains(mirror_maker));
+    for (defect, name, failure) in [
+        ("none", "retention-gap", None),
+        ("none", "mirror-crash", None),
+        ("silent-gap", "retention-gap", Some("violation")),
+        ("early-commit", "mirror-crash", Some("violation")),
+    ] {
+        let mirror = format!(r#""/mmlibs:/mmlibs/*", "SimpleMirror", "{defect}""#);
+        fixture.write("compose.yml", &compose.replace(mirror_maker, &mirror));
+        let line = format!(
+            "audit --system compose:compose.yml --app-service mirrormaker --format json --incident {name}"
+        );
+        let output = plimsoll(&fixture.path(""), &line);
+        assert_exit_code(&output, failure.is_some().into());
+        let audit = stdout_json(&output);
+        let kind = incident(&audit, name)["failures"][0]["kind"].as_str();
+        assert_eq!(kind, failure, "{audit:#}");
+    }
+}
