@@ -107,10 +107,12 @@ fn a_destruction_is_not_tested_if_the_spared_site_can_acknowledge_alone() {
 
 #[test]
 fn an_outage_does_not_pass_if_it_takes_the_quorum_and_no_replica() {
-    let layout = "--set sites=a=n1,b=n2,c=n3,d=c1+c2+c3 --incident rack-outage";
+    let layout = "--set sites=a=n1,b=n2,c=n3,d=c1+c2+c3 --incident rack-outage,link-cut";
     let result = audit(&Sandbox::new(), &format!("{SIMULATED} {layout}"), 2);
-    let reason = incident(&result, "rack-outage")["reason"].to_string();
-    assert!(reason.contains("no quorum without site d"), "{reason}");
+    for name in ["rack-outage", "link-cut"] {
+        let reason = incident(&result, name)["reason"].to_string();
+        assert!(reason.contains("no quorum without site d"), "{reason}");
+    }
 }
 
 #[test]
@@ -172,6 +174,10 @@ fn max_downtime_bounds_the_time_from_a_destruction_until_writes_resume() {
         let options = format!("{options} --set sites=3 --max-downtime {limit}");
         audit(&Sandbox::new(), &options, code);
     }
+    let spared = format!("{options} --set sites=a=n1+c1+c2,b=n2+c3,c=n3 --max-downtime 10s");
+    let result = audit(&Sandbox::new(), &spared, 2);
+    let reason = incident(&result, "site-destroyed")["reason"].to_string();
+    assert!(reason.contains("was not destroyed"), "{reason}");
     let options = format!("{options} {WITH_TIEBREAKER} --min-insync 3 --max-downtime 10m");
     let result = audit(&Sandbox::new(), &options, 1);
     let failure = &incident(&result, "site-destroyed")["failures"][0];

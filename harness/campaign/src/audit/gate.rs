@@ -5,7 +5,7 @@ use plimsoll_checkers::{SiteMeasures, Validity};
 use plimsoll_report::numbers::{count, counted, duration_ms, sum_measured};
 use serde::{Deserialize, Serialize};
 
-use super::placement::UntestedSite;
+use super::placement::{UntestedSite, spared_sites};
 use super::trial::{Measurements, Outcome, TrialRecord};
 
 /// The limits beyond which an incident fails. Each applies to every trial.
@@ -335,6 +335,8 @@ impl Thresholds {
             "--max-downtime is set, but producer downtime was not measured"
         } else if needs_downtime && totals.reads_unavailable_ms.is_none() {
             "--max-downtime is set, but consumers committed or received records too rarely to measure their downtime"
+        } else if needs_downtime && !spared_sites(run).is_empty() {
+            "--max-downtime is set, but a site was not destroyed, because the controller quorum needs it; spread the controllers over three sites"
         } else if self.max_duplicates.is_some() && totals.duplicates.is_none() {
             "--max-duplicates is set, but duplicates were not measured"
         } else {

@@ -185,6 +185,7 @@ fn describe(row: &[Cell], is_layout: bool) -> Option<String> {
     ) {
         _ if !outages.is_empty() => format!("writes failed {}", and_list(&outages)),
         (Some(incidents), _) => format!("writes stopped until the fault was healed{incidents}"),
+        (_, Some(0)) if row.iter().any(Cell::is_inconclusive) => String::new(),
         (_, Some(0)) if !has_failover => "writes were never down".to_owned(),
         (_, Some(ms)) if is_layout => format!(
             "writes resumed within {}{}",

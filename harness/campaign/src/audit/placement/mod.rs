@@ -14,7 +14,7 @@ use plimsoll_run::ClusterFacts;
 pub use self::facts::SiteFacts;
 use self::facts::SiteNode;
 use self::replicas::Replicas;
-pub use self::untested::UntestedSite;
+pub use self::untested::{UntestedSite, spared_sites};
 use super::change::Change;
 use super::gate::{FailureKind, Summary};
 use super::trial::Measurements;

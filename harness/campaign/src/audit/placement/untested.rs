@@ -1,5 +1,7 @@
 //! Finds a site whose loss a run leaves open, because the controller quorum needs that site.
 
+use plimsoll_report::sites::SiteMap;
+
 use super::facts::most_replicas;
 use crate::audit::trial::Measurements;
 
@@ -15,16 +17,18 @@ pub struct UntestedSite {
 impl UntestedSite {
     /// Returns `None` if `run` leaves no doubt, or lost no site.
     pub fn of(run: &Measurements) -> Option<Self> {
-        Self::spared(run).or_else(|| Self::down_with_quorum(run))
+        Self::spared(run).or_else(|| Self::lost_with_quorum(run))
     }
 
     /// Finds a site that can acknowledge records alone, in a run that destroyed another one.
     fn spared(run: &Measurements) -> Option<Self> {
-        let destroyed = &run.detail.sites.destroyed_sites;
-        let map = run.site_map.as_ref().filter(|_| !destroyed.is_empty())?;
-        let mut spared = map.quorum_sites();
-        spared.retain(|name| destroyed.iter().all(|it| it.site != *name));
-        let sites = map.sites.iter().filter(|it| spared.contains(&it.name));
+        let spared = spared_sites(run);
+        let sites = run
+            .site_map
+            .as_ref()?
+            .sites
+            .iter()
+            .filter(|it| spared.contains(&it.name));
         let site = sites.max_by_key(|it| most_replicas(it))?;
         let (replicas, min_insync) = (most_replicas(site), run.facts.min_insync);
         (replicas >= min_insync.max(1)).then(|| Self {
@@ -37,10 +41,18 @@ impl UntestedSite {
         })
     }
 
-    fn down_with_quorum(run: &Measurements) -> Option<Self> {
+    /// Finds a site that the quorum needs, and without which the other sites still took writes.
+    fn lost_with_quorum(run: &Measurements) -> Option<Self> {
         let quorum_sites = run.site_map.as_ref()?.quorum_sites();
-        let mut down = run.detail.sites.down_sites.iter().map(|it| &it.site);
-        let site = down.find(|it| quorum_sites.contains(it))?;
+        let sites = &run.detail.sites;
+        let down = sites.down_sites.iter().map(|it| &it.site);
+        let cut = sites
+            .sides
+            .iter()
+            .filter(|it| !it.sites.contains(&it.cut_site))
+            .filter(|it| it.writes.is_some_and(|writes| writes.resumed_ms.is_some()))
+            .map(|it| &it.cut_site);
+        let site = down.chain(cut).find(|it| quorum_sites.contains(it))?;
         Some(Self {
             remark: format!("no quorum without {site}"),
             reason: format!(
@@ -48,4 +60,13 @@ impl UntestedSite {
             ),
         })
     }
+}
+
+/// Returns the sites that the controller quorum needs, if `run` destroyed another one.
+pub fn spared_sites(run: &Measurements) -> Vec<String> {
+    let destroyed = &run.detail.sites.destroyed_sites;
+    let map = run.site_map.as_ref().filter(|_| !destroyed.is_empty());
+    let mut spared = map.map(SiteMap::quorum_sites).unwrap_or_default();
+    spared.retain(|name| destroyed.iter().all(|it| it.site != *name));
+    spared
 }
