@@ -61,7 +61,7 @@ pub struct GapFigures {
 pub enum Alarm {
     /// It exited by itself, and copied nothing afterward.
     Exited,
-    /// It logged this warning or error, which has an offset or the size of the gap.
+    /// It logged this warning or error, which has an offset of the gap.
     Logged(String),
     /// It exited by itself, but continued without a warning when it was restarted.
     Restarted,

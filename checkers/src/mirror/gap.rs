@@ -19,8 +19,8 @@ pub(super) fn alarm(facts: &Facts<'_>) -> Option<Alarm> {
     let exit = exits.rfind(|(op, exit)| op.index > deletion.index && !exit.expected);
     let log = facts.history.observations::<MirrorLog>().next_back();
     let log = log.map(|(_, log)| log).unwrap_or_default();
-    let numbers = gap_numbers(facts);
-    let cites_gap = |it: &MirrorWarning| it.numbers.iter().any(|it| numbers.contains(it));
+    let offsets = gap_offsets(facts);
+    let cites_gap = |it: &MirrorWarning| it.numbers.iter().any(|it| offsets.contains(it));
     let warnings = || log.warnings.iter();
     if let Some(report) = warnings().find(|it| !it.is_routine && cites_gap(it)) {
         return Some(Alarm::Logged(report.line.clone()));
@@ -32,30 +32,28 @@ pub(super) fn alarm(facts: &Facts<'_>) -> Option<Alarm> {
             false => Alarm::Exited,
         });
     }
-    let unclear = warnings().find(|it| !it.is_routine || cites_gap(it));
-    Some(match unclear {
+    Some(match warnings().min_by_key(|it| it.is_routine) {
         Some(warning) => Alarm::Unclear(warning.line.clone()),
         None if log.lines > 0 => Alarm::Silent,
         None => Alarm::Unknown,
     })
 }
 
-/// Returns the offsets on both sides of each end of a gap, and its size. Unlike words, they tie a
-/// warning in any format to the gap. Of a recreated topic, a mirror knows only where it had stopped.
-fn gap_numbers(facts: &Facts<'_>) -> Vec<i64> {
-    let mut numbers = Vec::new();
-    for (key, copied) in &facts.copied {
-        let Some(&(_, last)) = copied.iter().rfind(|it| facts.was_deleted(key, **it)) else {
-            continue;
-        };
-        let start = last.saturating_add(1);
-        numbers.extend([last, start]);
-        let trims = facts.trims.iter().filter(|(_, it)| it.key == *key);
-        for end in trims.map(|(_, it)| it.offset).filter(|it| *it > start) {
-            numbers.extend([end - 1, end, end.saturating_sub(start)]);
-        }
-    }
-    numbers
+/// Returns the offsets on both sides of each end of a gap, which tie a warning in any format to it.
+/// The source's padding makes them too large for a date or a partition. The gap's size could be either.
+fn gap_offsets(facts: &Facts<'_>) -> Vec<i64> {
+    let last_copied = facts.copied.iter().filter_map(|(key, copied)| {
+        let (_, offset) = copied.iter().rfind(|it| facts.was_deleted(key, **it))?;
+        Some(*offset)
+    });
+    let trims = facts.trims.iter().map(|(_, it)| it);
+    let last_deleted = trims
+        .filter(|it| facts.copied.contains_key(it.key.as_str()))
+        .map(|it| it.offset.saturating_sub(1));
+    last_copied
+        .chain(last_deleted)
+        .flat_map(|it| [it, it.saturating_add(1)])
+        .collect()
 }
 
 /// Counts what the gap cost. A hole after the mirror has resumed has another cause, and does not count.
@@ -92,12 +90,12 @@ pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut VerdictBu
         "the mirror continued after a gap in its source, without a warning",
     );
     match gap.alarm {
-        Alarm::Exited | Alarm::Logged(_) => {}
         _ if gap.size() == 0 => {
             verdict.unknown("the mirror had copied every record that was deleted, so no gap was tested");
         }
+        Alarm::Exited | Alarm::Logged(_) => {}
         Alarm::Restarted | Alarm::Unclear(_) => verdict.unknown(
-            "the mirror exited or warned after the gap, but perhaps for another reason. A warning counts if it names the topic and an offset or the size of the gap, and a restart alone does not cause it",
+            "the mirror exited or warned after the gap, but perhaps for another reason. A warning counts if it names the topic and the offset at which the gap starts or ends, and a restart alone does not cause it",
         ),
         Alarm::Unknown => verdict.unknown(
             "the mirror printed no log with levels such as INFO and WARN, so it is unknown whether it reports a gap. Make it write one to its standard output",
@@ -107,7 +105,7 @@ pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut VerdictBu
                 "The mirror missed {}, and continued without a warning.",
                 records(gap.size())
             );
-            let evidence = "It did not exit, and logged no warning or error about the topic that it does not also log without a gap.";
+            let evidence = "It did not exit, and no warning or error in its log names the topic.";
             let finding = Anomaly::from_events(SILENT, message, facts.first_deletion());
             verdict.add(finding.attributed_to(Component::Application, evidence));
         }

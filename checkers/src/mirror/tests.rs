@@ -285,8 +285,10 @@ fn a_gap_must_not_be_silent() {
     assert_eq!(figures(&reported).gap.unwrap().deleted, 2);
     assert_eq!(verdict(log(9, None)).violations, ["silent-gap"]);
     assert_unknown(&verdict(log(0, None)), "printed no log");
-    let untested = trimmed().observe(log(9, None)).end(&[4], &[1, 2, 3, 4]);
-    assert_unknown(&untested, "no gap was tested");
+    for number in [None, Some(104)] {
+        let untested = trimmed().observe(log(9, number)).end(&[4], &[1, 2, 3, 4]);
+        assert_unknown(&untested, "no gap was tested");
+    }
 }
 
 fn exit() -> InstanceExit {
@@ -300,14 +302,14 @@ fn an_exit_with_another_cause_does_not_report_a_gap() {
 }
 
 #[test]
-fn a_warning_reports_a_gap_if_it_is_new_and_has_an_offset_or_the_size() {
+fn a_warning_reports_a_gap_if_it_is_new_and_has_an_offset_of_the_gap() {
     for (number, is_routine, expected) in [
         (102, false, Validity::Valid),
         (104, false, Validity::Valid),
-        (2, false, Validity::Valid),
+        (2, false, Validity::Unknown),
         (9092, false, Validity::Unknown),
         (102, true, Validity::Unknown),
-        (9092, true, Validity::Invalid),
+        (9092, true, Validity::Unknown),
     ] {
         let mut log = log(9, Some(number));
         log.warnings[0].is_routine = is_routine;

@@ -1,8 +1,8 @@
 // A small mirror for the clusters of mirrormaker.yml. Its argument selects a defect:
 //   none          It commits what the backup has acknowledged, and warns of a gap.
 //   silent-gap    It does not warn of a gap.
+//   lag-only      It does not either, but warns if it is far behind when it starts.
 //   early-commit  It commits every 30 s, whether or not the backup has the records.
-// At each start, it also prints a warning that has nothing to do with a gap.
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,7 +24,7 @@ public class SimpleMirror {
 
     public static void main(String[] args) throws Exception {
         boolean commitsEarly = args[0].equals("early-commit");
-        boolean reportsGaps = !args[0].equals("silent-gap");
+        boolean reportsGaps = args[0].equals("none");
         Map<String, Object> primary = Map.of(
                 "bootstrap.servers", "primary:19092",
                 "group.id", "simple-mirror",
@@ -35,6 +35,14 @@ public class SimpleMirror {
         var producer = new KafkaProducer<>(BACKUP, new ByteArraySerializer(), new ByteArraySerializer());
         consumer.assign(createTopics(consumer));
         var committed = new HashMap<>(consumer.committed(consumer.assignment()));
+        if (args[0].equals("lag-only")) {
+            consumer.endOffsets(consumer.assignment()).forEach((partition, end) -> {
+                var position = committed.get(partition);
+                if (position != null && end - position.offset() > 900) {
+                    System.out.println("WARN " + partition + " has lost ground at " + position.offset());
+                }
+            });
+        }
         while (true) {
             var sends = new ArrayList<Future<?>>();
             for (var record : consumer.poll(Duration.ofMillis(100))) {
@@ -65,7 +73,7 @@ public class SimpleMirror {
                 if (name.startsWith("__")) {
                     continue;
                 }
-                System.out.println("WARN connection lost for " + name);
+                System.out.println("INFO copying " + name);
                 if (!existing.contains(name)) {
                     admin.createTopics(List.of(new NewTopic(name, topic.getValue().size(), (short) 1))).all().get();
                 }

@@ -117,7 +117,7 @@ impl Container {
     /// Returns the output of the process that the harness last shut down, and all output since. Without
     /// such a restart, returns nothing and the output since the last start.
     pub(super) fn logs_around_shutdown(&self) -> anyhow::Result<(String, String)> {
-        let log = |since: &str, until| docker::log_between(&self.id(), since, until, 100_000);
+        let log = |since: &str, until| docker::log_between(&self.id(), since, until, None);
         let shutdown = lock(&self.state).last_shutdown.clone();
         let Some(Shutdown {
             started_at,

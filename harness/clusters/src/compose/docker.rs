@@ -98,20 +98,20 @@ pub fn save_log(id: &str, path: &Path) -> anyhow::Result<()> {
 /// Returns the last 2,000 lines of a container's output since the timestamp `since`, or else the
 /// reason that they are unavailable.
 pub fn recent_log(id: &str, since: &str) -> String {
-    log_between(id, since, None, 2000).unwrap_or_else(|error| format!("{error:#}"))
+    log_between(id, since, None, Some(2000)).unwrap_or_else(|error| format!("{error:#}"))
 }
 
-/// Returns the last `lines` of a container's output that are between two timestamps.
+/// Returns a container's output between two timestamps, or only its last `lines`.
 pub fn log_between(
     id: &str,
     since: &str,
     until: Option<&str>,
-    lines: usize,
+    lines: Option<usize>,
 ) -> anyhow::Result<String> {
-    let (tail, since) = (format!("--tail={lines}"), format!("--since={since}"));
     let until = until.map(|it| format!("--until={it}"));
-    let mut args = vec!["logs", &tail, &since];
-    args.extend(until.as_deref());
+    let tail = lines.map(|it| format!("--tail={it}"));
+    let mut args = vec!["logs", "--since", since];
+    args.extend(until.iter().chain(&tail).map(String::as_str));
     args.push(id);
     let log = start(&args)?.finish()?;
     Ok(String::from_utf8_lossy(&[log.stdout, log.stderr].concat()).into_owned())

@@ -27,20 +27,21 @@ pub(super) fn summarize(log: &str, control: &str, topic: &str) -> MirrorLog {
             is_routine,
         })
     });
+    let is_own = |line: &&str| !NOT_LOG_LINES.iter().any(|it| line.starts_with(it));
     MirrorLog {
         // Without levels, a warning looks like any other line.
-        lines: own_lines(&log).filter_map(|it| level(it, topic)).count() as u64,
+        lines: log
+            .lines()
+            .filter(is_own)
+            .filter_map(|it| level(it, topic))
+            .count() as u64,
         warnings: warnings.take(WARNINGS_MAX).collect(),
     }
 }
 
-fn own_lines(log: &str) -> impl Iterator<Item = &str> {
-    let is_own = |line: &&str| !NOT_LOG_LINES.iter().any(|it| line.starts_with(it));
-    log.lines().filter(is_own)
-}
-
 fn warnings<'a>(log: &'a str, topic: &str) -> impl Iterator<Item = &'a str> {
-    own_lines(log).filter(|it| names_topic(it, topic) && level(it, topic) == Some(Level::Warning))
+    log.lines()
+        .filter(|it| names_topic(it, topic) && level(it, topic) == Some(Level::Warning))
 }
 
 /// Returns `line` without times, offsets and generated ids. Partitions remain, because the mirror may
@@ -113,11 +114,7 @@ mod tests {
     #[test]
     fn only_a_warning_about_the_topic_counts() {
         for (log, lines, has_warning) in [
-            (
-                "SLF4J: No providers\nlog4j:WARN No appenders for orders\n",
-                0,
-                false,
-            ),
+            ("SLF4J: No providers\nlog4j:WARN No appenders\n", 0, false),
             (
                 "[1] INFO Error: position of orders-0 is out of range",
                 1,
@@ -132,6 +129,7 @@ mod tests {
             ("\x1b[31mWARN\x1b[0m gap in orders-0", 1, true),
             ("[1] WARN Truncation of orders-0", 1, true),
             ("12:00 WRN gap topic=orders", 1, true),
+            ("INFO: started\nWARNING: gap in orders-0", 1, true),
             ("SEVERE: There is a gap in orders.", 1, true),
             (
                 "[1] WARN Failure\na.b.OffsetOutOfRangeException: orders-0",

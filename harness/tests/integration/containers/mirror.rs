@@ -79,11 +79,12 @@ fn nightly_another_mirror_fails_only_with_a_defect() {
     let mirror_maker =
         r#""/mmlibs/*", "org.apache.kafka.connect.mirror.MirrorMaker", "/mm2.properties""#;
     assert!(compose.contains(mirror_maker));
-    for (defect, name, failure) in [
-        ("none", "retention-gap", None),
-        ("none", "mirror-crash", None),
-        ("silent-gap", "retention-gap", Some("violation")),
-        ("early-commit", "mirror-crash", Some("violation")),
+    for (defect, name, code, text) in [
+        ("none", "retention-gap", 0, "now begins at"),
+        ("none", "mirror-crash", 0, "survived"),
+        ("silent-gap", "retention-gap", 1, "without a warning"),
+        ("lag-only", "retention-gap", 2, "has lost ground"),
+        ("early-commit", "mirror-crash", 1, "violation"),
     ] {
         let mirror = format!(r#""/mmlibs:/mmlibs/*", "SimpleMirror", "{defect}""#);
         fixture.write("compose.yml", &compose.replace(mirror_maker, &mirror));
@@ -91,9 +92,8 @@ fn nightly_another_mirror_fails_only_with_a_defect() {
             "audit --system compose:compose.yml --app-service mirrormaker --format json --incident {name}"
         );
         let output = plimsoll(&fixture.path(""), &line);
-        assert_exit_code(&output, failure.is_some().into());
-        let audit = stdout_json(&output);
-        let kind = incident(&audit, name)["failures"][0]["kind"].as_str();
-        assert_eq!(kind, failure, "{audit:#}");
+        assert_exit_code(&output, code);
+        let result = incident(&stdout_json(&output), name).to_string();
+        assert!(result.contains(text), "{result}");
     }
 }
