@@ -334,8 +334,12 @@ pub fn summary_table<'a>(
     rows: impl Iterator<Item = (String, &'a Summary)>,
     medium: Medium,
 ) -> Table {
+    let rows = Vec::from_iter(rows);
+    let has_repeats = rows.iter().any(|(_, summary)| summary.trials > 1);
     let columns: &[&str] = match medium {
-        Medium::NarrowTerminal => &NARROW_COLUMNS,
+        Medium::NarrowTerminal if has_repeats => &NARROW_COLUMNS,
+        // The longest names of incidents leave no room for the number of trials.
+        Medium::NarrowTerminal => &NARROW_COLUMNS[..NARROW_COLUMNS.len() - 1],
         Medium::Terminal => &COLUMNS[..COLUMNS.len() - 1],
         Medium::Markdown | Medium::Html => &COLUMNS,
     };
