@@ -184,6 +184,21 @@ fn max_downtime_bounds_the_time_from_a_destruction_until_writes_resume() {
     assert_eq!(failure["kind"], "writes-stopped");
 }
 
+#[test]
+fn writes_count_as_stopped_only_after_followers_had_time_to_rejoin() {
+    let options = format!(
+        "{SIMULATED} --set sites=3 --min-insync 3 --set replica-lag-time-max=30s \
+         --max-downtime 10m --incident forced-election,site-destroyed"
+    );
+    let result = audit(&Sandbox::new(), &options, 1);
+    for name in ["forced-election", "site-destroyed"] {
+        let failure = incident(&result, name)["failures"][0].to_string();
+        let (_, rest) = failure.split_once("within ").expect(&failure);
+        let (seconds, _) = rest.split_once(" s").expect(&failure);
+        assert!(seconds.parse::<f64>().unwrap() > 30.0, "{failure}");
+    }
+}
+
 fn recommendation<'a>(audit: &'a Value, name: &str) -> &'a Value {
     &incident(audit, name)["recommendation"]
 }
