@@ -1,0 +1,490 @@
+//! Recognizes the bugs of `docs/reference/track-record.md` by component, version and signature.
+//!
+//! A match saves the time of shrinking. It never makes a soak pass. A bug without a fix is recognized
+//! only up to the newest version in which it was seen. One whose signature has other common causes,
+//! such as any loss in a leader change, is not listed.
+
+use plimsoll_checkers::Component;
+use plimsoll_checkers::Mechanism::{self, *};
+use plimsoll_systems::client_library::Library::{self, *};
+
+use super::signature::Signature;
+
+pub(super) type Version = [u32; 3];
+
+/// Software that a run tests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Software {
+    Kafka,
+    Nats,
+    Client(Library),
+}
+
+pub struct KnownBug {
+    pub name: &'static str,
+    /// The upstream report. Empty if we know of none.
+    pub link: &'static str,
+    software: Software,
+    /// The first and the last affected version.
+    versions: (Version, Version),
+    workload: &'static str,
+    anomalies: &'static [&'static str],
+    /// Empty if the anomaly and the damage identify it.
+    mechanisms: &'static [Mechanism],
+    /// The storage fault that it needs.
+    damage: Option<&'static str>,
+}
+
+const ANY: Version = [0, 0, 0];
+/// A record that is acknowledged at the offset of another can also be stored later.
+const MISPLACED: &[&str] = &[
+    "lost-write",
+    "duplicate",
+    "inconsistent-offsets",
+    "changed-topic-loss",
+];
+const KAFKA: KnownBug = KnownBug {
+    name: "",
+    link: "",
+    software: Software::Kafka,
+    versions: (ANY, ANY),
+    workload: "log",
+    anomalies: &["lost-write"],
+    mechanisms: &[],
+    damage: None,
+};
+const NATS: KnownBug = KnownBug {
+    software: Software::Nats,
+    ..KAFKA
+};
+
+const fn library(library: Library) -> KnownBug {
+    KnownBug {
+        software: Software::Client(library),
+        ..KAFKA
+    }
+}
+
+/// A client that lacks the transaction protocol of KIP-890 has this bug with any broker.
+const LATE_END_TXN: KnownBug = KnownBug {
+    name: "KAFKA-17754",
+    link: "https://issues.apache.org/jira/browse/KAFKA-17754",
+    workload: "txn",
+    anomalies: &[
+        "torn-transaction",
+        "precommitted-read",
+        "lost-commit",
+        "G1a",
+    ],
+    mechanisms: &[LateEndTxn],
+    ..KAFKA
+};
+const LIBRDKAFKA_GROUP: KnownBug = KnownBug {
+    versions: ([2, 3, 0], [2, 16, 2]),
+    workload: "group",
+    ..library(ConfluentKafka)
+};
+/// The library keeps a deleted topic's leader epochs, and so ignores the metadata of its successor.
+const KEPT_LEADER_EPOCH: KnownBug = KnownBug {
+    name: "librdkafka #4898",
+    link: "https://github.com/confluentinc/librdkafka/issues/4898",
+    anomalies: &["stuck-partition"],
+    mechanisms: &[IgnoredTopicId],
+    ..LIBRDKAFKA_GROUP
+};
+
+static BUGS: &[KnownBug] = &[
+    KnownBug {
+        name: "KAFKA-6361",
+        link: "https://issues.apache.org/jira/browse/KAFKA-6361",
+        versions: (ANY, [1, 1, 1]),
+        anomalies: &["divergent-replicas"],
+        mechanisms: &[DifferentRecords],
+        ..KAFKA
+    },
+    KnownBug {
+        versions: (ANY, [3, 9, 2]),
+        ..LATE_END_TXN
+    },
+    KnownBug {
+        software: Software::Client(ConfluentKafka),
+        versions: (ANY, [2, 16, 2]),
+        ..LATE_END_TXN
+    },
+    KnownBug {
+        software: Software::Client(Sarama),
+        versions: (ANY, [1, 62, 0]),
+        ..LATE_END_TXN
+    },
+    KnownBug {
+        name: "KIP-890",
+        link: "https://cwiki.apache.org/confluence/display/KAFKA/KIP-890%3A+Transactions+Server-Side+Defense",
+        versions: (ANY, [3, 5, 2]),
+        workload: "txn",
+        anomalies: &["hanging-transaction"],
+        mechanisms: &[WriteAfterEnd],
+        ..KAFKA
+    },
+    KnownBug {
+        name: "Compaction, described by Redpanda",
+        link: "https://www.redpanda.com/blog/kafka-log-compaction-bug-fix-streaming",
+        versions: ([3, 3, 1], [4, 4, 0]),
+        workload: "txn",
+        anomalies: &[
+            "resurrected-key",
+            "aborted-value",
+            "stale-value",
+            "blocked-replica",
+        ],
+        mechanisms: &[SomeReplicas],
+        ..KAFKA
+    },
+    KnownBug {
+        name: "Kafka's stale coordinator load",
+        versions: ([4, 4, 0], [4, 4, 0]),
+        workload: "group",
+        anomalies: &["unowned-partition"],
+        mechanisms: &[ReloadedMember],
+        ..KAFKA
+    },
+    KnownBug {
+        name: "The Java client's revoked manual assignment",
+        versions: ([4, 4, 0], [4, 4, 0]),
+        workload: "group",
+        anomalies: &["stuck-partition"],
+        mechanisms: &[AfterRevocation],
+        ..library(Java)
+    },
+    KnownBug {
+        name: "The Java client's stopped metadata refresh",
+        versions: ([4, 1, 1], [4, 4, 0]),
+        workload: "group",
+        anomalies: &["unowned-partition", "stuck-partition"],
+        mechanisms: &[NoMetadataRefresh],
+        ..library(Java)
+    },
+    KnownBug {
+        name: "The Java client's stale NoOffsetForPartitionException",
+        versions: ([4, 4, 0], [4, 4, 0]),
+        workload: "group",
+        anomalies: &["position-rewind", "wrong-position"],
+        mechanisms: &[StaleNoOffset],
+        ..library(Java)
+    },
+    KnownBug {
+        name: "The Java client's second epoch bump for an expired batch",
+        versions: ([3, 2, 1], [3, 5, 2]),
+        anomalies: &["duplicate"],
+        mechanisms: &[NewEpoch],
+        ..library(Java)
+    },
+    KnownBug {
+        name: "The Java client's premature auto-commit",
+        versions: ([4, 2, 0], [4, 4, 0]),
+        workload: "group",
+        anomalies: &["premature-commit"],
+        mechanisms: &[CommittedBeforeProcessing],
+        ..library(Java)
+    },
+    KnownBug {
+        name: "KAFKA-14196",
+        link: "https://issues.apache.org/jira/browse/KAFKA-14196",
+        versions: ([3, 2, 1], [3, 2, 1]),
+        workload: "group",
+        anomalies: &["redelivery"],
+        mechanisms: &[UncommittedRevocation],
+        ..library(Java)
+    },
+    KnownBug {
+        name: "franz-go #1217",
+        link: "https://github.com/twmb/franz-go/issues/1217",
+        versions: (ANY, [1, 20, 6]),
+        anomalies: MISPLACED,
+        mechanisms: &[ReusedSequence],
+        ..library(FranzGo)
+    },
+    KnownBug {
+        name: "librdkafka #4953",
+        link: "https://github.com/confluentinc/librdkafka/issues/4953",
+        versions: (ANY, [2, 16, 2]),
+        anomalies: &["duplicate"],
+        mechanisms: &[NewEpoch],
+        ..library(ConfluentKafka)
+    },
+    KnownBug {
+        name: "librdkafka #5511",
+        link: "https://github.com/confluentinc/librdkafka/issues/5511",
+        versions: ([2, 10, 0], [2, 16, 2]),
+        workload: "txn",
+        anomalies: &["blocked-client"],
+        mechanisms: &[BlockedAtOffsets],
+        ..library(ConfluentKafka)
+    },
+    KnownBug {
+        name: "librdkafka #4533",
+        link: "https://github.com/confluentinc/librdkafka/issues/4533",
+        anomalies: &["unowned-partition"],
+        mechanisms: &[MixedSubscriptions],
+        ..LIBRDKAFKA_GROUP
+    },
+    KnownBug {
+        name: "librdkafka #5586",
+        link: "https://github.com/confluentinc/librdkafka/issues/5586",
+        anomalies: &["stuck-partition"],
+        mechanisms: &[OffsetFetchError],
+        ..LIBRDKAFKA_GROUP
+    },
+    KnownBug {
+        name: "librdkafka #4238",
+        link: "https://github.com/confluentinc/librdkafka/issues/4238",
+        anomalies: &["commit-regression"],
+        mechanisms: &[ReorderedCommits],
+        ..LIBRDKAFKA_GROUP
+    },
+    KEPT_LEADER_EPOCH,
+    KnownBug {
+        workload: "log",
+        anomalies: &["stuck-producer"],
+        ..KEPT_LEADER_EPOCH
+    },
+    KnownBug {
+        name: "librdkafka's stale seek",
+        anomalies: &["position-skip", "position-rewind"],
+        mechanisms: &[StaleLookup],
+        ..LIBRDKAFKA_GROUP
+    },
+    KnownBug {
+        name: "librdkafka's late commit in close()",
+        anomalies: &["redelivery"],
+        mechanisms: &[CommitAfterLeave],
+        ..LIBRDKAFKA_GROUP
+    },
+    KnownBug {
+        name: "Sarama's reused sequence number",
+        versions: ([1, 45, 2], [1, 60, 0]),
+        anomalies: MISPLACED,
+        mechanisms: &[ReusedSequence],
+        ..library(Sarama)
+    },
+    KnownBug {
+        name: "KafkaJS's reused sequence number",
+        versions: ([2, 2, 3], [2, 2, 4]),
+        anomalies: MISPLACED,
+        mechanisms: &[ReusedSequence],
+        ..library(KafkaJs)
+    },
+    KnownBug {
+        name: "KafkaJS's unsent records",
+        versions: ([2, 2, 3], [2, 2, 4]),
+        anomalies: &["changed-topic-loss"],
+        mechanisms: &[NeverSent],
+        ..library(KafkaJs)
+    },
+    KnownBug {
+        name: "KafkaJS's aborted reads",
+        versions: ([2, 2, 4], [2, 2, 4]),
+        workload: "txn",
+        anomalies: &["G1a", "precommitted-read", "vanished-read"],
+        mechanisms: &[AbortedInLog],
+        ..library(KafkaJs)
+    },
+    KnownBug {
+        name: "KafkaJS's stale commit",
+        versions: ([2, 2, 4], [2, 2, 4]),
+        workload: "group",
+        anomalies: &["commit-regression"],
+        mechanisms: &[StaleCommit],
+        ..library(KafkaJs)
+    },
+    KnownBug {
+        name: "nats-server #6888",
+        link: "https://github.com/nats-io/nats-server/issues/6888",
+        versions: ([2, 10, 20], [2, 10, 22]),
+        mechanisms: &[TopicGone],
+        ..NATS
+    },
+    KnownBug {
+        name: "nats-server #7564",
+        link: "https://github.com/nats-io/nats-server/issues/7564",
+        versions: ([2, 12, 1], [2, 12, 1]),
+        anomalies: &["permitted-loss-several-nodes"],
+        damage: Some("power-loss"),
+        ..NATS
+    },
+    KnownBug {
+        name: "nats-server #7549",
+        link: "https://github.com/nats-io/nats-server/issues/7549",
+        versions: ([2, 12, 1], [2, 12, 1]),
+        anomalies: &["divergent-replicas"],
+        damage: Some("corruption"),
+        ..NATS
+    },
+];
+
+impl KnownBug {
+    pub fn named(name: &str) -> Option<&'static Self> {
+        BUGS.iter().find(|it| it.name == name)
+    }
+
+    /// Returns the bug that has `signature` in one of the `tested` versions.
+    pub fn recognize(
+        signature: &Signature,
+        tested: &[(Software, String)],
+    ) -> Option<&'static Self> {
+        let affects = |bug: &Self, (software, version): &(Software, String)| {
+            let (first, last) = bug.versions;
+            *software == bug.software
+                && parse_version(version).is_some_and(|it| (first..=last).contains(&it))
+        };
+        BUGS.iter()
+            .find(|bug| bug.has(signature) && tested.iter().any(|it| affects(bug, it)))
+    }
+
+    fn has(&self, signature: &Signature) -> bool {
+        let cleared = match self.software {
+            Software::Client(_) => Component::Broker,
+            Software::Kafka | Software::Nats => Component::Client,
+        };
+        let is_listed = |it| self.mechanisms.contains(&it);
+        signature.component != cleared
+            && signature.workload == self.workload
+            && signature.damage == self.damage
+            && self.anomalies.contains(&signature.anomaly.as_str())
+            && (self.mechanisms.is_empty() || signature.mechanism.is_some_and(is_listed))
+    }
+}
+
+pub(super) fn parse_version(version: &str) -> Option<Version> {
+    let numbers = version.trim_start_matches('v').split('.');
+    let numbers: Option<Vec<u32>> = numbers.map(|it| it.parse().ok()).collect();
+    numbers?.try_into().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_bug_is_recognized_only_in_its_component_versions_and_mechanism() {
+        let recognize = |component, mechanism, library, version: &str| {
+            let signature = Signature {
+                anomaly: "lost-write".to_owned(),
+                workload: "log".to_owned(),
+                mechanism,
+                component,
+                library: None,
+                damage: None,
+            };
+            let tested = [(Software::Client(library), version.to_owned())];
+            KnownBug::recognize(&signature, &tested).map(|it| it.name)
+        };
+        let (client, reused) = (Component::Client, Some(ReusedSequence));
+        assert_eq!(
+            recognize(client, reused, FranzGo, "1.20.6"),
+            Some("franz-go #1217")
+        );
+        assert!(recognize(client, reused, Sarama, "1.45.2").is_some());
+        for other in [
+            recognize(client, reused, FranzGo, "1.20.7"),
+            recognize(client, reused, FranzGo, "1.100.0"),
+            recognize(client, reused, Sarama, "1.20.6"),
+            recognize(client, Some(NeverSent), FranzGo, "1.20.6"),
+            recognize(client, None, FranzGo, "1.20.6"),
+            recognize(Component::Broker, reused, FranzGo, "1.20.6"),
+        ] {
+            assert_eq!(other, None);
+        }
+    }
+
+    #[test]
+    fn a_late_end_txn_is_known_on_a_new_broker_only_with_an_old_protocol() {
+        let signature = Signature {
+            anomaly: "torn-transaction".to_owned(),
+            workload: "txn".to_owned(),
+            mechanism: Some(LateEndTxn),
+            component: Component::Unknown,
+            library: None,
+            damage: None,
+        };
+        for (library, version, expected) in [
+            (ConfluentKafka, "2.16.2", Some("KAFKA-17754")),
+            (Sarama, "1.62.0", Some("KAFKA-17754")),
+            (Java, "4.4.0", None),
+        ] {
+            let tested = [
+                (Software::Kafka, "4.4.0".to_owned()),
+                (Software::Client(library), version.to_owned()),
+            ];
+            let bug = KnownBug::recognize(&signature, &tested);
+            assert_eq!(bug.map(|it| it.name), expected);
+        }
+    }
+
+    #[test]
+    fn a_java_duplicate_in_a_new_epoch_is_known_only_before_its_fix() {
+        let signature = Signature {
+            anomaly: "duplicate".to_owned(),
+            workload: "log".to_owned(),
+            mechanism: Some(NewEpoch),
+            component: Component::Client,
+            library: None,
+            damage: None,
+        };
+        for (version, is_known) in [("3.5.2", true), ("3.6.0", false)] {
+            let tested = [(Software::Client(Java), version.to_owned())];
+            let bug = KnownBug::recognize(&signature, &tested);
+            assert_eq!(bug.is_some(), is_known);
+        }
+    }
+
+    #[test]
+    fn a_stall_on_a_recreated_topic_is_recognized_only_with_its_cause() {
+        let known = Some("librdkafka #4898");
+        for (anomaly, workload, mechanism, expected) in [
+            ("stuck-partition", "group", Some(IgnoredTopicId), known),
+            ("stuck-partition", "group", Some(IgnoredLeader), None),
+            ("stuck-partition", "group", Some(AfterRecreation), None),
+            ("stuck-producer", "log", Some(IgnoredTopicId), known),
+            ("stuck-producer", "log", None, None),
+        ] {
+            let signature = Signature {
+                anomaly: anomaly.to_owned(),
+                workload: workload.to_owned(),
+                mechanism,
+                component: Component::Unknown,
+                library: None,
+                damage: None,
+            };
+            let tested = [(Software::Client(ConfluentKafka), "2.16.2".to_owned())];
+            let bug = KnownBug::recognize(&signature, &tested);
+            assert_eq!(bug.map(|it| it.name), expected);
+        }
+    }
+
+    #[test]
+    fn a_loss_that_has_many_causes_is_not_recognized() {
+        for (anomaly, mechanism, damage) in [
+            ("lost-write", LeaderChange, None),
+            ("permitted-loss-one-node", PowerLoss, Some("power-loss")),
+        ] {
+            let signature = Signature {
+                anomaly: anomaly.to_owned(),
+                workload: "log".to_owned(),
+                mechanism: Some(mechanism),
+                component: Component::Broker,
+                library: None,
+                damage,
+            };
+            let tested = [(Software::Kafka, "1.1.0".to_owned())];
+            assert!(KnownBug::recognize(&signature, &tested).is_none());
+        }
+    }
+
+    #[test]
+    fn the_track_record_has_every_bug_with_a_link() {
+        let page = include_str!("../../../../../../docs/reference/track-record.md");
+        for bug in BUGS.iter().filter(|it| !it.link.is_empty()) {
+            assert!(page.contains(bug.name), "{}", bug.name);
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! Finishes a run: reads the history back from the journal, checks it and writes the reports.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{BufWriter, Write};
+
+use anyhow::Context;
+use plimsoll_checkers::explanation::{Transcript, explain, refine};
+use plimsoll_checkers::history::History;
+use plimsoll_checkers::{AnyVerdict, Checker, Validity, Verdict};
+use plimsoll_engine::exit::Exit;
+use plimsoll_engine::journal::{read_history, replace_header};
+use plimsoll_engine::runner::RunOutcome;
+use plimsoll_engine::runner::real::stop;
+use plimsoll_report::evidence::DiskEvidence;
+use plimsoll_report::say;
+use plimsoll_report::{RunMeta, RunReport, Screen};
+
+use crate::client_facts::ClientFacts;
+use crate::context::Run;
+use crate::measure::{ScenarioMeasures, fault_kinds};
+use crate::report_settings::{applies, settings};
+use crate::resolved::ClusterFacts;
+use crate::result::Finished;
+use crate::site_map::site_map;
+use crate::streamed::check_if_large;
+use plimsoll_spec::options::{Format, Key};
+
+/// The file of a run that has the requests of its client library.
+pub const TRANSCRIPT_FILE: &str = "requests.jsonl";
+
+/// Receives a report once its files are complete.
+type Deliver<'a> = &'a dyn Fn(&History, &RunReport<'_>) -> anyhow::Result<()>;
+
+/// Closes the journal, checks the history, writes the reports and returns the exit code. The
+/// `custom` checkers run after those of the workload. The report is also passed to `deliver`.
+pub fn conclude(
+    run: Run<'_>,
+    mut result: RunOutcome,
+    custom: Vec<Box<dyn Checker>>,
+    deliver: Deliver<'_>,
+) -> anyhow::Result<Exit> {
+    let closed = result.recorder.close().context("closing the journal");
+    if let Some(failure) = result.failure {
+        return Err(failure.into());
+    }
+    closed?;
+    let dir = run.record.dir.path().display().to_string();
+    if result.aborted {
+        return Ok(stop::report_abort(&dir));
+    }
+    if run.options.workload.is_external() {
+        let header = crate::header::header(run, result.session.as_ref());
+        replace_header(&run.record.dir.journal(), &header)?;
+    } else {
+        // If the handlers cannot be installed, the check still runs to completion.
+        let _ = stop::handle_signals_during_check(result.stopped, dir);
+    }
+    let can_stream = custom.is_empty() && result.violation.is_none();
+    if can_stream && let Some((history, verdict)) = check_if_large(run) {
+        // The disk evidence is as large as the log, and its analysis needs the client operations.
+        let meta = meta_without_disks(run, &history);
+        return publish(run, &history, (verdict.into(), meta), deliver);
+    }
+    let history = read_history(&run.record.dir.journal())?;
+    let checkers = Vec::from_iter(result.session.checkers().into_iter().chain(custom));
+    let mut verdict = plimsoll_checkers::check_all(&checkers, &history)?;
+    verdict.set_seed(Some(run.effective.seed));
+    let meta = meta(run, &history)?;
+    let AnyVerdict::Log(mut verdict) = verdict else {
+        return publish(run, &history, (verdict, meta), deliver);
+    };
+    let at = (result.violation.as_ref()).map(|violation| describe_stop(violation, &verdict));
+    if let Some((stopped, at)) = verdict.stopped.as_mut().zip(at) {
+        stopped.push_str(&at);
+    }
+    if let (Some(0), Some(reason)) = (verdict.totals.acked, &mut verdict.reason)
+        && let Some(error) = most_common_send_error(&history)
+    {
+        reason.push_str(&format!("; the most common send error was: {error}"));
+    }
+    publish(run, &history, (verdict.into(), meta), deliver)
+}
+
+/// Writes the reports, seals the run directory and prints the verdict.
+fn publish(
+    run: Run<'_>,
+    history: &History,
+    (mut verdict, meta): (AnyVerdict, RunMeta),
+    deliver: Deliver<'_>,
+) -> anyhow::Result<Exit> {
+    if let Some(transcript) = transcript(run, &verdict) {
+        refine(&mut verdict, history, &transcript);
+        write_transcript(run, &transcript).context("writing the requests")?;
+    }
+    let mut report = RunReport::new(history, verdict, meta);
+    report.write(run.record.dir.path())?;
+    let verdict = report.verdict();
+    run.record
+        .dir
+        .compress_journal()
+        .context("compressing the journal")?;
+    if verdict.valid() == Validity::Valid {
+        run.record
+            .dir
+            .remove_node_data(&run.cluster.system.description.data);
+        if verdict.anomaly_counts().is_empty() {
+            DiskEvidence::remove(run.record.dir.path());
+        }
+    }
+    run.record
+        .dir
+        .seal()
+        .context("writing the run's manifest")?;
+    deliver(history, &report)?;
+    match run.options.format {
+        Format::Json => {
+            let json = report.json();
+            writeln!(std::io::stdout(), "{json}").context("writing the verdict to stdout")?;
+        }
+        Format::Human => {
+            say::raw(report.terminal(Screen::stderr()).trim_end());
+        }
+    }
+    Ok(Exit::from_validity(verdict.valid()))
+}
+
+/// Returns the requests of the client library, if they were recorded and the run did not pass.
+fn transcript(run: Run<'_>, verdict: &AnyVerdict) -> Option<Transcript> {
+    let proxy = run.cluster.proxy.as_ref();
+    proxy
+        .filter(|_| verdict.valid() != Validity::Valid)?
+        .transcript()
+}
+
+fn write_transcript(run: Run<'_>, transcript: &Transcript) -> std::io::Result<()> {
+    let file = File::create(run.record.dir.path().join(TRANSCRIPT_FILE))?;
+    let mut out = BufWriter::new(file);
+    for request in &transcript.requests {
+        serde_json::to_writer(&mut out, request)?;
+        out.write_all(b"\n")?;
+    }
+    out.flush()
+}
+
+pub fn finished(
+    run: Run<'_>,
+    history: &History,
+    report: &RunReport<'_>,
+) -> anyhow::Result<Box<Finished>> {
+    let has_steps = run.spec.scenario().is_some_and(|it| !it.steps.is_empty());
+    let transcript = transcript(run, report.verdict());
+    let upgrade = run.cluster.system.upgrade.as_ref();
+    Ok(Box::new(Finished {
+        verdict: serde_json::from_str(&report.json())?,
+        headline: report.headline(),
+        dir: run.record.dir.path().to_owned(),
+        system: run.cluster.title.clone(),
+        system_version: run.cluster.system.version.clone(),
+        upgrade_version: upgrade.map(|it| it.version.clone()),
+        client: ClientFacts::new(run),
+        explanations: explain(report.verdict(), history, transcript.as_ref()),
+        facts: ClusterFacts::new(run),
+        site_map: site_map(run, history),
+        tests_application: applies(run, Key::Expect),
+        tests_producer: applies(run, Key::Idempotent),
+        settings: settings(run).into_iter().collect(),
+        services: run.cluster.services.clone(),
+        missing_features: history.observations().map(|(_, it)| it).collect(),
+        situations: crate::situation::reached(history),
+        fault_kinds: fault_kinds(history),
+        scenario: has_steps.then(|| ScenarioMeasures::new(history)),
+    }))
+}
+
+fn most_common_send_error(history: &History) -> Option<&str> {
+    let mut counts = BTreeMap::new();
+    let sends = history.ops().iter().filter(|op| op.f == "send");
+    for error in sends.filter_map(|op| op.error.as_deref()) {
+        *counts.entry(error).or_insert(0u64) += 1;
+    }
+    let most = counts.into_iter().max_by_key(|(_, count)| *count);
+    most.map(|(error, _)| error)
+}
+
+/// Describes why `--stop-on-violation` stopped the run. The full checker may classify the anomaly
+/// differently from the live one: a lost write can first look like an ordering violation.
+fn describe_stop(suspicion: &str, verdict: &Verdict) -> String {
+    let anomaly = suspicion.split(' ').next().unwrap_or_default();
+    if verdict.violations.contains(&anomaly) {
+        return format!(", at a violation: {suspicion}");
+    }
+    let conclusion = match verdict.violations.is_empty() {
+        true => "the full check found no violation".to_owned(),
+        false => format!(
+            "the full check classified it as {}",
+            verdict.violations.join(", ")
+        ),
+    };
+    format!(", at a suspected {suspicion}; {conclusion}")
+}
+
+pub fn meta(run: Run<'_>, history: &History) -> anyhow::Result<RunMeta> {
+    Ok(RunMeta {
+        disks: DiskEvidence::load(run.record.dir.path())?,
+        ..meta_without_disks(run, history)
+    })
+}
+
+fn meta_without_disks(run: Run<'_>, history: &History) -> RunMeta {
+    let dir = run.record.dir.path().display().to_string();
+    RunMeta {
+        run: Some(dir.clone()),
+        ..RunMeta::from_history(history, &dir)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_checkers::{check, evaluate, formats};
+
+    use super::*;
+
+    fn verdict(name: &str) -> Verdict {
+        let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../checkers/tests/golden");
+        let text = std::fs::read(format!("{dir}/{name}.jsonl")).expect("a golden history");
+        let history = formats::read(&text[..]).expect("a history");
+        let guarantees = history.header().expect("a header").guarantees.clone();
+        evaluate(check(&history), &guarantees)
+    }
+
+    #[test]
+    fn only_a_confirmed_anomaly_is_called_a_violation() {
+        let lost = verdict("lost-write-invalid");
+        assert_eq!(
+            describe_stop("realtime-order in log-0 at offset 490", &lost),
+            ", at a suspected realtime-order in log-0 at offset 490; \
+             the full check classified it as lost-write"
+        );
+        let at = describe_stop("lost-write in log-0 at offset 1", &lost);
+        assert_eq!(at, ", at a violation: lost-write in log-0 at offset 1");
+        let valid = verdict("lost-write-valid");
+        assert!(describe_stop("x in log-0", &valid).ends_with("found no violation"));
+    }
+}
