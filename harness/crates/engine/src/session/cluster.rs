@@ -7,7 +7,8 @@ use plimsoll_checkers::history::events::{NodePoll, ReplicaPoll, StaleLeader};
 use plimsoll_checkers::history::{Observation, Op};
 use plimsoll_nemesis::faults::{ClusterView, PartitionView};
 
-use super::config::{NodeIndex, NodeInfo, key};
+use super::config::key;
+use super::node::{NodeIndex, NodeInfo};
 use super::group::{ApplicationOrders, ApplicationReport};
 use super::group::{GroupReport, GroupTracker};
 use super::membership::MemberEvent;

@@ -1,30 +1,11 @@
 //! The settings that every workload shares.
 
+use super::node::NodeInfo;
 use super::placement::ClientPlan;
 
 /// The time limit of a run that only a signal ends. It is exact in JSON and does not overflow in
 /// nanoseconds.
 pub const UNTIL_STOPPED_MS: u64 = 1 << 39;
-
-/// A node's position in [`SessionSettings::nodes`].
-pub type NodeIndex = usize;
-
-/// The identity of a node.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct NodeInfo {
-    /// The name in histories, such as `n1`.
-    pub name: String,
-    /// The numeric id, as in Kafka's `node.id`.
-    pub id: i32,
-    /// Whether the node stores data and serves clients.
-    pub is_broker: bool,
-    /// Whether the node is a member of the controller quorum.
-    pub is_controller: bool,
-    /// The node's rack, if it has one.
-    pub rack: Option<String>,
-    /// Whether the node starts only when a scenario adds it.
-    pub is_spare: bool,
-}
 
 /// The inputs of a session. The same settings and events always produce the same commands.
 #[derive(Clone, Debug)]

@@ -6,7 +6,8 @@ use plimsoll_checkers::history::events::{Phase, PhaseStart};
 use plimsoll_checkers::history::{Observation, Op};
 
 use super::cluster::Cluster;
-use super::config::{NodeIndex, SessionSettings};
+use super::config::SessionSettings;
+use super::node::NodeIndex;
 use super::messages::{ClientId, Command, StepResult};
 use super::stats::Stats;
 use super::timers::Timers;

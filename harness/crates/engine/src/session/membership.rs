@@ -3,7 +3,7 @@
 use plimsoll_checkers::history::events::{MemberChange, Membership};
 use plimsoll_checkers::history::{Observation, Op};
 
-use super::config::{NodeIndex, NodeInfo};
+use super::node::{NodeIndex, NodeInfo};
 
 /// A broker and what happened to it.
 #[derive(Clone, Debug, PartialEq, Eq)]

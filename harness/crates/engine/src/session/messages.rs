@@ -9,7 +9,7 @@ use plimsoll_nemesis::schedule::PlannedFault;
 use plimsoll_nemesis::schedule::script::Step;
 use serde::{Deserialize, Serialize};
 
-use super::config::NodeIndex;
+use super::node::NodeIndex;
 use super::group::{GroupReport, InstanceEvent};
 use super::membership::MemberEvent;
 use super::topics::TopicReport;

@@ -18,6 +18,7 @@ mod lifecycle;
 mod membership;
 mod messages;
 mod mirror;
+mod node;
 mod placement;
 pub mod record;
 mod script;
@@ -27,7 +28,8 @@ mod topics;
 mod workload;
 
 pub use cluster::{AgreedState, Agreement, Cluster, PartitionState};
-pub use config::{NodeIndex, NodeInfo, SessionSettings, UNTIL_STOPPED_MS, key};
+pub use node::{NodeIndex, NodeInfo};
+pub use config::{SessionSettings, UNTIL_STOPPED_MS, key};
 pub use context::Context;
 pub use driver::Driver;
 pub use group::{ApplicationOrders, ApplicationReport, GroupReport, InstanceEvent};

@@ -3,7 +3,7 @@
 
 use plimsoll_checkers::choice_enum;
 
-use super::config::NodeInfo;
+use super::node::NodeInfo;
 
 choice_enum! {
     /// The position of clients in the network.

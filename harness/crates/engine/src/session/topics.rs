@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers::history::events::{TopicChange, TopicState};
 
 use super::MS;
-use super::config::NodeIndex;
+use super::node::NodeIndex;
 
 /// The monitored topics that one broker has, by name.
 pub type TopicReport = BTreeMap<String, TopicState>;

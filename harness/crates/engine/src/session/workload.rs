@@ -3,7 +3,8 @@
 use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::{Header, Model};
 
-use super::config::{NodeIndex, SessionSettings};
+use super::config::SessionSettings;
+use super::node::NodeIndex;
 use super::context::Context;
 use super::messages::ClientId;
 use super::placement::Side;

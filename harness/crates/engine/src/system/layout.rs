@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use plimsoll_nemesis::faults::PlanePorts;
 use plimsoll_nemesis::lab::{Lab, LabError};
 
-use super::sites::Sites;
 use crate::session::NodeInfo;
 
 /// Counts this process's loopback clusters, so that concurrent ones try different addresses.
@@ -139,20 +138,6 @@ impl Layout {
         self
     }
 
-    /// Gives each node its site as its rack.
-    pub fn in_sites(mut self, sites: Option<&Sites>) -> Layout {
-        for is_broker in [true, false] {
-            let nodes = self
-                .nodes
-                .iter_mut()
-                .filter(|node| node.is_broker == is_broker);
-            for (index, node) in nodes.enumerate() {
-                node.rack = sites.and_then(|sites| sites.site_of(node, index));
-            }
-        }
-        self
-    }
-
     /// Returns the sender and the receiver of each link between nodes of different sites.
     pub fn links_between_sites(&self) -> Vec<(&NodeSpec, &NodeSpec)> {
         let placed = || self.nodes.iter().filter(|node| node.rack.is_some());
@@ -256,28 +241,6 @@ impl Layout {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn racks_share_brokers_and_controllers_evenly() {
-        let layout = Layout::new(4, 3)
-            .with_spares(1)
-            .in_sites(Some(&Sites::Count(3)));
-        let racks = layout.nodes.iter().filter_map(|node| node.rack.as_deref());
-        assert_eq!(
-            Vec::from_iter(racks),
-            ["r1", "r2", "r3", "r1", "r1", "r2", "r3"]
-        );
-        let spares = layout.nodes.iter().filter(|node| node.is_spare);
-        assert_eq!(Vec::from_iter(spares.map(|node| &node.name)), ["n4"]);
-    }
-
-    #[test]
-    fn only_nodes_of_different_sites_have_a_link_between_sites() {
-        let layout = Layout::new(3, 0).in_sites(Some(&Sites::Count(2)));
-        let links = layout.links_between_sites().into_iter();
-        let ids = Vec::from_iter(links.map(|(from, to)| (from.id, to.id)));
-        assert_eq!(ids, [(1, 2), (2, 1), (2, 3), (3, 2)]);
-    }
 
     #[test]
     fn nodes_are_combined_without_dedicated_controllers() {

@@ -45,6 +45,22 @@ pub struct Site {
     pub nodes: Vec<String>,
 }
 
+impl Layout {
+    /// Gives each node its site as its rack.
+    pub fn in_sites(mut self, sites: Option<&Sites>) -> Layout {
+        for is_broker in [true, false] {
+            let nodes = self
+                .nodes
+                .iter_mut()
+                .filter(|node| node.is_broker == is_broker);
+            for (index, node) in nodes.enumerate() {
+                node.rack = sites.and_then(|sites| sites.site_of(node, index));
+            }
+        }
+        self
+    }
+}
+
 impl Sites {
     /// Lists the sites of `layout` without its spares, or returns `None` if it has none.
     ///
@@ -114,7 +130,7 @@ impl Sites {
     }
 
     /// Returns the site of `node`, which has this `index` among the nodes of its role.
-    pub(super) fn site_of(&self, node: &NodeSpec, index: usize) -> Option<String> {
+    fn site_of(&self, node: &NodeSpec, index: usize) -> Option<String> {
         match self {
             Sites::Count(count) => {
                 let number = index.checked_rem(usize::from(*count))? + 1;
@@ -301,5 +317,27 @@ mod tests {
             let error = text.parse::<Sites>().unwrap_err();
             assert!(error.contains(hint), "{text}: {error}");
         }
+    }
+
+    #[test]
+    fn racks_share_brokers_and_controllers_evenly() {
+        let layout = Layout::new(4, 3)
+            .with_spares(1)
+            .in_sites(Some(&Sites::Count(3)));
+        let racks = layout.nodes.iter().filter_map(|node| node.rack.as_deref());
+        assert_eq!(
+            Vec::from_iter(racks),
+            ["r1", "r2", "r3", "r1", "r1", "r2", "r3"]
+        );
+        let spares = layout.nodes.iter().filter(|node| node.is_spare);
+        assert_eq!(Vec::from_iter(spares.map(|node| &node.name)), ["n4"]);
+    }
+
+    #[test]
+    fn only_nodes_of_different_sites_have_a_link_between_sites() {
+        let layout = Layout::new(3, 0).in_sites(Some(&Sites::Count(2)));
+        let links = layout.links_between_sites().into_iter();
+        let ids = Vec::from_iter(links.map(|(from, to)| (from.id, to.id)));
+        assert_eq!(ids, [(1, 2), (2, 1), (2, 3), (3, 2)]);
     }
 }
