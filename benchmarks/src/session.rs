@@ -9,7 +9,7 @@ use plimsoll_engine::runner::real::{self, ClientNetwork, Run, Watcher};
 use plimsoll_engine::session::{ClientPlan, Driver, Session, SessionSettings, Stats};
 use plimsoll_engine::system::{Layout, NodeSet};
 use plimsoll_nemesis::inject::CompositeNemesis;
-use plimsoll_nemesis::schedule::Schedule;
+use plimsoll_nemesis::schedule::Script;
 use plimsoll_workloads::clients::{NewTopic, RecordFormat};
 use plimsoll_workloads::log::{LogConfig, LogWorkload, SendMode, SendPolicy};
 use plimsoll_workloads::transport::{KafkaClient, LogTransport, kafka_monitor};
@@ -39,11 +39,7 @@ impl BenchSession<'_> {
         let workload = LogWorkload::new(self.log_config(), &settings);
         let client = KafkaClient::new(self.layout, self.client_port, self.topic);
         let result = real::run(Run {
-            session: Box::new(Session::new(
-                workload,
-                settings,
-                Schedule::fixed(Vec::new()),
-            )),
+            session: Box::new(Session::new(workload, settings, Script::without_faults())),
             nodes: &NodeSet::default(),
             nemesis: Box::<CompositeNemesis>::default(),
             monitor: match self.wait_for_replicas {

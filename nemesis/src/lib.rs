@@ -1,7 +1,7 @@
 //! Fault injection for distributed systems on one Linux machine.
 //!
 //! - [`faults`] defines faults as plain data.
-//! - [`schedule`] decides when they occur, from a seed or a script.
+//! - [`schedule`] decides when they occur, in steps that are written or generated from a seed.
 //! - [`inject`] applies, verifies and heals them. To add a fault, see [`inject::NodeFault`].
 //! - [`registry`] looks up built-in and user-defined faults by name.
 //! - [`lab`] creates the rootless namespaces in which nodes and clients run.

@@ -113,7 +113,7 @@ impl Test {
     /// Runs the test in a child process and returns its result. Call it on the thread of a `#[test]`.
     ///
     /// Tests may run in parallel, and each may call this several times. Set `PLIMSOLL_SEED` to repeat
-    /// a fault schedule. The built-in broker needs `plimsoll` on the `PATH`, and compose clusters
+    /// the same faults. The built-in broker needs `plimsoll` on the `PATH`, and compose clusters
     /// need [`Test::main`].
     ///
     /// # Errors

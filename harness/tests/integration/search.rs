@@ -224,13 +224,16 @@ fn a_wait_that_a_correct_system_can_miss_is_no_finding() {
 }
 
 #[test]
-fn a_step_with_a_fixed_time_cannot_be_mixed_with_a_wait() {
+fn a_scenario_with_fixed_times_is_unknown_only_if_a_required_step_is_left() {
     let dir = tempfile::tempdir().unwrap();
-    for (second, code) in [
-        ("{inject='pause', at='2s', lasts='1s'}", 0),
-        ("{wait='writes'}", 64),
+    for (rest, code) in [
+        ("{at='2s'}, {inject='pause', lasts='1s'}", 0),
+        ("{wait='writes'}", 0),
+        ("{sleep='9s'}, {inject='pause', optional=true}", 0),
+        ("{sleep='9s'}, {inject='pause'}", 2),
+        ("{inject='pause', at='2s', lasts='1s'}", 64),
     ] {
-        let text = format!("title='t'\nsteps=[{{inject='kill', at='1s', lasts='1s'}}, {second}]");
+        let text = format!("title='t'\nsteps=[{{at='1s'}}, {{inject='kill', lasts='1s'}}, {rest}]");
         std::fs::write(dir.path().join("s.toml"), text).unwrap();
         let output = plimsoll(
             dir.path(),

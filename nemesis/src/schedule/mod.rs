@@ -1,18 +1,15 @@
 //! Decides which faults occur, when, and for how long.
 //!
-//! Schedules perform no I/O and read no clock. The same seed always yields the same faults.
+//! Faults are scripted in one way, as [steps](script::Step). People write them in scenario files, and
+//! a [`RandomScenario`] generates them from a seed. Nothing here performs I/O or reads a clock.
 
-mod instances;
 mod planned;
 mod random;
 pub mod script;
 mod source;
-#[cfg(test)]
-mod tests;
 mod timers;
 
-pub use instances::{InstanceFault, InstanceSchedule};
 pub use planned::{FOREVER_MS, PlannedFault, UNTIL_HEALED_MS};
-pub use random::ScheduleSettings;
-pub use source::Schedule;
+pub use random::{GeneratedSteps, LongFaults, RandomScenario, RandomSettings};
+pub use source::{Script, StepSource};
 pub use timers::Timers;

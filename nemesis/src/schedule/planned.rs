@@ -1,4 +1,4 @@
-//! The entries of a schedule.
+//! A fault as an injector receives it.
 
 use serde::{Deserialize, Serialize};
 
@@ -23,11 +23,6 @@ pub struct PlannedFault {
 }
 
 impl PlannedFault {
-    /// Returns the end time, in milliseconds after the clients start.
-    pub fn ends_ms(&self) -> u64 {
-        self.at_ms.saturating_add(self.lasts_ms)
-    }
-
     /// Returns whether the fault is never healed.
     pub fn is_forever(&self) -> bool {
         self.lasts_ms == FOREVER_MS

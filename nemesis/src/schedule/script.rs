@@ -1,4 +1,4 @@
-//! A schedule whose steps run in order and can wait for the cluster to reach a state.
+//! The steps of a scenario, which run in order and can wait for a time or for a state of the cluster.
 //!
 //! This module holds only the data. The harness observes the cluster and runs the steps.
 
@@ -86,21 +86,6 @@ pub enum MirrorState {
     OffsetsSynced,
 }
 
-/// Steps, with the cluster settings that their durations depend on.
-#[derive(Clone, Debug)]
-pub struct Script {
-    /// The steps in execution order. Without any, the script takes steps one at a time until the run stops.
-    pub steps: Vec<Step>,
-    /// The timeouts that relative durations refer to.
-    pub timers: Timers,
-    /// How much longer than the cluster the clients may take to recover, in milliseconds.
-    pub client_delay_ms: u64,
-    /// How long a node may take to start, in milliseconds.
-    pub start_limit_ms: u64,
-    /// The number of services that the client instances use.
-    pub dependencies: usize,
-}
-
 /// One step of a script.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Step {
@@ -129,6 +114,8 @@ pub enum Action {
     },
     /// Heals the faults with this name, or all faults.
     Heal(Option<String>),
+    /// Waits until this many milliseconds after the clients started. It makes a scenario [timed](is_timed).
+    At(u64),
     /// Waits for a duration.
     Sleep(Span),
     /// The same, while the workload sends no records.
@@ -146,10 +133,30 @@ pub enum Action {
     ForEach(NodeGroup, Vec<Step>),
     /// Runs the steps once per dependency. Faults of one kind hit the dependencies in turn.
     ForEachDependency(Vec<Step>),
+    /// Starts steps that run beside the following ones. Each side waits for, and heals, only its own faults.
+    Meanwhile(Vec<Step>),
     /// Sends extra input to an application.
     Feed(Feed),
     /// Acts on two clusters with a mirror. The step is complete when the workload has done so.
     Mirror(MirrorAction),
+}
+
+impl Action {
+    /// Returns a wait that has the default timeout and does not end the scenario if it times out.
+    pub fn optional_wait(condition: Condition) -> Self {
+        Self::Wait(Wait {
+            is_optional: true,
+            ..Wait::new(condition)
+        })
+    }
+
+    /// Returns the steps that this one contains.
+    pub fn body(&self) -> &[Step] {
+        match self {
+            Self::ForEach(_, body) | Self::ForEachDependency(body) | Self::Meanwhile(body) => body,
+            _ => &[],
+        }
+    }
 }
 
 /// A precondition of the steps that follow.
@@ -163,6 +170,18 @@ pub struct Wait {
     pub timeout: Option<Span>,
     /// Whether a timeout is recorded as the step's result, instead of ending the scenario.
     pub is_optional: bool,
+}
+
+impl Wait {
+    /// Creates a required wait with the default partition and timeout.
+    pub fn new(condition: Condition) -> Self {
+        Self {
+            condition,
+            partition: None,
+            timeout: None,
+            is_optional: false,
+        }
+    }
 }
 
 /// A state of the cluster.
@@ -201,6 +220,26 @@ pub enum Condition {
     Consumed,
     /// No maintenance operation is in progress.
     OperationsDone,
+    /// The faults with a duration have ended, restarted nodes respond, and no commit is long overdue.
+    Recovered {
+        /// The writes that must also have been acknowledged since a fault was last healed.
+        writes: u64,
+    },
+    /// No partition lacks a leader or a full ISR. Unlike [`Self::IsrFull`], it holds for a system that
+    /// reports no partitions.
+    Replicated,
+    /// The faults with a duration have ended, and the instances have since been working undisturbed.
+    Working {
+        /// For how long, in milliseconds.
+        for_ms: u64,
+        /// Whether the next commit must follow. The next fault on `app` then hits the committer.
+        awaits_commit: bool,
+    },
+    /// The instance that the last fault hit has left or joined the group, and the new owners work.
+    Takeover {
+        /// The shortest wait in milliseconds, unless the fault was skipped.
+        at_least_ms: u64,
+    },
     /// The application is in this state.
     Application(ApplicationState),
     /// The mirror is in this state.
@@ -256,6 +295,10 @@ impl Condition {
             | Self::Flushed
             | Self::Consumed
             | Self::OperationsDone
+            | Self::Recovered { .. }
+            | Self::Replicated
+            | Self::Working { .. }
+            | Self::Takeover { .. }
             | Self::Application(_)
             | Self::Mirror(_) => None,
         }
@@ -278,6 +321,10 @@ impl fmt::Display for Condition {
             Self::Leader(role) => write!(f, "{role} to lead"),
             Self::NotLeader(role) => write!(f, "{role} to lose leadership"),
             Self::OperationsDone => write!(f, "the operations to finish"),
+            Self::Recovered { .. } => write!(f, "the recovery from the last fault"),
+            Self::Replicated => write!(f, "every partition to be replicated"),
+            Self::Working { .. } => write!(f, "the instances to work undisturbed"),
+            Self::Takeover { .. } => write!(f, "the partitions to change owners"),
             Self::Application(state) => f.write_str(match state {
                 ApplicationState::Processing => "the instances to process records",
                 ApplicationState::Progress => "a commit on every partition with a backlog",
@@ -332,14 +379,29 @@ impl Span {
     }
 }
 
-/// Returns all steps in file order, including those inside loops.
+/// Returns all steps in file order, including those inside other steps.
 pub fn flatten(steps: &[Step]) -> Vec<&Step> {
     let mut all = Vec::new();
     for step in steps {
         all.push(step);
-        if let Action::ForEach(_, body) | Action::ForEachDependency(body) = &step.action {
-            all.extend(flatten(body));
-        }
+        all.extend(flatten(step.action.body()));
     }
     all
+}
+
+/// Returns whether a scenario follows the clock, because it has an [`Action::At`] or no steps at all.
+///
+/// Such a run lasts for its time limit. Any other ends with its last step.
+pub fn is_timed(steps: &[Step]) -> bool {
+    let has_time = |step: &Step| matches!(step.action, Action::At(_));
+    steps.is_empty() || steps.iter().any(has_time)
+}
+
+/// Turns actions into steps that are numbered from 1.
+pub fn numbered(actions: impl IntoIterator<Item = Action>) -> impl Iterator<Item = Step> {
+    let positions = 1_u64..;
+    positions.zip(actions).map(|(position, action)| Step {
+        number: position.to_string(),
+        action,
+    })
 }

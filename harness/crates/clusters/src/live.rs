@@ -153,7 +153,7 @@ fn wants_transcript(info: &ClusterInfo, effective: &Effective<'_>) -> bool {
     info.speaks_kafka()
         && options.client.is_library()
         && !options.default_timers
-        && scenario.is_some_and(|it| !it.steps.is_empty())
+        && scenario.is_some_and(|scenario| !scenario.is_timed())
 }
 
 /// Returns the network namespaces of the session's clients.

@@ -148,7 +148,10 @@ pub fn finished(
     history: &History,
     report: &RunReport<'_>,
 ) -> anyhow::Result<Box<Finished>> {
-    let has_steps = run.spec.scenario().is_some_and(|it| !it.steps.is_empty());
+    let has_steps = run
+        .spec
+        .scenario()
+        .is_some_and(|scenario| !scenario.is_timed());
     let transcript = transcript(run, report.verdict());
     let upgrade = run.cluster.system.upgrade.as_ref();
     Ok(Box::new(Finished {
@@ -222,7 +225,10 @@ mod tests {
     use super::*;
 
     fn verdict(name: &str) -> Verdict {
-        let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../checkers/tests/golden");
+        let dir = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../../checkers/tests/golden"
+        );
         let text = std::fs::read(format!("{dir}/{name}.jsonl")).expect("a golden history");
         let history = formats::read(&text[..]).expect("a history");
         let guarantees = history.header().expect("a header").guarantees.clone();

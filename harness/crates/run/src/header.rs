@@ -16,7 +16,7 @@ use crate::context::Run;
 use crate::guarantees::guarantees;
 use crate::report_settings::{applies, settings, settings_changed};
 use crate::resolved::ResolvedRun;
-use crate::schedule::fault_goal;
+use crate::script::fault_goal;
 use crate::workloads::{changed_timers, clients};
 
 /// Builds the history's header.
@@ -123,13 +123,19 @@ fn client_info(run: Run<'_>, client: &ClientPlan) -> ClientInfo {
 }
 
 fn scenario_summary(scenario: &Scenario) -> ScenarioSummary {
+    // The report measures a timed scenario by its faults, and any other by its steps.
+    let (faults, steps) = if scenario.is_timed() {
+        (scenario.fault_kinds().len(), 0)
+    } else {
+        (0, scenario.steps.len())
+    };
     ScenarioSummary {
         name: scenario.name.clone(),
         title: scenario.title.clone(),
         expect: scenario.expect.clone(),
         expect_loss: scenario.expect_loss,
-        faults: scenario.faults.len() as u64,
-        steps: scenario.steps.len() as u64,
+        faults: faults as u64,
+        steps: steps as u64,
     }
 }
 
@@ -149,7 +155,7 @@ pub fn write_test_files(run: Run<'_>) -> anyhow::Result<()> {
         "options": given,
         "config_read_ms": run.effective.config_read.map(|time| time.as_millis()),
         "settings": BTreeMap::from_iter(settings(run)),
-        "scenario": scenario.map(|s| json!({ "name": s.name, "title": s.title, "expect": s.expect, "faults": s.faults })),
+        "scenario": scenario.map(|s| json!({ "name": s.name, "title": s.title, "expect": s.expect })),
         "nodes": Vec::from_iter(run.cluster.layout.nodes.iter().map(|node| json!({
             "name": node.name, "id": node.id, "addr": node.addr.to_string(),
             "broker": node.is_broker, "controller": node.is_controller,

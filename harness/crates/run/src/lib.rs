@@ -27,7 +27,7 @@ mod reference_file;
 mod report_settings;
 mod resolved;
 mod result;
-mod schedule;
+mod script;
 pub mod simulated;
 mod site_map;
 mod situation;

@@ -3,17 +3,17 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_nemesis::schedule::PlannedFault;
+use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_report::ChangedTimers;
 use serde::{Deserialize, Serialize};
 
 use crate::context::Run;
-use crate::schedule::schedule;
+use crate::script::list_steps;
 use crate::workloads::changed_timers;
 use plimsoll_spec::options::{Acks, Flush};
 
 /// Bounds the size of `test.json` when the time limit is very long.
-const FAULTS_MAX: usize = 10_000;
+const STEPS_MAX: usize = 30_000;
 
 /// The effective parameters of a run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -22,8 +22,8 @@ pub struct ResolvedRun {
     pub time_limit_ms: u64,
     /// The settings that decide what a fault costs.
     pub cluster: ClusterFacts,
-    /// The planned faults; `None` if there are too many to list.
-    pub faults: Option<Vec<PlannedFault>>,
+    /// The steps, whether written or generated; `None` if they cannot be listed.
+    pub steps: Option<Vec<Step>>,
 }
 
 /// The effective settings of a run's cluster, topic and producer.
@@ -103,19 +103,10 @@ impl ClusterFacts {
 
 impl ResolvedRun {
     pub(crate) fn new(run: Run<'_>) -> Self {
-        let options = run.options;
-        let mut schedule = schedule(run);
-        let next = || {
-            schedule
-                .next_fault()
-                .or_else(|| Some(schedule.next_instance_fault()?.planned))
-        };
-        let mut faults: Vec<PlannedFault> = std::iter::from_fn(next).take(FAULTS_MAX).collect();
-        faults.sort_by_key(|planned| planned.at_ms);
         Self {
-            time_limit_ms: options.time_limit.ms,
+            time_limit_ms: run.options.time_limit.ms,
             cluster: ClusterFacts::new(run),
-            faults: (faults.len() < FAULTS_MAX).then_some(faults),
+            steps: list_steps(run, STEPS_MAX),
         }
     }
 }

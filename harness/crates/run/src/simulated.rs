@@ -17,7 +17,7 @@ use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::HarnessError;
 use plimsoll_engine::runner::simulated::Journal;
 use plimsoll_engine::usage::usage_error;
-use plimsoll_nemesis::schedule::PlannedFault;
+use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_spec::RunSpec;
 
 use crate::context::{Run, RunRecord};
@@ -25,7 +25,7 @@ use crate::failure::panic_message;
 use crate::guarantees::guarantees;
 use crate::header::header;
 use crate::measure::{fault_kinds, injected_kinds};
-use crate::schedule::schedule;
+use crate::script::list_steps;
 use crate::situation::{Situation, Tracker, reached};
 use crate::workloads;
 
@@ -98,10 +98,9 @@ impl<'a> Simulation<'a> {
         workloads::changed_timers(self.view())
     }
 
-    /// Returns the faults that the run would inject.
-    pub fn fault_schedule(&self) -> Vec<PlannedFault> {
-        let mut schedule = schedule(self.view());
-        std::iter::from_fn(|| schedule.next_fault()).collect()
+    /// Returns the steps of the run, whether a scenario lists them or they are generated.
+    pub fn steps(&self) -> Vec<Step> {
+        list_steps(self.view(), usize::MAX).unwrap_or_default()
     }
 
     /// Returns the nodes, which are not started yet, for a caller that drives them itself.

@@ -28,7 +28,10 @@ pub(super) fn check_if_large(run: Run<'_>) -> Option<(History, Verdict)> {
         LARGE_BYTES
     };
     // The measurements of a scenario's steps need the client operations.
-    let has_steps = run.spec.scenario().is_some_and(|it| !it.steps.is_empty());
+    let has_steps = run
+        .spec
+        .scenario()
+        .is_some_and(|scenario| !scenario.is_timed());
     if journal.metadata().ok()?.len() < large
         || has_steps
         || !run.options.workload.properties().has_streaming_checker

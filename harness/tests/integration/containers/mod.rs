@@ -21,23 +21,31 @@ const UNMODIFIED: &str = "built-in-cluster.yml";
 const EVERY_KIND: &str = r#"
 title = "every kind of fault"
 test = { time-limit = "20s" }
-fault = [
-  { at = 1, lasts = 4, kind = "kill", target = "n21" },
-  { at = 1, lasts = 2, kind = "kill", target = "n23" },
-  { at = 8, lasts = 1, kind = "pause", target = "n22" },
-  { at = 10, lasts = 1, kind = "delay", strength = "50ms", shape = "isolate-one", target = "n21" },
-  { at = 12, lasts = 1, kind = "packet-loss", strength = "20%", shape = "isolate-one", target = "n23" },
-  { at = 14, lasts = 5, kind = "partition", shape = "isolate-leader", target = "leader" },
+steps = [
+  { at = 1 },
+  { inject = "kill", target = "n21", lasts = 4 },
+  { inject = "kill", target = "n23", lasts = 2 },
+  { at = 8 },
+  { inject = "pause", target = "n22", lasts = 1 },
+  { at = 10 },
+  { inject = "delay", strength = "50ms", shape = "isolate-one", target = "n21", lasts = 1 },
+  { at = 12 },
+  { inject = "packet-loss", strength = "20%", shape = "isolate-one", target = "n23", lasts = 1 },
+  { at = 14 },
+  { inject = "partition", shape = "isolate-leader", target = "leader", lasts = 5 },
 ]
 "#;
 
 const ALL_NODES_FAULTY: &str = r#"
 title = "faults that are active when the harness dies"
 test = { time-limit = "300s" }
-fault = [
-  { at = 0, lasts = 290, kind = "kill", how = "term", target = "n21" },
-  { at = 1, lasts = 290, kind = "partition", shape = "isolate-one", target = "n22" },
-  { at = 2, lasts = 290, kind = "pause", target = "n23" },
+steps = [
+  { at = 0 },
+  { inject = "kill", how = "term", target = "n21", lasts = 290 },
+  { at = 1 },
+  { inject = "partition", shape = "isolate-one", target = "n22", lasts = 290 },
+  { at = 2 },
+  { inject = "pause", target = "n23", lasts = 290 },
 ]
 "#;
 

@@ -11,6 +11,7 @@ use crate::binary::{PLIMSOLL, send_signal, stderr};
 
 /// All nodes die and stay down, so there is no final read.
 const NO_RECOVERY: &str = "title = 'No recovery'
+steps = [{ at = '1s' }, { inject = 'kill', target = 'all', lasts = 'forever' }]
 [test]
 simulate = true
 partitions = 1
@@ -18,11 +19,6 @@ concurrency = 4
 rate = 30
 time-limit = '2s'
 settle-limit = '2s'
-[[fault]]
-at = '1s'
-lasts = 'forever'
-kind = 'kill'
-target = 'all'
 ";
 
 #[test]

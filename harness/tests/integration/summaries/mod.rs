@@ -12,6 +12,10 @@ const WORKLOADS: [&str; 4] = ["log", "register", "set", "counter"];
 
 /// Isolates the leader with its clients. An asynchronous primary then loses writes; Raft does not.
 const SCENARIO: &str = "title = 'Isolated leader'
+steps = [
+  { at = '1s' },
+  { inject = 'partition', target = 'leader', shape = 'isolate-leader', lasts = '3s' },
+]
 [test]
 simulate = true
 client-placement = 'pinned'
@@ -19,12 +23,6 @@ partitions = 1
 concurrency = 6
 rate = 60
 time-limit = '4s'
-[[fault]]
-at = '1s'
-lasts = '3s'
-kind = 'partition'
-shape = 'isolate-leader'
-target = 'leader'
 ";
 
 fn directory() -> tempfile::TempDir {

@@ -35,17 +35,17 @@ pub struct Curve {
 
 /// Returns a scenario that delays the links between nodes. Client links are unaffected.
 fn delay_scenario(rtt_ms: u64) -> String {
-    let fault = match rtt_ms {
+    let steps = match rtt_ms {
         0 => String::new(),
         _ => format!(
-            "[[fault]]\nat = \"0s\"\nlasts = \"{SECONDS}s\"\nkind = \"delay\"\nstrength = \"{}ms\"\n\
-             shape = \"isolate-each\"\ntarget = \"all\"\nplane = \"replication\"\n",
+            "steps = [{{ at = 0 }}, {{ inject = \"delay\", target = \"all\", strength = \"{}ms\", \
+             shape = \"isolate-each\", plane = \"replication\", lasts = \"{SECONDS}s\" }}]\n",
             rtt_ms.div_ceil(2)
         ),
     };
     format!(
-        "title = \"Every node {rtt_ms} ms from the others\"\n[test]\nworkload = \"register\"\n\
-         client-placement = \"everywhere\"\nconcurrency = 12\nrate = 300\ntime-limit = \"{SECONDS}s\"\n{fault}"
+        "title = \"Every node {rtt_ms} ms from the others\"\n{steps}[test]\nworkload = \"register\"\n\
+         client-placement = \"everywhere\"\nconcurrency = 12\nrate = 300\ntime-limit = \"{SECONDS}s\"\n"
     )
 }
 
@@ -107,7 +107,7 @@ mod tests {
     fn every_round_trip_time_gives_a_valid_scenario() {
         for (rtt_ms, faults) in [(0, 0), (1, 1), (100, 1)] {
             let scenario = Scenario::parse("rtt", &delay_scenario(rtt_ms)).expect("it parses");
-            assert_eq!(scenario.faults.len(), faults, "{rtt_ms}");
+            assert_eq!(scenario.fault_kinds().len(), faults, "{rtt_ms}");
         }
     }
 }

@@ -1,26 +1,32 @@
-//! The settings and fault schedule that shrinking modifies.
+//! The settings and steps that shrinking modifies.
 
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::session::key;
-use plimsoll_nemesis::faults::TargetRole;
-use plimsoll_nemesis::schedule::PlannedFault;
-use plimsoll_nemesis::schedule::script::Step;
+use plimsoll_nemesis::faults::{Fault, TargetRole};
+use plimsoll_nemesis::schedule::UNTIL_HEALED_MS;
+use plimsoll_nemesis::schedule::script::{Action, Span, Step, flatten, is_timed};
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_run::ResolvedRun;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 use plimsoll_spec::scenario::Scenario;
 
+use super::steps::retain;
+
 /// A candidate run.
 #[derive(Clone, Debug)]
 pub struct Case {
     pub options: Options,
-    pub faults: Vec<PlannedFault>,
-    /// The steps, if the faults have no fixed times.
     pub steps: Vec<Step>,
     pub seed: u64,
     /// The explicit options of the original run.
     pub overrides: Overrides,
+}
+
+/// The parts of an `inject` step that shrinking simplifies.
+pub struct Injection<'a> {
+    pub fault: &'a mut Fault,
+    pub lasts: &'a mut Option<Span>,
 }
 
 /// Options that configure random faults or apply only to the original run.
@@ -68,7 +74,6 @@ impl Case {
             title: title.to_owned(),
             minimized: true,
             options: overrides,
-            faults: self.faults.clone(),
             steps: self.steps.clone(),
             ..Scenario::default()
         }
@@ -77,16 +82,18 @@ impl Case {
     /// Summarizes the size of the case.
     pub fn describe(&self) -> String {
         let options = &self.options;
+        let size = if self.is_timed() {
+            counted(self.fault_count() as u64, "fault")
+        } else {
+            counted(self.steps.len() as u64, "step")
+        };
         let parts = [
-            match self.steps.len() {
-                0 => counted(self.faults.len() as u64, "fault"),
-                steps => counted(steps as u64, "step"),
-            },
+            size,
             counted(options.nodes.into(), "node"),
             counted(options.partitions.into(), "partition"),
             counted(options.concurrency.into(), "client"),
             format!("{} ops/s", options.rate),
-            text_if(self.steps.is_empty(), options.time_limit.to_string()),
+            text_if(self.is_timed(), options.time_limit.to_string()),
         ];
         join(parts, ", ")
     }
@@ -99,23 +106,55 @@ impl Case {
         self.options.min_insync = Some(resolved.cluster.min_insync);
     }
 
-    /// Drops random faults that the run had to skip, because a scenario may not contain them.
+    /// Returns whether the run lasts for its time limit.
+    pub fn is_timed(&self) -> bool {
+        is_timed(&self.steps)
+    }
+
+    /// Returns the number of `inject` steps, including those inside other steps.
+    pub fn fault_count(&self) -> usize {
+        let steps = flatten(&self.steps).into_iter();
+        steps
+            .filter(|step| matches!(step.action, Action::Inject { .. }))
+            .count()
+    }
+
+    /// Returns the `inject` steps in file order.
+    pub fn injections(&mut self) -> Vec<Injection<'_>> {
+        injections(&mut self.steps)
+    }
+
+    /// Drops the faults whose target does not exist. A run skips such random faults, but a scenario
+    /// file may not contain them.
     pub fn without_impossible_faults(mut self) -> Case {
         let replicas = usize::from(self.options.replication_factor);
-        self.faults.retain(|planned| {
-            let lacks_target =
-                matches!(planned.fault.selector().role, TargetRole::Follower(nth) if nth >= replicas);
-            planned.at_ms < self.options.time_limit.ms && !lacks_target
-        });
+        let is_possible = |index: usize| match &self.steps[index].action {
+            Action::Inject { fault, .. } => {
+                !matches!(fault.selector().role, TargetRole::Follower(nth) if nth >= replicas)
+            }
+            _ => true,
+        };
+        self.steps = retain(&self.steps, is_possible);
         self
     }
 
-    /// Sets the time limit, dropping or shortening faults that extend past it.
-    pub fn with_time_limit(mut self, ms: u64) -> Case {
-        self.options.time_limit = Duration { ms };
-        self.faults.retain(|fault| fault.at_ms < ms);
-        for fault in self.faults.iter_mut().filter(|fault| !fault.is_forever()) {
-            fault.lasts_ms = fault.lasts_ms.min(ms - fault.at_ms);
+    /// Sets the time limit of a timed case, dropping or shortening faults that extend past it.
+    pub fn with_time_limit(mut self, limit_ms: u64) -> Case {
+        self.options.time_limit = Duration { ms: limit_ms };
+        let is_late = |step: &Step| matches!(step.action, Action::At(ms) if ms >= limit_ms);
+        if let Some(first_late) = self.steps.iter().position(is_late) {
+            self.steps.truncate(first_late);
+        }
+        let mut at_ms = 0;
+        for step in &mut self.steps {
+            match &mut step.action {
+                Action::At(ms) => at_ms = *ms,
+                Action::Inject {
+                    lasts: Some(Span::Millis(ms)),
+                    ..
+                } if *ms < UNTIL_HEALED_MS => *ms = (*ms).min(limit_ms - at_ms),
+                _ => {}
+            }
         }
         self
     }
@@ -125,8 +164,8 @@ impl Case {
         self.options.partitions = count;
         let topic = self.options.topic.clone();
         let known: Vec<String> = (0..i32::from(count)).map(|p| key(&topic, p)).collect();
-        for fault in &mut self.faults {
-            let target = &mut fault.fault.selector_mut().partition;
+        for injection in self.injections() {
+            let target = &mut injection.fault.selector_mut().partition;
             if target.as_ref().is_some_and(|name| !known.contains(name)) {
                 *target = known.first().cloned();
             }
@@ -143,23 +182,64 @@ impl Case {
             .min_insync()
             .min(self.options.replication_factor);
         self.options.min_insync = Some(min_insync);
-        self.faults
-            .retain(|fault| match &fault.fault.selector().role {
-                TargetRole::Node(name) => node_number(name).is_none_or(|number| number <= count),
-                TargetRole::Follower(nth) => *nth < usize::from(self.options.replication_factor),
-                _ => true,
-            });
-        self
+        let is_kept = |index: usize| match &self.steps[index].action {
+            Action::Inject { fault, .. } => is_among_first(&fault.selector().role, count),
+            _ => true,
+        };
+        self.steps = retain(&self.steps, is_kept);
+        self.without_impossible_faults()
     }
 
-    /// Returns the time of the last fault event, in milliseconds.
+    /// Returns when the last fault of a timed case starts or ends, in milliseconds.
     pub fn ends_ms(&self) -> u64 {
-        let faults = self.faults.iter();
-        let ends = faults.map(|fault| match fault.is_forever() {
-            true => fault.at_ms,
-            false => fault.ends_ms(),
-        });
-        ends.max().unwrap_or(0)
+        let (mut at_ms, mut ends_ms) = (0, 0);
+        for step in &self.steps {
+            match step.action {
+                Action::At(ms) => at_ms = ms,
+                Action::Inject {
+                    lasts: Some(Span::Millis(ms)),
+                    ..
+                } if ms < UNTIL_HEALED_MS => ends_ms = ends_ms.max(at_ms + ms),
+                _ => {}
+            }
+        }
+        ends_ms.max(at_ms)
+    }
+
+    /// Returns the time of each `at` step, in milliseconds.
+    pub fn times_ms(&mut self) -> Vec<&mut u64> {
+        let times = self
+            .steps
+            .iter_mut()
+            .filter_map(|step| match &mut step.action {
+                Action::At(ms) => Some(ms),
+                _ => None,
+            });
+        times.collect()
+    }
+}
+
+fn injections(steps: &mut [Step]) -> Vec<Injection<'_>> {
+    let mut all = Vec::new();
+    for step in steps {
+        match &mut step.action {
+            Action::Inject { fault, lasts, .. } => all.push(Injection { fault, lasts }),
+            Action::ForEach(_, body)
+            | Action::ForEachDependency(body)
+            | Action::Meanwhile(body) => {
+                all.extend(injections(body));
+            }
+            _ => {}
+        }
+    }
+    all
+}
+
+/// Returns whether `role` can still be a target in a cluster of `count` brokers.
+fn is_among_first(role: &TargetRole, count: u16) -> bool {
+    match role {
+        TargetRole::Node(name) => node_number(name).is_none_or(|number| number <= count),
+        _ => true,
     }
 }
 
@@ -175,7 +255,6 @@ fn a_case_that_loses_its_upgrade_starts_on_the_same_version() {
     let spec = plimsoll_clusters::resolve(&overrides).unwrap();
     let case = Case {
         options: spec.options().clone(),
-        faults: Vec::new(),
         steps: Vec::new(),
         seed: 1,
         overrides,

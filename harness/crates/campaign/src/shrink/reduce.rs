@@ -1,7 +1,10 @@
 //! The reduction passes, which repeat until none of them makes progress.
 
+use std::collections::BTreeSet;
+
 use plimsoll_nemesis::faults::{Fault, GrudgeShape, TargetRole};
-use plimsoll_nemesis::schedule::script::Step;
+use plimsoll_nemesis::schedule::UNTIL_HEALED_MS;
+use plimsoll_nemesis::schedule::script::{Span, Step};
 
 use super::case::Case;
 use super::oracle::Oracle;
@@ -19,14 +22,17 @@ const CLIENTS: [u16; 4] = [2, 4, 8, 16];
 
 /// Returns the smallest case found that still reproduces the anomaly.
 pub fn reduce(oracle: &mut Oracle<'_>, case: Case) -> anyhow::Result<Case> {
-    let mut reducer = Reducer { oracle, case };
-    reducer.reduce_steps()?;
+    let mut reducer = Reducer {
+        oracle,
+        case,
+        rejected: BTreeSet::new(),
+    };
+    // Shorter runs, smaller clusters and fewer clients make all later candidates cheaper.
     reducer.reduce_time()?;
-    // Smaller clusters and fewer clients make all later candidates cheaper.
+    reducer.reduce_steps()?;
     reducer.reduce_settings()?;
     loop {
         let before = reducer.case.scenario("").to_toml();
-        reducer.reduce_faults()?;
         reducer.reduce_steps()?;
         reducer.reduce_settings()?;
         reducer.simplify_faults()?;
@@ -43,21 +49,24 @@ pub fn reduce(oracle: &mut Oracle<'_>, case: Case) -> anyhow::Result<Case> {
 struct Reducer<'a, 'b> {
     oracle: &'a mut Oracle<'b>,
     case: Case,
+    /// The scenarios that did not reproduce the anomaly. Different passes often arrive at the same one.
+    rejected: BTreeSet<String>,
 }
 
 impl Reducer<'_, '_> {
     /// Adopts `candidate` if it reproduces the anomaly.
     fn try_candidate(&mut self, candidate: Case) -> anyhow::Result<bool> {
-        if self.oracle.should_stop() {
+        let scenario = candidate.scenario("").to_toml();
+        if self.oracle.should_stop() || self.rejected.contains(&scenario) {
             return Ok(false);
         }
-        let reproducing = self
-            .oracle
-            .find_seed(&candidate, self.oracle.affordable_seeds())?;
-        if let Some(seed) = reproducing {
-            self.case = Case { seed, ..candidate };
-        }
-        Ok(reproducing.is_some())
+        let seed_count = self.oracle.affordable_seeds();
+        let Some(seed) = self.oracle.find_seed(&candidate, seed_count)? else {
+            self.rejected.insert(scenario);
+            return Ok(false);
+        };
+        self.case = Case { seed, ..candidate };
+        Ok(true)
     }
 
     /// Applies each value to the case, and adopts the first result that reproduces the anomaly.
@@ -86,9 +95,9 @@ impl Reducer<'_, '_> {
         super::reduce_steps(steps, &mut try_steps).map(drop)
     }
 
-    /// Shortens the time limit. Steps end by themselves.
+    /// Shortens the time limit, unless the run ends with its last step.
     fn reduce_time(&mut self) -> anyhow::Result<()> {
-        if !self.case.steps.is_empty() {
+        if !self.case.is_timed() {
             return Ok(());
         }
         let limit = self.case.options.time_limit.ms;
@@ -97,24 +106,6 @@ impl Reducer<'_, '_> {
         let shorter = shares.map(|ms| ms.div_ceil(100) * 100).into_iter();
         let shorter = shorter.filter(|ms| (TIME_MS_MIN..limit).contains(ms));
         self.try_values(shorter, Case::with_time_limit)
-    }
-
-    /// Removes faults in chunks of decreasing size (delta debugging; Zeller and Hildebrandt 2002).
-    fn reduce_faults(&mut self) -> anyhow::Result<()> {
-        let mut chunk = self.case.faults.len().div_ceil(2);
-        while chunk > 0 {
-            let mut index = 0;
-            while index < self.case.faults.len() {
-                let mut fewer = self.case.clone();
-                let end = (index + chunk).min(fewer.faults.len());
-                fewer.faults.drain(index..end);
-                if !self.try_candidate(fewer)? {
-                    index += chunk;
-                }
-            }
-            chunk /= 2;
-        }
-        Ok(())
     }
 
     fn reduce_settings(&mut self) -> anyhow::Result<()> {
@@ -136,26 +127,32 @@ impl Reducer<'_, '_> {
     }
 
     fn simplify_faults(&mut self) -> anyhow::Result<()> {
-        for index in 0..self.case.faults.len() {
-            let selector = self.case.faults[index].fault.selector().clone();
+        for index in 0..self.case.fault_count() {
+            let selector = self.case.injections()[index].fault.selector().clone();
             if selector.trigger.is_some() {
                 let mut untriggered = self.case.clone();
-                untriggered.faults[index].fault.selector_mut().trigger = None;
+                untriggered.injections()[index].fault.selector_mut().trigger = None;
                 self.try_candidate(untriggered)?;
             }
             if selector.role == TargetRole::Random {
                 self.name_target(index)?;
             }
             self.simplify_shape(index)?;
-            let lasts_ms = self.case.faults[index].lasts_ms;
-            let shorter = DURATIONS_MS.into_iter().chain([lasts_ms / 200 * 100]);
-            let shorter = shorter.filter(|ms| (100..lasts_ms).contains(ms));
-            self.try_values(shorter, |mut case, ms| {
-                case.faults[index].lasts_ms = ms;
-                case
-            })?;
+            self.shorten_fault(index)?;
         }
         Ok(())
+    }
+
+    fn shorten_fault(&mut self, index: usize) -> anyhow::Result<()> {
+        let Some(Span::Millis(lasts_ms)) = *self.case.injections()[index].lasts else {
+            return Ok(());
+        };
+        let shorter = DURATIONS_MS.into_iter().chain([lasts_ms / 200 * 100]);
+        let shorter = shorter.filter(|ms| (100..lasts_ms.min(UNTIL_HEALED_MS)).contains(ms));
+        self.try_values(shorter, |mut case, ms| {
+            *case.injections()[index].lasts = Some(Span::Millis(ms));
+            case
+        })
     }
 
     /// Replaces a random target with the leader or a named node.
@@ -163,7 +160,7 @@ impl Reducer<'_, '_> {
         let nodes = (1..=self.case.options.nodes).map(|n| TargetRole::Node(format!("n{n}")));
         let named = std::iter::once(TargetRole::Leader).chain(nodes);
         self.try_values(named, |mut case, target| {
-            let selector = case.faults[index].fault.selector_mut();
+            let selector = case.injections().swap_remove(index).fault.selector_mut();
             (selector.role, selector.salt) = (target, 0);
             case
         })
@@ -172,7 +169,7 @@ impl Reducer<'_, '_> {
     /// Replaces a complex network partition with the isolation of one node.
     fn simplify_shape(&mut self, index: usize) -> anyhow::Result<()> {
         let mut simple = self.case.clone();
-        if let Fault::Partition(partition) = &mut simple.faults[index].fault
+        if let Fault::Partition(partition) = simple.injections().swap_remove(index).fault
             && partition.shape != GrudgeShape::IsolateOne
         {
             partition.shape = GrudgeShape::IsolateOne;
@@ -183,17 +180,19 @@ impl Reducer<'_, '_> {
 
     /// Shortens the idle time before each fault.
     fn reduce_gaps(&mut self) -> anyhow::Result<()> {
-        for index in 0..self.case.faults.len() {
-            let faults = &self.case.faults;
-            let before = faults[..index].last().map_or(0, |before| before.at_ms);
-            let gap = faults[index].at_ms - before;
+        for index in 0..self.case.times_ms().len() {
+            let times_ms = self.case.times_ms();
+            let before_ms = times_ms[..index].last().map_or(0, |ms| **ms);
+            let gap_ms = times_ms[index].saturating_sub(before_ms);
             // A real cluster needs time to elect its first leaders.
-            let min_ms = if index == 0 { FIRST_MS_MIN } else { 0 };
-            let smaller = GAPS_MS.into_iter();
-            let smaller = smaller.filter(|ms| (min_ms..gap).contains(ms));
+            let min_ms = if before_ms == 0 { FIRST_MS_MIN } else { 0 };
+            let smaller = GAPS_MS
+                .into_iter()
+                .filter(|ms| (min_ms..gap_ms).contains(ms));
             self.try_values(smaller, |mut earlier, ms| {
-                let later = earlier.faults.iter_mut().skip(index);
-                later.for_each(|planned| planned.at_ms -= gap - ms);
+                for at_ms in earlier.times_ms().into_iter().skip(index) {
+                    *at_ms = at_ms.saturating_sub(gap_ms - ms);
+                }
                 earlier
             })?;
         }

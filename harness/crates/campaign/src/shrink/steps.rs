@@ -1,65 +1,143 @@
 //! Removes steps from a scenario for as long as it still reproduces an anomaly.
 //!
 //! A run on a real system takes a minute, so the candidates that remove the most come first: single
-//! episodes, then all faults, each fault, and the other steps. An *episode* ends when all faults have been healed and
-//! the next one is prepared.
+//! episodes, then all faults, each fault, and the other steps. An *episode* ends when all faults have
+//! been healed and the next one is prepared, or when the wait for the next fault's turn begins.
 
 use std::ops::Range;
 
-use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Step};
+use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Step, is_timed};
+
+/// More episodes than this are removed in groups before they are tried one by one.
+const FEW_EPISODES: usize = 8;
 
 /// Returns whether a scenario with these steps reproduces the anomaly.
 pub type Test<'a> = dyn FnMut(&[Step]) -> anyhow::Result<bool> + 'a;
 
 /// Returns the fewest steps found for which `reproduces` holds. It must hold for `steps`.
-pub fn reduce_steps(mut steps: Vec<Step>, reproduces: &mut Test<'_>) -> anyhow::Result<Vec<Step>> {
-    let episodes = episodes(&steps);
-    for episode in episodes.iter().filter(|_| episodes.len() > 1) {
-        let alone = with_warm_up(&steps, episode);
-        if reproduces(&alone)? {
-            steps = alone;
-            break;
+pub fn reduce_steps(steps: Vec<Step>, reproduces: &mut Test<'_>) -> anyhow::Result<Vec<Step>> {
+    let mut reduction = Reduction { steps, reproduces };
+    reduction.remove_groups_of_episodes()?;
+    reduction.keep_one_episode()?;
+    reduction.remove_each_episode()?;
+    reduction.remove_all_faults()?;
+    reduction.remove_each_step(starts_fault)?;
+    reduction.remove_each_step(|step| !starts_fault(step))?;
+    reduction.reduce_concurrent_steps()?;
+    Ok(reduction.steps)
+}
+
+/// The fewest steps so far that reproduce the anomaly.
+struct Reduction<'a, 'b> {
+    steps: Vec<Step>,
+    reproduces: &'a mut Test<'b>,
+}
+
+impl Reduction<'_, '_> {
+    /// Adopts `candidate` if it reproduces the anomaly, and ends its run in the same way.
+    fn try_candidate(&mut self, candidate: Vec<Step>) -> anyhow::Result<bool> {
+        if is_timed(&candidate) != is_timed(&self.steps) || !(self.reproduces)(&candidate)? {
+            return Ok(false);
+        }
+        self.steps = candidate;
+        Ok(true)
+    }
+
+    /// Tries to remove each range, from the last to the first so that the earlier ones stay valid.
+    fn remove_each(&mut self, ranges: &[Range<usize>]) -> anyhow::Result<()> {
+        for range in ranges.iter().rev() {
+            self.try_candidate(retain(&self.steps, |index| !range.contains(&index)))?;
+        }
+        Ok(())
+    }
+
+    /// Removes groups of decreasing size (delta debugging; Zeller and Hildebrandt 2002).
+    fn remove_groups_of_episodes(&mut self) -> anyhow::Result<()> {
+        let mut size = usize::MAX;
+        loop {
+            let episodes = episodes(&self.steps);
+            size = size.min(episodes.len()).div_ceil(2);
+            if episodes.len() <= FEW_EPISODES || size == 1 {
+                return Ok(());
+            }
+            let groups = episodes
+                .chunks(size)
+                .map(|group| group[0].start..group[group.len() - 1].end);
+            self.remove_each(&Vec::from_iter(groups))?;
         }
     }
-    let remaining = self::episodes(&steps);
-    if remaining.len() > 1 {
-        remove_each(&mut steps, remaining, reproduces)?;
-    }
-    let faults = steps.iter().filter(|it| starts_fault(it)).count();
-    let calm = retain(&steps, |index| !starts_fault(&steps[index]));
-    if faults > 1 && !calm.is_empty() && reproduces(&calm)? {
-        steps = calm;
-    }
-    for is_fault in [true, false] {
-        let mut end = steps.len();
-        while let Some(index) = steps[..end]
-            .iter()
-            .rposition(|it| starts_fault(it) == is_fault)
-        {
-            remove_each(
-                &mut steps,
-                Vec::from_iter(Some(index..index + 1)),
-                reproduces,
-            )?;
-            end = index;
+
+    fn keep_one_episode(&mut self) -> anyhow::Result<()> {
+        let episodes = episodes(&self.steps);
+        if (2..=FEW_EPISODES).contains(&episodes.len()) {
+            for episode in &episodes {
+                if self.try_candidate(with_warm_up(&self.steps, episode))? {
+                    break;
+                }
+            }
         }
+        Ok(())
     }
-    Ok(steps)
+
+    fn remove_each_episode(&mut self) -> anyhow::Result<()> {
+        let episodes = episodes(&self.steps);
+        if episodes.len() > 1 {
+            self.remove_each(&episodes)?;
+        }
+        Ok(())
+    }
+
+    fn remove_all_faults(&mut self) -> anyhow::Result<()> {
+        let faults = self.steps.iter().filter(|step| starts_fault(step));
+        if faults.count() > 1 {
+            self.try_candidate(retain(&self.steps, |index| {
+                !starts_fault(&self.steps[index])
+            }))?;
+        }
+        Ok(())
+    }
+
+    /// Tries to remove each selected step, from the last to the first.
+    fn remove_each_step(&mut self, is_selected: fn(&Step) -> bool) -> anyhow::Result<()> {
+        for removed in (0..self.steps.len()).rev() {
+            if self.steps.get(removed).is_some_and(is_selected) {
+                self.try_candidate(retain(&self.steps, |index| index != removed))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reduces the steps inside each `meanwhile`.
+    fn reduce_concurrent_steps(&mut self) -> anyhow::Result<()> {
+        for index in 0..self.steps.len() {
+            let Action::Meanwhile(body) = self.steps[index].action.clone() else {
+                continue;
+            };
+            reduce_steps(body, &mut |body| {
+                let mut candidate = self.steps.clone();
+                candidate[index].action = Action::Meanwhile(body.to_vec());
+                self.try_candidate(candidate)
+            })?;
+        }
+        Ok(())
+    }
 }
 
 /// Returns a scenario with only the episode of the step at `index`, unless it has no other.
 pub fn episode_alone(steps: &[Step], index: usize) -> Option<Vec<Step>> {
     let episodes = episodes(steps);
-    let episode = episodes.iter().find(|it| index < it.end)?;
+    let episode = episodes.iter().find(|episode| index < episode.end)?;
     (episodes.len() > 1).then(|| with_warm_up(steps, episode))
 }
 
 /// Returns the steps up to the one at `index`, and the rest of its episode without further faults.
 pub fn cut_after(steps: &[Step], index: usize) -> Vec<Step> {
-    let episode = episodes(steps).into_iter().find(|it| index < it.end);
-    let end = episode.map_or(steps.len(), |it| it.end);
-    retain(steps, |it| {
-        it <= index || it < end && !involves_fault(&steps[it])
+    let episode = episodes(steps)
+        .into_iter()
+        .find(|episode| index < episode.end);
+    let end = episode.map_or(steps.len(), |episode| episode.end);
+    retain(steps, |other| {
+        other <= index || (other < end && !involves_fault(&steps[other]))
     })
 }
 
@@ -90,33 +168,46 @@ fn involves_fault(step: &Step) -> bool {
 }
 
 fn with_warm_up(steps: &[Step], episode: &Range<usize>) -> Vec<Step> {
-    let warm_up = episodes(steps).first().map_or(0, |it| it.start);
+    let warm_up = episodes(steps).first().map_or(0, |first| first.start);
     retain(steps, |index| index < warm_up || episode.contains(&index))
 }
 
-/// Tries to remove each range, from the last to the first so that the earlier ones stay valid.
-fn remove_each(
-    steps: &mut Vec<Step>,
-    ranges: Vec<Range<usize>>,
-    reproduces: &mut Test<'_>,
-) -> anyhow::Result<()> {
-    for range in ranges.into_iter().rev() {
-        let fewer = retain(steps, |index| !range.contains(&index));
-        if !fewer.is_empty() && reproduces(&fewer)? {
-            *steps = fewer;
-        }
-    }
-    Ok(())
+fn starts_fault(step: &Step) -> bool {
+    matches!(
+        step.action,
+        Action::Inject { .. } | Action::Operate { .. } | Action::Meanwhile(_)
+    )
 }
 
-fn starts_fault(step: &Step) -> bool {
-    matches!(step.action, Action::Inject { .. } | Action::Operate { .. })
+/// Returns whether `step` begins the wait for the next fault's turn.
+fn begins_turn(step: &Step) -> bool {
+    match &step.action {
+        Action::At(_) => true,
+        Action::Wait(wait) => matches!(wait.condition, Condition::Working { .. }),
+        _ => false,
+    }
+}
+
+/// Returns whether the only purpose of `step` is to delay the fault after it.
+fn only_delays_fault(step: &Step) -> bool {
+    match &step.action {
+        Action::Wait(wait)
+            if matches!(
+                wait.condition,
+                Condition::Recovered { .. } | Condition::Replicated
+            ) =>
+        {
+            wait.is_optional
+        }
+        _ => begins_turn(step),
+    }
 }
 
 fn episodes(steps: &[Step]) -> Vec<Range<usize>> {
     let (mut starts, mut is_healed) = (Vec::new(), true);
     for (index, step) in steps.iter().enumerate() {
-        if is_healed && (starts_fault(step) || matches!(step.action, Action::Assign(_))) {
+        let prepares_fault = starts_fault(step) || matches!(step.action, Action::Assign(_));
+        if begins_turn(step) || (is_healed && prepares_fault) {
             starts.push(index);
             is_healed = false;
         }
@@ -130,21 +221,36 @@ fn episodes(steps: &[Step]) -> Vec<Range<usize>> {
         .collect()
 }
 
-/// Returns the selected steps, without those that heal a fault that is no longer injected.
-fn retain(steps: &[Step], keeps: impl Fn(usize) -> bool) -> Vec<Step> {
+/// Returns the selected steps, without those that heal or delay a fault that is no longer injected.
+pub(super) fn retain(steps: &[Step], keeps: impl Fn(usize) -> bool) -> Vec<Step> {
     let mut kept: Vec<Step> = Vec::new();
-    for (_, step) in steps.iter().enumerate().filter(|(index, _)| keeps(*index)) {
-        let is_needed = match &step.action {
-            Action::Heal(healed @ Some(_)) => kept
-                .iter()
-                .any(|it| matches!(&it.action, Action::Inject { name, .. } if name == healed)),
-            _ => true,
-        };
-        if is_needed {
-            kept.push(step.clone());
+    for (index, step) in steps.iter().enumerate() {
+        if !keeps(index) || heals_nothing(step, &kept) {
+            continue;
         }
+        if begins_turn(step) {
+            drop_trailing_delays(&mut kept);
+        }
+        kept.push(step.clone());
     }
+    drop_trailing_delays(&mut kept);
     kept
+}
+
+/// Returns whether `step` heals a name that no `earlier` step injects.
+fn heals_nothing(step: &Step, earlier: &[Step]) -> bool {
+    let Action::Heal(healed @ Some(_)) = &step.action else {
+        return false;
+    };
+    let injects =
+        |step: &Step| matches!(&step.action, Action::Inject { name, .. } if name == healed);
+    !earlier.iter().any(injects)
+}
+
+fn drop_trailing_delays(steps: &mut Vec<Step>) {
+    while steps.last().is_some_and(only_delays_fault) {
+        steps.pop();
+    }
 }
 
 #[cfg(test)]
@@ -171,6 +277,43 @@ mod tests {
         });
         assert_eq!(reduced.unwrap(), needed);
         assert_eq!(sizes[..2], [4, 6]);
+    }
+
+    #[test]
+    fn many_timed_faults_are_removed_in_groups_and_take_their_times_with_them() {
+        let turns = (1..=64).map(|second| {
+            format!(
+                "{{at={second}}}, {{wait='recovered', optional=true}}, {{inject='kill', lasts=1}}"
+            )
+        });
+        let all = steps(&Vec::from_iter(turns).join(","));
+        let (faults, mut runs) = ([all[14].clone(), all[152].clone()], 0);
+        let reduced = reduce_steps(all.clone(), &mut |steps| {
+            runs += 1;
+            Ok(faults.iter().all(|fault| steps.contains(fault)))
+        });
+        // The second fault can start together with the first.
+        assert_eq!(
+            reduced.unwrap(),
+            [12, 14, 152].map(|index| all[index].clone())
+        );
+        assert!(runs < 40, "{runs}");
+    }
+
+    #[test]
+    fn the_steps_that_run_beside_the_others_are_reduced_too() {
+        let all = steps(
+            "{at=0}, {meanwhile=[{wait='working'}, {inject='kill'}, {wait='working'}, {inject='pause'}]},
+             {at=1}, {inject='power'}",
+        );
+        let needed = all[1].action.body()[3].clone();
+        let reduced = reduce_steps(all.clone(), &mut |steps| {
+            Ok(steps
+                .iter()
+                .any(|step| step.action.body().contains(&needed)))
+        });
+        let actions = Vec::from_iter(reduced.unwrap().into_iter().map(|step| step.action));
+        assert_eq!(actions, [Action::At(0), Action::Meanwhile(vec![needed])]);
     }
 
     #[test]

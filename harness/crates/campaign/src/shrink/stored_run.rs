@@ -34,7 +34,7 @@ impl StoredRun {
         Ok((run, target))
     }
 
-    /// Returns the run with explicit faults or steps, and the system to run it on.
+    /// Returns the run with explicit steps, and the system to run it on.
     pub fn to_case(&self, simulate: bool) -> anyhow::Result<(Case, ResolvedSystem)> {
         let mut overrides = self.options.clone();
         if overrides.iter().any(Setting::is_custom) {
@@ -56,20 +56,16 @@ impl StoredRun {
         if let Some(scenario) = spec.scenario() {
             overrides = scenario.options.clone().with_all(&overrides);
         }
-        let faults = match &self.resolved.faults {
-            Some(faults) => faults.clone(),
-            None => Simulation::new(&spec, &system, self.seed)?.fault_schedule(),
+        let steps = match &self.resolved.steps {
+            Some(steps) => steps.clone(),
+            None => Simulation::new(&spec, &system, self.seed)?.steps(),
         };
         let mut case = Case {
             options: Options {
                 simulate,
                 ..spec.options().clone()
             },
-            faults,
-            steps: spec
-                .scenario()
-                .map(|it| it.steps.clone())
-                .unwrap_or_default(),
+            steps,
             seed: self.seed,
             overrides,
         };
@@ -86,6 +82,7 @@ fn read<T: DeserializeOwned>(file: &Path) -> Result<T, UsageError> {
 
 #[cfg(test)]
 mod tests {
+    use plimsoll_nemesis::schedule::script::Action;
     use plimsoll_run::ClusterFacts;
 
     use super::*;
@@ -103,7 +100,7 @@ mod tests {
             resolved: ResolvedRun {
                 time_limit_ms: 132_000,
                 cluster,
-                faults: None,
+                steps: None,
             },
         }
     }
@@ -115,15 +112,15 @@ mod tests {
     #[test]
     fn uses_the_limits_and_faults_that_the_run_resolved() {
         let mut run = stored("");
-        let mut fault = simulated(&run).expect("defaults").faults.remove(0);
-        (fault.at_ms, fault.lasts_ms) = (100_000, 14_000);
-        run.resolved.faults = Some(vec![fault.clone()]);
+        let mut steps = simulated(&run).expect("defaults").steps[..3].to_vec();
+        steps[0].action = Action::At(100_000);
+        run.resolved.steps = Some(steps.clone());
         let case = simulated(&run).expect("defaults");
         assert_eq!(
             (case.options.time_limit.ms, case.options.min_insync()),
             (132_000, 1)
         );
-        assert_eq!(case.faults, [fault]);
+        assert_eq!(case.steps, steps);
     }
 
     #[test]

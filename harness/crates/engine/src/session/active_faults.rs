@@ -1,26 +1,20 @@
-//! The faults that are in effect. Both random schedules and scenario scripts act on them.
+//! The faults that are in effect. Steps inject and heal them.
 
 use std::collections::BTreeMap;
 
-use plimsoll_nemesis::schedule::PlannedFault;
+use plimsoll_nemesis::schedule::{PlannedFault, UNTIL_HEALED_MS};
 
 use super::cluster::Cluster;
 use super::messages::Command;
-use super::timers::{TimerKind, Timers};
+use super::timers::Timers;
 use super::{MS, Out, Stats};
 
-/// The session state that fault scheduling reads and updates.
+/// The session state that faults and steps read and update.
 pub struct FaultContext<'a> {
     pub now_ns: u64,
     pub timers: &'a mut Timers,
     pub cluster: &'a mut Cluster,
     pub stats: &'a mut Stats,
-}
-
-impl FaultContext<'_> {
-    pub fn set_timer_in(&mut self, kind: TimerKind, delay_ns: u64) {
-        self.timers.set(kind, self.now_ns.saturating_add(delay_ns));
-    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +38,17 @@ pub(super) struct ActiveFault {
 }
 
 impl ActiveFault {
+    /// Returns whether it is being injected or healed. Operations do not count, because they can run
+    /// in the background.
+    pub fn is_changing(&self) -> bool {
+        !self.is_steady() && !self.is_operation()
+    }
+
+    /// Returns whether it ends by itself, without a step that heals it.
+    pub fn has_duration(&self) -> bool {
+        self.planned.lasts_ms < UNTIL_HEALED_MS
+    }
+
     fn is_steady(&self) -> bool {
         matches!(self.state, FaultState::Armed | FaultState::Installed)
     }
@@ -70,14 +75,16 @@ pub(super) struct ActiveFaults {
     pub restarting: Vec<Restarting>,
     /// When the clients started. Fault times are relative to it.
     pub start_ns: u64,
+    /// The number of faults requested so far, which is also the id of the last.
+    pub requested: u64,
+    /// The number of acknowledged writes when a fault was last healed.
+    pub acked_at_last_heal: u64,
 }
 
 impl ActiveFaults {
-    /// Returns whether a fault is being injected or healed. Operations do not count, because they
-    /// can run in the background.
+    /// Returns whether any fault [is changing](ActiveFault::is_changing).
     pub fn is_changing(&self) -> bool {
-        let mut faults = self.by_id.values();
-        faults.any(|fault| !fault.is_steady() && !fault.is_operation())
+        self.by_id.values().any(ActiveFault::is_changing)
     }
 
     /// Returns the name of an operation that has not finished, if there is one.
@@ -87,13 +94,13 @@ impl ActiveFaults {
         names.next().or_else(|| {
             self.restarting
                 .iter()
-                .find_map(|it| it.operation.map(|(_, name)| name))
+                .find_map(|fault| fault.operation.map(|(_, name)| name))
         })
     }
 
     /// Returns whether operation `id` has ended and its nodes serve again.
     pub fn is_operation_done(&self, id: u64) -> bool {
-        let mut restarting = self.restarting.iter().filter_map(|it| it.operation);
+        let mut restarting = self.restarting.iter().filter_map(|fault| fault.operation);
         !self.is_active(id) && restarting.all(|(other, _)| other != id)
     }
 
@@ -101,24 +108,25 @@ impl ActiveFaults {
         self.by_id.contains_key(&id)
     }
 
-    pub fn inject(&mut self, planned: PlannedFault, context: &FaultContext<'_>, out: Out<'_>) {
+    pub fn inject(&mut self, planned: PlannedFault, cluster: &Cluster, out: Out<'_>) {
+        self.requested += 1;
         let active = ActiveFault {
             planned: planned.clone(),
             state: FaultState::Injecting,
             targets: Vec::new(),
             effective_ns: None,
-            working: context.cluster.group.working(),
+            working: cluster.group.working(),
         };
         self.by_id.insert(planned.id, active);
         out.push(Command::Inject {
             planned,
-            view: Box::new(context.cluster.view()),
+            view: Box::new(cluster.view()),
         });
     }
 
     /// Returns the milliseconds since the clients started.
-    pub fn elapsed_ms(&self, context: &FaultContext<'_>) -> u64 {
-        (context.now_ns - self.start_ns) / MS
+    pub fn elapsed_ms(&self, now_ns: u64) -> u64 {
+        (now_ns - self.start_ns) / MS
     }
 
     /// Heals fault `id` if it is installed and not permanent.

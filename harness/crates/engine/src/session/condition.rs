@@ -6,6 +6,7 @@ use plimsoll_nemesis::faults::ClusterView;
 use plimsoll_nemesis::schedule::script::{Condition, Wait};
 
 use super::cluster::{Cluster, PartitionState};
+use super::instance_watch::InstanceWatch;
 
 /// The state that a condition is evaluated against.
 pub(super) struct Observation<'a> {
@@ -24,6 +25,14 @@ pub(super) struct Observation<'a> {
     pub acked: u64,
     /// The name of an operation that has not finished.
     pub operation: Option<&'static str>,
+    /// Whether an earlier step's fault has yet to reach the end of its duration.
+    pub awaits_expiry: bool,
+    /// Writes acknowledged since a fault was last healed.
+    pub acked_since_heal: u64,
+    /// What the step has seen of the client instances.
+    pub instances: &'a InstanceWatch,
+    /// The current time.
+    pub now_ns: u64,
 }
 
 impl Observation<'_> {
@@ -48,11 +57,11 @@ impl Observation<'_> {
                 (self.acked < *count).then(|| format!("{} were acknowledged", self.acked))
             }
             // A key-value store has no partitions, so any write counts.
-            Condition::Writes if self.cluster.last_ack_ns.is_empty() => {
+            Condition::Writes if !self.cluster.clients.has_acks() => {
                 (self.acked == 0).then(|| "no write was acknowledged".to_owned())
             }
             Condition::Writes => self
-                .idle(|partition, _| self.cluster.last_ack_ns.get(&partition).copied())
+                .idle(|partition, _| self.cluster.clients.last_ack_ns(partition))
                 .next()
                 .map(|key| format!("{key} acknowledged no write")),
             Condition::SideWrites(_) => (!self.has_writes(true) && !self.has_writes(false))
@@ -61,18 +70,32 @@ impl Observation<'_> {
                 let count = self.cluster.open_sends;
                 (count > 0).then(|| format!("{count} had none"))
             }
-            Condition::Consumed => {
-                let problem = match self.cluster.group.is_observed() {
-                    true => "has no new commit",
-                    false if self.cluster.deliveries.is_empty() => return None,
-                    false => "delivered no new record",
-                };
-                let key = self.unconsumed().next()?;
-                Some(format!("{key} {problem}"))
-            }
+            Condition::Consumed => self.unmet_consumption(),
             Condition::OperationsDone => self
                 .operation
                 .map(|name| format!("{name} is still running")),
+            Condition::Recovered { writes } => self.unrecovered(*writes),
+            Condition::Replicated => {
+                let is_unmet = self.cluster.is_under_replicated();
+                is_unmet.then(|| "a partition is under-replicated".to_owned())
+            }
+            Condition::Working {
+                for_ms,
+                awaits_commit,
+            } => {
+                let group = &self.cluster.group;
+                let holds = self
+                    .instances
+                    .has_worked(group, *for_ms, *awaits_commit, self.now_ns);
+                (!holds).then(|| "they have not worked for long enough".to_owned())
+            }
+            Condition::Takeover { at_least_ms } => {
+                let group = &self.cluster.group;
+                let holds = self
+                    .instances
+                    .is_taken_over(group, *at_least_ms, self.now_ns);
+                (!holds).then(|| "the new owners are not working yet".to_owned())
+            }
             Condition::Application(state) => {
                 self.cluster
                     .group
@@ -97,7 +120,7 @@ impl Observation<'_> {
                 let copied_ns = |node: &String| self.cluster.copied_ns(node, state.number);
                 self.nodes
                     .iter()
-                    .all(|it| copied_ns(it) > Some(self.since_ns))
+                    .all(|node| copied_ns(node) > Some(self.since_ns))
             }),
             Condition::LeaderChanges => first(&|state| {
                 let before = self.before_fault.partitions.get(&state.key);
@@ -110,22 +133,55 @@ impl Observation<'_> {
         }
     }
 
+    fn unmet_consumption(&self) -> Option<String> {
+        let problem = if self.cluster.group.is_observed() {
+            "has no new commit"
+        } else if self.cluster.clients.has_deliveries() {
+            "delivered no new record"
+        } else {
+            return None;
+        };
+        let key = self.unconsumed().next()?;
+        Some(format!("{key} {problem}"))
+    }
+
+    fn unrecovered(&self, writes: u64) -> Option<String> {
+        let state = if self.awaits_expiry {
+            "a fault is still active"
+        } else if self.cluster.is_any_restarting() {
+            "a restarted node has not responded"
+        } else if self.cluster.group.is_frozen() {
+            "a commit is overdue"
+        } else if self.acked_since_heal < writes {
+            "too few writes were acknowledged"
+        } else {
+            return None;
+        };
+        Some(state.to_owned())
+    }
+
     /// Returns whether every partition has acknowledged the clients inside, or outside, the target since
     /// the step began.
     fn has_writes(&self, is_inside: bool) -> bool {
-        let is_on_side = |node: &str| self.nodes.iter().any(|it| it == node) == is_inside;
+        let is_on_side = |node: &str| self.nodes.iter().any(|target| target == node) == is_inside;
         self.cluster.partitions().all(|(partition, _)| {
-            let mut acks = self.cluster.pinned_acks(partition);
-            acks.any(|(node, time_ns)| time_ns > self.since_ns && is_on_side(node))
+            let mut writers = self
+                .cluster
+                .clients
+                .pinned_writers(partition, self.since_ns);
+            writers.any(|node| is_on_side(self.cluster.name(node)))
         })
     }
 
     /// Returns the partitions on which no consumer has advanced since the step began.
     pub fn unconsumed(&self) -> impl Iterator<Item = String> {
         let cluster = self.cluster;
-        self.idle(move |partition, key| match cluster.group.is_observed() {
-            true => cluster.group.last_commit_ns(key),
-            false => cluster.deliveries.get(&partition).map(|(_, at_ns)| *at_ns),
+        self.idle(move |partition, key| {
+            if cluster.group.is_observed() {
+                cluster.group.last_commit_ns(key)
+            } else {
+                cluster.clients.last_delivery_ns(partition)
+            }
         })
     }
 

@@ -7,8 +7,8 @@ use plimsoll_checkers::history::{Observation, Op};
 
 use super::cluster::Cluster;
 use super::config::SessionSettings;
-use super::node::NodeIndex;
 use super::messages::{ClientId, Command, StepResult};
+use super::node::NodeIndex;
 use super::stats::Stats;
 use super::timers::Timers;
 

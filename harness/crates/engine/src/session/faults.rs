@@ -1,37 +1,25 @@
-//! Decides when to inject and heal each fault, and records it in the history.
+//! Runs the script, follows each fault that it requests, and records the faults in the history.
 //!
 //! Active faults are healed when the clients stop. A restarted node counts as down until it serves
 //! again.
 
 use plimsoll_checkers::history::events::{AfterExit, FaultPhase, NodeExit, NodeStart};
 use plimsoll_nemesis::faults::{Fault, FaultKind, OperationKind};
+use plimsoll_nemesis::inject::{HealReport, VerifiedFault};
 use plimsoll_nemesis::schedule::script::Step;
-use plimsoll_nemesis::schedule::{PlannedFault, Schedule, UNTIL_HEALED_MS};
+use plimsoll_nemesis::schedule::{PlannedFault, Script};
 
 use super::active_faults::{ActiveFault, ActiveFaults, FaultContext, FaultState, Restarting};
 use super::cluster::Cluster;
-use super::instance_lane::InstanceLane;
 use super::messages::{Command, FaultStep, StepResult};
 use super::script::ScriptRunner;
 use super::timers::TimerKind;
 use super::{MS, Out, fault_events, record};
 
-/// How often a delayed fault checks whether it can start.
-const RETRY_INTERVAL_NS: u64 = 50 * MS;
-/// The longest delay of a fault. A restarted node may never recover.
-const MAX_WAIT_NS: u64 = 60_000 * MS;
-
-/// The scheduled and active faults of a session.
-#[derive(Debug)]
+/// The script and the active faults of a session.
 pub struct Faults {
-    schedule: Schedule,
-    script: Option<ScriptRunner>,
-    upcoming: Option<PlannedFault>,
-    lane: Option<InstanceLane>,
+    script: ScriptRunner,
     active: ActiveFaults,
-    /// When the next fault was first delayed.
-    waits_since_ns: Option<u64>,
-    acked_at_last_heal: u64,
     healing_all: bool,
     has_refused_step: bool,
     /// Whether a node has failed to restart.
@@ -39,26 +27,25 @@ pub struct Faults {
 }
 
 impl Faults {
-    pub fn new(schedule: Schedule) -> Faults {
+    pub fn new(script: Script) -> Faults {
         Faults {
-            script: schedule.script().cloned().map(ScriptRunner::new),
-            schedule,
-            upcoming: None,
-            lane: None,
+            script: ScriptRunner::new(script),
             active: ActiveFaults::default(),
-            waits_since_ns: None,
-            acked_at_last_heal: 0,
             healing_all: false,
             has_refused_step: false,
             has_lost_node: false,
         }
     }
 
-    /// Returns whether no more faults will start before the time limit. That is so when a script is
+    /// Returns whether the run should end before its time limit. That is so when the script is
     /// complete, or a node has failed to restart: losing another could prevent the final read.
     pub fn is_finished(&self) -> bool {
-        let is_idle = !self.active.is_changing() && self.active.running_operation().is_none();
-        self.has_lost_node || is_idle && self.script.as_ref().is_some_and(ScriptRunner::is_finished)
+        if self.has_lost_node {
+            return true;
+        }
+        self.script.is_finished()
+            && !self.active.is_changing()
+            && self.active.running_operation().is_none()
     }
 
     /// Returns whether only permanent faults remain.
@@ -67,135 +54,46 @@ impl Faults {
         active.all(|fault| fault.planned.is_forever() && fault.state == FaultState::Installed)
     }
 
-    /// Starts the schedule. Fault times are relative to this call.
+    /// Starts the script. Its times are relative to this call.
     pub fn start(&mut self, context: &mut FaultContext<'_>) {
         self.active.start_ns = context.now_ns;
-        if self.script.is_some() {
-            context.timers.set(TimerKind::Fault, context.now_ns);
-        }
-        self.plan_next(context);
-        self.plan_instance_fault(context);
+        context.timers.set(TimerKind::Fault, context.now_ns);
     }
 
-    fn plan_instance_fault(&mut self, context: &mut FaultContext<'_>) {
-        let next = self.schedule.next_instance_fault();
-        self.lane = next.map(|fault| InstanceLane::new(fault, context.now_ns));
-        if self.lane.is_some() {
-            context.cluster.group.disturbed_ns = context.now_ns;
-            context.timers.set(TimerKind::InstanceFault, context.now_ns);
-        }
+    /// Heals fault `id`, whose planned duration has passed.
+    pub fn expire(&mut self, id: u64, out: Out<'_>) {
+        self.active.heal_due(id, out);
     }
 
-    /// Injects the next random fault on an instance unless it must wait.
-    pub fn instance_fault_due(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {
-        let Some(lane) = &mut self.lane else { return };
-        match lane.poll(&context.cluster.group, context.now_ns) {
-            Some(planned) => self.active.inject(planned, context, out),
-            None => context.set_timer_in(TimerKind::InstanceFault, RETRY_INTERVAL_NS),
-        }
-    }
-
-    fn lane_of(&self, id: u64) -> Option<&InstanceLane> {
-        self.lane.as_ref().filter(|lane| lane.id() == id)
-    }
-
-    /// Heals fault `id`, whose planned duration has passed, unless it awaits a rebalance.
-    pub fn expire(&mut self, id: u64, context: &mut FaultContext<'_>, out: Out<'_>) {
-        match self.lane_of(id) {
-            Some(lane) if lane.is_extended(&context.cluster.group, context.now_ns) => {
-                context.set_timer_in(TimerKind::Heal(id), RETRY_INTERVAL_NS);
-            }
-            _ => self.active.heal_due(id, out),
-        }
-    }
-
-    fn plan_next(&mut self, context: &mut FaultContext<'_>) {
-        self.upcoming = self.schedule.next_fault();
-        if let Some(planned) = &self.upcoming {
-            let at = self.active.start_ns + planned.at_ms * MS;
-            context.timers.set(TimerKind::Fault, at.max(context.now_ns));
-        }
-    }
-
-    /// Advances the script, or injects the next fault unless it must wait.
+    /// Advances the script, whose timer has fired.
     pub fn due(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {
-        if self.healing_all {
-            return;
+        if !self.healing_all {
+            self.script.advance(&mut self.active, context, out);
         }
-        self.advance_script(context, out);
-        if self.must_wait(context) {
-            return context.set_timer_in(TimerKind::Fault, RETRY_INTERVAL_NS);
-        }
-        self.waits_since_ns = None;
-        if let Some(planned) = self.upcoming.take() {
-            self.active.inject(planned, context, out);
-        }
-        self.plan_next(context);
     }
 
     /// Runs a step that has arrived during the run.
     pub fn submit(&mut self, step: Step, context: &mut FaultContext<'_>, out: Out<'_>) {
-        match self
-            .script
-            .as_mut()
-            .filter(|it| it.is_open() && !self.healing_all)
-        {
-            Some(script) => script.submit(step),
-            None => self.has_refused_step = true,
+        if self.script.is_open() && !self.healing_all {
+            self.script.submit(step);
+        } else {
+            self.has_refused_step = true;
         }
-        self.advance_script(context, out);
+        self.script.advance(&mut self.active, context, out);
     }
 
     /// Returns the result of the submitted step, once it has one.
     pub fn take_step_result(&mut self) -> Option<StepResult> {
-        match std::mem::take(&mut self.has_refused_step) {
-            true => Some(Err("this run takes no more steps".to_owned())),
-            false => self.script.as_mut()?.take_result(),
+        if std::mem::take(&mut self.has_refused_step) {
+            return Some(Err("this run takes no more steps".to_owned()));
         }
+        self.script.take_result()
     }
 
-    fn advance_script(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {
-        if let Some(script) = &mut self.script {
-            script.advance(&mut self.active, context, out);
-        }
-    }
-
-    /// Returns whether a sequential schedule must wait for the previous fault's nodes to respond,
-    /// or for writes. Otherwise, a slow restart and the next kill would leave two brokers down.
-    fn must_wait(&mut self, context: &FaultContext<'_>) -> bool {
-        let mut active = self.active.by_id.values();
-        let has_active = active
-            .any(|fault| !fault.planned.is_forever() && self.lane_of(fault.planned.id).is_none());
-        let is_recovering =
-            has_active || context.cluster.is_any_restarting() || context.cluster.group.is_frozen();
-        if self.schedule.is_sequential() && self.would_destroy_a_needed_copy(context) {
-            return true;
-        }
-        let lacks_acks = context.stats.acked < self.acked_at_last_heal + self.schedule.min_acks();
-        if !self.schedule.is_sequential() || !(is_recovering || lacks_acks) {
-            return false;
-        }
-        let since_ns = *self.waits_since_ns.get_or_insert(context.now_ns);
-        context.now_ns < since_ns + MAX_WAIT_NS
-    }
-
-    /// Returns whether the next fault would destroy a replica while others are still catching up. No
-    /// system survives that, so the wait has no limit.
-    fn would_destroy_a_needed_copy(&self, context: &FaultContext<'_>) -> bool {
-        let destroys = |planned: &PlannedFault| planned.fault.kind().loses_records(true);
-        self.schedule.waits_for_full_isr()
-            && self.upcoming.as_ref().is_some_and(destroys)
-            && context.cluster.is_under_replicated()
-    }
-
-    /// Cancels the remaining schedule and heals all active faults.
+    /// Cancels the remaining steps and heals all active faults.
     pub fn heal_all(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {
         self.healing_all = true;
-        self.upcoming = None;
-        self.lane = None;
-        if let Some(script) = &mut self.script {
-            script.stop(out);
-        }
+        self.script.stop(out);
         context.timers.clear(TimerKind::Fault);
         for (id, active) in &self.active.by_id {
             // The request that this fault is waiting for may never come, and an operation may be
@@ -218,17 +116,16 @@ impl Faults {
         let Some(mut active) = self.active.by_id.remove(&id) else {
             return;
         };
-        let fault = active.planned.fault.clone();
         match step {
             FaultStep::Started => {
                 out.push(fault_events::record(&active, FaultPhase::Started));
-                active.effective_ns = (!fault.is_shutdown()).then_some(context.now_ns);
+                if !active.planned.fault.is_shutdown() {
+                    active.effective_ns = Some(context.now_ns);
+                }
                 self.active.by_id.insert(id, active);
             }
             FaultStep::Armed => {
-                let proceeds = matches!(&fault, Fault::Request(it) if it.in_background)
-                    || self.script.as_ref().is_some_and(ScriptRunner::is_open);
-                if proceeds && !self.healing_all {
+                if self.continues_once_armed(&active.planned.fault) {
                     active.state = FaultState::Armed;
                 }
                 self.active.by_id.insert(id, active);
@@ -238,51 +135,22 @@ impl Faults {
                     reason: reason.clone(),
                 };
                 out.push(fault_events::record(&active, phase));
-                if let Some(script) = &mut self.script {
-                    script.fault_skipped(id, fault.kind().is_operation(), &reason, out);
-                }
+                self.script.fault_skipped(&active.planned, &reason, out);
             }
-            FaultStep::Installed(verified) => {
-                active.targets.clone_from(&verified.targets);
-                // An added instance takes partitions from those that are working.
-                let is_hit =
-                    |name| fault.kind() == FaultKind::Rescale || active.targets.contains(name);
-                let was_working = context.cluster.group.application.is_some()
-                    && active.working.iter().any(is_hit);
-                let phase = fault_events::installed(&active.planned, verified, was_working);
-                out.push(fault_events::record(&active, phase));
-                if active.state != FaultState::Healing {
-                    active.state = FaultState::Installed;
-                }
-                self.installed(active, context, out);
-            }
+            FaultStep::Installed(verified) => self.installed(active, verified, context, out),
             FaultStep::Healed { started, report } => {
-                self.acked_at_last_heal = context.stats.acked;
-                if let Some(application) = &mut context.cluster.group.application {
-                    application
-                        .orders
-                        .silenced
-                        .retain(|name| !active.targets.contains(name));
-                }
-                let mut nodes = Vec::new();
-                for (node, incarnation) in started {
-                    note_start(&node, incarnation, context.cluster, out);
-                    nodes.push(node);
-                }
-                nodes.retain(|node| context.cluster.is_monitored(node));
-                context.cluster.invalidate(&nodes, context.now_ns);
-                self.active.restarting.push(Restarting {
-                    nodes,
-                    healed: fault_events::record(&active, fault_events::healed(report)),
-                    operation: fault.kind().is_operation().then(|| (id, fault.name())),
-                });
+                let nodes = note_starts(started, context, out);
+                self.healed(&active, nodes, report, context);
             }
-        }
-        if self.lane_of(id).is_some() && !self.active.is_active(id) {
-            self.plan_instance_fault(context);
         }
         self.record_recovered(context, out);
-        self.advance_script(context, out);
+        self.script.advance(&mut self.active, context, out);
+    }
+
+    /// Returns whether the script continues before a request fault has hit a request.
+    fn continues_once_armed(&self, fault: &Fault) -> bool {
+        let in_background = matches!(fault, Fault::Request(request) if request.in_background);
+        (in_background || self.script.is_open()) && !self.healing_all
     }
 
     /// Records the exit of a node with damaged storage.
@@ -311,39 +179,29 @@ impl Faults {
             (self.active.by_id.len() + self.active.restarting.len()) as u64;
     }
 
-    fn installed(&mut self, active: ActiveFault, context: &mut FaultContext<'_>, out: Out<'_>) {
-        let PlannedFault { id, lasts_ms, .. } = active.planned;
-        if let Some(lane) = self.lane.as_mut().filter(|lane| lane.id() == id) {
-            lane.installed(&active.targets, &context.cluster.group, context.now_ns);
+    fn installed(
+        &mut self,
+        mut active: ActiveFault,
+        verified: VerifiedFault,
+        context: &mut FaultContext<'_>,
+        out: Out<'_>,
+    ) {
+        active.targets.clone_from(&verified.targets);
+        let was_working = hit_working_application(&active, context.cluster);
+        let phase = fault_events::installed(&active.planned, verified, was_working);
+        out.push(fault_events::record(&active, phase));
+        if active.state != FaultState::Healing {
+            active.state = FaultState::Installed;
         }
-        let kind = active.planned.fault.kind();
-        let is_long = lasts_ms >= UNTIL_HEALED_MS
-            || self.lane_of(id).is_some_and(InstanceLane::awaits_rebalance);
-        if let Some(application) = &mut context.cluster.group.application
-            && is_long
-            && matches!(kind, FaultKind::Pause | FaultKind::Partition)
-        {
-            application.orders.silenced.extend(active.targets.clone());
-        }
-        if kind.disables_node() {
-            context.cluster.invalidate(&active.targets, context.now_ns);
-        }
-        if kind.stops_node() {
+        note_effects(&active, context, out);
+        if active.planned.fault.kind().stops_node() {
             // From now on, the nodes' downtime is attributed to this fault.
             for earlier in &mut self.active.restarting {
                 earlier.nodes.retain(|node| !active.targets.contains(node));
             }
         }
-        if kind == FaultKind::Operation(OperationKind::AddBroker) {
-            for node in &active.targets {
-                note_start(node, 1, context.cluster, out);
-            }
-        } else if kind == FaultKind::Operation(OperationKind::Decommission) {
-            context.cluster.mark_lost(&active.targets);
-        }
-        if active.planned.is_forever() {
-            context.cluster.mark_lost(&active.targets);
-        } else if lasts_ms < UNTIL_HEALED_MS {
+        let PlannedFault { id, lasts_ms, .. } = active.planned;
+        if active.has_duration() {
             let ends_ns = active.effective_ns.unwrap_or(context.now_ns) + lasts_ms * MS;
             context.timers.set(TimerKind::Heal(id), ends_ns);
         }
@@ -353,6 +211,73 @@ impl Faults {
             self.active.heal_due(id, out);
         }
     }
+
+    /// Keeps the end of a fault for the history, until the restarted `nodes` serve.
+    fn healed(
+        &mut self,
+        active: &ActiveFault,
+        nodes: Vec<String>,
+        report: HealReport,
+        context: &mut FaultContext<'_>,
+    ) {
+        self.active.acked_at_last_heal = context.stats.acked;
+        if let Some(application) = &mut context.cluster.group.application {
+            let silenced = &mut application.orders.silenced;
+            silenced.retain(|name| !active.targets.contains(name));
+        }
+        let PlannedFault { id, fault, .. } = &active.planned;
+        self.active.restarting.push(Restarting {
+            nodes,
+            healed: fault_events::record(active, fault_events::healed(report)),
+            operation: fault.kind().is_operation().then(|| (*id, fault.name())),
+        });
+    }
+}
+
+fn hit_working_application(active: &ActiveFault, cluster: &Cluster) -> bool {
+    // An added instance takes partitions from those that are working.
+    let hits_all = active.planned.fault.kind() == FaultKind::Rescale;
+    let is_hit = |name| hits_all || active.targets.contains(name);
+    cluster.group.application.is_some() && active.working.iter().any(is_hit)
+}
+
+/// Updates what is known about the nodes and instances that a fault has hit.
+fn note_effects(active: &ActiveFault, context: &mut FaultContext<'_>, out: Out<'_>) {
+    let (kind, targets) = (active.planned.fault.kind(), &active.targets);
+    if let Some(application) = &mut context.cluster.group.application
+        && !active.has_duration()
+        && matches!(kind, FaultKind::Pause | FaultKind::Partition)
+    {
+        application.orders.silenced.extend(targets.clone());
+    }
+    if kind.disables_node() {
+        context.cluster.invalidate(targets, context.now_ns);
+    }
+    if kind == FaultKind::Operation(OperationKind::AddBroker) {
+        for node in targets {
+            note_start(node, 1, context.cluster, out);
+        }
+    }
+    if kind == FaultKind::Operation(OperationKind::Decommission) || active.planned.is_forever() {
+        context.cluster.mark_lost(targets);
+    }
+}
+
+/// Records the nodes that a heal has `started`, and returns those whose recovery can be observed.
+fn note_starts(
+    started: Vec<(String, u64)>,
+    context: &mut FaultContext<'_>,
+    out: Out<'_>,
+) -> Vec<String> {
+    let mut nodes = Vec::new();
+    for (node, incarnation) in started {
+        note_start(&node, incarnation, context.cluster, out);
+        if context.cluster.is_monitored(&node) {
+            nodes.push(node);
+        }
+    }
+    context.cluster.invalidate(&nodes, context.now_ns);
+    nodes
 }
 
 fn note_start(node: &str, incarnation: u64, cluster: &mut Cluster, out: Out<'_>) {
@@ -363,14 +288,14 @@ fn note_start(node: &str, incarnation: u64, cluster: &mut Cluster, out: Out<'_>)
 
 #[cfg(test)]
 mod tests {
-    use plimsoll_nemesis::faults::{FaultKind, Plane, TargetRole};
-    use plimsoll_nemesis::inject::HealReport;
-    use plimsoll_nemesis::schedule::{ScheduleSettings, Timers as BrokerTimers};
+    use plimsoll_nemesis::schedule::{
+        RandomScenario, RandomSettings, StepSource, Timers as BrokerTimers,
+    };
 
     use super::*;
     use crate::session::{NodeInfo, NodeReport, ReplicaReport, Stats, Timers};
 
-    /// A schedule of repeated kills against one node that restarts slowly.
+    /// Random kills against one node that restarts slowly.
     struct Kills {
         faults: Faults,
         timers: Timers,
@@ -379,24 +304,25 @@ mod tests {
         now_ns: u64,
     }
 
-    impl Kills {
-        fn new(triggered: bool) -> Self {
-            Self::of_kind(FaultKind::Kill, triggered)
+    fn kills() -> RandomSettings {
+        RandomSettings {
+            kinds: vec![FaultKind::Kill],
+            interval_ms: 1_000,
+            end_ms: 600_000,
+            timers: BrokerTimers {
+                session_timeout_ms: 500,
+                replica_lag_time_max_ms: 500,
+            },
+            ..RandomSettings::default()
         }
+    }
 
-        fn of_kind(kind: FaultKind, triggered: bool) -> Self {
-            let settings = ScheduleSettings {
-                kinds: vec![kind],
-                impairments: Vec::new(),
-                target: TargetRole::Random,
-                plane: Plane::All,
-                interval_ms: 1_000,
-                triggered,
-                end_ms: 600_000,
-                timers: BrokerTimers {
-                    session_timeout_ms: 500,
-                    replica_lag_time_max_ms: 500,
-                },
+    impl Kills {
+        fn new(nodes: RandomSettings) -> Self {
+            let scenario = RandomScenario {
+                seed: 1,
+                nodes,
+                ..RandomScenario::default()
             };
             let node = NodeInfo {
                 name: "n1".to_owned(),
@@ -405,7 +331,7 @@ mod tests {
                 ..NodeInfo::default()
             };
             let mut kills = Self {
-                faults: Faults::new(Schedule::random(1, settings)),
+                faults: Faults::new(Script::new(StepSource::Generated(scenario.into()))),
                 timers: Timers::default(),
                 cluster: Cluster::new("t", 1, vec![node]),
                 stats: Stats::default(),
@@ -474,7 +400,7 @@ mod tests {
 
     #[test]
     fn next_fault_waits_for_a_restarted_node_to_respond() {
-        let mut kills = Kills::new(false);
+        let mut kills = Kills::new(kills());
         assert_eq!(kills.next_within(5_000), Some(1));
         assert_eq!(kills.next_within(30_000), None);
         kills.respond();
@@ -484,9 +410,10 @@ mod tests {
 
     #[test]
     fn a_fault_waits_for_the_minimum_number_of_acknowledgments() {
-        let mut kills = Kills::new(false);
-        let schedule = std::mem::replace(&mut kills.faults.schedule, Schedule::fixed(Vec::new()));
-        kills.faults.schedule = schedule.with_min_acks(10);
+        let mut kills = Kills::new(RandomSettings {
+            min_acks: 10,
+            ..kills()
+        });
         assert_eq!(kills.next_within(5_000), None);
         kills.stats.acked = 10;
         assert_eq!(kills.next_within(100), Some(1));
@@ -497,9 +424,11 @@ mod tests {
     #[test]
     fn only_a_fault_that_destroys_a_replica_waits_for_a_full_isr() {
         for (kind, waits) in [(FaultKind::Wipe, true), (FaultKind::Pause, false)] {
-            let mut run = Kills::of_kind(kind, false);
-            let schedule = std::mem::replace(&mut run.faults.schedule, Schedule::fixed(Vec::new()));
-            run.faults.schedule = schedule.with_wait_for_full_isr(true);
+            let mut run = Kills::new(RandomSettings {
+                kinds: vec![kind],
+                waits_for_full_isr: true,
+                ..kills()
+            });
             let observe = |run: &mut Kills, replicas: &[i32]| {
                 let replica = ReplicaReport {
                     topic: "t".to_owned(),
@@ -524,14 +453,17 @@ mod tests {
 
     #[test]
     fn triggered_faults_do_not_wait_for_restarts() {
-        let mut kills = Kills::new(true);
+        let mut kills = Kills::new(RandomSettings {
+            triggered: true,
+            ..kills()
+        });
         assert_eq!(kills.next_within(5_000), Some(1));
         assert_eq!(kills.next_within(5_000), Some(2));
     }
 
     #[test]
     fn a_kill_ends_only_when_the_restarted_node_reports_its_replicas() {
-        let mut kills = Kills::new(false);
+        let mut kills = Kills::new(kills());
         let replica = ReplicaReport {
             topic: "t".to_owned(),
             ..ReplicaReport::default()

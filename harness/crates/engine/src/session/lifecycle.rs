@@ -3,7 +3,7 @@
 use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::events::{HarnessFailed, NodeStart, Phase, Stopped};
 use plimsoll_checkers::history::{Header, Observation};
-use plimsoll_nemesis::schedule::Schedule;
+use plimsoll_nemesis::schedule::Script;
 
 use super::active_faults::FaultContext;
 use super::config::{SessionSettings, UNTIL_STOPPED_MS};
@@ -21,7 +21,7 @@ use super::{MS, Out, record};
 /// Warm-up ends at the first acknowledged write, or after this long.
 const WARM_UP_LIMIT_NS: u64 = 1000 * MS;
 
-/// One run of the workload `W` under a fault schedule.
+/// One run of the workload `W` under the faults of a script.
 pub struct Session<W: Workload> {
     workload: W,
     cx: Context<W::Request>,
@@ -35,11 +35,11 @@ pub struct Session<W: Workload> {
 
 impl<W: Workload> Session<W> {
     /// Creates a session, which starts at its first event.
-    pub fn new(workload: W, settings: SessionSettings, schedule: Schedule) -> Self {
+    pub fn new(workload: W, settings: SessionSettings, script: Script) -> Self {
         Self {
             workload,
             cx: Context::new(settings),
-            faults: Faults::new(schedule),
+            faults: Faults::new(script),
             topics: TopicTracker::default(),
             setup_deadline_ns: None,
             clients_started_ns: 0,
@@ -123,10 +123,7 @@ impl<W: Workload> Session<W> {
             match timer {
                 TimerKind::Generate | TimerKind::Phase => {}
                 TimerKind::Fault => self.with_faults(Faults::due),
-                TimerKind::InstanceFault => self.with_faults(Faults::instance_fault_due),
-                TimerKind::Heal(id) => {
-                    self.with_faults(|faults, context, out| faults.expire(id, context, out))
-                }
+                TimerKind::Heal(id) => self.faults.expire(id, &mut self.cx.commands),
                 TimerKind::Client(client) => self.workload.on_timer(client, &mut self.cx),
             }
         }

@@ -9,9 +9,9 @@ use plimsoll_nemesis::schedule::PlannedFault;
 use plimsoll_nemesis::schedule::script::Step;
 use serde::{Deserialize, Serialize};
 
-use super::node::NodeIndex;
 use super::group::{GroupReport, InstanceEvent};
 use super::membership::MemberEvent;
+use super::node::NodeIndex;
 use super::topics::TopicReport;
 use crate::client::{ClientError, NodeRole};
 
@@ -45,6 +45,13 @@ pub struct ReplicaReport {
     pub isr: Vec<i32>,
     /// The node ids of the assigned replicas.
     pub replicas: Vec<i32>,
+}
+
+impl ReplicaReport {
+    /// Returns whether the reporting node claims to lead the partition.
+    pub(super) fn is_leader(&self) -> bool {
+        self.role == "leader"
+    }
 }
 
 /// The result of polling one node.

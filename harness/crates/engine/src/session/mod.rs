@@ -1,6 +1,6 @@
 //! The lifecycle of a run as a state machine without I/O: events go in and commands come out.
 //!
-//! The session owns the phases, the timers, the fault schedule and the observed cluster state.
+//! The session owns the phases, the timers, the script of faults and the observed cluster state.
 //! Everything specific to a data model belongs to its [`Workload`].
 
 mod active_faults;
@@ -13,7 +13,7 @@ mod driver;
 mod fault_events;
 mod faults;
 mod group;
-mod instance_lane;
+mod instance_watch;
 mod lifecycle;
 mod membership;
 mod messages;
@@ -28,7 +28,6 @@ mod topics;
 mod workload;
 
 pub use cluster::{AgreedState, Agreement, Cluster, PartitionState};
-pub use node::{NodeIndex, NodeInfo};
 pub use config::{SessionSettings, UNTIL_STOPPED_MS, key};
 pub use context::Context;
 pub use driver::Driver;
@@ -39,6 +38,7 @@ pub use messages::{
     ClientId, Command, Event, FaultStep, NodeReport, Payload, ReplicaReport, StepResult,
 };
 pub use mirror::MirrorProgress;
+pub use node::{NodeIndex, NodeInfo};
 pub use placement::{ClientPlan, Placement, Role, Side, plan_clients, spread_over_sites};
 pub use plimsoll_checkers::history::events::Phase;
 pub use stats::Stats;

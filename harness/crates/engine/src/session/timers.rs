@@ -11,10 +11,8 @@ pub enum TimerKind {
     Generate,
     /// A client's backoff, retry or metadata refresh is due.
     Client(ClientId),
-    /// The next fault or scenario step is due.
+    /// A step of the script may be able to proceed.
     Fault,
-    /// The next random fault on an instance may be due.
-    InstanceFault,
     /// The fault with this id should be healed.
     Heal(u64),
     /// The current phase has reached a deadline.

@@ -4,9 +4,9 @@ use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::{Header, Model};
 
 use super::config::SessionSettings;
-use super::node::NodeIndex;
 use super::context::Context;
 use super::messages::ClientId;
+use super::node::NodeIndex;
 use super::placement::Side;
 use crate::client::ClientError;
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::{Header, Model, Op, OpType, Process};
-use plimsoll_nemesis::schedule::Schedule;
+use plimsoll_nemesis::schedule::Script;
 use tokio::runtime::Handle;
 
 use super::AsyncWorkload;
@@ -24,7 +24,7 @@ use crate::session::{
 pub fn bind(
     workload: Rc<dyn AsyncWorkload>,
     settings: SessionSettings,
-    schedule: Schedule,
+    script: Script,
 ) -> (Box<dyn Driver>, Box<dyn Transport>) {
     let shared = Rc::new(Shared::new(settings.clone()));
     let bridge = Bridge {
@@ -35,7 +35,7 @@ pub fn bind(
         is_ready: false,
     };
     (
-        Box::new(Session::new(bridge, settings, schedule)),
+        Box::new(Session::new(bridge, settings, script)),
         Box::new(Launcher { workload, shared }),
     )
 }

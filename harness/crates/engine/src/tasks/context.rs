@@ -201,7 +201,7 @@ impl TaskContext {
         self.notify(Event::Stop);
     }
 
-    /// Ends setup. The time limit and the fault schedule start now.
+    /// Ends setup. The time limit and the script start now.
     pub fn ready(&self) {
         self.send(Action::Ready);
     }

@@ -11,7 +11,8 @@ use plimsoll_clusters::{BoundWorkload, Effective, MissingFeatureFiles, PortMirro
 use plimsoll_engine::session::{Cluster, Phase};
 use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
 use plimsoll_nemesis::faults::{FaultKind, TargetRole};
-use plimsoll_nemesis::schedule::script::{Action, Condition, Step, Wait, flatten};
+use plimsoll_nemesis::schedule::FOREVER_MS;
+use plimsoll_nemesis::schedule::script::{Action, Condition, Span, Step, Wait, flatten};
 use plimsoll_spec::Capabilities;
 use plimsoll_spec::options::config_names::{MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS};
 use plimsoll_spec::options::{Acks, Flush};
@@ -308,6 +309,10 @@ impl Server {
     fn admit(&self, action: &Action, enabled: &[FaultKind]) -> Result<(), String> {
         use Condition::{Application, CatchingUp, Consumed, Flushed, Mirror, Writes};
         match action {
+            Action::Inject {
+                lasts: Some(Span::Millis(FOREVER_MS)),
+                ..
+            } => Err("no fault can last forever, because later tests need the node".to_owned()),
             Action::Inject { fault, .. } if enabled.contains(&fault.kind()) => {
                 self.console.run.borrow_mut().faults.push(fault.kind());
                 Ok(())
@@ -328,6 +333,10 @@ impl Server {
             | Action::Mirror(_)
             | Action::Idle(_)
             | Action::ForEachDependency(_)
+            | Action::Wait(Wait {
+                condition: Condition::Working { .. } | Condition::Takeover { .. },
+                ..
+            })
             | Action::Wait(Wait {
                 condition: Application(_) | CatchingUp(_) | Consumed | Flushed | Mirror(_) | Writes,
                 ..

@@ -1,4 +1,4 @@
-//! Connects a workload to its client, its nodes and its fault schedule.
+//! Connects a workload to its client, its nodes and its script.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use plimsoll_engine::{Client, Workload};
 use plimsoll_workloads::WorkloadChoice;
 
 use crate::context::Run;
-use crate::schedule::schedule;
+use crate::script::script;
 
 /// Binds a workload that sends requests. Systems other than Kafka are monitored through `client`.
 pub fn bind<W, C>(run: Run<'_>, workload: W, client: C) -> BoundWorkload
@@ -36,7 +36,7 @@ where
         )
     });
     BoundWorkload {
-        session: Box::new(Session::new(workload, session_settings(run), schedule(run))),
+        session: Box::new(Session::new(workload, session_settings(run), script(run))),
         transport: Box::new(ClientPool::new(client, nodes.clone())),
         monitor,
         codec: None,
@@ -49,7 +49,7 @@ pub fn bind_async(
     workload: Rc<dyn AsyncWorkload>,
     settings: SessionSettings,
 ) -> BoundWorkload {
-    let (session, transport) = tasks::bind(workload, settings, schedule(run));
+    let (session, transport) = tasks::bind(workload, settings, script(run));
     let monitor = run.cluster.monitor(&run.options.topic);
     BoundWorkload {
         session,

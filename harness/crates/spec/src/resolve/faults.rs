@@ -106,7 +106,7 @@ pub(super) fn drop_refused_optional(
             false
         }
         Action::Heal(Some(name)) => !dropped.contains(name),
-        Action::ForEach(_, body) | Action::ForEachDependency(body) => {
+        Action::ForEach(_, body) | Action::ForEachDependency(body) | Action::Meanwhile(body) => {
             drop_refused_optional(body, cluster, dropped);
             true
         }

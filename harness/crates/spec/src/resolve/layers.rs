@@ -55,7 +55,7 @@ impl<'a> Layers<'a> {
         };
         let mut scenario = scenario::find(path)?;
         scenario.adjust_expectation(self.given);
-        if cluster.is_discovered && !scenario.steps.is_empty() {
+        if cluster.is_discovered && !scenario.is_timed() {
             scenario.options = scenario.options.without(&DISCOVERED);
         }
         // A scenario's `simulate` is the default only for the built-in broker and workloads.

@@ -29,36 +29,19 @@ impl Scenario {
     #[must_use]
     pub fn on_topic(&self, topic: &str) -> Scenario {
         let mut named = self.clone();
-        for planned in &mut named.faults {
-            name_partition(&mut planned.fault.selector_mut().partition, topic);
-        }
         name_partitions(&mut named.steps, topic);
         named
     }
 
-    /// Returns a message for the first fault or step that is outside `bounds`.
+    /// Returns a message for the first step that is outside `bounds`.
     pub fn bounds_error(&self, bounds: &RunBounds) -> Option<String> {
-        let faults = self.faults.iter();
-        faults
-            .map(|planned| {
-                (
-                    planned.id,
-                    timing_error(planned.at_ms, bounds)
-                        .or(target_error(planned.fault.selector(), bounds)),
-                )
-            })
-            .find_map(|(id, reason)| {
-                Some(format!("scenario {}: fault {id} {}", self.name, reason?))
-            })
-            .or_else(|| self.step_error(bounds.clone()))
-    }
-
-    fn step_error(&self, mut bounds: RunBounds) -> Option<String> {
+        let mut bounds = bounds.clone();
         for step in flatten(&self.steps) {
             if let Some(reason) = selectors(&step.action)
                 .iter()
                 .find_map(|selector| target_error(selector, &bounds))
                 .or_else(|| replica_error(&step.action, &bounds))
+                .or_else(|| timing_error(&step.action, &bounds))
             {
                 return Some(format!(
                     "scenario {}: step {} {reason}",
@@ -95,6 +78,8 @@ pub fn selectors(action: &Action) -> Vec<TargetSelector> {
             ..TargetSelector::default()
         }],
         Action::Heal(_)
+        | Action::At(_)
+        | Action::Meanwhile(_)
         | Action::Sleep(_)
         | Action::Idle(_)
         | Action::Feed(_)
@@ -117,10 +102,11 @@ fn name_partitions(steps: &mut [Step], topic: &str) {
             Action::Operate { operation, .. } => {
                 name_partition(&mut operation.selector.partition, topic)
             }
-            Action::ForEach(_, body) | Action::ForEachDependency(body) => {
-                name_partitions(body, topic)
-            }
+            Action::ForEach(_, body)
+            | Action::ForEachDependency(body)
+            | Action::Meanwhile(body) => name_partitions(body, topic),
             Action::Heal(_)
+            | Action::At(_)
             | Action::Sleep(_)
             | Action::Idle(_)
             | Action::Feed(_)
@@ -145,10 +131,13 @@ fn replica_error(action: &Action, bounds: &RunBounds) -> Option<String> {
         .then(|| format!("lists {count} replicas, but the replication factor is {factor}"))
 }
 
-fn timing_error(at_ms: u64, bounds: &RunBounds) -> Option<String> {
+fn timing_error(action: &Action, bounds: &RunBounds) -> Option<String> {
+    let Action::At(at_ms) = *action else {
+        return None;
+    };
     (at_ms >= bounds.time_limit_ms).then(|| {
         format!(
-            "starts at {} ms, but the workload ends at {} ms; raise --time-limit",
+            "waits until {} ms, but the workload ends at {} ms; raise --time-limit",
             at_ms, bounds.time_limit_ms
         )
     })
@@ -195,8 +184,8 @@ fn target_error(selector: &TargetSelector, bounds: &RunBounds) -> Option<String>
 mod tests {
     use super::*;
 
-    fn bounds_error(fault: &str) -> Option<String> {
-        let text = format!("title='t'\n[[fault]]\nlasts=1\nkind='pause'\n{fault}\n");
+    fn bounds_error(step: &str) -> Option<String> {
+        let text = format!("title='t'\nsteps=[{{{step}}}]");
         let bounds = RunBounds {
             instances: Vec::new(),
             nodes: Some(vec!["n1".to_owned(), "n2".to_owned()]),
@@ -211,23 +200,24 @@ mod tests {
     #[test]
     fn impossible_faults_are_reported_before_the_run() {
         for (fault, hint) in [
-            ("at=1\ntarget='n7'", "n1, n2"),
-            ("at=1\ntarget='leeder'", "roles random, leader"),
-            ("at=1\npartition='log-2'", "log-0, log-1"),
-            ("at=1\npartition=2", "log-0, log-1"),
-            ("at=1\ntarget='follower-2'", "2 replicas"),
-            ("at=5\ntarget='leader'", "raise --time-limit"),
+            ("inject='pause', target='n7'", "n1, n2"),
+            ("inject='pause', target='leeder'", "roles random, leader"),
+            ("inject='pause', partition='log-2'", "log-0, log-1"),
+            ("inject='pause', partition=2", "log-0, log-1"),
+            ("inject='pause', target='follower-2'", "2 replicas"),
+            ("at=5", "raise --time-limit"),
         ] {
             let reason = bounds_error(fault).expect(fault);
             assert!(
-                reason.contains("fault 1") && reason.contains(hint),
+                reason.contains("step 1") && reason.contains(hint),
                 "{fault}: {reason}"
             );
         }
         for valid in [
-            "at=4.9\ntarget='n2'\npartition='log-1'",
-            "at=0\ntarget='follower-1'",
-            "at=0\npartition=1",
+            "at=4.9",
+            "inject='pause', target='n2', partition='log-1'",
+            "inject='pause', target='follower-1'",
+            "inject='pause', partition=1",
         ] {
             assert_eq!(bounds_error(valid), None, "{valid}");
         }

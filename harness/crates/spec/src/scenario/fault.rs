@@ -5,14 +5,11 @@ use plimsoll_nemesis::faults::{
     ErrorCode, Fault, FaultKind, GrudgeShape, Impairment, ImpairmentFault, Kill, KillMode,
     Partition, Plane, TargetRole, TargetSelector, Trigger, TriggerEvent,
 };
-use plimsoll_nemesis::schedule::{FOREVER_MS, PlannedFault};
 use serde::Deserialize;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct RawFault {
-    at: Option<toml::Value>,
-    lasts: Option<toml::Value>,
     kind: FaultKind,
     target: Option<String>,
     /// A partition number, or a name such as `log-0`.
@@ -103,7 +100,7 @@ fn selector(raw: &RawFault) -> Result<TargetSelector, String> {
     })
 }
 
-/// Validates a fault, ignoring its start time and duration.
+/// Validates a fault.
 pub(super) fn fault(raw: RawFault) -> Result<Fault, String> {
     let mut selector = selector(&raw)?;
     let kind = raw.kind;
@@ -159,31 +156,6 @@ pub(super) fn fault(raw: RawFault) -> Result<Fault, String> {
                 impairment: Impairment::parse(kind, strength)?,
             })
         }
-    })
-}
-
-/// Reads an `inject` step that has a fixed time.
-pub(super) fn timed(mut step: toml::Table) -> Result<RawFault, String> {
-    let kind = step.remove("inject");
-    step.extend(kind.map(|it| ("kind".to_owned(), it)));
-    step.try_into().map_err(|error| error.message().to_owned())
-}
-
-/// Validates a fault that has a fixed time.
-pub(super) fn planned(mut raw: RawFault, id: u64) -> Result<PlannedFault, String> {
-    let at_ms = time(&raw.at.take().ok_or("missing field `at`")?)?;
-    let lasts = raw.lasts.take().ok_or("missing field `lasts`")?;
-    let fault = fault(raw)?;
-    let lasts_ms = match lasts.as_str() {
-        Some("forever") if fault.kind() == FaultKind::Kill => FOREVER_MS,
-        Some("forever") => return Err("only a kill may last forever".to_owned()),
-        _ => time(&lasts)?,
-    };
-    Ok(PlannedFault {
-        id,
-        at_ms,
-        lasts_ms,
-        fault,
     })
 }
 

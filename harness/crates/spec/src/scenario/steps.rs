@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_nemesis::faults::{Operation, OperationKind, TargetRole, TargetSelector};
+use plimsoll_nemesis::faults::{FaultKind, Operation, OperationKind, TargetRole, TargetSelector};
+use plimsoll_nemesis::schedule::FOREVER_MS;
 use plimsoll_nemesis::schedule::script::{
     Action, Condition, MirrorState, NodeGroup, Span, Step, Wait,
 };
@@ -12,10 +13,11 @@ use toml::{Table, Value};
 
 use super::fault::{fault, partition, target, time};
 
-pub(super) const ACTIONS: [&str; 13] = [
+pub(super) const ACTIONS: [&str; 15] = [
     "inject",
     "heal",
     "wait",
+    "at",
     "sleep",
     "idle",
     "assign",
@@ -24,15 +26,19 @@ pub(super) const ACTIONS: [&str; 13] = [
     "for-each-node",
     "for-each-rack",
     "for-each-dependency",
+    "meanwhile",
     "feed",
     "mirror",
 ];
 const CONDITIONS: &str = "serving, isr-full, isr-shrinks, isr-splits, in-isr, out-of-isr, catching-up, \
                           leader-changes, leader, not-leader, acknowledged, writes, side-writes, flushed, consumed, operations, \
+                          recovered, replicated, working, takeover, \
                           processing, progress, rebalancing, rebalanced, before-commit, commit-interval, \
                           slowest-commit, backlog-fetched, idle, mirrored, offsets-translated, offsets-synced";
 /// The value of `heal` that means every active fault.
 pub(super) const ALL_FAULTS: &str = "all";
+/// The value of `lasts` for a node that is never restarted.
+pub(super) const FOREVER: &str = "forever";
 
 /// Parses steps.
 ///
@@ -93,6 +99,11 @@ impl StepParser {
             Action::Sleep(span)
         } else if let Some(span) = fields.span("idle")? {
             Action::Idle(span)
+        } else if let Some(ms) = fields.time("at")? {
+            if number.contains('.') {
+                return Err("`at` cannot be inside another step; use `sleep`".to_owned());
+            }
+            Action::At(ms)
         } else if let Some(roles) = fields.take("assign")? {
             assign(roles, fields.partition()?.as_deref())?
         } else if let Some(kind) = fields.take("operation")? {
@@ -108,6 +119,9 @@ impl StepParser {
             Action::ForEach(NodeGroup::Racks, self.body(body, number)?)
         } else if let Some(body) = fields.take("for-each-dependency")? {
             Action::ForEachDependency(self.body(body, number)?)
+        } else if let Some(body) = fields.take("meanwhile")? {
+            // These steps can heal only their own faults, so they have their own names.
+            Action::Meanwhile(StepParser::default().body(body, number)?)
         } else if let Some(feed) = fields.take("feed")? {
             Action::Feed(feed)
         } else if let Some(action) = fields.take("mirror")? {
@@ -122,10 +136,10 @@ impl StepParser {
     }
 
     fn body(&mut self, steps: Vec<Table>, number: &str) -> Result<Vec<Step>, String> {
-        match number.contains('.') {
-            true => Err("loops cannot be nested".to_owned()),
-            false => self.steps(steps, &format!("{number}.")),
+        if number.contains('.') {
+            return Err("loops and `meanwhile` cannot be nested".to_owned());
         }
+        self.steps(steps, &format!("{number}."))
     }
 
     fn inject(&mut self, kind: Value, mut fields: Fields) -> Result<Action, String> {
@@ -134,17 +148,21 @@ impl StepParser {
             return Err(format!("the name \"{ALL_FAULTS}\" is reserved"));
         }
         self.fault_names.extend(name.clone());
-        let (lasts, is_optional) = (
-            fields.span("lasts")?,
-            fields.take("optional")?.unwrap_or(false),
-        );
-        if fields.0.contains_key("at") || fields.0.insert("kind".to_owned(), kind).is_some() {
+        let lasts = fields.lasts()?;
+        let is_optional = fields.take("optional")?.unwrap_or(false);
+        if fields.0.contains_key("at") {
             return Err(
-                "this step does not take `at` or `kind`; use `sleep` and `inject`".to_owned(),
+                "`at` is a step of its own; put `{ at = TIME }` before this one".to_owned(),
             );
+        }
+        if fields.0.insert("kind".to_owned(), kind).is_some() {
+            return Err("this step does not take `kind`".to_owned());
         }
         let raw = fields.0.try_into();
         let fault = fault(raw.map_err(|e: toml::de::Error| e.message().to_owned())?)?;
+        if lasts == Some(Span::Millis(FOREVER_MS)) && fault.kind() != FaultKind::Kill {
+            return Err("only a kill may last forever".to_owned());
+        }
         Ok(Action::Inject {
             fault,
             name,
@@ -229,6 +247,17 @@ fn condition(name: &str, fields: &mut Fields) -> Result<Condition, String> {
         "flushed" => Condition::Flushed,
         "consumed" => Condition::Consumed,
         "operations" => Condition::OperationsDone,
+        "recovered" => Condition::Recovered {
+            writes: fields.take("count")?.unwrap_or(0),
+        },
+        "replicated" => Condition::Replicated,
+        "working" => Condition::Working {
+            for_ms: fields.time("for")?.unwrap_or(0),
+            awaits_commit: fields.take("commit")?.unwrap_or(false),
+        },
+        "takeover" => Condition::Takeover {
+            at_least_ms: fields.time("at-least")?.unwrap_or(0),
+        },
         "mirrored" => Condition::Mirror(MirrorState::CaughtUp),
         "offsets-translated" => Condition::Mirror(MirrorState::OffsetsTranslated),
         "offsets-synced" => Condition::Mirror(MirrorState::OffsetsSynced),
@@ -257,6 +286,21 @@ impl Fields {
 
     fn partition(&mut self) -> Result<Option<String>, String> {
         self.0.remove("partition").map(partition).transpose()
+    }
+
+    /// Takes a fixed duration, in milliseconds.
+    fn time(&mut self, key: &str) -> Result<Option<u64>, String> {
+        let parse =
+            |value| time(&value).map_err(|_| format!("`{key}` must be a duration such as \"2s\""));
+        self.0.remove(key).map(parse).transpose()
+    }
+
+    fn lasts(&mut self) -> Result<Option<Span>, String> {
+        if self.0.get("lasts").and_then(Value::as_str) == Some(FOREVER) {
+            self.0.remove("lasts");
+            return Ok(Some(Span::Millis(FOREVER_MS)));
+        }
+        self.span("lasts")
     }
 
     fn span(&mut self, key: &str) -> Result<Option<Span>, String> {
@@ -292,7 +336,11 @@ mod tests {
             ("wait='isr-full', sleep=1", "does not take `sleep`"),
             ("sleep='50% sesion'", "120% session"),
             ("heal='cut'", "no earlier step"),
-            ("sleep=1, at=3", "every step needs `inject`"),
+            ("sleep=1, at=3", "does not take `at`"),
+            ("inject='kill', at=3", "a step of its own"),
+            ("at='50% lag'", "such as \"2s\""),
+            ("meanwhile=[{at=3}]", "use `sleep`"),
+            ("meanwhile=[{meanwhile=[]}]", "cannot be nested"),
             ("inject='kill', targe='n1'", "targe"),
             ("inject='kill', api='Produce'", "only to request faults"),
             ("inject='drop-response', api='Prodce'", "unknown API"),

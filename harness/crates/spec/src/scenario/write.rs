@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use plimsoll_engine::duration::Duration;
 use plimsoll_nemesis::faults::{Fault, KillMode, Operation, Plane, RequestFault, TargetRole};
-use plimsoll_nemesis::schedule::PlannedFault;
+use plimsoll_nemesis::schedule::FOREVER_MS;
 use plimsoll_nemesis::schedule::script::{Action, Condition, MirrorState, NodeGroup, Span, Step};
 use serde::Serialize;
 use toml::{Table, Value};
 
 use super::file::Scenario;
 use super::request::{apis_value, count_value, delay_value};
-use super::steps::{ACTIONS, ALL_FAULTS};
+use super::steps::{ACTIONS, ALL_FAULTS, FOREVER};
 
 impl Scenario {
     /// Returns the scenario as TOML, with one step per line. Loss expectations are omitted, because
@@ -24,8 +24,7 @@ impl Scenario {
         if !self.expect.is_empty() {
             text += &format!("expect = {}\n", Value::from(self.expect.as_str()));
         }
-        let timed = self.faults.iter().map(timed_table);
-        let steps = String::from_iter(timed.chain(self.steps.iter().map(step_table)).map(line));
+        let steps = String::from_iter(self.steps.iter().map(step_table).map(line));
         format!(
             "{text}\nsteps = [\n{steps}]\n\n[test]\n{}",
             self.options.to_toml()
@@ -52,6 +51,7 @@ impl Fields {
 
     fn with_span(self, key: &str, span: Option<Span>) -> Self {
         let text = |span| match span {
+            Span::Millis(FOREVER_MS) => FOREVER.to_owned(),
             Span::Millis(ms) => time(ms),
             Span::PercentOfSession(percent) => format!("{percent}% session"),
             Span::PercentOfLag(percent) => format!("{percent}% lag"),
@@ -62,14 +62,6 @@ impl Fields {
 
 fn time(ms: u64) -> String {
     Duration { ms }.to_string()
-}
-
-fn timed_table(planned: &PlannedFault) -> Table {
-    let fields = fault_fields(&planned.fault).with("at", time(planned.at_ms));
-    match planned.is_forever() {
-        true => fields.with("lasts", "forever").0,
-        false => fields.with("lasts", time(planned.lasts_ms)).0,
-    }
 }
 
 /// Returns the keys of `step` in a scenario file. It is the inverse of [`parse_steps`](super::parse_steps).
@@ -87,6 +79,7 @@ pub fn step_table(step: &Step) -> Table {
             .with_span("lasts", *lasts)
             .with_flag("optional", *is_optional),
         Action::Heal(name) => empty.with("heal", name.as_deref().unwrap_or(ALL_FAULTS)),
+        Action::At(ms) => empty.with("at", time(*ms)),
         Action::Sleep(span) => empty.with_span("sleep", Some(*span)),
         Action::Idle(span) => empty.with_span("idle", Some(*span)),
         Action::Wait(wait) => condition_fields(&wait.condition)
@@ -108,6 +101,7 @@ pub fn step_table(step: &Step) -> Table {
         Action::ForEach(NodeGroup::All, body) => empty.with("for-each-node", tables(body)),
         Action::ForEach(NodeGroup::Racks, body) => empty.with("for-each-rack", tables(body)),
         Action::ForEachDependency(body) => empty.with("for-each-dependency", tables(body)),
+        Action::Meanwhile(body) => empty.with("meanwhile", tables(body)),
         Action::Feed(feed) => empty.with("feed", feed),
         Action::Mirror(action) => empty.with("mirror", action),
     };
@@ -198,6 +192,19 @@ fn condition_fields(condition: &Condition) -> Fields {
         Condition::Flushed => fields.with("wait", "flushed"),
         Condition::Consumed => fields.with("wait", "consumed"),
         Condition::OperationsDone => fields.with("wait", "operations"),
+        Condition::Recovered { writes: 0 } => fields.with("wait", "recovered"),
+        Condition::Recovered { writes } => fields.with("wait", "recovered").with("count", writes),
+        Condition::Replicated => fields.with("wait", "replicated"),
+        Condition::Working {
+            for_ms,
+            awaits_commit,
+        } => fields
+            .with("wait", "working")
+            .with("for", time(*for_ms))
+            .with_flag("commit", *awaits_commit),
+        Condition::Takeover { at_least_ms } => fields
+            .with("wait", "takeover")
+            .with("at-least", time(*at_least_ms)),
         Condition::Application(state) => fields.with("wait", state),
         Condition::Mirror(MirrorState::CaughtUp) => fields.with("wait", "mirrored"),
         Condition::Mirror(MirrorState::OffsetsTranslated) => {
@@ -219,9 +226,10 @@ fn line(step: Table) -> String {
 
 #[cfg(test)]
 mod tests {
-    use plimsoll_nemesis::faults::{Effect, FaultKind, FaultSpec, Plane, TargetRole};
+    use plimsoll_nemesis::faults::{Effect, FaultKind, FaultSpec, TargetRole};
     use plimsoll_nemesis::inject::{FaultResult, NodeFault, PerNode, TargetNode};
-    use plimsoll_nemesis::schedule::{Schedule, ScheduleSettings, Timers};
+    use plimsoll_nemesis::schedule::script::flatten;
+    use plimsoll_nemesis::schedule::{RandomScenario, RandomSettings, Timers};
 
     use super::*;
     use crate::scenario::{BUILT_IN, INCIDENTS, MIRROR_INCIDENTS};
@@ -234,6 +242,7 @@ mod tests {
             {inject = 'hold-request', api = 'Produce', release-after = 'EndTxn', count = 2, chance = '50%'}, \
             {inject = 'reject-request', api = 'Fetch', partitions = [0, 2], background = true}, \
             {inject = 'kill', how = 'term', target = 'leader', salt = 7}, \
+            {inject = 'kill', lasts = 'forever'}, {at = 3}, \
             {inject = 'drop-response', count = 3}, {wait = 'catching-up', target = 'A'}]";
         for (name, text) in BUILT_IN
             .iter()
@@ -243,11 +252,7 @@ mod tests {
         {
             let scenario = Scenario::parse(name, text).unwrap();
             let read = Scenario::parse(name, &scenario.to_toml()).unwrap();
-            assert_eq!(
-                (read.steps, read.faults),
-                (scenario.steps, scenario.faults),
-                "{name}"
-            );
+            assert_eq!(read.steps, scenario.steps, "{name}");
         }
     }
 
@@ -268,66 +273,71 @@ mod tests {
         }
         plimsoll_nemesis::registry::register(&PerNode::new(Stall)).unwrap();
         assert!("faults=stall".parse::<crate::options::Overrides>().is_ok());
-        let mut schedule = Schedule::random(
-            1,
-            ScheduleSettings {
+        let random = RandomScenario {
+            nodes: RandomSettings {
                 kinds: vec!["stall".parse().unwrap()],
-                impairments: Vec::new(),
                 target: TargetRole::Leader,
-                plane: Plane::All,
                 interval_ms: 1_000,
-                triggered: false,
                 end_ms: 5_000,
-                timers: Timers::default(),
+                ..RandomSettings::default()
             },
-        );
-        let planned = schedule.next_fault().unwrap();
-        assert_eq!(planned.fault.name(), "stall");
-        assert_eq!(planned.fault.selector().role, TargetRole::Leader);
+            ..RandomScenario::default()
+        };
         let scenario = Scenario {
-            faults: vec![planned],
+            steps: random.list_steps(1000).unwrap(),
             ..Scenario::default()
         };
-        assert_eq!(
-            Scenario::parse("again", &scenario.to_toml())
-                .unwrap()
-                .faults,
-            scenario.faults
-        );
+        let (kind, role) = scenario.fault_targets().remove(0);
+        assert_eq!((kind.name(), role), ("stall", TargetRole::Leader));
+        let read = Scenario::parse("again", &scenario.to_toml()).unwrap();
+        assert_eq!(read.steps, scenario.steps);
+    }
+
+    /// Returns the actions that contain no steps, in file order.
+    fn actions(steps: &[Step]) -> Vec<&Action> {
+        let all = flatten(steps).into_iter().map(|step| &step.action);
+        all.filter(|action| action.body().is_empty()).collect()
     }
 
     #[test]
     fn random_faults_round_trip_through_toml() {
-        let settings = ScheduleSettings {
-            kinds: Vec::from_iter(FaultKind::built_in().filter(|it| !it.spares_nodes())),
-            impairments: Vec::new(),
-            target: TargetRole::Random,
-            plane: Plane::All,
-            interval_ms: 1_000,
-            triggered: true,
-            end_ms: 60_000,
-            timers: Timers {
-                session_timeout_ms: 1_500,
-                replica_lag_time_max_ms: 2_000,
-            },
-        };
-        let mut schedule = Schedule::random(5, settings);
-        let mut faults: Vec<PlannedFault> = std::iter::from_fn(|| schedule.next_fault()).collect();
-        let kill = faults
-            .iter_mut()
-            .find(|it| it.fault.kind() == FaultKind::Kill);
-        kill.expect("a kill").lasts_ms = plimsoll_nemesis::schedule::FOREVER_MS;
-        let scenario = Scenario {
-            title: "A \"quoted\" title".to_owned(),
-            options: "acks=1".parse().unwrap(),
-            faults,
-            ..Scenario::default()
-        };
-        let read = Scenario::parse("again", &scenario.to_toml()).expect("valid");
-        assert_eq!(read.faults, scenario.faults);
-        assert_eq!(
-            (&read.title, &read.options),
-            (&scenario.title, &scenario.options)
-        );
+        for triggered in [true, false] {
+            let nodes = RandomSettings {
+                kinds: Vec::from_iter(FaultKind::built_in().filter(|kind| !kind.spares_nodes())),
+                interval_ms: 1_000,
+                triggered,
+                end_ms: 120_000,
+                timers: Timers {
+                    session_timeout_ms: 1_500,
+                    replica_lag_time_max_ms: 2_000,
+                },
+                min_acks: 5,
+                waits_for_full_isr: true,
+                ..RandomSettings::default()
+            };
+            let instances = RandomSettings {
+                kinds: vec![FaultKind::Kill, FaultKind::Pause, FaultKind::Rescale],
+                target: TargetRole::App,
+                ..nodes.clone()
+            };
+            let random = RandomScenario {
+                seed: 5,
+                nodes,
+                instances,
+            };
+            let scenario = Scenario {
+                title: "A \"quoted\" title".to_owned(),
+                options: "acks=1".parse().unwrap(),
+                steps: random.list_steps(1000).unwrap(),
+                ..Scenario::default()
+            };
+            let read = Scenario::parse("again", &scenario.to_toml()).expect("valid");
+            assert_eq!(actions(&read.steps), actions(&scenario.steps));
+            assert_eq!(read.steps.len(), scenario.steps.len());
+            assert_eq!(
+                (&read.title, &read.options),
+                (&scenario.title, &scenario.options)
+            );
+        }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::guarantees::{self, GuaranteedLevel, StoreGuarantees};
 use plimsoll_checkers::history::{History, Op};
 use plimsoll_engine::session::{ClientPlan, Command, Driver, Event, NodeInfo, Role, Session, Side};
-use plimsoll_nemesis::schedule::Schedule;
+use plimsoll_nemesis::schedule::Script;
 
 use super::*;
 use crate::DataType;
@@ -96,7 +96,7 @@ fn new_session(kind: DataType) -> Session<KeyValueWorkload> {
     Session::new(
         KeyValueWorkload::new(config, &settings),
         settings,
-        Schedule::fixed(Vec::new()),
+        Script::without_faults(),
     )
 }
 

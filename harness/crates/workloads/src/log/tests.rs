@@ -8,8 +8,8 @@ use plimsoll_engine::session::{
     plan_clients,
 };
 use plimsoll_nemesis::faults::{Fault, Kill, KillMode, TargetRole, TargetSelector};
-use plimsoll_nemesis::schedule::script::{Action, Condition, Script, Step, Wait};
-use plimsoll_nemesis::schedule::{PlannedFault, Schedule, Timers};
+use plimsoll_nemesis::schedule::script::{Action, Condition, Span, Wait, numbered};
+use plimsoll_nemesis::schedule::{Script, StepSource};
 
 use super::*;
 use crate::clients::{Fetched, Metadata, NewTopic, PartitionMetadata, RecordFormat, Request};
@@ -214,17 +214,18 @@ fn session_with(config: LogConfig, adapt: fn(LogWorkload) -> LogWorkload) -> Ses
         selector: leader,
         mode: KillMode::Kill,
     });
-    let planned = PlannedFault {
-        id: 1,
-        at_ms: 400,
-        lasts_ms: 300,
+    let inject = Action::Inject {
         fault: kill,
+        name: None,
+        lasts: Some(Span::Millis(300)),
+        is_optional: false,
     };
+    let steps = numbered([Action::At(400), inject]).collect();
     let settings = settings();
     Session::new(
         adapt(LogWorkload::new(config, &settings)),
         settings,
-        Schedule::fixed(vec![planned]),
+        Script::new(StepSource::Listed(steps)),
     )
 }
 
@@ -738,23 +739,14 @@ fn a_scenario_records_that_writes_did_not_resume_without_any_fault() {
             timeout: None,
             is_optional: false,
         });
-        let script = Script {
-            steps: vec![Step {
-                number: "1".to_owned(),
-                action,
-            }],
-            timers: Timers::default(),
-            client_delay_ms: 0,
-            start_limit_ms: 0,
-            dependencies: 0,
-        };
+        let script = Script::new(StepSource::Listed(numbered([action]).collect()));
         let settings = SessionSettings {
             rate: 10.0,
             time_limit_ms: 100_000,
             ..settings()
         };
         let workload = LogWorkload::new(config(0, false), &settings);
-        let mut session = Session::new(workload, settings, Schedule::scripted(script));
+        let mut session = Session::new(workload, settings, script);
         let (mut fake, mut ops) = (
             FakeCluster {
                 refuse,

@@ -12,9 +12,9 @@ use plimsoll_engine::session::{
 use plimsoll_nemesis::faults::{Fault, FaultKind, TargetRole, TargetSelector};
 use plimsoll_nemesis::inject::VerifiedFault;
 use plimsoll_nemesis::schedule::script::{
-    Action, Condition, MirrorAction, MirrorState, Script, Step, Wait,
+    Action, Condition, MirrorAction, MirrorState, Step, Wait,
 };
-use plimsoll_nemesis::schedule::{Schedule, Timers};
+use plimsoll_nemesis::schedule::{Script, StepSource};
 
 use super::*;
 use crate::clients::groups::GroupRequest;
@@ -340,7 +340,7 @@ fn config() -> MirrorConfig {
     }
 }
 
-fn schedule(actions: Vec<Action>) -> Schedule {
+fn script(actions: Vec<Action>) -> Script {
     let start = [
         wait(Condition::Mirror(MirrorState::CaughtUp)),
         wait(Condition::Acknowledged(200)),
@@ -353,20 +353,14 @@ fn schedule(actions: Vec<Action>) -> Schedule {
             number: number.to_string(),
             action,
         });
-    Schedule::scripted(Script {
-        steps: steps.collect(),
-        timers: Timers::default(),
-        client_delay_ms: 0,
-        start_limit_ms: 0,
-        dependencies: 0,
-    })
+    Script::new(StepSource::Listed(steps.collect()))
 }
 
 /// Runs the steps in ticks of 5 ms. The mirror copies every 300 ms.
 fn run(mut sites: Sites, actions: Vec<Action>) -> AnyVerdict {
     let workload = MirrorWorkload::new(config(), &settings());
     let backup_clients = workload.backup_clients();
-    let mut session = Session::new(workload, settings(), schedule(actions));
+    let mut session = Session::new(workload, settings(), script(actions));
     let (mut ops, mut events, mut commands) = (Vec::new(), Vec::new(), Vec::new());
     for now_ms in (0..200_000).step_by(5) {
         events.push(Event::Timer);

@@ -1,56 +1,87 @@
-//! Builds the fault schedule, and sizes it and the run's limits from the cluster's timers.
+//! Chooses the steps of a run. Without a scenario, they are generated from the seed and the cluster's timers.
 
 use plimsoll_checkers::history::{FaultGoal, Requirement};
 use plimsoll_checkers::stores::DEADLINE_MS;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
 use plimsoll_nemesis::faults::{FaultGroup, FaultKind, Plane, TargetRole};
-use plimsoll_nemesis::schedule::{InstanceSchedule, Schedule, ScheduleSettings};
+use plimsoll_nemesis::schedule::script::Step;
+use plimsoll_nemesis::schedule::{LongFaults, RandomScenario, RandomSettings, Script, StepSource};
 use plimsoll_spec::options::{Acks, Key, TIME_LIMIT_FACTOR};
-use plimsoll_spec::scenario::Scenario;
 
 use crate::context::Run;
 
 const STREAM_FAULTS: u64 = 0x6661_756c_7473;
 const MIN_ACKS_MAX: f64 = 250.0;
 
-/// Returns the scenario's fault schedule, or a random one.
-pub fn schedule(run: Run<'_>) -> Schedule {
-    let open = run.spec.takes_steps().then(Scenario::default);
-    let Some(scenario) = run.spec.scenario().or(open.as_ref()) else {
-        return random_schedule(run);
-    };
-    let start_limit_ms = run.cluster.system.description.start_limit.ms;
-    scenario.on_topic(&run.options.topic).schedule(
-        run.options,
-        start_limit_ms,
-        run.cluster.dependencies.len(),
-    )
+/// Returns the steps that the session runs.
+pub fn script(run: Run<'_>) -> Script {
+    Script {
+        source: step_source(run),
+        // A step's duration refers to the configured timers, without an allowance for controller failover.
+        timers: run.options.timers(0),
+        client_delay_ms: run.options.client_delay_ms(),
+        start_limit_ms: run.cluster.system.description.start_limit.ms,
+        dependencies: run.cluster.dependencies.len(),
+    }
 }
 
-fn random_schedule(run: Run<'_>) -> Schedule {
+fn step_source(run: Run<'_>) -> StepSource {
+    match run.spec.scenario() {
+        Some(scenario) => StepSource::Listed(scenario.on_topic(&run.options.topic).steps),
+        None if run.spec.takes_steps() => StepSource::Caller,
+        None => StepSource::Generated(Box::new(random_scenario(run))),
+    }
+}
+
+/// Lists the steps of `run`, unless a caller sends them or `count_max` or more would be generated.
+pub fn list_steps(run: Run<'_>, count_max: usize) -> Option<Vec<Step>> {
+    match step_source(run) {
+        StepSource::Listed(steps) => Some(steps),
+        StepSource::Generated(scenario) => scenario.list_steps(count_max),
+        StepSource::Caller => None,
+    }
+}
+
+fn random_scenario(run: Run<'_>) -> RandomScenario {
     let options = run.options;
-    let settings = ScheduleSettings {
-        kinds: options.faults.kinds.clone(),
+    let instance_kinds = instance_fault_kinds(run);
+    let nodes = RandomSettings {
+        kinds: node_fault_kinds(run, &instance_kinds),
         impairments: options.faults.impairments.clone(),
+        requests: options.faults.requests.clone(),
         target: options.fault_target.clone(),
         plane: options.fault_plane,
         interval_ms: options.fault_interval.ms,
-        triggered: options.triggered_faults,
         end_ms: options.time_limit.ms,
         timers: run.effective.timers(),
+        triggered: options.triggered_faults,
+        long_faults: long_faults(run),
+        min_duration_ms: min_fault_ms(run),
+        min_acks: min_acks(run),
+        waits_for_full_isr: destroys_real_data(run),
     };
-    let schedule = divide_faults(run, run.effective.seed ^ STREAM_FAULTS, settings)
-        .with_request_apis(&options.faults.requests)
-        .with_min_duration(min_fault_ms(run))
-        .with_min_acks(min_acks(run))
-        .with_wait_for_full_isr(destroys_real_data(run));
+    let instances = RandomSettings {
+        kinds: instance_kinds,
+        target: TargetRole::App,
+        plane: Plane::All,
+        ..nodes.clone()
+    };
+    RandomScenario {
+        seed: run.effective.seed ^ STREAM_FAULTS,
+        nodes,
+        instances,
+    }
+}
+
+fn long_faults(run: Run<'_>) -> LongFaults {
+    let options = run.options;
     // A run on a third-party cluster fits only a few faults, so the first of each kind is long.
     if !options.system.properties.is_fast && options.replication_factor > 1 {
-        schedule.with_long_first_round()
+        LongFaults::FirstRound
     } else if options.fault_target == TargetRole::Leader {
-        schedule.with_a_long_fault()
+        LongFaults::AtLeastOne
     } else {
-        schedule
+        LongFaults::ByChance
     }
 }
 
@@ -68,7 +99,7 @@ fn min_fault_ms(run: Run<'_>) -> u64 {
 /// restart than the fault interval. This is about one second of writes.
 fn min_acks(run: Run<'_>) -> u64 {
     let options = run.options;
-    // Verifying a command puts the schedule behind. This keeps its faults apart all the same.
+    // Verifying a command puts the faults behind their times. This keeps them apart all the same.
     if run.cluster.capabilities.is_shared && options.acks != Acks::None {
         return (options.rate * options.fault_interval.ms as f64 / 4000.0) as u64;
     }
@@ -152,35 +183,42 @@ fn instance_fault_kinds(run: Run<'_>) -> Vec<FaultKind> {
     kinds
 }
 
-/// Returns a random schedule for the nodes and any instances.
-fn divide_faults(run: Run<'_>, seed: u64, mut nodes: ScheduleSettings) -> Schedule {
-    let instances = ScheduleSettings {
-        kinds: instance_fault_kinds(run),
-        target: TargetRole::App,
-        plane: Plane::All,
-        ..nodes.clone()
-    };
-    nodes
-        .kinds
-        .retain(|kind| !kind.spares_nodes() && nodes.target != TargetRole::App);
-    // A request fault already involves both an instance and a broker.
-    nodes
-        .kinds
-        .retain(|kind| !(kind.affects_requests() && instances.kinds.contains(kind)));
-    let schedule = Schedule::random(seed, nodes);
-    match instances.kinds.is_empty() {
-        true => schedule,
-        false => schedule.with_instances(InstanceSchedule::new(!seed, instances)),
+/// Returns the kinds of random faults that target nodes.
+fn node_fault_kinds(run: Run<'_>, instance_kinds: &[FaultKind]) -> Vec<FaultKind> {
+    if run.options.fault_target == TargetRole::App {
+        return Vec::new();
     }
+    let mut kinds = run.options.faults.kinds.clone();
+    kinds.retain(|kind| !kind.spares_nodes());
+    // A request fault already involves both an instance and a broker.
+    kinds.retain(|kind| !(kind.affects_requests() && instance_kinds.contains(kind)));
+    kinds
 }
 
 #[cfg(test)]
 mod tests {
     use plimsoll_clusters::{ResolvedSystem, resolve};
+    use plimsoll_nemesis::schedule::script::{Action, Span};
     use plimsoll_systems::Description;
 
     use super::*;
     use crate::simulated::Simulation;
+
+    /// Returns the duration of the shortest fault that the time limit does not cut.
+    fn shortest_fault_ms(steps: &[Step], time_limit_ms: u64) -> Option<u64> {
+        let (mut at_ms, mut durations) = (0, Vec::new());
+        for step in steps {
+            match step.action {
+                Action::At(ms) => at_ms = ms,
+                Action::Inject {
+                    lasts: Some(Span::Millis(ms)),
+                    ..
+                } if at_ms + ms < time_limit_ms => durations.push(ms),
+                _ => {}
+            }
+        }
+        durations.into_iter().min()
+    }
 
     #[test]
     fn faults_on_third_party_stores_outlast_failure_detection_and_the_deadline() {
@@ -196,14 +234,11 @@ mod tests {
             let spec = resolve(&format!("system={name}").parse().unwrap()).expect("valid options");
             system.description = Description::built_in(name).expect("a description");
             for seed in 0..50 {
-                let mut faults = Simulation::new(&spec, &system, seed)
-                    .unwrap()
-                    .fault_schedule();
-                faults.retain(|fault| fault.ends_ms() < spec.options().time_limit.ms);
-                let shortest_ms = faults.iter().map(|fault| fault.lasts_ms).min();
+                let steps = Simulation::new(&spec, &system, seed).unwrap().steps();
+                let shortest_ms = shortest_fault_ms(&steps, spec.options().time_limit.ms);
                 assert!(
                     shortest_ms > Some(detection_ms + DEADLINE_MS),
-                    "{name}: {faults:?}"
+                    "{name}: {steps:?}"
                 );
             }
         }

@@ -1,30 +1,45 @@
-//! Tests of random schedules and their mutations.
+//! Tests of random faults and of the steps that inject them.
 
-use super::planned::PlannedFault;
-use super::random::{MAX_CONCURRENT_FAULTS, ScheduleSettings};
-use super::source::Schedule;
-use super::timers::Timers;
+use super::nodes::{MAX_CONCURRENT_FAULTS, NodeFaults, TimedFault};
+use super::{LongFaults, RandomScenario, RandomSettings};
 use crate::faults::{FaultGroup, FaultKind, Plane, TargetRole, Trigger, TriggerEvent};
+use crate::schedule::script::{Action, Condition, Step, is_timed};
+use crate::schedule::timers::Timers;
 
-fn settings() -> ScheduleSettings {
-    ScheduleSettings {
+fn settings() -> RandomSettings {
+    RandomSettings {
         kinds: [FaultGroup::Process.kinds(), FaultGroup::Network.kinds()].concat(),
-        impairments: Vec::new(),
-        target: TargetRole::Random,
-        plane: Plane::All,
         interval_ms: 5000,
-        triggered: false,
         end_ms: 30_000,
         timers: Timers {
             session_timeout_ms: 1500,
             replica_lag_time_max_ms: 2000,
         },
+        ..RandomSettings::default()
     }
 }
 
-fn all(seed: u64, settings: ScheduleSettings) -> Vec<PlannedFault> {
-    let mut schedule = Schedule::random(seed, settings);
-    std::iter::from_fn(|| schedule.next_fault()).collect()
+fn all(seed: u64, settings: RandomSettings) -> Vec<TimedFault> {
+    NodeFaults::new(seed, settings).collect()
+}
+
+fn with_instances(seed: u64) -> RandomScenario {
+    let instances = RandomSettings {
+        kinds: vec![
+            FaultKind::Pause,
+            FaultKind::Kill,
+            FaultKind::Partition,
+            FaultKind::Rescale,
+        ],
+        target: TargetRole::App,
+        end_ms: 120_000,
+        ..settings()
+    };
+    RandomScenario {
+        seed,
+        nodes: settings(),
+        instances,
+    }
 }
 
 #[test]
@@ -63,7 +78,7 @@ fn durations_fall_on_both_sides_of_the_timeout() {
 
 #[test]
 fn every_kind_occurs_before_any_repeats() {
-    let many = ScheduleSettings {
+    let many = RandomSettings {
         end_ms: 300_000,
         ..settings()
     };
@@ -77,22 +92,22 @@ fn every_kind_occurs_before_any_repeats() {
 
 #[test]
 fn long_faults_outlast_the_session_timeout_on_every_seed() {
-    let durations =
-        |mut schedule: Schedule| std::iter::from_fn(move || Some(schedule.next_fault()?.lasts_ms));
     for seed in 0..200 {
-        let schedule = || Schedule::random(seed, settings());
-        assert!(durations(schedule().with_a_long_fault()).any(|ms| ms >= 3000));
-        assert!(
-            durations(schedule().with_long_first_round())
-                .take(3)
-                .eq([3000; 3])
-        );
+        let durations = |long_faults| {
+            let settings = RandomSettings {
+                long_faults,
+                ..settings()
+            };
+            NodeFaults::new(seed, settings).map(|timed| timed.lasts_ms)
+        };
+        assert!(durations(LongFaults::AtLeastOne).any(|ms| ms >= 3000));
+        assert!(durations(LongFaults::FirstRound).take(3).eq([3000; 3]));
     }
 }
 
 #[test]
 fn no_kinds_means_no_faults() {
-    let none = ScheduleSettings {
+    let none = RandomSettings {
         kinds: Vec::new(),
         ..settings()
     };
@@ -100,19 +115,31 @@ fn no_kinds_means_no_faults() {
 }
 
 #[test]
-fn faults_round_trip_through_json() {
-    for planned in all(3, settings()) {
-        let text = serde_json::to_string(&planned).expect("serializable");
-        assert_eq!(
-            serde_json::from_str::<PlannedFault>(&text).expect("valid JSON"),
-            planned
-        );
-    }
+fn steps_round_trip_through_json() {
+    let steps = with_instances(3).list_steps(1000).expect("few steps");
+    let text = serde_json::to_string(&steps).expect("serializable");
+    let read: Vec<Step> = serde_json::from_str(&text).expect("valid JSON");
+    assert_eq!(read, steps);
+}
+
+#[test]
+fn faults_on_instances_alone_still_make_a_timed_scenario() {
+    let mut scenario = with_instances(3);
+    scenario.nodes.kinds.clear();
+    assert!(is_timed(&scenario.list_steps(1000).expect("few steps")));
+}
+
+#[test]
+fn an_endless_scenario_has_steps_but_no_list() {
+    let mut scenario = with_instances(3);
+    scenario.nodes.end_ms = 1 << 39;
+    assert_eq!(scenario.node_steps().take(5000).count(), 5000);
+    assert_eq!(scenario.list_steps(1000), None);
 }
 
 #[test]
 fn triggered_faults_overlap_and_use_every_event() {
-    let triggered = ScheduleSettings {
+    let triggered = RandomSettings {
         triggered: true,
         end_ms: 120_000,
         ..settings()
@@ -148,21 +175,17 @@ fn triggered_faults_overlap_and_use_every_event() {
 #[test]
 fn instance_faults_start_with_crashes_and_cover_every_kind() {
     for seed in 0..50 {
-        let for_instances = ScheduleSettings {
-            kinds: vec![
-                FaultKind::Pause,
-                FaultKind::Kill,
-                FaultKind::Partition,
-                FaultKind::Rescale,
-            ],
-            target: TargetRole::App,
-            end_ms: 120_000,
-            ..settings()
-        };
-        let mut schedule = Schedule::random(seed, settings())
-            .with_instances(super::InstanceSchedule::new(seed, for_instances));
-        let round = Vec::from_iter(std::iter::from_fn(|| schedule.next_instance_fault()).take(7));
-        let mut names = Vec::from_iter(round.iter().map(|it| it.planned.fault.name()));
+        let (mut names, mut takeovers) = (Vec::new(), 0);
+        for step in with_instances(seed).instance_steps() {
+            match step.action {
+                Action::Inject { fault, .. } => names.push(fault.name()),
+                Action::Wait(wait) if matches!(wait.condition, Condition::Takeover { .. }) => {
+                    takeovers += 1;
+                }
+                Action::Wait(_) if names.len() == 7 => break,
+                _ => {}
+            }
+        }
         names[2..].sort_unstable();
         assert_eq!(
             names,
@@ -176,9 +199,6 @@ fn instance_faults_start_with_crashes_and_cover_every_kind() {
                 "shutdown"
             ]
         );
-        assert_eq!(round.iter().filter(|it| it.awaits_rebalance).count(), 3);
-        while let Some(on_node) = schedule.next_fault() {
-            assert!(round.iter().all(|it| it.planned.id != on_node.id));
-        }
+        assert_eq!(takeovers, 3);
     }
 }

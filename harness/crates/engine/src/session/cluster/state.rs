@@ -1,0 +1,171 @@
+//! The observed cluster: its nodes, and what the session and the workload tell it about them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::clients::ClientProgress;
+use super::node_state::NodeState;
+use super::numbering::Numbering;
+use crate::session::group::{ApplicationOrders, ApplicationReport, GroupReport, GroupTracker};
+use crate::session::membership::MemberEvent;
+use crate::session::mirror::MirrorProgress;
+use crate::session::node::{NodeIndex, NodeInfo};
+use crate::session::placement::Side;
+
+/// The last observed state of all nodes.
+pub struct Cluster {
+    pub(super) nodes: Vec<NodeState>,
+    pub(super) numbering: Numbering,
+    /// The nodes that had each discovered partition when they last served. A deleted one has no entry.
+    pub(super) holders: BTreeMap<i32, BTreeSet<NodeIndex>>,
+    pub(in crate::session) clients: ClientProgress,
+    pub(in crate::session) group: GroupTracker,
+    /// Empty unless the run tests a mirror.
+    pub mirror: MirrorProgress,
+    /// Whether a step has asked the workload to send no records.
+    pub is_idle: bool,
+    /// The number of sends that have no result yet, if the workload counts them.
+    pub open_sends: u64,
+    /// Whether the scenario ended before its first fault, because the system made no progress.
+    pub has_stalled_early: bool,
+}
+
+impl Cluster {
+    /// Creates a tracker for `topic` with no observations.
+    pub fn new(topic: &str, partitions: i32, nodes: Vec<NodeInfo>) -> Cluster {
+        Cluster {
+            nodes: nodes.into_iter().map(NodeState::new).collect(),
+            numbering: Numbering::new(topic, partitions),
+            holders: BTreeMap::new(),
+            clients: ClientProgress::default(),
+            group: GroupTracker::default(),
+            mirror: MirrorProgress::default(),
+            is_idle: false,
+            open_sends: 0,
+            has_stalled_early: false,
+        }
+    }
+
+    /// Returns the index of the node with this id.
+    pub fn node_index(&self, id: i32) -> Option<NodeIndex> {
+        self.nodes.iter().position(|node| node.info.id == id)
+    }
+
+    pub(super) fn with_id(&self, id: i32) -> Option<&NodeState> {
+        self.nodes.get(self.node_index(id)?)
+    }
+
+    pub(super) fn name_of(&self, id: i32) -> Option<String> {
+        Some(self.with_id(id)?.info.name.clone())
+    }
+
+    /// Returns the node at `index`.
+    pub fn node(&self, index: NodeIndex) -> Option<&NodeInfo> {
+        self.nodes.get(index).map(|node| &node.info)
+    }
+
+    /// Returns the node's name, or `?` if `index` is out of range.
+    pub fn name(&self, index: NodeIndex) -> &str {
+        self.node(index).map_or("?", |node| &node.name)
+    }
+
+    /// Returns how many times the node has been started, or 0 if `index` is out of range.
+    pub fn incarnation(&self, index: NodeIndex) -> u64 {
+        self.nodes.get(index).map_or(0, |node| node.incarnation)
+    }
+
+    /// Records that a node was restarted.
+    pub fn started(&mut self, name: &str, incarnation: u64) {
+        if let Some(node) = self.nodes.iter_mut().find(|node| node.info.name == name) {
+            node.is_lost &= !node.info.is_spare;
+            node.incarnation = incarnation;
+            node.is_restarting = node.has_responded;
+        }
+    }
+
+    /// Returns whether any restarted node has yet to respond.
+    pub fn is_any_restarting(&self) -> bool {
+        self.nodes.iter().any(|node| node.is_restarting)
+    }
+
+    pub(super) fn node_state(&self, name: &str) -> Option<&NodeState> {
+        self.nodes.iter().find(|node| node.info.name == name)
+    }
+
+    /// Marks what these nodes have reported so far as outdated, including polls in flight.
+    pub fn invalidate(&mut self, names: &[String], now_ns: u64) {
+        for node in &mut self.nodes {
+            if names.contains(&node.info.name) {
+                node.valid_from_ns = now_ns;
+            }
+        }
+    }
+
+    /// Returns whether the node ever responded to a poll. Kafka's dedicated controllers are not
+    /// polled.
+    pub fn is_monitored(&self, name: &str) -> bool {
+        self.node_state(name).is_some_and(|node| node.has_responded)
+    }
+
+    /// Marks nodes as permanently lost, so that settling does not wait for them.
+    pub fn mark_lost(&mut self, names: &[String]) {
+        for node in &mut self.nodes {
+            node.is_lost |= names.contains(&node.info.name);
+        }
+    }
+
+    /// Adds a new broker. While a broker is unlisted, settling does not wait for it.
+    pub(in crate::session) fn observe_member(&mut self, event: &MemberEvent) {
+        if event.node == self.nodes.len() {
+            self.nodes.push(NodeState::new(event.info.clone()));
+        }
+        if let Some(node) = self.nodes.get_mut(event.node) {
+            node.is_unlisted = !event.is_listed();
+            node.is_lost = node.is_unlisted;
+        }
+    }
+
+    /// Returns whether a broker is missing from the metadata of an existing cluster.
+    pub fn is_unlisted(&self, node: NodeIndex) -> bool {
+        self.nodes.get(node).is_some_and(|node| node.is_unlisted)
+    }
+
+    /// Returns whether a node was killed permanently.
+    pub fn is_gone(&self, node: NodeIndex) -> bool {
+        self.nodes.get(node).is_some_and(|node| node.is_lost)
+    }
+
+    pub(super) fn survivors(&self) -> impl Iterator<Item = &NodeState> {
+        self.nodes.iter().filter(|node| !node.is_lost)
+    }
+
+    /// Records that a consumer has read `partition` up to `next_offset`.
+    pub fn delivered(&mut self, partition: i32, next_offset: i64, now_ns: u64) {
+        self.clients.delivered(partition, next_offset, now_ns);
+    }
+
+    /// Records that a consumer found `partition` truncated to `end_offset`. Records from there on
+    /// are new again.
+    pub fn truncated(&mut self, partition: i32, end_offset: i64) {
+        self.clients.truncated(partition, end_offset);
+    }
+
+    /// Records that `partition` has acknowledged a write.
+    pub fn acknowledged(&mut self, partition: i32, now_ns: u64) {
+        self.acknowledged_to(Side::Everywhere, partition, now_ns);
+    }
+
+    /// Records that `partition` has acknowledged a write of a client on this `side`.
+    pub fn acknowledged_to(&mut self, side: Side, partition: i32, now_ns: u64) {
+        self.clients.acknowledged(side, partition, now_ns);
+    }
+
+    /// Stores the progress of the application under test, and returns what its workload must do.
+    pub fn observe_application(&mut self, report: ApplicationReport) -> ApplicationOrders {
+        self.group.observe_application(report)
+    }
+
+    /// Stores the state of the consumer group under test, by which faults are aimed and timed.
+    pub fn observe_group(&mut self, report: GroupReport, now_ns: u64) {
+        self.group.observe(report, now_ns);
+    }
+}

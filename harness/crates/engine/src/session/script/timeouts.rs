@@ -1,0 +1,77 @@
+//! How long a step waits for its condition, if it has no timeout of its own.
+
+use plimsoll_nemesis::schedule::script::{ApplicationState, Condition, Span, Wait};
+
+use super::context::{StepContext, StepSettings};
+
+/// Added to the default timeout for controller elections and replica catch-up.
+pub(super) const TIMEOUT_MARGIN_MS: u64 = 60_000;
+/// The same for an optional step.
+const OPTIONAL_MARGIN_MS: u64 = 15_000;
+/// The longest wait for the recovery from a fault. A restarted node may never recover.
+const RECOVERY_MS_MAX: u64 = 60_000;
+const UNLIMITED_MS: u64 = u64::MAX;
+
+/// Returns the timeout of `wait`. `lacks_writes` says that the last wait for writes timed out.
+pub(super) fn timeout_ms(wait: &Wait, lacks_writes: bool, context: &StepContext<'_>) -> u64 {
+    let (settings, group) = (&context.settings, &context.cluster.group);
+    if let Some(span) = wait.timeout {
+        return span.ms(&settings.timers);
+    }
+    match wait.condition {
+        Condition::Recovered { .. } => RECOVERY_MS_MAX,
+        // It guards a fault that no system would survive.
+        Condition::Replicated => UNLIMITED_MS,
+        // These give up by themselves, and then hold.
+        Condition::Working { .. } | Condition::Takeover { .. } => UNLIMITED_MS,
+        Condition::Application(ApplicationState::Progress) => group.progress_timeout_ms(),
+        Condition::Application(_) if wait.is_optional => group.start_timeout_ms(),
+        // These can include the start of an instance.
+        Condition::Application(_) => group
+            .progress_timeout_ms()
+            .saturating_add(TIMEOUT_MARGIN_MS),
+        // There is nothing to consume.
+        Condition::Consumed if wait.is_optional && lacks_writes => 0,
+        _ => cluster_timeout_ms(wait, settings),
+    }
+}
+
+/// Kafka shrinks an ISR within 1.5 times the lag limit, and a new controller restarts all sessions.
+fn cluster_timeout_ms(wait: &Wait, settings: &StepSettings) -> u64 {
+    let timers = &settings.timers;
+    let client_ms = if depends_on_clients(&wait.condition) {
+        settings.client_delay_ms
+    } else {
+        0
+    };
+    // A cluster that cannot recover costs the whole timeout, so an optional one is shorter.
+    if wait.is_optional {
+        return Span::PercentOfSession(200).ms(timers)
+            + Span::PercentOfLag(150).ms(timers)
+            + OPTIONAL_MARGIN_MS
+            + client_ms;
+    }
+    let both_ms = timers
+        .session_timeout_ms
+        .saturating_add(timers.replica_lag_time_max_ms);
+    let default_ms = both_ms.saturating_mul(2).saturating_add(TIMEOUT_MARGIN_MS);
+    match wait.condition {
+        Condition::Serving(_) | Condition::OperationsDone => {
+            default_ms.max(settings.start_limit_ms)
+        }
+        _ => default_ms.saturating_add(client_ms),
+    }
+}
+
+fn depends_on_clients(condition: &Condition) -> bool {
+    matches!(
+        condition,
+        // An ISR shrinks only after a write, and a library's producers may all be waiting.
+        Condition::IsrSplits(_)
+            | Condition::Writes
+            | Condition::SideWrites(_)
+            | Condition::Flushed
+            | Condition::Consumed
+            | Condition::Acknowledged(_)
+    )
+}

@@ -1,0 +1,208 @@
+//! Runs a `wait` step until its condition holds or it times out, and says what stalled if it does.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use plimsoll_checkers::history::events::{Stall, StepOutcome};
+use plimsoll_nemesis::schedule::script::{ApplicationState, Condition, Wait};
+use serde_json::json;
+
+use super::context::{Progress, StepContext, StepFailure};
+use super::injections::Injections;
+use super::names::Names;
+use crate::session::MS;
+use crate::session::condition::Observation;
+use crate::session::instance_watch::InstanceWatch;
+
+/// A `wait` step that has begun.
+#[derive(Debug)]
+pub(super) struct Waiting {
+    since_ns: u64,
+    acked_before: u64,
+    /// The nodes that the target of the condition referred to.
+    nodes: Vec<String>,
+    /// The partition that takes the place of the first.
+    default_partition: Option<String>,
+    /// The high watermark of each partition when the step began.
+    ends: BTreeMap<String, i64>,
+    least_backlog: Option<Backlog>,
+    /// How long the step had run when the backlog last fell. The timeout counts from then.
+    progress_ms: u64,
+    pub instances: InstanceWatch,
+}
+
+/// What consumers have left to do. Fewer partitions count as less, whatever the records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Backlog {
+    unreached_partitions: usize,
+    uncommitted_records: i64,
+}
+
+impl Waiting {
+    pub fn begin(
+        wait: &Wait,
+        names: &Names,
+        injections: &Injections,
+        context: &mut StepContext<'_>,
+    ) -> Result<Self, StepFailure> {
+        if matches!(wait.condition, Condition::Working { .. }) {
+            // Work that was done during the previous fault does not count.
+            context.cluster.group.disturbed_ns = context.now_ns;
+        }
+        let fault_targets = injections.last_targets(context.faults);
+        Ok(Self {
+            since_ns: context.now_ns,
+            acked_before: context.acked,
+            nodes: target_brokers(wait, names, context)?,
+            default_partition: names.default_partition.clone(),
+            ends: context.cluster.high_watermarks(),
+            least_backlog: None,
+            progress_ms: 0,
+            instances: InstanceWatch::new(&context.cluster.group, fault_targets, context.now_ns),
+        })
+    }
+
+    /// Looks at the cluster once.
+    pub fn check(
+        &mut self,
+        wait: &Wait,
+        timeout_ms: u64,
+        injections: &Injections,
+        context: &StepContext<'_>,
+    ) -> Result<Progress, StepFailure> {
+        self.note_progress(wait, injections, context);
+        let observation = self.observation(injections, context);
+        let Some(state) = observation.unmet(wait) else {
+            // An ISR that was full before the step began says nothing about a node that was just healed.
+            if wait.condition == Condition::IsrFull
+                && !context.cluster.was_polled_since(self.since_ns)
+            {
+                return Ok(context.check_again());
+            }
+            return Ok(self.done(wait, None, context));
+        };
+        if self.waited_ms(context) - self.progress_ms < timeout_ms {
+            return Ok(context.check_again());
+        }
+        if wait.is_optional {
+            return Ok(self.done(wait, Some(state), context));
+        }
+        let seconds = Duration::from_millis(self.waited_ms(context)).as_secs_f64();
+        let awaited = self.describe(&wait.condition);
+        let is_stall = context.faults.by_id.is_empty() && awaits_recovery(wait);
+        Err(StepFailure {
+            reason: format!("timed out after {seconds:.1} s waiting for {awaited}: {state}"),
+            stall: is_stall.then(|| suspect(&wait.condition, &observation)),
+        })
+    }
+
+    fn note_progress(&mut self, wait: &Wait, injections: &Injections, context: &StepContext<'_>) {
+        let group = &context.cluster.group;
+        if matches!(wait.condition, Condition::Working { .. }) {
+            self.instances.observe_work(group, context.now_ns);
+        }
+        // A consumer works through a backlog one partition after another, which is not a stall.
+        // Newer records do not count, or a healthy partition would hide a stuck one forever.
+        if wait.condition == Condition::Consumed && wait.timeout.is_none() && !wait.is_optional {
+            let backlog = Backlog {
+                unreached_partitions: self.observation(injections, context).unconsumed().count(),
+                uncommitted_records: group.uncommitted_below(&self.ends),
+            };
+            if self.least_backlog.is_none_or(|least| backlog < least) {
+                self.least_backlog = Some(backlog);
+                self.progress_ms = self.waited_ms(context);
+            }
+        }
+    }
+
+    fn observation<'a>(
+        &'a self,
+        injections: &'a Injections,
+        context: &'a StepContext<'_>,
+    ) -> Observation<'a> {
+        Observation {
+            cluster: context.cluster,
+            nodes: &self.nodes,
+            default_partition: self.default_partition.as_ref(),
+            before_fault: &injections.view_before_last,
+            since_ns: self.since_ns,
+            fault_ns: injections.last_ns,
+            acked: context.acked - self.acked_before,
+            operation: context.faults.running_operation(),
+            awaits_expiry: injections.awaits_expiry(context.faults),
+            acked_since_heal: context.acked - context.faults.acked_at_last_heal,
+            instances: &self.instances,
+            now_ns: context.now_ns,
+        }
+    }
+
+    fn done(&self, wait: &Wait, timed_out: Option<String>, context: &StepContext<'_>) -> Progress {
+        Progress::Done(StepOutcome::Waited {
+            condition: json!(wait.condition),
+            waited_for: self.describe(&wait.condition),
+            waited_ms: self.waited_ms(context),
+            timed_out,
+        })
+    }
+
+    fn waited_ms(&self, context: &StepContext<'_>) -> u64 {
+        (context.now_ns - self.since_ns) / MS
+    }
+
+    fn describe(&self, condition: &Condition) -> String {
+        let nodes = self.nodes.join(", ");
+        match condition.target() {
+            Some(role) if role.to_string() != nodes => format!("{condition} ({role} = {nodes})"),
+            _ => condition.to_string(),
+        }
+    }
+}
+
+/// Returns the brokers that the condition refers to. The controllers of a rack are left out.
+fn target_brokers(
+    wait: &Wait,
+    names: &Names,
+    context: &StepContext<'_>,
+) -> Result<Vec<String>, StepFailure> {
+    let Some(role) = wait.condition.target() else {
+        return Ok(Vec::new());
+    };
+    let view = context.cluster.view();
+    let mut nodes = names.resolve(role, wait.partition.as_ref(), &view)?;
+    if role.is_rack() {
+        nodes.retain(|node| view.brokers.contains(node));
+    }
+    match nodes.iter().find(|node| !view.brokers.contains(node)) {
+        Some(node) => Err(StepFailure::new(format!(
+            "cannot wait for {node}, which is not a broker"
+        ))),
+        None => Ok(nodes),
+    }
+}
+
+/// Returns whether any healthy system meets the condition of `wait` within its timeout.
+fn awaits_recovery(wait: &Wait) -> bool {
+    use Condition::{Application, Consumed, Flushed, IsrFull, Serving, Writes};
+    wait.timeout.is_none()
+        && matches!(
+            wait.condition,
+            Serving(_)
+                | IsrFull
+                | Writes
+                | Flushed
+                | Consumed
+                | Application(ApplicationState::Progress)
+        )
+}
+
+/// Returns what has stalled if `condition` does not hold in time. Clients are suspected only if the
+/// cluster can serve them.
+fn suspect(condition: &Condition, observation: &Observation<'_>) -> Stall {
+    use Condition::{Application, Consumed, Flushed, IsrFull, Writes};
+    let holds = |other| observation.unmet(&Wait::new(other)).is_none();
+    match condition {
+        Consumed | Application(ApplicationState::Progress) if holds(Writes) => Stall::Consumers,
+        Writes | Flushed if holds(IsrFull) => Stall::Producer,
+        _ => Stall::Cluster,
+    }
+}
