@@ -34,8 +34,7 @@ pub fn load(dir: &Path, owner: &str, key: MetaKey) -> Result<Option<Vec<u8>>, St
         FileState::Missing => Ok(None),
         FileState::Valid(bytes) => Ok(Some(bytes)),
         FileState::Corrupt => {
-            let message = "checksum mismatch: the file is damaged, was replaced by another file, or \
-             was written by an earlier version";
+            let message = "checksum mismatch: the file is damaged or was replaced by another file";
             Err(std::io::Error::other(message)).context("recover", &dir.join(file_name(key)))
         }
     }

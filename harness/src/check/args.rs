@@ -185,8 +185,7 @@ fn read_guarantees(path: &Path) -> Result<Guarantees, UsageError> {
     let text = small_file::read(path).map_err(unreadable)?;
     let read = |text: &str| -> Result<Guarantees, serde_json::Error> {
         let json: serde_json::Value = serde_json::from_str(text)?;
-        // Older files call the field `promise`.
-        let embedded = json.get("guarantees").or(json.get("promise"));
+        let embedded = json.get("guarantees");
         serde_json::from_value(embedded.unwrap_or(&json).clone())
     };
     read(&text)

@@ -69,10 +69,10 @@ fn a_guarantees_file_overrides_the_header() {
     let header: serde_json::Value =
         serde_json::from_str(header.lines().next().expect("a header")).expect("JSON");
     let bare = &header["guarantees"];
-    let old_verdict = serde_json::json!({ "promise": bare });
+    let verdict = serde_json::json!({ "guarantees": bare });
     let mut args = args(&golden(PERMITTED));
     args.guarantees = Some(file.clone());
-    for json in [bare, &header, &old_verdict] {
+    for json in [bare, &header, &verdict] {
         std::fs::write(&file, json.to_string()).expect("a writable file");
         assert_eq!(validity_of(&args), Validity::Invalid);
     }

@@ -52,7 +52,6 @@ pub enum InputFormat {
     /// A JSON array of objects, or a sequence of pretty-printed objects
     JsonObjects,
     /// A sequence or vector of EDN op maps
-    #[value(alias = "kv")]
     Edn,
     /// Jepsen's history.txt
     Txt,

@@ -30,7 +30,6 @@ pub enum Fault {
     /// Performs maintenance.
     Operation(Operation),
     /// Any other fault whose only parameter is its targets, such as a disk or clock fault.
-    #[serde(alias = "trouble")]
     Custom(CustomFault),
 }
 
@@ -38,7 +37,7 @@ pub enum Fault {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CustomFault {
     /// The kind of fault.
-    #[serde(rename = "name", alias = "with")]
+    #[serde(rename = "name")]
     pub kind: FaultKind,
     /// The target nodes.
     #[serde(rename = "aim")]
@@ -173,15 +172,5 @@ mod tests {
             let fault: Fault = serde_json::from_str(json).unwrap();
             assert_eq!(serde_json::to_string(&fault).unwrap(), json);
         }
-    }
-
-    #[test]
-    fn reads_the_older_form_of_a_disk_fault() {
-        let json = r#"{"kind":"trouble","aim":{"at":"all","salt":1},"with":"io-error"}"#;
-        let fault: Fault = serde_json::from_str(json).unwrap();
-        assert_eq!(
-            (fault.kind(), fault.selector().salt),
-            (FaultKind::IoError, 1)
-        );
     }
 }

@@ -21,7 +21,6 @@ pub struct ClusterView {
     /// The nodes that host partitions.
     pub brokers: Vec<String>,
     /// The members of the controller quorum, with or without partitions.
-    #[serde(default)]
     pub voters: Vec<String>,
     /// The nodes in each rack, by rack name. Empty if no node has a rack.
     pub racks: BTreeMap<String, Vec<String>>,
@@ -36,7 +35,6 @@ pub struct ClusterView {
     /// The instances that are known to be processing records.
     pub working: Vec<String>,
     /// The nodes of a backup cluster. Only their names select them.
-    #[serde(default)]
     pub backup: Vec<String>,
 }
 

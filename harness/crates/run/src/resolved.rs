@@ -34,7 +34,6 @@ pub struct ClusterFacts {
     /// Number of dedicated controllers.
     pub controllers: u16,
     /// Number of sites that have a node.
-    #[serde(default)]
     pub site_count: usize,
     /// Number of replicas per partition.
     pub replication_factor: u16,
@@ -53,14 +52,12 @@ pub struct ClusterFacts {
     /// Whether ZooKeeper stores the cluster's metadata.
     pub uses_zookeeper: bool,
     /// Whether Apache Kafka's jar was found in a container.
-    #[serde(default)]
     pub has_kafka_jar: bool,
     /// The time after which a silent broker is fenced, in milliseconds.
     pub session_timeout_ms: u64,
     /// `offsets.topic.replication.factor`, if the brokers report it.
     pub offsets_replication_factor: Option<u16>,
     /// The timers that do not have their defaults.
-    #[serde(default)]
     pub changed_timers: ChangedTimers,
     /// The same for `default.replication.factor`.
     pub default_replication_factor: Option<u16>,

@@ -42,7 +42,6 @@ pub struct Finished {
     /// The contents of `verdict.json`.
     pub verdict: serde_json::Value,
     /// The first sentence of the report. Only for display.
-    #[serde(default)]
     pub headline: String,
     /// The run directory.
     pub dir: PathBuf,

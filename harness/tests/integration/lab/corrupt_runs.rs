@@ -151,7 +151,7 @@ fn assert_corruption_is_detected(sandbox: &Sandbox, run: &Path, seed: u64) {
         "{count} corruptions of a run with exit code {}: {tally:?}",
         original.code
     );
-    // Older runs have no manifest, and rely on the checksum of the compressed history.
+    // A killed run has no manifest, and relies on the checksum of the compressed history.
     fs::remove_file(run.join("manifest.jsonl")).unwrap();
     let history = run.join("history.jsonl.zst");
     let original_bytes = &files[&history];

@@ -54,7 +54,7 @@ pub enum Impairment {
     /// Added latency.
     Delay(Delay),
     /// Packet loss.
-    #[serde(rename = "packet-loss", alias = "loss")]
+    #[serde(rename = "packet-loss")]
     Loss(Loss),
     /// Packet reordering.
     Reorder(Reorder),

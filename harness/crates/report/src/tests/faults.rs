@@ -43,7 +43,7 @@ fn recorded_faults_are_paired_by_id() {
 fn a_label_has_the_first_value_of_a_strength() {
     for (f, strength, label) in [
         ("delay", "150ms/40ms", "delay n1 150ms"),
-        ("loss", "1%", "packet loss n1 1%"),
+        ("packet-loss", "1%", "packet loss n1 1%"),
         ("kill", "", "kill n1"),
     ] {
         let value = json!({"id": 1, "phase": "installed", "targets": ["n1"], "strength": strength});
