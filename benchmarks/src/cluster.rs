@@ -13,6 +13,8 @@ use plimsoll_engine::system::{Layout, MachineSetup, NodeSet};
 use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_spec::options::Options;
 use plimsoll_systems::{ClusterSettings, Template};
+use procfs_core::FromRead;
+use procfs_core::process::SmapsRollup;
 
 use crate::args::ComparisonArgs;
 
@@ -153,8 +155,8 @@ fn cpu(pid: i32) -> anyhow::Result<Duration> {
 
 /// Returns the proportional set size (PSS), which divides shared pages among their processes.
 fn resident_bytes(pid: i32) -> anyhow::Result<u64> {
-    let sums = std::fs::read_to_string(format!("/proc/{pid}/smaps_rollup"))?;
-    let line = sums.lines().find_map(|line| line.strip_prefix("Pss:"));
-    let kib = line.and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok());
-    Ok(kib.with_context(|| format!("/proc/{pid}/smaps_rollup has no Pss line"))? * 1024)
+    let rollup = SmapsRollup::from_file(format!("/proc/{pid}/smaps_rollup"))?;
+    let mut sums = rollup.memory_map_rollup.iter();
+    let bytes = sums.find_map(|sum| sum.extension.map.get("Pss").copied());
+    bytes.with_context(|| format!("/proc/{pid}/smaps_rollup has no Pss line"))
 }

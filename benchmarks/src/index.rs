@@ -12,6 +12,8 @@ use plimsoll_campaign::engine::run_child;
 use plimsoll_campaign::index;
 use plimsoll_engine::exit::Exit;
 use plimsoll_spec::options::Overrides;
+use procfs_core::FromRead;
+use procfs_core::process::Io;
 
 use crate::results::Results;
 use crate::rounds::median;
@@ -115,9 +117,6 @@ fn measure_update(out: &Path, runs: u32) -> anyhow::Result<(f64, u64)> {
 
 /// Returns the bytes that this process has read, including those from the page cache.
 fn bytes_read() -> anyhow::Result<u64> {
-    let counters = fs::read_to_string("/proc/self/io").context("reading /proc/self/io")?;
-    let bytes = counters
-        .lines()
-        .find_map(|line| line.strip_prefix("rchar: "));
-    Ok(bytes.context("/proc/self/io has no rchar")?.parse()?)
+    let counters = Io::from_file("/proc/self/io").context("reading /proc/self/io")?;
+    Ok(counters.rchar)
 }

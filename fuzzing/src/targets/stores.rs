@@ -2,8 +2,8 @@
 
 use bytes::BytesMut;
 use plimsoll_workloads::clients::registers::{
-    Progress, ReadLevel, RegisterOp, RegisterRequest, RegisterSettings, ReplicationStatus,
-    StoreProtocol, protocol, protocol_for_roles,
+    HttpApi, Progress, Protocol, ReadLevel, RegisterOp, RegisterRequest, RegisterSettings,
+    ReplicationStatus, StoreCodec, StoreProtocol, protocol, protocol_for_roles,
 };
 
 use crate::{HeapLimit, Target};
@@ -25,9 +25,9 @@ store!(
     "builtin-responses",
     Builtin,
     &[
-        &http(r#"{"values":["1","2"],"version":3,"context":"n1:2"}"#),
-        &http(r#"{"leads":true,"epoch":7}"#),
-        b"HTTP/1.1 503 X\r\ntransfer-encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\nA: b\r\n\r\n",
+        &http(200, r#"{"values":["1","2"],"version":3,"context":"n1:2"}"#),
+        &http(200, r#"{"leads":true,"epoch":7}"#),
+        &http(503, r#"{"error":"no leader","certain":true}"#),
     ]
 );
 store!(
@@ -35,9 +35,15 @@ store!(
     "etcd-responses",
     Etcd,
     &[
-        &http(r#"{"header":{"revision":"7"},"kvs":[{"value":"MQ==","mod_revision":"5"}]}"#),
-        &http(r#"{"header":{"member_id":"1"},"leader":"1","raftTerm":"3","succeeded":true}"#),
-        &http(r#"{"error":"etcdserver: no leader","code":14}"#),
+        &http(
+            200,
+            r#"{"header":{"revision":"7"},"kvs":[{"value":"MQ==","mod_revision":"5"}]}"#
+        ),
+        &http(
+            200,
+            r#"{"header":{"member_id":"1"},"leader":"1","raftTerm":"3","succeeded":true}"#
+        ),
+        &http(503, r#"{"error":"etcdserver: no leader","code":14}"#),
     ]
 );
 store!(
@@ -108,26 +114,41 @@ fn decode_store_responses(speaks: StoreProtocol, input: &[u8]) {
     let Some((first, input)) = input.split_first() else {
         return;
     };
-    let mut protocol = match first % 16 {
+    let codec = match first % 16 {
         15 => protocol_for_roles(speaks, &settings),
         _ => protocol(speaks, &settings),
     };
+    match codec {
+        StoreCodec::Tcp(mut protocol) => decode_stream(&mut *protocol, *first, input),
+        StoreCodec::Http(mut api) => decode_http_response(&mut *api, *first, input),
+    }
+    if speaks == StoreProtocol::Postgresql {
+        let _standing = ReplicationStatus::decode(&mut BytesMut::from(input));
+    }
+}
+
+fn decode_stream(protocol: &mut dyn Protocol, first: u8, input: &[u8]) {
     let mut received = BytesMut::from(input);
     if protocol.handshake().is_none() {
-        protocol.encode(&operation(*first));
+        protocol.encode(&operation(first));
     }
     for _ in 0..TURNS_MAX {
         match protocol.decode(&mut received) {
             Ok(Progress::Send(_)) => {}
             Ok(Progress::Ready | Progress::Response(_)) => {
-                let next = received.first().map_or(*first, |next| next ^ first);
+                let next = received.first().map_or(first, |next| next ^ first);
                 protocol.encode(&operation(next));
             }
             Ok(Progress::Incomplete) | Err(_) => break,
         }
     }
-    if speaks == StoreProtocol::Postgresql {
-        let _standing = ReplicationStatus::decode(&mut BytesMut::from(input));
+}
+
+/// Decodes an input in the form that [`http`] returns.
+fn decode_http_response(api: &mut dyn HttpApi, first: u8, input: &[u8]) {
+    if let Some((status, body)) = input.split_first_chunk() {
+        let _request = api.encode(&operation(first));
+        let _response = api.decode(u16::from_be_bytes(*status), body);
     }
 }
 
@@ -160,9 +181,9 @@ fn for_each_operation(responses: &[&[u8]]) -> Vec<Vec<u8>> {
         .collect()
 }
 
-fn http(body: &str) -> Vec<u8> {
-    let length = body.len();
-    format!("HTTP/1.1 200 OK\r\ncontent-length: {length}\r\n\r\n{body}").into_bytes()
+/// Returns the status and the body of an HTTP response. Its framing is left to hyper.
+fn http(status: u16, body: &str) -> Vec<u8> {
+    [&status.to_be_bytes(), body.as_bytes()].concat()
 }
 
 fn length(bytes: usize) -> [u8; 4] {

@@ -5,6 +5,9 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::{fs, iter};
 
+use procfs_core::FromRead;
+use procfs_core::process::Stat;
+
 use crate::{Reading, executable};
 
 const SHELLS: [&str; 8] = ["ash", "bash", "busybox", "dash", "fish", "ksh", "sh", "zsh"];
@@ -73,10 +76,7 @@ impl Process {
     /// Returns `None` if the process has exited.
     fn inspect(pid: i32, control: &Path) -> Option<Self> {
         let dir = PathBuf::from(format!("/proc/{pid}"));
-        let status = fs::read(dir.join("status")).ok()?;
-        let status = String::from_utf8_lossy(&status);
-        let parent = status.lines().find_map(|line| line.strip_prefix("PPid:"))?;
-        let parent = parent.trim().parse().ok()?;
+        let parent = Stat::from_file(dir.join("stat")).ok()?.ppid;
         let (is_shell, bypass) = match fs::read_link(dir.join("exe")) {
             Ok(program) => {
                 let name = program.file_name().and_then(OsStr::to_str);

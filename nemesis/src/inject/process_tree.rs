@@ -6,13 +6,8 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-/// Fields of `/proc/PID/stat`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Process {
-    state: char,
-    parent: i32,
-    group: i32,
-}
+use procfs_core::FromRead;
+use procfs_core::process::Stat;
 
 /// Returns the live processes among `leader`, its process group and their descendants, with
 /// `leader` first.
@@ -24,7 +19,7 @@ pub fn process_tree(leader: i32) -> Vec<i32> {
     }
 }
 
-fn members(leader: i32, processes: &BTreeMap<i32, Process>) -> Vec<i32> {
+fn members(leader: i32, processes: &BTreeMap<i32, Stat>) -> Vec<i32> {
     let belongs = |pid: i32| {
         let mut ancestor = pid;
         // The snapshot is not atomic, so guard against cycles in the parent chain.
@@ -32,14 +27,14 @@ fn members(leader: i32, processes: &BTreeMap<i32, Process>) -> Vec<i32> {
             let Some(process) = processes.get(&ancestor) else {
                 return false;
             };
-            if ancestor == leader || process.group == leader {
+            if ancestor == leader || process.pgrp == leader {
                 return true;
             }
-            ancestor = process.parent;
+            ancestor = process.ppid;
         }
         false
     };
-    let is_alive = |process: &Process| !matches!(process.state, 'Z' | 'X');
+    let is_alive = |process: &Stat| !matches!(process.state, 'Z' | 'X');
     let living = processes.iter().filter(|(_, process)| is_alive(process));
     let mut process_tree: Vec<i32> = living
         .map(|(pid, _)| *pid)
@@ -50,7 +45,7 @@ fn members(leader: i32, processes: &BTreeMap<i32, Process>) -> Vec<i32> {
 }
 
 /// Reads the processes or threads in a directory of /proc, omitting those that exit meanwhile.
-fn processes(proc: &Path) -> io::Result<BTreeMap<i32, Process>> {
+fn processes(proc: &Path) -> io::Result<BTreeMap<i32, Stat>> {
     let mut processes = BTreeMap::new();
     for entry in fs::read_dir(proc)? {
         let entry = entry?;
@@ -63,8 +58,9 @@ fn processes(proc: &Path) -> io::Result<BTreeMap<i32, Process>> {
         };
         match fs::read(entry.path().join("stat")) {
             Ok(stat) => {
-                let found = process(&String::from_utf8_lossy(&stat));
-                processes.extend(found.map(|process| (pid, process)));
+                if let Ok(process) = Stat::from_read(stat.as_slice()) {
+                    processes.insert(pid, process);
+                }
             }
             Err(error) if has_exited(&error) => {}
             Err(error) => return Err(error),
@@ -85,20 +81,15 @@ pub(super) fn has_exited(error: &io::Error) -> bool {
         || error.raw_os_error() == Some(nix::errno::Errno::ESRCH as i32)
 }
 
-/// Parses a stat line. The command name can itself contain parentheses.
-fn process(stat: &str) -> Option<Process> {
-    let (_, rest) = stat.rsplit_once(')')?;
-    let mut fields = rest.split_whitespace();
-    Some(Process {
-        state: fields.next()?.chars().next()?,
-        parent: fields.next()?.parse().ok()?,
-        group: fields.next()?.parse().ok()?,
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Parses the first fields of a stat line, followed by zeros for the rest.
+    fn process(fields: &str) -> Option<Stat> {
+        let line = fields.to_owned() + &" 0".repeat(50);
+        Stat::from_read(line.as_bytes()).ok()
+    }
 
     #[test]
     fn parses_a_command_name_with_parentheses() {
@@ -109,7 +100,7 @@ mod tests {
 
     #[test]
     fn includes_descendants_and_group_members_but_not_zombies() {
-        let processes: BTreeMap<i32, Process> = [
+        let processes: BTreeMap<i32, Stat> = [
             (1, "1 (init) S 0 1 1"),
             (10, "10 (sh) S 1 10 10"),
             (11, "11 (a) b)) R 10 10 10"),

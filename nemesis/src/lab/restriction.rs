@@ -8,6 +8,8 @@ use std::path::Path;
 
 use nix::errno::Errno;
 use nix::unistd::geteuid;
+use procfs_core::FromRead;
+use procfs_core::process::Status;
 
 /// The sysctls in `user` that limit the namespaces of a lab.
 const LIMITS: [&str; 4] = [
@@ -110,7 +112,8 @@ impl Host {
             is_root: geteuid().is_root(),
             is_pod: std::env::var_os("KUBERNETES_SERVICE_HOST").is_some(),
             is_container: markers.iter().any(|path| Path::new(path).exists()),
-            has_seccomp_filter: read("/proc/self/status").contains("\nSeccomp:\t2"),
+            has_seccomp_filter: Status::from_file("/proc/self/status")
+                .is_ok_and(|status| status.seccomp == Some(libc::SECCOMP_MODE_FILTER)),
             has_apparmor_restriction: sysctl_is(
                 "kernel/apparmor_restrict_unprivileged_userns",
                 "1",

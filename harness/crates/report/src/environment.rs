@@ -2,11 +2,14 @@
 
 use std::fs;
 
+use procfs_core::{FromRead, LoadAverage, Meminfo};
+
 /// Returns names and values that describe this build and machine. Unavailable values are omitted.
 pub fn host() -> Vec<(String, String)> {
-    let profile = match cfg!(debug_assertions) {
-        true => "debug build",
-        false => "release build",
+    let profile = if cfg!(debug_assertions) {
+        "debug build"
+    } else {
+        "release build"
     };
     let cpus = std::thread::available_parallelism().map(|cpus| match cpus.get() {
         1 => "1 core".to_owned(),
@@ -21,7 +24,7 @@ pub fn host() -> Vec<(String, String)> {
         ("kernel", kernel),
         ("processors", cpus.ok()),
         ("memory", memory()),
-        ("load", first_line("/proc/loadavg").map(load)),
+        ("load", load()),
         (
             "clock",
             Some("monotonic, shared by all nodes and clients".to_owned()),
@@ -49,16 +52,13 @@ fn first_line(path: &str) -> Option<String> {
 }
 
 fn memory() -> Option<String> {
-    let text = fs::read_to_string("/proc/meminfo").ok()?;
-    let total = text
-        .lines()
-        .find_map(|line| line.strip_prefix("MemTotal:"))?;
-    let kib: u64 = total.split_whitespace().next()?.parse().ok()?;
-    Some(format!("{:.1} GiB", kib as f64 / f64::from(1 << 20)))
+    let bytes = Meminfo::from_file("/proc/meminfo").ok()?.mem_total;
+    Some(format!("{:.1} GiB", bytes as f64 / f64::from(1 << 30)))
 }
 
-/// Formats the load averages in a line of `/proc/loadavg`.
-fn load(line: String) -> String {
-    let averages: Vec<&str> = line.split(' ').take(3).collect();
-    format!("{} (1, 5, 15 min)", averages.join(" "))
+fn load() -> Option<String> {
+    let LoadAverage {
+        one, five, fifteen, ..
+    } = LoadAverage::from_file("/proc/loadavg").ok()?;
+    Some(format!("{one:.2} {five:.2} {fifteen:.2} (1, 5, 15 min)"))
 }

@@ -1,4 +1,8 @@
 //! Reads the `.properties` format, as specified by `java.util.Properties::load`.
+//!
+//! The `java-properties` crate is not used, because it rejects files that Kafka accepts: one with a
+//! comment such as `# C:\users`, or with an escaped surrogate pair. It also drops a last line that
+//! ends with a backslash, and would add `regex` and `encoding_rs` to the build.
 
 use std::io::Read;
 use std::path::Path;
@@ -102,5 +106,11 @@ mod tests {
         let expected = expected.map(|(name, value)| (name.to_owned(), value.to_owned()));
         assert_eq!(parse(text), Ok(expected.to_vec()));
         assert!(parse("\na=\\u12").is_err_and(|error| error.starts_with("line 2")));
+    }
+
+    #[test]
+    fn ignores_escapes_in_comments_and_joins_surrogate_pairs() {
+        let entry = ("a".to_owned(), "\u{1f600}".to_owned());
+        assert_eq!(parse("# C:\\users\na=\\ud83d\\ude00"), Ok(vec![entry]));
     }
 }

@@ -1,7 +1,7 @@
 //! Starts, stops and inspects broker processes. Each cluster has its own loopback subnet.
 
+use std::fmt::Display;
 use std::fs;
-use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -10,6 +10,8 @@ use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use procfs_core::FromRead;
+use procfs_core::process::{Stat, Status};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -263,13 +265,10 @@ impl Cluster {
             || self.ids().any(|node| self.log(node).contains("panicked"))
     }
 
-    /// Returns a memory field of `/proc/PID/status` in bytes: `VmRSS`, `VmHWM` or `RssAnon`.
-    pub fn memory_bytes(&self, node: usize, field: &str) -> u64 {
-        let status =
-            fs::read_to_string(format!("/proc/{}/status", self.process(node).id())).unwrap();
-        let line = status.lines().find(|line| line.starts_with(field)).unwrap();
-        let kib: u64 = line.split_whitespace().nth(1).unwrap().parse().unwrap();
-        kib * 1024
+    /// Returns a memory field of `/proc/PID/status` in bytes.
+    pub fn memory_bytes(&self, node: usize, field_kib: fn(&Status) -> Option<u64>) -> u64 {
+        let status = Status::from_file(format!("/proc/{}/status", self.process(node).id()));
+        field_kib(&status.unwrap()).unwrap() * 1024
     }
 
     fn try_connect(&self, node: usize, port: Port) -> std::io::Result<TcpStream> {
@@ -296,8 +295,7 @@ impl Cluster {
 
     /// Sends a GET to the admin port. Returns the body, or null without a response.
     pub fn admin(&self, node: usize, path: &str) -> Value {
-        let stream = self.try_connect(node, Port::Admin).ok();
-        let response = stream.and_then(|stream| http_request(stream, "GET", path, &Value::Null));
+        let response = http_request(self.addr(node, Port::Admin), "GET", path, &Value::Null);
         response.unwrap_or_default().1
     }
 
@@ -309,12 +307,7 @@ impl Cluster {
         path: &str,
         body: &Value,
     ) -> Option<(u16, Value)> {
-        http_request(
-            self.try_connect(node, Port::Client).ok()?,
-            method,
-            path,
-            body,
-        )
+        http_request(self.addr(node, Port::Client), method, path, body)
     }
 }
 
@@ -335,37 +328,36 @@ pub fn segment_files(dir: &Path) -> Vec<PathBuf> {
     segments
 }
 
+/// Sends a request on a new connection, and returns the status and body.
 fn http_request(
-    mut stream: TcpStream,
+    addr: impl Display,
     method: &str,
     path: &str,
     body: &Value,
 ) -> Option<(u16, Value)> {
-    let host = stream.peer_addr().ok()?;
-    let body = if body.is_null() {
-        String::new()
-    } else {
-        body.to_string()
-    };
-    write!(
-        stream,
-        "{method} {path} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\ncontent-type: \
-         application/json\r\ncontent-length: {}\r\n\r\n{body}",
-        body.len()
-    )
-    .ok()?;
-    let mut response = String::new();
-    stream.read_to_string(&mut response).ok()?;
-    let (head, body) = response.split_once("\r\n\r\n")?;
-    let status = head.split(' ').nth(1)?.parse().ok()?;
-    Some((status, serde_json::from_str(body).ok()?))
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .unwrap();
+    runtime.block_on(async {
+        let client = reqwest::Client::builder()
+            .no_proxy()
+            .timeout(TIMEOUT)
+            .build()
+            .unwrap();
+        let mut request = client.request(method.parse().unwrap(), format!("http://{addr}{path}"));
+        if !body.is_null() {
+            request = request.json(body);
+        }
+        let response = request.send().await.ok()?;
+        Some((response.status().as_u16(), response.json().await.ok()?))
+    })
 }
 
 /// Returns whether every thread of a process is stopped.
 fn is_stopped(pid: u32) -> bool {
     let tasks = fs::read_dir(format!("/proc/{pid}/task")).unwrap();
-    tasks.flatten().all(|task| {
-        let status = fs::read_to_string(task.path().join("status"));
-        status.is_ok_and(|status| status.contains("State:\tT"))
-    })
+    tasks
+        .flatten()
+        .all(|task| Stat::from_file(task.path().join("stat")).is_ok_and(|stat| stat.state == 'T'))
 }

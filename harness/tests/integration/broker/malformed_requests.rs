@@ -85,7 +85,7 @@ fn malformed_input_does_not_affect_other_connections() {
     bystander.write_all(&API_VERSIONS).unwrap();
     let mut length = [0; 4];
     bystander.read_exact(&mut length).unwrap();
-    let memory = cluster.memory_bytes(1, "VmRSS");
+    let memory = cluster.memory_bytes(1, |status| status.vmrss);
     assert!(memory < MEMORY_BYTES_MAX, "{memory} bytes are resident");
 }
 
@@ -102,7 +102,7 @@ fn stalled_requests_use_little_memory_and_do_not_block_clients() {
         })
         .collect();
     assert_responsive(&cluster, 2);
-    let memory = cluster.memory_bytes(2, "VmRSS");
+    let memory = cluster.memory_bytes(2, |status| status.vmrss);
     assert!(memory < MEMORY_BYTES_MAX, "{memory} bytes are resident");
     drop(stalled);
 }

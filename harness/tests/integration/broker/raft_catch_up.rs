@@ -37,7 +37,7 @@ fn nightly_lagging_voter_catches_up_from_disk() {
         sent == BATCHES
     });
     for node in [1, 2] {
-        let used = cluster.memory_bytes(node, "RssAnon") >> 20;
+        let used = cluster.memory_bytes(node, |status| status.rssanon) >> 20;
         assert!(used < MEMORY_MB, "node {node} uses {used} MB");
     }
     cluster.spawn(3, &[]);

@@ -37,7 +37,7 @@ fn register_writes_beyond_the_memory_limit_are_rejected() {
         cluster.wait_for("the expected response from the small topic", || {
             (write(&small, 1, 1).0 == 200) == serves_small
         });
-        let used = cluster.memory_bytes(1, "RssAnon") >> 20;
+        let used = cluster.memory_bytes(1, |status| status.rssanon) >> 20;
         assert!(used < MEMORY_MB, "{mode}: {used} MB");
     }
 }

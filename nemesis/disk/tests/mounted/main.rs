@@ -12,6 +12,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use plimsoll_disk::{Disk, DiskConfig, PowerLoss};
+use procfs_core::FromRead;
+use procfs_core::process::Stat;
 use tempfile::TempDir;
 
 const SERVER_VARIABLE: &str = "PLIMSOLL_DISK_TEST_SERVER";
@@ -120,11 +122,11 @@ fn list(dir: impl AsRef<Path>) -> Vec<String> {
 
 /// Returns the PIDs of the children of a process.
 fn children(pid: u32) -> Vec<i32> {
-    let children = list("/proc").into_iter().filter_map(|name| {
-        let status = fs::read_to_string(format!("/proc/{name}/status")).ok()?;
-        status
-            .contains(&format!("\nPPid:\t{pid}\n"))
-            .then(|| name.parse().ok())?
-    });
-    children.collect()
+    list("/proc")
+        .into_iter()
+        .filter(|name| name.parse::<i32>().is_ok())
+        .filter_map(|name| Stat::from_file(format!("/proc/{name}/stat")).ok())
+        .filter(|process| u32::try_from(process.ppid) == Ok(pid))
+        .map(|process| process.pid)
+        .collect()
 }

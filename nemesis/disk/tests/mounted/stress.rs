@@ -5,6 +5,8 @@ use std::os::unix::fs::FileExt;
 use std::process::Command;
 
 use plimsoll_disk::DiskConfig;
+use procfs_core::FromRead;
+use procfs_core::process::Status;
 
 use crate::{Mounted, children, isolated, public_temp_dir, run};
 
@@ -53,12 +55,8 @@ fn nightly_memory_is_bounded_while_5_gib_are_written() {
             fs::write(mounted.path(&file.to_string()), &block[..16 << 10]).unwrap();
         }
         let loss = mounted.lose_power();
-        let status = fs::read_to_string(format!("/proc/{}/status", children(1)[0])).unwrap();
-        let peak = status
-            .lines()
-            .find_map(|line| line.strip_prefix("VmHWM:"))
-            .unwrap();
-        let peak_kib: u64 = peak.trim_end_matches("kB").trim().parse().unwrap();
+        let status = Status::from_file(format!("/proc/{}/status", children(1)[0])).unwrap();
+        let peak_kib = status.vmhwm.unwrap();
         eprintln!("peak RSS: {peak_kib} KiB, {loss:?}");
         let limit = DiskConfig::default().memory_limit_bytes;
         assert!(peak_kib * 1024 < limit && loss.bytes_lost <= limit);

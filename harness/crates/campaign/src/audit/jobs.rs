@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use plimsoll_checkers::history::pipeline::Reference;
 use plimsoll_clusters::capabilities;
 use plimsoll_spec::options::Options;
+use procfs_core::{FromRead, Uptime};
 
 use crate::engine::{default_jobs, millis};
 
@@ -38,9 +39,8 @@ fn idle_percent() -> Option<u64> {
 
 /// Returns the sum of the idle time of all cores.
 fn idle_ms() -> Option<u64> {
-    let text = std::fs::read_to_string("/proc/uptime").ok()?;
-    let seconds = text.split_whitespace().nth(1)?.parse().ok()?;
-    Some(millis(Duration::try_from_secs_f64(seconds).ok()?))
+    let uptime = Uptime::from_file("/proc/uptime").ok()?;
+    Some(millis(uptime.idle_duration()))
 }
 
 #[cfg(test)]

@@ -1,5 +1,8 @@
 //! Measures and limits the memory use of the soak process.
 
+use procfs_core::FromRead;
+use procfs_core::process::Status;
+
 /// Returns freed heap memory to the operating system. Parsing one large verdict would otherwise
 /// inflate the process for the rest of the soak.
 pub fn release_unused() {
@@ -12,15 +15,8 @@ pub fn release_unused() {
 
 /// Returns this process's resident set size in KiB, or 0 if `/proc` is unavailable.
 pub fn rss_kib() -> u64 {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    parse(&status).unwrap_or(0)
-}
-
-fn parse(status: &str) -> Option<u64> {
-    let line = status
-        .lines()
-        .find_map(|line| line.strip_prefix("VmRSS:"))?;
-    line.split_whitespace().next()?.parse().ok()
+    let status = Status::from_file("/proc/self/status").ok();
+    status.and_then(|status| status.vmrss).unwrap_or(0)
 }
 
 #[cfg(test)]
@@ -30,7 +26,5 @@ mod tests {
     #[test]
     fn reads_the_resident_set_size() {
         assert!(rss_kib() > 100);
-        assert_eq!(parse("Name:\tx\nVmRSS:\t  1234 kB\n"), Some(1234));
-        assert_eq!(parse("Name:\tx\n"), None);
     }
 }

@@ -304,6 +304,8 @@ mod tests {
     use plimsoll_nemesis::faults::{ClusterView, Fault, Pause, TargetRole, TargetSelector};
     use plimsoll_nemesis::inject::{Injection, Nemesis, PauseNemesis};
     use plimsoll_nemesis::schedule::PlannedFault;
+    use procfs_core::FromRead;
+    use procfs_core::process::Stat;
 
     use super::*;
     use crate::system::{Layout, NodeSet};
@@ -374,13 +376,10 @@ mod tests {
         }
         let all = node.pids();
         let states = || -> Vec<char> {
-            let state = |pid: &i32| {
-                let stat = fs::read_to_string(format!("/proc/{pid}/stat")).expect("a live process");
-                stat.rsplit(')')
-                    .next()
-                    .and_then(|rest| rest.trim().chars().next())
-            };
-            all.iter().filter_map(state).collect()
+            let stat = |pid: &i32| Stat::from_file(format!("/proc/{pid}/stat"));
+            all.iter()
+                .map(|pid| stat(pid).expect("a live process").state)
+                .collect()
         };
         let mut nemesis = PauseNemesis::default();
         let selector = TargetSelector::new(TargetRole::Node("n1".to_owned()), 0);

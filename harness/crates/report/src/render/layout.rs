@@ -2,43 +2,47 @@
 
 use tabled::builder::Builder;
 use tabled::settings::formatting::AlignmentStrategy;
+use textwrap::core::display_width;
+use textwrap::{Options, WordSplitter};
 
 /// Longer lines of prose are hard to read, even on a wide screen.
 const MAX_PROSE_COLUMNS: usize = 100;
 
 /// Wraps `text` and ends it with a newline. Words are never split, because they may be paths.
 pub fn paragraph(text: &str, columns: usize) -> String {
-    wrap(text, columns.min(MAX_PROSE_COLUMNS)).join("\n") + "\n"
+    let options = at_spaces(columns.min(MAX_PROSE_COLUMNS)).break_words(false);
+    fill(text, options) + "\n"
 }
 
 /// Like [`paragraph`], but indents the first line by `indent` and the rest by two more spaces.
 pub fn hanging_paragraph(text: &str, indent: &str, columns: usize) -> String {
-    let width = columns.min(MAX_PROSE_COLUMNS);
-    let lines = wrap(text, width.saturating_sub(indent.len() + 2));
-    format!("{indent}{}\n", lines.join(&format!("\n{indent}  ")))
+    let hanging_indent = format!("{indent}  ");
+    let width = columns
+        .min(MAX_PROSE_COLUMNS)
+        .saturating_sub(hanging_indent.len());
+    let lines = fill(text, at_spaces(width).break_words(false));
+    format!(
+        "{indent}{}\n",
+        lines.replace('\n', &format!("\n{hanging_indent}"))
+    )
 }
 
-fn wrap(text: &str, width: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split_whitespace() {
-        match lines.last_mut() {
-            Some(line) if line.chars().count() + word.chars().count() < width => {
-                line.extend([" ", word])
-            }
-            _ => lines.push(word.to_owned()),
-        }
-    }
-    lines
-}
-
-/// Like [`wrap`], but preserves line breaks and splits words that are longer than `width`.
+/// Wraps each line of `text` that is not blank, and splits words that are longer than `width`.
 fn wrap_cell(text: &str, width: usize) -> String {
-    let mut lines = Vec::new();
-    for line in text.lines().flat_map(|line| wrap(line, width)) {
-        let chars: Vec<char> = line.chars().collect();
-        lines.extend(chars.chunks(width.max(1)).map(String::from_iter));
-    }
-    lines.join("\n")
+    let lines = text.lines().filter(|line| !line.trim().is_empty());
+    let lines = lines.map(|line| fill(line, at_spaces(width.max(1))));
+    Vec::from_iter(lines).join("\n")
+}
+
+/// A hyphen is no place for a line break, because it may be part of an option or a name.
+fn at_spaces(width: usize) -> Options<'static> {
+    Options::new(width).word_splitter(WordSplitter::NoHyphenation)
+}
+
+/// Wraps `text`, in which any run of white space counts as one space.
+fn fill(text: &str, options: Options<'_>) -> String {
+    let words = Vec::from_iter(text.split_whitespace());
+    textwrap::fill(&words.join(" "), options)
 }
 
 /// Builds a table, narrowing its widest columns until it fits. Words are split as a last resort.
@@ -63,7 +67,7 @@ pub(super) fn fit_table(rows: &[Vec<String>], columns: usize) -> tabled::Table {
     table
 }
 
-/// Returns the width of a table without wrapping, in characters.
+/// Returns the width of a table without wrapping, in terminal columns.
 pub(super) fn natural_width(rows: &[Vec<String>]) -> usize {
     total_width(&column_widths(rows, &['\n']))
 }
@@ -73,7 +77,7 @@ pub(super) fn column_widths(rows: &[Vec<String>], separators: &[char]) -> Vec<us
     let mut widths = vec![0; rows.iter().map(Vec::len).max().unwrap_or(0)];
     for (index, cell) in rows.iter().flat_map(|row| row.iter().enumerate()) {
         for part in cell.split(separators) {
-            widths[index] = part.chars().count().max(widths[index]);
+            widths[index] = display_width(part).max(widths[index]);
         }
     }
     widths

@@ -9,7 +9,7 @@ use nix::sys::signal::Signal;
 use plimsoll_engine::system::{Layout, NodeSet, System};
 use plimsoll_workloads::clients::registers;
 use plimsoll_workloads::clients::registers::{
-    Protocol, RegisterOp, RegisterRequest, RegisterResponse, RegisterSettings, StoreProtocol,
+    RegisterOp, RegisterRequest, RegisterResponse, RegisterSettings, StoreCodec, StoreProtocol,
 };
 use plimsoll_workloads::transport::{RegisterConnection, TransportError};
 
@@ -101,7 +101,7 @@ impl Cluster {
 
     /// Opens new connections with these settings.
     pub fn reconnect(&self, settings: &RegisterSettings) {
-        let each = |protocol: fn(StoreProtocol, &RegisterSettings) -> Box<dyn Protocol>| {
+        let each = |protocol: fn(StoreProtocol, &RegisterSettings) -> StoreCodec| {
             let addresses = self.addresses.iter();
             let connect =
                 |addr: &SocketAddr| RegisterConnection::new(protocol(self.speaks, settings), *addr);

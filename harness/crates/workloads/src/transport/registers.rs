@@ -1,36 +1,37 @@
-//! A connection to a key-value store, for any [`Protocol`].
-//!
-//! An error is a definite failure only if no byte of the request was written to the socket.
+//! A connection to a key-value store, for any [`StoreCodec`].
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use bytes::BytesMut;
-use tokio::io::AsyncReadExt;
-use tokio::net::{TcpSocket, TcpStream};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
-use super::error::{TransportError, io_error, lost, not_sent};
-use super::socket::{connect, is_reusable, write};
-use crate::clients::registers::{Progress, Protocol, RegisterRequest, RegisterResponse};
+use super::error::TransportError;
+use super::http_store::HttpStoreConnection;
+use super::tcp_store::TcpStoreConnection;
+use crate::clients::registers::{RegisterRequest, RegisterResponse, StoreCodec};
 
 /// One client's connection to one node, opened when it is first used.
 pub struct RegisterConnection {
-    protocol: Box<dyn Protocol>,
-    addr: SocketAddr,
-    stream: Option<TcpStream>,
-    received: BytesMut,
+    store: StoreConnection,
+}
+
+enum StoreConnection {
+    Tcp(TcpStoreConnection),
+    Http(Box<HttpStoreConnection>),
 }
 
 impl RegisterConnection {
     /// Creates a connection without opening it.
-    pub fn new(protocol: Box<dyn Protocol>, addr: SocketAddr) -> Self {
-        RegisterConnection {
-            protocol,
-            addr,
-            stream: None,
-            received: BytesMut::new(),
-        }
+    pub fn new(codec: StoreCodec, addr: SocketAddr) -> Self {
+        let store = match codec {
+            StoreCodec::Tcp(protocol) => {
+                StoreConnection::Tcp(TcpStoreConnection::new(protocol, addr))
+            }
+            StoreCodec::Http(api) => {
+                StoreConnection::Http(Box::new(HttpStoreConnection::new(api, addr)))
+            }
+        };
+        RegisterConnection { store }
     }
 
     /// Sends a request and waits for the response.
@@ -44,75 +45,9 @@ impl RegisterConnection {
         timeout: Duration,
     ) -> Result<RegisterResponse, TransportError> {
         let deadline = Instant::now() + timeout;
-        let response = self.try_call(request, deadline).await;
-        if response.is_err() {
-            self.stream = None;
-        }
-        response
-    }
-
-    async fn try_call(
-        &mut self,
-        request: &RegisterRequest,
-        deadline: Instant,
-    ) -> Result<RegisterResponse, TransportError> {
-        self.ensure_ready(deadline).await?;
-        let bytes = self.protocol.encode(request);
-        match self.exchange(bytes, deadline).await? {
-            Progress::Response(response) => Ok(response),
-            _ => Err(lost("unexpected handshake response")),
-        }
-    }
-
-    /// Connects and performs the handshake, unless the current socket is reusable.
-    async fn ensure_ready(&mut self, deadline: Instant) -> Result<(), TransportError> {
-        if self.received.is_empty() && self.stream.as_ref().is_some_and(is_reusable) {
-            return Ok(());
-        }
-        self.received.clear();
-        self.stream = Some(connect(TcpSocket::new_v4(), self.addr, deadline).await?);
-        let Some(handshake) = self.protocol.handshake() else {
-            return Ok(());
-        };
-        // Handshake errors are definite, because the caller's request has not been sent.
-        match self.exchange(handshake, deadline).await {
-            Ok(Progress::Ready) => Ok(()),
-            Ok(_) => Err(not_sent("unexpected response during the handshake")),
-            Err(TransportError::Connection(error)) => Err(not_sent(error.message())),
-            Err(other) => Err(other),
-        }
-    }
-
-    /// Sends bytes and performs round trips until the handshake or operation is complete.
-    async fn exchange(
-        &mut self,
-        bytes: Vec<u8>,
-        deadline: Instant,
-    ) -> Result<Progress, TransportError> {
-        let Some(stream) = &mut self.stream else {
-            return Err(not_sent("no connection"));
-        };
-        write(stream, &bytes, deadline).await?;
-        loop {
-            match self.protocol.decode(&mut self.received).map_err(lost)? {
-                Progress::Incomplete => {}
-                Progress::Send(more) => {
-                    // An earlier request of this operation was sent, so errors are indeterminate.
-                    let sent = write(stream, &more, deadline).await;
-                    sent.map_err(|error| match error {
-                        TransportError::Connection(error) => lost(error.message()),
-                        other => other,
-                    })?;
-                    continue;
-                }
-                progress => return Ok(progress),
-            }
-            match timeout_at(deadline, stream.read_buf(&mut self.received)).await {
-                Err(_) => return Err(lost("timed out waiting for the response")),
-                Ok(Ok(0)) => return Err(lost("the node closed the connection")),
-                Ok(Ok(_)) => {}
-                Ok(Err(e)) => return Err(io_error("read a response", &e)),
-            }
+        match &mut self.store {
+            StoreConnection::Tcp(connection) => connection.call(request, deadline).await,
+            StoreConnection::Http(connection) => connection.call(request, deadline).await,
         }
     }
 }

@@ -183,7 +183,7 @@ fn nightly_overloaded_broker_stays_within_its_limits_and_serves_clients() {
         (held, times)
     });
     let longest = times.iter().max().copied().unwrap();
-    let peak = broker.memory_bytes(1, "VmHWM");
+    let peak = broker.memory_bytes(1, |status| status.vmhwm);
     println!(
         "median {quiet:?} idle, {:?} under load; maximum of {} requests {longest:?}; peak {} MiB",
         median(times.clone()),

@@ -5,6 +5,9 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use procfs_core::FromRead;
+use procfs_core::process::{MMapPath, MemoryMaps};
+
 use crate::compose::docker;
 use crate::compose::docker::{Archive, RUN_LABEL, docker};
 
@@ -91,10 +94,11 @@ impl OwnBinary {
 
 /// Returns the shared libraries of this process, under the names that the loader searches for.
 fn loaded_libraries() -> io::Result<BTreeSet<PathBuf>> {
-    let maps = fs::read_to_string("/proc/self/maps")?;
-    let paths = maps
-        .lines()
-        .filter_map(|line| Some(PathBuf::from(&line[line.find('/')?..])));
+    let maps = MemoryMaps::from_file("/proc/self/maps").map_err(io::Error::other)?;
+    let paths = maps.into_iter().filter_map(|map| match map.pathname {
+        MMapPath::Path(path) => Some(path),
+        _ => None,
+    });
     let mut libraries: BTreeSet<_> = paths
         .filter(|path| file_name(path).contains(".so"))
         .collect();

@@ -62,7 +62,7 @@ impl Helper {
             .zip(child.stdin.take())
             .context("docker has no pipes")?;
         let mut helper = Helper {
-            mux: Mux::start(input, output).0,
+            mux: Mux::start(tokio::io::join(input, output)),
             runtime: runtime.clone(),
             is_local: false,
         };
@@ -107,11 +107,10 @@ impl Helper {
     }
 
     async fn open<T: DeserializeOwned>(&self, opening: Opening) -> io::Result<(T, Channel)> {
-        let mut channel = self.mux.open(serde_json::to_vec(&opening)?);
-        let response = channel.receive().await;
-        let response =
-            response.ok_or_else(|| io::Error::other("the helper container has exited"))?;
-        let result: Result<T, String> = serde_json::from_slice(&response)?;
+        let exited = || io::Error::other("the helper container has exited");
+        let mut channel = self.mux.open().await.ok_or_else(exited)?;
+        channel.send(&opening).await.map_err(|_| exited())?;
+        let result: Result<T, String> = channel.receive().await?.ok_or_else(exited)?;
         Ok((result.map_err(io::Error::other)?, channel))
     }
 }

@@ -1,208 +1,230 @@
-//! Multiplexes channels over the helper container's standard input and output.
+//! Carries many channels over the helper container's standard input and output, with yamux.
 //!
-//! A frame is a channel id, a length (both big-endian `u32`) and a payload. The first frame with a
-//! new id opens that channel, and an empty frame closes it. Only the harness opens channels.
+//! Each channel has its own flow control, so a paused broker stalls only the connections to it.
+//! Only the harness opens channels.
 
-use std::collections::HashMap;
+use std::future::poll_fn;
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::task::Poll;
 
-use plimsoll_engine::mutex::lock;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
-use tokio::sync::mpsc::{self, Receiver, Sender, UnboundedReceiver, UnboundedSender};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::sync::{mpsc, oneshot};
+use tokio_util::compat::{Compat, FuturesAsyncReadCompatExt, TokioAsyncReadCompatExt};
+use yamux::{Config, Connection, Mode, Stream};
 
-const FRAME_BYTES_MAX: u32 = 16 << 20;
-const CHUNK_BYTES: usize = 32 << 10;
-/// A channel that falls this many frames behind is closed. Waiting for it would let one paused
-/// broker stall the connections to all others.
-const BACKLOG_MAX: usize = 8192;
+/// yamux ends the whole connection at its limit, so this is more than a process has sockets.
+const CHANNELS_MAX: usize = 1 << 20;
 
-type Frame = (u32, Vec<u8>);
-
-#[derive(Default)]
-struct Table {
-    open: HashMap<u32, Sender<Vec<u8>>>,
-    last_id: u32,
-    disconnected: bool,
-}
-
-/// One end of the stream.
+/// The harness's end of the stream. Clones share it.
 #[derive(Clone)]
-pub struct Mux {
-    table: Arc<Mutex<Table>>,
-    outgoing: UnboundedSender<Frame>,
-}
-
-/// An ordered, bidirectional message channel. Dropping it closes the other end.
-pub struct Channel {
-    id: u32,
-    mux: Mux,
-    incoming: Receiver<Vec<u8>>,
+pub(super) struct Mux {
+    requests: mpsc::UnboundedSender<oneshot::Sender<Stream>>,
 }
 
 impl Mux {
-    /// Spawns the reader and the writer. The receiver yields the channels that the other end opens,
-    /// and ends with the stream.
-    pub fn start(
-        input: impl AsyncRead + Unpin + Send + 'static,
-        output: impl AsyncWrite + Unpin + Send + 'static,
-    ) -> (Mux, UnboundedReceiver<Channel>) {
-        let (outgoing, frames) = mpsc::unbounded_channel();
-        let (accept, accepted) = mpsc::unbounded_channel();
-        let mux = Mux {
-            table: Arc::default(),
-            outgoing,
-        };
-        let reader = mux.clone();
-        tokio::spawn(async move {
-            tokio::select! {
-                _ = reader.read_frames(input, accept) => {}
-                _ = write_frames(output, frames) => {}
-            }
-            let mut table = lock(&reader.table);
-            table.disconnected = true;
-            table.open.clear();
-        });
-        (mux, accepted)
+    /// Spawns a task that drives `pipes` until they close.
+    pub(super) fn start(pipes: impl AsyncRead + AsyncWrite + Unpin + Send + 'static) -> Mux {
+        let (requests, receiver) = mpsc::unbounded_channel();
+        tokio::spawn(open_on_request(connection(pipes, Mode::Client), receiver));
+        Mux { requests }
     }
 
-    /// Opens a channel by sending its first message.
-    pub fn open(&self, message: Vec<u8>) -> Channel {
-        // The lock is held while sending, so that ids reach the other end in ascending order.
-        let mut table = lock(&self.table);
-        let id = table.last_id + 1;
-        let channel = self.register(&mut table, id);
-        channel.send(message);
-        channel
-    }
-
-    fn register(&self, table: &mut Table, id: u32) -> Channel {
-        let (sender, incoming) = mpsc::channel(BACKLOG_MAX);
-        table.last_id = id;
-        if !table.disconnected {
-            table.open.insert(id, sender);
-        }
-        Channel {
-            id,
-            mux: self.clone(),
-            incoming,
-        }
-    }
-
-    async fn read_frames(
-        &self,
-        input: impl AsyncRead + Unpin,
-        accept: UnboundedSender<Channel>,
-    ) -> io::Result<()> {
-        let mut input = BufReader::with_capacity(CHUNK_BYTES, input);
-        loop {
-            let (id, length) = (input.read_u32().await?, input.read_u32().await?);
-            if length > FRAME_BYTES_MAX {
-                return Err(io::ErrorKind::InvalidData.into());
-            }
-            let mut payload = vec![0; length as usize];
-            input.read_exact(&mut payload).await?;
-            if let Some(opened) = self.deliver(id, payload) {
-                accept
-                    .send(opened)
-                    .map_err(|_| io::ErrorKind::InvalidData)?;
-            }
-        }
-    }
-
-    /// Returns the channel if this frame opened it.
-    fn deliver(&self, id: u32, payload: Vec<u8>) -> Option<Channel> {
-        let mut table = lock(&self.table);
-        let opened = (id > table.last_id).then(|| self.register(&mut table, id));
-        let receiver = table.open.get(&id).filter(|_| !payload.is_empty());
-        if receiver.is_none_or(|receiver| receiver.try_send(payload).is_err()) {
-            table.open.remove(&id);
-        }
-        opened
+    /// Opens a channel, which the other end sees with its first message. Returns `None` if the
+    /// stream has closed.
+    pub(super) async fn open(&self) -> Option<Channel> {
+        let (reply, stream) = oneshot::channel();
+        self.requests.send(reply).ok()?;
+        stream.await.ok().map(Channel::new)
     }
 }
 
-async fn write_frames(
-    mut output: impl AsyncWrite + Unpin,
-    mut frames: UnboundedReceiver<Frame>,
-) -> io::Result<()> {
-    let (mut batch, mut bytes) = (Vec::new(), Vec::new());
-    while frames.recv_many(&mut batch, 64).await > 0 {
-        bytes.clear();
-        for (id, payload) in batch.drain(..) {
-            let length = u32::try_from(payload.len()).map_err(io::Error::other)?;
-            bytes.extend_from_slice(&id.to_be_bytes());
-            bytes.extend_from_slice(&length.to_be_bytes());
-            bytes.extend_from_slice(&payload);
-        }
-        output.write_all(&bytes).await?;
-        output.flush().await?;
+/// Passes each channel that the harness opens to `accept`, until `pipes` close.
+pub(super) async fn accept_all(
+    pipes: impl AsyncRead + AsyncWrite + Unpin,
+    mut accept: impl FnMut(Channel),
+) {
+    let mut connection = connection(pipes, Mode::Server);
+    while let Some(Ok(stream)) = poll_fn(|context| connection.poll_next_inbound(context)).await {
+        accept(Channel::new(stream));
     }
-    Ok(())
+}
+
+fn connection<T: AsyncRead + AsyncWrite + Unpin>(pipes: T, mode: Mode) -> Connection<Compat<T>> {
+    let mut config = Config::default();
+    config.set_max_connection_receive_window(None);
+    config.set_max_num_streams(CHANNELS_MAX);
+    Connection::new(pipes.compat(), config, mode)
+}
+
+/// A connection moves data only while it is polled for inbound streams. The helper opens none, so
+/// that poll is ready only when the connection has ended.
+async fn open_on_request<T: AsyncRead + AsyncWrite + Unpin>(
+    mut connection: Connection<Compat<T>>,
+    mut requests: mpsc::UnboundedReceiver<oneshot::Sender<Stream>>,
+) {
+    loop {
+        let reply = tokio::select! {
+            Some(reply) = requests.recv() => reply,
+            _ = poll_fn(|context| connection.poll_next_inbound(context)) => return,
+        };
+        let opened = poll_fn(|context| match connection.poll_next_inbound(context) {
+            Poll::Ready(_) => Poll::Ready(None),
+            Poll::Pending => connection.poll_new_outbound(context).map(Result::ok),
+        });
+        let Some(stream) = opened.await else { return };
+        // The caller may have timed out.
+        let _ = reply.send(stream);
+    }
+}
+
+/// A stream of JSON lines, which may be followed by raw bytes. Dropping it closes the other end.
+pub(super) struct Channel {
+    stream: BufReader<Compat<Stream>>,
 }
 
 impl Channel {
-    /// Queues a message. A broken stream shows in [`Channel::receive`].
-    pub fn send(&self, message: Vec<u8>) {
-        let _ = self.mux.outgoing.send((self.id, message));
+    fn new(stream: Stream) -> Channel {
+        let stream = BufReader::new(stream.compat());
+        Channel { stream }
+    }
+
+    pub(super) async fn send(&mut self, message: &impl Serialize) -> io::Result<()> {
+        let mut line = serde_json::to_vec(message)?;
+        line.push(b'\n');
+        self.stream.write_all(&line).await
     }
 
     /// Returns the next message, or `None` once the channel is closed.
-    pub async fn receive(&mut self) -> Option<Vec<u8>> {
-        self.incoming.recv().await
+    pub(super) async fn receive<T: DeserializeOwned>(&mut self) -> io::Result<Option<T>> {
+        let mut line = Vec::new();
+        self.stream.read_until(b'\n', &mut line).await?;
+        if !line.ends_with(b"\n") {
+            return Ok(None);
+        }
+        Ok(Some(serde_json::from_slice(&line)?))
     }
 
     /// Copies bytes in both directions until either side closes.
-    pub async fn relay(mut self, stream: impl AsyncRead + AsyncWrite) {
-        let (mut reader, mut writer) = tokio::io::split(stream);
+    pub(super) async fn relay(self, socket: impl AsyncRead + AsyncWrite) {
+        let (mut from_channel, mut to_channel) = tokio::io::split(self.stream);
+        let (mut from_socket, mut to_socket) = tokio::io::split(socket);
         let outbound = async {
-            let mut buffer = vec![0; CHUNK_BYTES];
-            while let Ok(length @ 1..) = reader.read(&mut buffer).await {
-                let _ = self.mux.outgoing.send((self.id, buffer[..length].to_vec()));
+            if tokio::io::copy(&mut from_socket, &mut to_channel)
+                .await
+                .is_err_and(is_closed)
+            {
+                // The inbound copy ends too, once it has delivered what the other end sent.
+                std::future::pending().await
             }
         };
-        let inbound = async {
-            while let Some(bytes) = self.incoming.recv().await
-                && writer.write_all(&bytes).await.is_ok()
-            {}
-        };
-        tokio::select! { () = outbound => {}, () = inbound => {} }
+        tokio::select! {
+            () = outbound => {}
+            _ = tokio::io::copy(&mut from_channel, &mut to_socket) => {}
+        }
     }
 }
 
-impl Drop for Channel {
-    fn drop(&mut self) {
-        lock(&self.mux.table).open.remove(&self.id);
-        self.send(Vec::new());
-    }
+/// Returns whether yamux refused a write because its channel is closed.
+fn is_closed(error: io::Error) -> bool {
+    error.kind() == io::ErrorKind::WriteZero
 }
 
 #[cfg(test)]
 mod tests {
+    use tokio::io::AsyncReadExt;
+    use tokio::task::JoinHandle;
+
     use super::*;
 
-    #[tokio::test]
-    async fn a_stalled_channel_is_closed_without_gaps_and_does_not_block_others() {
-        let (near, far) = tokio::io::duplex(1024);
-        let (near, far) = (tokio::io::split(near), tokio::io::split(far));
-        let (client, _) = Mux::start(near.0, near.1);
-        let (_server, mut accepted) = Mux::start(far.0, far.1);
-        let message = |n: usize| n.to_be_bytes().to_vec();
-        let flooded = client.open(message(0));
-        (1..BACKLOG_MAX + 5).for_each(|n| flooded.send(message(n)));
-        let mut other = client.open(b"ping".to_vec());
+    struct Ends {
+        harness: Mux,
+        helper: JoinHandle<()>,
+        accepted: mpsc::UnboundedReceiver<Channel>,
+    }
 
-        let mut stalled = accepted.recv().await.expect("the first channel");
-        accepted
-            .recv()
-            .await
-            .expect("the second")
-            .send(b"pong".to_vec());
-        assert_eq!(other.receive().await, Some(b"pong".to_vec()));
-        assert_eq!(other.receive().await, None);
-        for n in 0..BACKLOG_MAX {
-            assert_eq!(stalled.receive().await, Some(message(n)));
+    impl Ends {
+        fn start() -> Ends {
+            let (near, far) = tokio::io::duplex(1024);
+            let (accept, accepted) = mpsc::unbounded_channel();
+            Ends {
+                harness: Mux::start(near),
+                helper: tokio::spawn(accept_all(far, move |channel| drop(accept.send(channel)))),
+                accepted,
+            }
         }
-        assert_eq!(stalled.receive().await, None);
+
+        /// Returns the harness's and the helper's end of a new channel.
+        async fn channel(&mut self) -> (Channel, Channel) {
+            let mut near = self.harness.open().await.unwrap();
+            near.send(&"hello").await.unwrap();
+            let mut far = self.accepted.recv().await.unwrap();
+            assert_eq!(text(&mut far).await.as_deref(), Some("hello"));
+            (near, far)
+        }
+    }
+
+    async fn text(channel: &mut Channel) -> Option<String> {
+        channel.receive().await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn a_stalled_channel_loses_nothing_and_does_not_block_others() {
+        let mut ends = Ends::start();
+        let (mut flooded, mut stalled) = ends.channel().await;
+        // Several times the window of a channel.
+        let flood = Vec::from_iter((0..1 << 20).map(|index: u32| (index % 251) as u8));
+        let sent = flood.clone();
+        let flooding = tokio::spawn(async move { flooded.stream.write_all(&sent).await });
+
+        let (mut near, mut far) = ends.channel().await;
+        far.send(&"pong").await.unwrap();
+        drop(far);
+        assert_eq!(text(&mut near).await.as_deref(), Some("pong"));
+        assert_eq!(text(&mut near).await, None);
+        assert!(!flooding.is_finished());
+
+        let mut received = Vec::new();
+        stalled.stream.read_to_end(&mut received).await.unwrap();
+        assert!(received == flood, "received {} bytes", received.len());
+    }
+
+    #[tokio::test]
+    async fn a_relay_delivers_the_last_bytes_of_a_closed_channel() {
+        let mut ends = Ends::start();
+        let (near, mut far) = ends.channel().await;
+        far.stream.write_all(b"goodbye").await.unwrap();
+        drop(far);
+        // This round trip is behind the close, which has therefore arrived.
+        let (mut other_near, mut other_far) = ends.channel().await;
+        other_far.send(&"pong").await.unwrap();
+        text(&mut other_near).await;
+
+        let (mut client, socket) = tokio::io::duplex(1);
+        client.write_all(b"?").await.unwrap();
+        tokio::spawn(near.relay(socket));
+        let mut received = String::new();
+        client.read_to_string(&mut received).await.unwrap();
+        assert_eq!(received, "goodbye");
+    }
+
+    #[tokio::test]
+    async fn a_thousand_channels_stay_open_until_the_helper_exits() {
+        let mut ends = Ends::start();
+        let mut channels = Vec::new();
+        for _ in 0..1000 {
+            let (near, mut far) = ends.channel().await;
+            far.send(&"open").await.unwrap();
+            channels.push((near, far));
+        }
+        for (near, _) in &mut channels {
+            assert_eq!(text(near).await.as_deref(), Some("open"));
+        }
+        ends.helper.abort();
+        for (near, _) in &mut channels {
+            assert_eq!(text(near).await, None);
+        }
+        assert!(ends.harness.open().await.is_none());
     }
 }

@@ -2,15 +2,24 @@
 
 use std::fs::{self, File};
 use std::io::Read;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::{OFlag, OpenHow, ResolveFlag, openat2};
+use procfs_core::net::{TcpNetEntries, TcpNetEntry, TcpState};
+use procfs_core::process::{MountInfos, Status};
+use procfs_core::{ExplicitSystemInfo, FromRead, FromReadSI};
 use serde::{Deserialize, Serialize};
 
 const CONFIG_BYTES_MAX: u64 = 1 << 20;
 const DOCKER_DNS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 11);
-const TCP_LISTEN: &str = "0A";
+/// The parser of socket tables uses only the byte order.
+const SYSTEM: ExplicitSystemInfo = ExplicitSystemInfo {
+    boot_time_secs: 0,
+    ticks_per_second: 0,
+    page_size: 0,
+    is_little_endian: cfg!(target_endian = "little"),
+};
 
 /// The processes and listening sockets of a container.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -36,10 +45,9 @@ pub fn snapshots(main_pids: &[i32]) -> Vec<Snapshot> {
     let snapshot = |&main: &i32| {
         let own = mounts(main);
         let inside = all.iter().filter(|(_, ns)| Some(ns) == own.as_ref());
-        let tables = read(main, "net/tcp") + &read(main, "net/tcp6");
         Snapshot {
             processes: inside.map(|(pid, _)| process(*pid)).collect(),
-            listening: tables.lines().filter_map(listening_socket).collect(),
+            listening: listening_sockets(main),
         }
     };
     main_pids.iter().map(snapshot).collect()
@@ -57,20 +65,19 @@ pub fn is_running(pid: i32) -> bool {
 
 /// Returns whether the topmost mount on `dir` in the process's container is a FUSE file system.
 pub fn is_on_fuse(pid: i32, dir: &str) -> bool {
-    let mounts = read(pid, "mountinfo");
-    let is_on_dir = |line: &&str| line.split(' ').nth(4).map(Path::new) == Some(Path::new(dir));
-    mounts
-        .lines()
-        .rfind(is_on_dir)
-        .is_some_and(|line| line.contains(" - fuse"))
+    let Ok(mounts) = MountInfos::from_read(read(pid, "mountinfo").as_bytes()) else {
+        return false;
+    };
+    let topmost = mounts
+        .iter()
+        .rfind(|mount| mount.mount_point == Path::new(dir));
+    topmost.is_some_and(|mount| mount.fs_type.starts_with("fuse"))
 }
 
 /// Returns whether the process has a handler for the signal. PID 1 ignores unhandled signals.
 pub fn handles_signal(pid: i32, signal: i32) -> bool {
-    let status = read(pid, "status");
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigCgt:"));
-    let mask = mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
-    mask.is_some_and(|mask| (mask >> (signal - 1)) & 1 == 1)
+    let status = Status::from_read(read(pid, "status").as_bytes());
+    status.is_ok_and(|status| (status.sigcgt >> (signal - 1)) & 1 == 1)
 }
 
 /// Identifies the network namespace of a process across machines.
@@ -118,14 +125,28 @@ fn read_inside(pid: i32, path: &str) -> Option<String> {
     Some(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// Parses a line of `net/tcp` or `net/tcp6`. The JVM listens on IPv4-mapped IPv6 addresses.
-fn listening_socket(line: &str) -> Option<SocketAddrV4> {
-    let mut fields = line.split_whitespace();
-    let (addr, port) = fields.nth(1)?.split_once(':')?;
-    let last_word = addr.get(addr.len().checked_sub(8)?..)?;
-    let addr = Ipv4Addr::from(u32::from_str_radix(last_word, 16).ok()?.to_ne_bytes());
-    let port = u16::from_str_radix(port, 16).ok()?;
-    (fields.nth(1)? == TCP_LISTEN && addr != DOCKER_DNS).then(|| SocketAddrV4::new(addr, port))
+/// Returns the listening sockets in the network namespace of a process, except for Docker's DNS.
+fn listening_sockets(pid: i32) -> Vec<SocketAddrV4> {
+    ["net/tcp", "net/tcp6"]
+        .into_iter()
+        .filter_map(|table| TcpNetEntries::from_read(read(pid, table).as_bytes(), &SYSTEM).ok())
+        .flat_map(|TcpNetEntries(sockets)| sockets)
+        .filter(|socket| socket.state == TcpState::Listen)
+        .map(|socket| ipv4_address(&socket))
+        .filter(|addr| *addr.ip() != DOCKER_DNS)
+        .collect()
+}
+
+/// The JVM listens on IPv4-mapped IPv6 addresses, which end with the IPv4 address.
+fn ipv4_address(socket: &TcpNetEntry) -> SocketAddrV4 {
+    let ip = match socket.local_address.ip() {
+        IpAddr::V4(ip) => ip,
+        IpAddr::V6(ip) => {
+            let [.., a, b, c, d] = ip.octets();
+            Ipv4Addr::new(a, b, c, d)
+        }
+    };
+    SocketAddrV4::new(ip, socket.local_address.port())
 }
 
 #[cfg(test)]

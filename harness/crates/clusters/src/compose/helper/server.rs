@@ -19,7 +19,7 @@ use tokio::net::unix::pipe;
 
 use super::connect::connect;
 use super::intercept::{Addresses, intercept};
-use super::mux::{Channel, Mux};
+use super::mux::{Channel, accept_all};
 use super::procfs;
 
 /// The first message of a channel. The response is a JSON `Result` with a string as its error.
@@ -79,34 +79,35 @@ pub fn serve() -> anyhow::Result<()> {
     runtime.block_on(async {
         let input = pipe::Receiver::from_owned_fd(std::io::stdin().as_fd().try_clone_to_owned()?)?;
         let output = pipe::Sender::from_owned_fd(std::io::stdout().as_fd().try_clone_to_owned()?)?;
-        let (_mux, mut channels) = Mux::start(input, output);
         let faults = Arc::new(Faults::default());
-        while let Some(channel) = channels.recv().await {
+        accept_all(tokio::io::join(input, output), |channel| {
             tokio::spawn(serve_channel(channel, Arc::clone(&faults)));
-        }
+        })
+        .await;
         Ok(())
     })
 }
 
 async fn serve_channel(mut channel: Channel, faults: Arc<Faults>) -> anyhow::Result<()> {
-    let opening = channel.receive().await.context("no request")?;
-    let respond = |result: anyhow::Result<Value>| {
-        let result = result.map_err(|error| format!("{error:#}"));
-        channel.send(json!(result).to_string().into_bytes());
-    };
-    match serde_json::from_slice(&opening)? {
+    match channel.receive().await?.context("no request")? {
         Opening::Call(request) => {
-            respond(tokio::task::spawn_blocking(move || execute(*request, &faults)).await?);
+            let result = tokio::task::spawn_blocking(move || execute(*request, &faults)).await?;
+            respond(&mut channel, result).await?;
         }
         Opening::Connect(pid, addr) => match connect(pid, addr).await {
             Ok(stream) => {
-                respond(Ok(Value::Null));
+                respond(&mut channel, Ok(Value::Null)).await?;
                 channel.relay(stream).await;
             }
-            Err(error) => respond(Err(error)),
+            Err(error) => respond(&mut channel, Err(error)).await?,
         },
     }
     Ok(())
+}
+
+async fn respond(channel: &mut Channel, result: anyhow::Result<Value>) -> std::io::Result<()> {
+    let response = result.map_err(|error| format!("{error:#}"));
+    channel.send(&response).await
 }
 
 fn execute(request: Request, faults: &Faults) -> anyhow::Result<Value> {

@@ -5,6 +5,8 @@
 
 use std::path::{Path, PathBuf};
 
+use procfs_core::FromRead;
+use procfs_core::process::{MountInfo, MountInfos};
 use serde::Deserialize;
 
 use crate::compose::docker::docker;
@@ -29,8 +31,8 @@ impl OwnMounts {
     /// shares its paths.
     pub fn find() -> Self {
         let inspect = || {
-            let table = std::fs::read_to_string("/proc/self/mountinfo").ok()?;
-            let id = container_id(&table)?;
+            let table = MountInfos::from_file("/proc/self/mountinfo").ok()?;
+            let id = table.iter().find_map(container_id)?;
             let mounts = docker(&["container", "inspect", "--format={{json .Mounts}}", id]).ok()?;
             serde_json::from_str(&mounts).ok()
         };
@@ -62,13 +64,12 @@ fn rebase(path: &Path, from: &Path, to: &Path) -> Option<PathBuf> {
 }
 
 /// Docker mounts `/etc/hostname` from a directory that is named after the container.
-fn container_id(mountinfo: &str) -> Option<&str> {
-    mountinfo.lines().find_map(|line| {
-        let mut fields = line.split(' ').skip(3);
-        let (source, target) = (fields.next()?, fields.next()?);
-        let id = source.strip_suffix("/hostname")?.rsplit('/').next()?;
-        (target == "/etc/hostname" && id.len() == CONTAINER_ID_CHARS).then_some(id)
-    })
+fn container_id(mount: &MountInfo) -> Option<&str> {
+    if mount.mount_point != Path::new("/etc/hostname") {
+        return None;
+    }
+    let directory = mount.root.strip_suffix("/hostname")?.rsplit('/').next();
+    directory.filter(|name| name.len() == CONTAINER_ID_CHARS)
 }
 
 #[cfg(test)]
@@ -113,10 +114,12 @@ mod tests {
     #[test]
     fn finds_the_container_id_only_inside_a_container() {
         let id = "c".repeat(CONTAINER_ID_CHARS);
-        let line = |target| {
-            format!("7 6 8:1 /docker/containers/{id}/hostname {target} rw - ext4 /dev/a rw")
+        let mount = |target| {
+            let line =
+                format!("7 6 8:1 /docker/containers/{id}/hostname {target} rw - ext4 /dev/a rw");
+            MountInfo::from_line(&line).unwrap()
         };
-        assert_eq!(container_id(&line("/etc/hostname")), Some(id.as_str()));
-        assert_eq!(container_id(&line("/other/etc/hostname")), None);
+        assert_eq!(container_id(&mount("/etc/hostname")), Some(id.as_str()));
+        assert_eq!(container_id(&mount("/other/etc/hostname")), None);
     }
 }

@@ -1,10 +1,15 @@
 //! Client for the built-in broker's key-value API (JSON over HTTP). Any node accepts requests.
 
-use bytes::BytesMut;
+use bytes::Bytes;
+use hyper::Request;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value as Json, json};
 
-use super::http::{self, percent_encode};
-use super::{OpKind, Progress, Protocol, RegisterOp, RegisterRequest, RegisterResponse};
+use super::http::{HttpApi, json_request};
+use super::{OpKind, RegisterOp, RegisterRequest, RegisterResponse};
+
+/// The characters that are percent-encoded in a segment of a path.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
 /// Protocol state for one connection to a built-in broker.
 pub struct Builtin {
@@ -15,50 +20,42 @@ pub struct Builtin {
 impl Builtin {
     pub fn new(topic: &str) -> Builtin {
         Builtin {
-            topic: percent_encode(topic),
+            topic: utf8_percent_encode(topic, RESERVED).to_string(),
             pending: OpKind::Role,
         }
     }
 }
 
-impl Protocol for Builtin {
-    fn encode(&mut self, request: &RegisterRequest) -> Vec<u8> {
+impl HttpApi for Builtin {
+    fn encode(&mut self, request: &RegisterRequest) -> hyper::http::Result<Request<Bytes>> {
         self.pending = OpKind::from_op(&request.op);
-        let path = format!("/registers/{}/{}", self.topic, percent_encode(&request.key));
+        let key = utf8_percent_encode(&request.key, RESERVED);
+        let path = format!("/registers/{}/{key}", self.topic);
+        let get = |path: String| json_request(Request::get(path), None);
         match &request.op {
-            RegisterOp::Read(level) => http::request("GET", &format!("{path}?read={level}"), None),
+            RegisterOp::Read(level) => get(format!("{path}?read={level}")),
             RegisterOp::Write { value, context } => {
                 let mut body = json!({ "value": value });
                 if let Some(context) = context {
                     body["context"] = json!(context);
                 }
-                http::request("PUT", &path, Some(&body))
+                json_request(Request::put(path), Some(&body))
             }
             RegisterOp::Cas { from, to } => {
                 let body = json!({ "value": to, "if": from });
-                http::request("PUT", &path, Some(&body))
+                json_request(Request::put(path), Some(&body))
             }
             // The topic is created through the Kafka protocol.
             RegisterOp::Create { .. } | RegisterOp::Role => {
-                http::request("GET", &format!("/registers/{}?role", self.topic), None)
+                get(format!("/registers/{}?role", self.topic))
             }
         }
     }
 
-    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress, String> {
-        let Some(response) = http::response(received)? else {
-            return Ok(Progress::Incomplete);
-        };
-        let body = response.json()?;
-        Ok(Progress::Response(self.interpret(response.status, &body)))
-    }
-}
-
-impl Builtin {
-    fn interpret(&self, status: u16, body: &Json) -> RegisterResponse {
+    fn interpret(&self, status: u16, body: &Json) -> anyhow::Result<RegisterResponse> {
         let text = |name: &str| body[name].as_str().map(str::to_owned);
         let (version, context) = (body["version"].as_u64(), text("context"));
-        match (status, self.pending) {
+        Ok(match (status, self.pending) {
             (200, OpKind::Role) => RegisterResponse::Role {
                 is_leader: body["leads"].as_bool().unwrap_or(false),
                 epoch: body["epoch"].as_u64(),
@@ -78,7 +75,7 @@ impl Builtin {
                 is_definite: body["certain"].as_bool().unwrap_or(false),
                 reason: text("error").unwrap_or_else(|| format!("status {status}")),
             },
-        }
+        })
     }
 }
 
@@ -87,16 +84,21 @@ mod tests {
     use super::*;
     use crate::clients::registers::ReadLevel;
 
-    fn respond(op: RegisterOp, status: &str, body: &str) -> RegisterResponse {
-        let mut protocol = Builtin::new("registers");
+    fn respond(op: RegisterOp, status: u16, body: &str) -> RegisterResponse {
+        let mut api = Builtin::new("registers");
         let key = "k".to_owned();
-        protocol.encode(&RegisterRequest { key, op });
-        let length = body.len();
-        let text = format!("HTTP/1.1 {status}\r\ncontent-length: {length}\r\n\r\n{body}");
-        match protocol.decode(&mut BytesMut::from(&text[..])) {
-            Ok(Progress::Response(response)) => response,
-            other => panic!("{other:?}"),
-        }
+        api.encode(&RegisterRequest { key, op }).unwrap();
+        api.decode(status, body.as_bytes()).unwrap()
+    }
+
+    #[test]
+    fn percent_encodes_path_segments() {
+        let request = RegisterRequest {
+            key: "a/b c".to_owned(),
+            op: RegisterOp::Read(ReadLevel::Newest),
+        };
+        let request = Builtin::new("k-7").encode(&request).unwrap();
+        assert_eq!(request.uri().path(), "/registers/k-7/a%2Fb%20c");
     }
 
     #[test]
@@ -105,11 +107,8 @@ mod tests {
             from: "1".into(),
             to: "2".into(),
         };
-        assert_eq!(
-            respond(cas(), "409 Conflict", "{}"),
-            RegisterResponse::Mismatch
-        );
-        let refused = respond(cas(), "503 X", r#"{"error":"no leader","certain":true}"#);
+        assert_eq!(respond(cas(), 409, "{}"), RegisterResponse::Mismatch);
+        let refused = respond(cas(), 503, r#"{"error":"no leader","certain":true}"#);
         let reason = "no leader".to_owned();
         assert_eq!(
             refused,
@@ -122,7 +121,7 @@ mod tests {
 
     #[test]
     fn decodes_role_and_epoch() {
-        let role = respond(RegisterOp::Role, "200 OK", r#"{"leads":true,"epoch":7}"#);
+        let role = respond(RegisterOp::Role, 200, r#"{"leads":true,"epoch":7}"#);
         let epoch = Some(7);
         assert_eq!(
             role,
@@ -136,7 +135,7 @@ mod tests {
     #[test]
     fn decodes_siblings_and_their_context() {
         let body = r#"{"values":["1","2"],"context":"n1:2"}"#;
-        let read = respond(RegisterOp::Read(ReadLevel::Newest), "200 OK", body);
+        let read = respond(RegisterOp::Read(ReadLevel::Newest), 200, body);
         let expected = RegisterResponse::Read {
             values: vec!["1".into(), "2".into()],
             version: None,

@@ -3,17 +3,18 @@
 //! Any member accepts requests, and everything except a local read requires a quorum. Versions are
 //! store-wide revisions.
 
+use anyhow::Context;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use bytes::BytesMut;
+use bytes::Bytes;
+use hyper::Request;
 use serde_json::{Value as Json, json};
 
-use super::{
-    OpKind, Progress, Protocol, ReadLevel, RegisterOp, RegisterRequest, RegisterResponse, http,
-};
+use super::http::{HttpApi, json_request};
+use super::{OpKind, ReadLevel, RegisterOp, RegisterRequest, RegisterResponse};
 
-/// Makes a member without a leader reject the request immediately instead of waiting.
-const REQUIRE_LEADER: &str = "grpc-metadata-hasleader: true\r\n";
+/// The header that makes a member without a leader reject a request at once instead of waiting.
+const REQUIRE_LEADER: &str = "grpc-metadata-hasleader";
 /// Errors that etcd returns only before it proposes the request to Raft.
 const NEVER_PROPOSED: [&str; 3] = [
     "etcdserver: no leader",
@@ -37,26 +38,6 @@ impl Etcd {
         }
     }
 
-    fn interpret(&self, status: u16, body: &Json) -> Result<RegisterResponse, String> {
-        if status != 200 {
-            return Ok(self.classify_error(status, body));
-        }
-        let header = &body["header"];
-        let revision = || RegisterResponse::written(number(&header["revision"]));
-        Ok(match self.pending {
-            OpKind::Create => RegisterResponse::written(None),
-            OpKind::Write => revision(),
-            // The gateway omits fields that are false.
-            OpKind::Cas if body["succeeded"].as_bool() == Some(true) => revision(),
-            OpKind::Cas => RegisterResponse::Mismatch,
-            OpKind::Read => read(&body["kvs"][0])?,
-            OpKind::Role => RegisterResponse::Role {
-                is_leader: body["leader"].is_string() && body["leader"] == header["member_id"],
-                epoch: number(&body["raftTerm"]),
-            },
-        })
-    }
-
     fn classify_error(&self, status: u16, body: &Json) -> RegisterResponse {
         let error = body["error"].as_str().or(body["message"].as_str());
         let is_definite = self.pending.is_read_only()
@@ -67,16 +48,20 @@ impl Etcd {
     }
 }
 
-impl Protocol for Etcd {
-    fn encode(&mut self, request: &RegisterRequest) -> Vec<u8> {
+impl HttpApi for Etcd {
+    fn encode(&mut self, request: &RegisterRequest) -> hyper::http::Result<Request<Bytes>> {
         self.pending = OpKind::from_op(&request.op);
         let key = STANDARD.encode(format!("{}/{}", self.prefix, request.key));
-        let post =
-            |path: &str, body: &Json| http::request_with(REQUIRE_LEADER, "POST", path, Some(body));
+        let post = |path: &str, body: &Json| {
+            json_request(
+                Request::post(path).header(REQUIRE_LEADER, "true"),
+                Some(body),
+            )
+        };
         match &request.op {
             RegisterOp::Read(ReadLevel::Local) => {
                 let body = json!({ "key": key, "serializable": true });
-                http::request("POST", "/v3/kv/range", Some(&body))
+                json_request(Request::post("/v3/kv/range"), Some(&body))
             }
             // There is nothing to create. A linearizable read confirms that a quorum is up.
             RegisterOp::Create { .. } | RegisterOp::Read(ReadLevel::Newest) => {
@@ -96,26 +81,39 @@ impl Protocol for Etcd {
                     &json!({ "compare": [compare], "success": [put] }),
                 )
             }
-            RegisterOp::Role => http::request("POST", "/v3/maintenance/status", Some(&json!({}))),
+            RegisterOp::Role => {
+                json_request(Request::post("/v3/maintenance/status"), Some(&json!({})))
+            }
         }
     }
 
-    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress, String> {
-        let Some(response) = http::response(received)? else {
-            return Ok(Progress::Incomplete);
-        };
-        let body = response.json()?;
-        self.interpret(response.status, &body)
-            .map(Progress::Response)
+    fn interpret(&self, status: u16, body: &Json) -> anyhow::Result<RegisterResponse> {
+        if status != 200 {
+            return Ok(self.classify_error(status, body));
+        }
+        let header = &body["header"];
+        let revision = || RegisterResponse::written(number(&header["revision"]));
+        Ok(match self.pending {
+            OpKind::Create => RegisterResponse::written(None),
+            OpKind::Write => revision(),
+            // The gateway omits fields that are false.
+            OpKind::Cas if body["succeeded"].as_bool() == Some(true) => revision(),
+            OpKind::Cas => RegisterResponse::Mismatch,
+            OpKind::Read => read(&body["kvs"][0])?,
+            OpKind::Role => RegisterResponse::Role {
+                is_leader: body["leader"].is_string() && body["leader"] == header["member_id"],
+                epoch: number(&body["raftTerm"]),
+            },
+        })
     }
 }
 
 /// Decodes the result of a single-key range request. A missing key has no values.
-fn read(found: &Json) -> Result<RegisterResponse, String> {
+fn read(found: &Json) -> anyhow::Result<RegisterResponse> {
     let value = found["value"].as_str().map(|value| {
         let bytes = STANDARD.decode(value).ok();
         let text = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
-        text.ok_or_else(|| format!("value is not base64-encoded UTF-8: {value}"))
+        text.with_context(|| format!("value is not base64-encoded UTF-8: {value}"))
     });
     let version = number(&found["mod_revision"]);
     Ok(RegisterResponse::read(value.transpose()?, version))
@@ -130,20 +128,15 @@ fn number(value: &Json) -> Option<u64> {
 mod tests {
     use super::*;
 
-    fn start(op: RegisterOp) -> (Etcd, String) {
-        let mut etcd = Etcd::new("log");
+    fn encode(etcd: &mut Etcd, op: RegisterOp) -> Request<Bytes> {
         let key = "k".to_owned();
-        let bytes = etcd.encode(&RegisterRequest { key, op });
-        (etcd, String::from_utf8(bytes).expect("text"))
+        etcd.encode(&RegisterRequest { key, op }).unwrap()
     }
 
-    fn respond(op: RegisterOp, status: &str, body: &str) -> RegisterResponse {
-        let length = body.len();
-        let text = format!("HTTP/1.1 {status}\r\nContent-Length: {length}\r\n\r\n{body}");
-        match start(op).0.decode(&mut BytesMut::from(&text[..])) {
-            Ok(Progress::Response(response)) => response,
-            other => panic!("{other:?}"),
-        }
+    fn respond(op: RegisterOp, status: u16, body: &str) -> RegisterResponse {
+        let mut etcd = Etcd::new("log");
+        encode(&mut etcd, op);
+        etcd.decode(status, body.as_bytes()).unwrap()
     }
 
     fn write() -> RegisterOp {
@@ -158,25 +151,20 @@ mod tests {
 
     #[test]
     fn only_local_reads_work_without_a_leader() {
-        let local = start(RegisterOp::Read(ReadLevel::Local)).1;
-        assert!(
-            local.ends_with("\r\n\r\n{\"key\":\"bG9nL2s=\",\"serializable\":true}"),
-            "{local}"
-        );
-        assert!(!local.contains("hasleader"), "{local}");
+        let mut etcd = Etcd::new("log");
+        let local = encode(&mut etcd, RegisterOp::Read(ReadLevel::Local));
+        assert_eq!(local.body(), r#"{"key":"bG9nL2s=","serializable":true}"#);
+        assert!(!local.headers().contains_key(REQUIRE_LEADER), "{local:?}");
         for op in [RegisterOp::Read(ReadLevel::Newest), write(), cas()] {
-            let text = start(op).1;
-            assert!(
-                text.contains("\r\ngrpc-metadata-hasleader: true\r\n"),
-                "{text}"
-            );
+            let request = encode(&mut etcd, op);
+            assert_eq!(request.headers()["grpc-metadata-hasleader"], "true");
         }
     }
 
     #[test]
     fn read_returns_value_and_mod_revision() {
         let body = r#"{"header":{"revision":"9"},"kvs":[{"key":"bG9nL2s=","create_revision":"2","mod_revision":"3","version":"2","value":"MQ=="}],"count":"1"}"#;
-        let found = respond(RegisterOp::Read(ReadLevel::Newest), "200 OK", body);
+        let found = respond(RegisterOp::Read(ReadLevel::Newest), 200, body);
         let response = |values: &[&str], version| RegisterResponse::Read {
             values: values.iter().map(|value| (*value).to_owned()).collect(),
             version,
@@ -184,7 +172,7 @@ mod tests {
         };
         assert_eq!(found, response(&["1"], Some(3)));
         let body = r#"{"header":{"revision":"9"}}"#;
-        let found = respond(RegisterOp::Read(ReadLevel::Newest), "200 OK", body);
+        let found = respond(RegisterOp::Read(ReadLevel::Newest), 200, body);
         assert_eq!(found, response(&[], None));
     }
 
@@ -193,14 +181,11 @@ mod tests {
         let done = r#"{"header":{"revision":"4"},"succeeded":true,"responses":[{"response_put":{"header":{"revision":"4"}}}]}"#;
         let (version, context) = (Some(4), None);
         assert_eq!(
-            respond(cas(), "200 OK", done),
+            respond(cas(), 200, done),
             RegisterResponse::Written { version, context }
         );
         let mismatch = r#"{"header":{"revision":"4"}}"#;
-        assert_eq!(
-            respond(cas(), "200 OK", mismatch),
-            RegisterResponse::Mismatch
-        );
+        assert_eq!(respond(cas(), 200, mismatch), RegisterResponse::Mismatch);
     }
 
     #[test]
@@ -208,7 +193,7 @@ mod tests {
         for (reason, is_definite) in [("request timed out", false), ("no leader", true)] {
             let reason = format!("etcdserver: {reason}");
             let body = format!(r#"{{"error":"{reason}","message":"{reason}","code":14}}"#);
-            let refused = respond(write(), "503 Service Unavailable", &body);
+            let refused = respond(write(), 503, &body);
             assert_eq!(
                 refused,
                 RegisterResponse::Error {
@@ -228,7 +213,7 @@ mod tests {
         ] {
             let body = format!(r#"{{"header":{{"member_id":"7"}},{leader}"raftTerm":"2"}}"#);
             let epoch = Some(2);
-            let role = respond(RegisterOp::Role, "200 OK", &body);
+            let role = respond(RegisterOp::Role, 200, &body);
             assert_eq!(role, RegisterResponse::Role { is_leader, epoch });
         }
     }

@@ -1,6 +1,6 @@
 //! Clients for key-value stores, with read, write and compare-and-set operations.
 //!
-//! Each store has a [`Protocol`] implementation, a state machine over bytes that performs no I/O.
+//! Each store has a [`StoreCodec`], which performs no I/O.
 
 mod builtin;
 mod cassandra;
@@ -17,6 +17,7 @@ use self::builtin::Builtin;
 use self::cassandra::Cassandra;
 pub use self::cassandra::Consistency;
 use self::etcd::Etcd;
+pub use self::http::HttpApi;
 use self::postgresql::Postgresql;
 pub use self::postgresql::ReplicationStatus;
 use self::redis::Redis;
@@ -64,22 +65,30 @@ impl RegisterSettings {
     }
 }
 
+/// Turns operations into a store's requests, and its responses into results.
+pub enum StoreCodec {
+    /// A protocol of the store's own, directly on TCP.
+    Tcp(Box<dyn Protocol>),
+    /// JSON over HTTP.
+    Http(Box<dyn HttpApi>),
+}
+
 /// Creates the protocol state for a new connection.
-pub fn protocol(store: StoreProtocol, settings: &RegisterSettings) -> Box<dyn Protocol> {
+pub fn protocol(store: StoreProtocol, settings: &RegisterSettings) -> StoreCodec {
     match store {
-        StoreProtocol::Builtin => Box::new(Builtin::new(&settings.topic)),
-        StoreProtocol::Etcd => Box::new(Etcd::new(&settings.topic)),
-        StoreProtocol::Redis => Box::new(Redis::new(settings)),
-        StoreProtocol::Zookeeper => Box::new(Zookeeper::new(&settings.topic)),
-        StoreProtocol::Cassandra => Box::new(Cassandra::new(settings)),
-        StoreProtocol::Postgresql => Box::new(Postgresql::new(&settings.topic)),
+        StoreProtocol::Builtin => StoreCodec::Http(Box::new(Builtin::new(&settings.topic))),
+        StoreProtocol::Etcd => StoreCodec::Http(Box::new(Etcd::new(&settings.topic))),
+        StoreProtocol::Redis => StoreCodec::Tcp(Box::new(Redis::new(settings))),
+        StoreProtocol::Zookeeper => StoreCodec::Tcp(Box::new(Zookeeper::new(&settings.topic))),
+        StoreProtocol::Cassandra => StoreCodec::Tcp(Box::new(Cassandra::new(settings))),
+        StoreProtocol::Postgresql => StoreCodec::Tcp(Box::new(Postgresql::new(&settings.topic))),
     }
 }
 
 /// Creates the protocol state for a connection that sends only [`RegisterOp::Role`].
-pub fn protocol_for_roles(store: StoreProtocol, settings: &RegisterSettings) -> Box<dyn Protocol> {
+pub fn protocol_for_roles(store: StoreProtocol, settings: &RegisterSettings) -> StoreCodec {
     match store {
-        StoreProtocol::Zookeeper => Box::new(SrvrCommand),
+        StoreProtocol::Zookeeper => StoreCodec::Tcp(Box::new(SrvrCommand)),
         other => protocol(other, settings),
     }
 }

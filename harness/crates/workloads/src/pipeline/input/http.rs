@@ -5,10 +5,7 @@ use std::rc::Rc;
 
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
-use http_body_util::Full;
-use hyper::client::conn::http1;
 use hyper::header::{CONTENT_TYPE, HOST};
-use hyper_util::rt::TokioIo;
 use plimsoll_checkers::history::Outcome;
 use plimsoll_checkers::history::pipeline::InputDescription;
 use plimsoll_engine::system::Instance;
@@ -19,6 +16,7 @@ use url::{Position, Url};
 
 use super::{Batch, InputChoice, InputProperties, PipelineInput, REQUEST_TIMEOUT, SendError};
 use crate::pipeline::Record;
+use crate::transport::HttpConnection;
 
 /// A URL on the loopback interface of each instance.
 struct HttpInput(Url);
@@ -68,7 +66,7 @@ impl HttpInput {
             .port_or_known_default()
             .context("the URL has no port")?;
         let stream = socket.connect((Ipv4Addr::LOCALHOST, port).into()).await?;
-        let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
+        let mut connection = HttpConnection::new(Box::new(stream)).await?;
         let body = record.value.unwrap_or_default();
         let content_type = match serde_json::from_slice::<serde::de::IgnoredAny>(&body) {
             Ok(_) => "application/json",
@@ -77,13 +75,8 @@ impl HttpInput {
         let request = hyper::Request::post(&self.0[Position::BeforePath..Position::AfterQuery])
             .header(HOST, &self.0[Position::BeforeHost..Position::AfterPort])
             .header(CONTENT_TYPE, content_type)
-            .body(Full::new(Bytes::from(body)))?;
-        let response = sender.send_request(request);
-        tokio::pin!(response);
-        let status = tokio::select! {
-            response = &mut response => response?.status(),
-            _ = connection => response.await?.status(),
-        };
+            .body(Bytes::from(body))?;
+        let status = connection.send(request).await?.status();
         ensure!(status.is_success(), "HTTP {status}");
         Ok(())
     }

@@ -6,9 +6,7 @@ use anyhow::{Context, bail};
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full, Limited};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HOST};
-use hyper_util::rt::TokioIo;
 use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio::sync::Mutex;
@@ -17,6 +15,7 @@ use url::{Position, Url, form_urlencoded};
 
 use super::Properties;
 use super::tls::Tls;
+use crate::transport::http::HttpConnection;
 use crate::transport::stream::Stream;
 
 const URL_SETTING: &str = "sasl.oauthbearer.token.endpoint.url";
@@ -124,8 +123,9 @@ impl TokenEndpoint {
     }
 
     async fn fetch(&self) -> anyhow::Result<Token> {
-        let (status, body) = self.post().await?;
-        let body: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let response = self.post().await?;
+        let status = response.status();
+        let body: Value = serde_json::from_slice(response.body()).unwrap_or_default();
         if !status.is_success() {
             // The description is free text, which could repeat the credentials.
             let is_code = |code: &&str| code.chars().all(|c| c.is_ascii_lowercase() || c == '_');
@@ -147,22 +147,15 @@ impl TokenEndpoint {
         })
     }
 
-    async fn post(&self) -> anyhow::Result<(hyper::StatusCode, Bytes)> {
+    async fn post(&self) -> anyhow::Result<hyper::Response<Bytes>> {
         let request = hyper::Request::post(&self.url[Position::BeforePath..Position::AfterQuery])
             .header(HOST, &self.url[Position::BeforeHost..Position::AfterPort])
             .header(ACCEPT, "application/json")
             .header(AUTHORIZATION, &self.authorization)
             .header(CONTENT_TYPE, "application/x-www-form-urlencoded")
-            .body(Full::new(Bytes::from(self.form.clone())))?;
-        let stream = TokioIo::new(self.connect().await?);
-        let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await?;
-        let exchange = async move {
-            let (head, body) = sender.send_request(request).await?.into_parts();
-            let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await;
-            Ok((head.status, body.map_err(anyhow::Error::msg)?.to_bytes()))
-        };
-        // The connection ends when the exchange drops the sender.
-        tokio::join!(exchange, connection).0
+            .body(Bytes::from(self.form.clone()))?;
+        let mut connection = HttpConnection::new(Box::new(self.connect().await?)).await?;
+        Ok(connection.fetch(request, RESPONSE_BYTES_MAX).await?)
     }
 
     async fn connect(&self) -> anyhow::Result<Stream> {
