@@ -142,7 +142,7 @@ pub fn request_parts(
                     let name = key(&topic.name, it.partition_index);
                     let mut part = Part::at(name, 0, it.committed_offset);
                     part.fields.producer = Some((body.producer_id.0, body.producer_epoch));
-                    part.fields.generation = Some(body.generation_id);
+                    part.fields.generation = Some(body.generation_id_or_member_epoch);
                     parts.push(part);
                 }
             }
