@@ -1,10 +1,10 @@
-//! The bugs that the trace of an application can show, and the evidence for one.
+//! The bugs that the request log of an application can show, and the evidence for one.
 //!
 //! These are only the types. The rules are in the checker of the `app` workload.
 
 use serde::{Deserialize, Serialize};
 
-use crate::history::trace::Reply;
+use crate::history::request_log::Reply;
 
 /// Why an application violated its guarantee. Each is a rule over its requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -69,7 +69,7 @@ pub enum Diagnosis {
     /// The outputs do not name their inputs, so none can be followed.
     UnknownWithoutIds,
     /// The requests could not be read.
-    UnknownWithoutTrace,
+    UnknownWithoutRequestLog,
 }
 
 impl Diagnosis {
@@ -77,7 +77,7 @@ impl Diagnosis {
     pub fn is_unknown(self) -> bool {
         matches!(
             self,
-            Self::Unknown | Self::UnknownWithoutIds | Self::UnknownWithoutTrace
+            Self::Unknown | Self::UnknownWithoutIds | Self::UnknownWithoutRequestLog
         )
     }
 

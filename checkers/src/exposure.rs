@@ -15,15 +15,29 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::coverage::Gap;
 use crate::facts::faults::FaultWindow;
 use crate::fault_description::FaultEffect;
-use crate::history::events::{
-    FetchSent, NodePoll, ProduceSent, RequestSent, TopicDeleted, topic_of,
-};
+use crate::history::events::{NodePoll, TopicDeleted, topic_of};
+use crate::history::request_log::{Api, Request, RequestLog};
 use crate::history::{History, Op, OpType};
 
 const REMEDY: &str = "Send records while the fault lasts. A client on an asyncio event loop cannot \
                       send during a blocking call, so await the methods of kafka.aio there";
 /// The target of a fault that matters without a replica.
 const CONTROLLER_ROLE: &str = "controller";
+/// The requests to which any broker would give the same response.
+const DISCOVERY: [Api; 4] = [
+    Api::ApiVersions,
+    Api::Metadata,
+    Api::FindCoordinator,
+    Api::InitProducerId,
+];
+
+/// A whole Produce request. A retry is another one.
+struct ProduceSent {
+    /// The broker that it was sent to.
+    node: String,
+    /// The topics that it has records for.
+    topics: BTreeSet<String>,
+}
 
 /// A fault, and the requests that were sent while it was in effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,19 +90,22 @@ impl Exposure {
             sent_last: BTreeSet::new(),
             sent_since_start: BTreeSet::new(),
         }));
-        for (time_ns, request) in produce_requests(history) {
+        let log = RequestLog::read(history).unwrap_or_default();
+        for (time_ns, request) in produce_requests(history, &log) {
             for fault in &mut faults {
                 fault.count(time_ns, &request);
             }
         }
-        for (op, request) in history.observations::<FetchSent>() {
-            for fault in faults.iter_mut().filter(|it| it.window.contains(op.time)) {
-                *fault.fetches.entry(request.node.clone()).or_default() += 1;
-            }
-        }
-        for (op, request) in history.observations::<RequestSent>() {
-            for fault in faults.iter_mut().filter(|it| op.time <= it.window.end_ns()) {
-                fault.count_other(op.time, &request);
+        for request in whole_requests(&log).map(|parts| &parts[0]) {
+            let sent_ns = request.sent_ns;
+            for fault in &mut faults {
+                if request.api == Api::Fetch && fault.window.contains(sent_ns) {
+                    *fault.fetches.entry(request.node.clone()).or_default() += 1;
+                }
+                let is_other = !matches!(request.api, Api::Produce | Api::Fetch);
+                if is_other && sent_ns <= fault.window.end_ns() {
+                    fault.count_other(sent_ns, request);
+                }
             }
         }
         faults
@@ -114,10 +131,10 @@ impl Exposure {
     }
 
     /// Counts a request other than Produce and Fetch that was sent before the heal.
-    fn count_other(&mut self, time_ns: u64, request: &RequestSent) {
+    fn count_other(&mut self, time_ns: u64, request: &Request) {
         let is_to_target = self.window.has_target(&request.node);
         let is_during = self.window.contains(time_ns);
-        self.has_used_target |= is_to_target && (is_during || !request.is_discovery);
+        self.has_used_target |= is_to_target && (is_during || !DISCOVERY.contains(&request.api));
         self.has_waiting_client |=
             is_during && (is_to_target || self.window.description.stops_node());
     }
@@ -257,13 +274,25 @@ impl Exposure {
     }
 }
 
+/// Iterates over the requests of `log`, each with all of its parts.
+fn whole_requests(log: &RequestLog) -> impl Iterator<Item = &[Request]> {
+    log.requests.chunk_by(|a, b| a.id == b.id)
+}
+
 /// Returns the Produce requests with their times.
 ///
-/// Older histories have only the records, so the first attempt of each stands in for a request. In a
-/// newer one without requests, all records are from earlier runs, and precede every fault.
-fn produce_requests(history: &History) -> Vec<(u64, ProduceSent)> {
-    let recorded = history.observations::<ProduceSent>();
-    let requests = Vec::from_iter(recorded.map(|(op, it)| (op.time, it)));
+/// Without any, all records are from earlier runs and precede every fault. The first attempt of each
+/// then stands in for a request.
+fn produce_requests(history: &History, log: &RequestLog) -> Vec<(u64, ProduceSent)> {
+    let mut requests = Vec::new();
+    for parts in whole_requests(log) {
+        let partitions = parts.iter().filter_map(Request::produced);
+        let topics = BTreeSet::from_iter(partitions.map(|key| topic_of(key).to_owned()));
+        if !topics.is_empty() {
+            let node = parts[0].node.clone();
+            requests.push((parts[0].sent_ns, ProduceSent { node, topics }));
+        }
+    }
     if !requests.is_empty() {
         return requests;
     }
@@ -348,9 +377,26 @@ mod tests {
         Op::new(Process::Nemesis, OpType::Info, name, Value::Other(value))
     }
 
+    fn sent_to(node: &str, api: Api) -> Request {
+        Request {
+            node: node.to_owned(),
+            api,
+            ..Request::default()
+        }
+    }
+
+    fn logged(requests: Vec<Request>) -> Op {
+        let has_gaps = false;
+        RequestLog { requests, has_gaps }.to_op()
+    }
+
+    /// Returns one Produce request with records for two partitions.
     fn request(topic: &str) -> Op {
-        let (node, topics) = ("n1".to_owned(), [topic.to_owned()].into());
-        ProduceSent { node, topics }.to_op()
+        let part = |index| Request {
+            partition: Some(format!("{topic}-{index}")),
+            ..sent_to("n1", Api::Produce)
+        };
+        logged(vec![part(0), part(1)])
     }
 
     /// Measures consecutive faults, each with requests for these topics, and one request between them.
@@ -366,14 +412,19 @@ mod tests {
 
     fn history(mut ops: Vec<Op>) -> History {
         for (op, index) in ops.iter_mut().zip(0..) {
+            if let Some(mut log) = RequestLog::from_op(op) {
+                for part in &mut log.requests {
+                    (part.id, part.sent_ns) = (index, index);
+                }
+                *op = log.to_op();
+            }
             (op.index, op.time) = (index, index);
         }
         History::new(None, ops).unwrap()
     }
 
     fn fetch(node: &str) -> Op {
-        let node = node.to_owned();
-        FetchSent { node }.to_op()
+        logged(vec![sent_to(node, Api::Fetch)])
     }
 
     /// Returns the gaps of one partition of n1, which leads a partition of the topic `a`.
@@ -467,10 +518,7 @@ mod tests {
         crash.sent_before.clear();
         assert_eq!(assess(&[crash.clone()]), (1, true));
         assert_eq!(assess(&[]), (0, false));
-        let metadata = RequestSent {
-            node: "n2".to_owned(),
-            is_discovery: true,
-        };
+        let metadata = sent_to("n2", Api::Metadata);
         crash.count_other(crash.window.from_ns, &metadata);
         assert_eq!(assess(&[crash]), (0, false));
     }
@@ -502,9 +550,8 @@ mod tests {
         assert_eq!(assess(&[fault.clone()]), (0, false));
         fault.hosted.clear();
         assert_eq!(assess(&[fault.clone()]), (1, true));
-        let (mut coordinator, node) = (fault.clone(), "n1".to_owned());
-        let is_discovery = false;
-        coordinator.count_other(0, &RequestSent { node, is_discovery });
+        let mut coordinator = fault.clone();
+        coordinator.count_other(0, &sent_to("n1", Api::Heartbeat));
         assert_eq!(assess(&[coordinator]), (0, false));
         fault.window.injection.role = CONTROLLER_ROLE.to_owned();
         assert_eq!(assess(&[fault]), (0, false));

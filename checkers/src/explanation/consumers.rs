@@ -1,60 +1,60 @@
 //! Compares what the members of a group saw with their requests for records and offsets.
 
-use super::error_code::OFFSET_OUT_OF_RANGE;
-use super::transcript::{Api, Request, Response, Transcript};
 use super::violation::{Inference, Violation};
 use super::{membership, rewind};
 use crate::attribution::Component::Client;
 use crate::attribution::Mechanism;
 use crate::history::History;
+use crate::history::error_code::OFFSET_OUT_OF_RANGE;
 use crate::history::member::{COMMIT, commit_offsets};
+use crate::history::request_log::{Api, Request, RequestLog, Response};
 
 /// Returns `None` unless the requests explain `violation`.
 pub(super) fn infer(
     history: &History,
-    transcript: &Transcript,
+    request_log: &RequestLog,
     violation: &Violation,
 ) -> Option<Inference> {
     let events = || Vec::from_iter(violation.events(history));
     match violation.anomaly.as_str() {
         _ if violation.attribution.mechanism == Some(Mechanism::StaleSeek) => {
-            stale_lookup(history, transcript, violation)
+            stale_lookup(history, request_log, violation)
         }
-        _ if transcript.has_gaps => None,
-        "commit-regression" => stale_commit(history, transcript, violation),
-        "lost-commit" => stale_commit(history, transcript, violation)
-            .or_else(|| missing_commit(history, transcript, violation)),
-        "wrong-committed-offset" => missing_commit(history, transcript, violation),
-        "redelivery" => commit_after_leave(history, transcript, violation),
-        "spurious-eviction" => membership::eviction(transcript, &events()),
-        "rebalance-storm" => membership::storm(transcript, &events()),
-        "stuck-partition" => failed_offset_fetch(history, transcript, violation)
-            .or_else(|| last_fetch(history, transcript, violation)),
-        "position-reset" => out_of_range(history, transcript, violation)
-            .or_else(|| rewind::unprompted(history, transcript, violation)),
-        "position-rewind" => rewind::unprompted(history, transcript, violation),
+        _ if request_log.has_gaps => None,
+        "commit-regression" => stale_commit(history, request_log, violation),
+        "lost-commit" => stale_commit(history, request_log, violation)
+            .or_else(|| missing_commit(history, request_log, violation)),
+        "wrong-committed-offset" => missing_commit(history, request_log, violation),
+        "redelivery" => commit_after_leave(history, request_log, violation),
+        "spurious-eviction" => membership::eviction(request_log, &events()),
+        "rebalance-storm" => membership::storm(request_log, &events()),
+        "stuck-partition" => failed_offset_fetch(history, request_log, violation)
+            .or_else(|| last_fetch(history, request_log, violation)),
+        "position-reset" => out_of_range(history, request_log, violation)
+            .or_else(|| rewind::unprompted(history, request_log, violation)),
+        "position-rewind" => rewind::unprompted(history, request_log, violation),
         _ => None,
     }
 }
 
 fn requests<'a>(
-    transcript: &'a Transcript,
+    request_log: &'a RequestLog,
     api: Api,
     key: &'a str,
 ) -> impl DoubleEndedIterator<Item = (usize, &'a Request)> {
-    let all = transcript.requests.iter().enumerate();
+    let all = request_log.requests.iter().enumerate();
     all.filter(move |(_, it)| it.api == api && it.is_about(key))
 }
 
 /// Looks for a commit that lowered the offset between the events that show the rollback.
 fn stale_commit(
     history: &History,
-    transcript: &Transcript,
+    request_log: &RequestLog,
     violation: &Violation,
 ) -> Option<Inference> {
     let times = || violation.events(history).map(|op| op.time);
     let (from_ns, to_ns) = (times().min()?, times().max()?);
-    let commits = requests(transcript, Api::OffsetCommit, &violation.key);
+    let commits = requests(request_log, Api::OffsetCommit, &violation.key);
     let commits = Vec::from_iter(commits.filter(|(_, it)| it.is_accepted() && it.sent_ns <= to_ns));
     let is_stale = |newer: &Request, stale: &Request| {
         let answered_ns = |it: &Request| it.response.as_ref().map(|it| it.time_ns);
@@ -65,15 +65,15 @@ fn stale_commit(
             && stale.fields.generation >= newer.fields.generation
     };
     let pair = commits.windows(2).rfind(|it| is_stale(it[0].1, it[1].1))?;
-    (!was_misled(transcript, pair[0].1, pair[1].1)).then_some(())?;
+    (!was_misled(request_log, pair[0].1, pair[1].1)).then_some(())?;
     let conclusion = Some((Some(Client), Mechanism::StaleCommit));
     Some(Inference::new(conclusion, pair.iter().map(|it| it.0)))
 }
 
 /// Returns whether the sender of the `stale` commit was told a lower offset after the `newer` one.
-fn was_misled(transcript: &Transcript, newer: &Request, stale: &Request) -> bool {
+fn was_misled(request_log: &RequestLog, newer: &Request, stale: &Request) -> bool {
     let key = stale.partition.as_deref().unwrap_or_default();
-    requests(transcript, Api::OffsetFetch, key)
+    requests(request_log, Api::OffsetFetch, key)
         .filter(|(_, it)| it.client == stale.client)
         .filter_map(|(_, it)| it.received.as_ref())
         .filter(|it| (newer.sent_ns..=stale.sent_ns).contains(&it.time_ns))
@@ -83,7 +83,7 @@ fn was_misled(transcript: &Transcript, newer: &Request, stale: &Request) -> bool
 /// Follows the acknowledged commit that a later read of the committed offset did not show.
 fn missing_commit(
     history: &History,
-    transcript: &Transcript,
+    request_log: &RequestLog,
     violation: &Violation,
 ) -> Option<Inference> {
     let (ack, read) = violation.first_and_last(history)?;
@@ -92,9 +92,9 @@ fn missing_commit(
     let mut offsets = commit_offsets(&commit.invocation.value)?.into_iter();
     let offset = Some(offsets.find(|it| it.0 == violation.key)?.1);
     let is_own = |it: &Request| Some(&it.client) == ack.client.as_ref();
-    transcript.requests.iter().any(is_own).then_some(())?;
+    request_log.requests.iter().any(is_own).then_some(())?;
     // A library need not repeat an offset that any member has committed.
-    let applied = requests(transcript, Api::OffsetCommit, &violation.key)
+    let applied = requests(request_log, Api::OffsetCommit, &violation.key)
         .filter(|(_, it)| it.sent_ns <= read.time && (it.is_accepted() || it.is_unanswered()));
     let applied = Vec::from_iter(applied);
     let Some(last) = applied.iter().rposition(|it| it.1.fields.offset == offset) else {
@@ -112,7 +112,7 @@ fn missing_commit(
 /// Looks for a rejected commit after the LeaveGroup that ended a member's ownership of the partition.
 fn commit_after_leave(
     history: &History,
-    transcript: &Transcript,
+    request_log: &RequestLog,
     violation: &Violation,
 ) -> Option<Inference> {
     let known = violation.attribution.mechanism?;
@@ -122,7 +122,7 @@ fn commit_after_leave(
     )
     .then_some(())?;
     let (revoked, _) = violation.first_and_last(history)?;
-    let all = transcript.requests.iter().enumerate();
+    let all = request_log.requests.iter().enumerate();
     let own = Vec::from_iter(all.filter(|(_, it)| Some(&it.client) == revoked.client.as_ref()));
     let assigned = own
         .iter()
@@ -141,7 +141,7 @@ fn commit_after_leave(
 /// Looks for a lookup after the replaced seek to whose result the member then jumped.
 fn stale_lookup(
     history: &History,
-    transcript: &Transcript,
+    request_log: &RequestLog,
     violation: &Violation,
 ) -> Option<Inference> {
     let (seek, poll) = violation.first_and_last(history)?;
@@ -151,7 +151,7 @@ fn stale_lookup(
         let mut runs = records.chunk_by(|a, b| a.0.saturating_add(1) == b.0);
         runs.any(|run| run.first().map(|it| it.0) == response.fields.offset)
     };
-    let (position, _) = requests(transcript, Api::ListOffsets, &violation.key)
+    let (position, _) = requests(request_log, Api::ListOffsets, &violation.key)
         .filter(|(_, it)| Some(&it.client) == poll.client.as_ref())
         .filter(|(_, it)| (seek.time..=poll.time).contains(&it.sent_ns))
         .rfind(|(_, it)| it.received.as_ref().is_some_and(is_target))?;
@@ -162,15 +162,15 @@ fn stale_lookup(
 /// Looks for the error that makes a member reset its position, between the two polls that show the jump.
 fn out_of_range(
     history: &History,
-    transcript: &Transcript,
+    request_log: &RequestLog,
     violation: &Violation,
 ) -> Option<Inference> {
     let (previous, poll) = violation.first_and_last(history)?;
     let is_cause = |response: &Response| {
         (previous.time..=poll.time).contains(&response.time_ns)
-            && response.error_code() == Some(OFFSET_OUT_OF_RANGE)
+            && response.error == Some(OFFSET_OUT_OF_RANGE)
     };
-    let (position, _) = requests(transcript, Api::Fetch, &violation.key)
+    let (position, _) = requests(request_log, Api::Fetch, &violation.key)
         .filter(|(_, it)| Some(&it.client) == poll.client.as_ref())
         .rfind(|(_, it)| it.received.as_ref().is_some_and(is_cause))?;
     Some(Inference::new(
@@ -182,7 +182,7 @@ fn out_of_range(
 /// Looks for a new owner that did not learn where to start.
 fn failed_offset_fetch(
     history: &History,
-    transcript: &Transcript,
+    request_log: &RequestLog,
     violation: &Violation,
 ) -> Option<Inference> {
     let known = violation.attribution.mechanism;
@@ -194,10 +194,10 @@ fn failed_offset_fetch(
         Api::Fetch => it.is_about(&violation.key),
         _ => false,
     };
-    let position = transcript.requests.iter().rposition(|it| {
+    let position = request_log.requests.iter().rposition(|it| {
         Some(&it.client) == poll.client.as_ref() && it.sent_ns <= poll.time && is_relevant(it)
     })?;
-    let last = &transcript.requests[position];
+    let last = &request_log.requests[position];
     let has_failed = last.api == Api::OffsetFetch && last.received.as_ref()?.error.is_some();
     has_failed.then(|| Inference::new(Some((None, Mechanism::OffsetFetchError)), [position]))
 }
@@ -205,12 +205,12 @@ fn failed_offset_fetch(
 /// Compares the owner's last Fetch response with the last record that any member received.
 fn last_fetch(
     history: &History,
-    transcript: &Transcript,
+    request_log: &RequestLog,
     violation: &Violation,
 ) -> Option<Inference> {
     let (first, poll) = violation.first_and_last(history)?;
     let is_owner = |it: &Request| Some(&it.client) == poll.client.as_ref();
-    transcript.requests.iter().any(is_owner).then_some(())?;
+    request_log.requests.iter().any(is_owner).then_some(())?;
     let polls = history.ops().iter().take_while(|op| op.index <= poll.index);
     let delivered = polls
         .filter(|op| op.f == poll.f)
@@ -218,7 +218,7 @@ fn last_fetch(
         .max();
     // A library may discard what it fetched before a rebalance, a pause or a seek.
     let from_ns = if first.f == poll.f { 0 } else { first.time };
-    let last = requests(transcript, Api::Fetch, &violation.key)
+    let last = requests(request_log, Api::Fetch, &violation.key)
         .filter(|(_, it)| is_owner(it) && (from_ns..=poll.time).contains(&it.sent_ns))
         .filter_map(|(position, it)| Some((position, it.received.as_ref()?)))
         .next_back();

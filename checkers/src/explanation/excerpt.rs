@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::transcript::{Api, Request, Transcript};
 use super::violation::Violation;
 use crate::history::History;
+use crate::history::request_log::{Api, Request, RequestLog};
 
 /// Of a long series of requests that took part, this many are kept at each end.
 const INVOLVED_PER_END: usize = 6;
@@ -27,11 +27,11 @@ pub struct CitedRequest {
 /// Returns the requests at the positions `involved` with their context, in the order of time.
 pub(super) fn select(
     history: &History,
-    transcript: &Transcript,
+    request_log: &RequestLog,
     violation: &Violation,
     involved: Vec<usize>,
 ) -> Vec<CitedRequest> {
-    let all = &transcript.requests;
+    let all = &request_log.requests;
     let involved = BTreeSet::from_iter(involved);
     let related = |client: Option<&String>, position: &usize| {
         let request = &all[*position];

@@ -4,12 +4,11 @@ use std::ops::RangeInclusive;
 
 use serde::Deserialize;
 
-use super::error_code;
-use super::transcript::{Api, Request, Response, Transcript};
 use super::violation::Inference;
 use crate::attribution::Mechanism;
-use crate::history::Op;
 use crate::history::member::Connected;
+use crate::history::request_log::{Api, Request, RequestLog};
+use crate::history::{Op, error_code};
 
 const HEARTBEATS: [Api; 2] = [Api::Heartbeat, Api::ConsumerGroupHeartbeat];
 const CHANGES: [Api; 3] = [Api::JoinGroup, Api::SyncGroup, Api::LeaveGroup];
@@ -21,11 +20,11 @@ const FENCING_ERRORS: [i16; 4] = [
 ];
 
 /// Looks for what the evicted member itself did between the two descriptions of its group.
-pub(super) fn eviction(transcript: &Transcript, events: &[&Op]) -> Option<Inference> {
+pub(super) fn eviction(request_log: &RequestLog, events: &[&Op]) -> Option<Inference> {
     let [before, connect, after] = *events else {
         return None;
     };
-    let mut own = requests(transcript, connect.time..=after.time);
+    let mut own = requests(request_log, connect.time..=after.time);
     own.retain(|(_, it)| Some(&it.client) == connect.client.as_ref());
     let has_left = |it: &Request| it.sent_ns >= before.time && is_leave(it);
     find(&own, Mechanism::LeftGroup, has_left).or_else(|| {
@@ -51,10 +50,10 @@ fn session_start_ns(request: &Request) -> Option<u64> {
 }
 
 /// Looks for what any member did between the first and the last rebalance.
-pub(super) fn storm(transcript: &Transcript, events: &[&Op]) -> Option<Inference> {
-    let all = requests(transcript, events.first()?.time..=events.last()?.time);
+pub(super) fn storm(request_log: &RequestLog, events: &[&Op]) -> Option<Inference> {
+    let all = requests(request_log, events.first()?.time..=events.last()?.time);
     let is_fenced = |it: &Request| {
-        let code = it.received.as_ref().and_then(Response::error_code);
+        let code = it.received.as_ref().and_then(|response| response.error);
         code.is_some_and(|it| FENCING_ERRORS.contains(&it))
     };
     find(&all, Mechanism::LeftGroup, is_leave)
@@ -63,8 +62,8 @@ pub(super) fn storm(transcript: &Transcript, events: &[&Op]) -> Option<Inference
 }
 
 /// Returns the requests about membership that were sent in a period, with their positions.
-fn requests(transcript: &Transcript, period_ns: RangeInclusive<u64>) -> Vec<(usize, &Request)> {
-    let all = transcript.requests.iter().enumerate();
+fn requests(request_log: &RequestLog, period_ns: RangeInclusive<u64>) -> Vec<(usize, &Request)> {
+    let all = request_log.requests.iter().enumerate();
     all.filter(|(_, it)| HEARTBEATS.contains(&it.api) || CHANGES.contains(&it.api))
         .filter(|(_, it)| period_ns.contains(&it.sent_ns))
         .collect()

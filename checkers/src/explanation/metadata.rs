@@ -2,14 +2,14 @@
 //!
 //! Only a broker's own rejection counts, because a fault can make up the same errors.
 
-use super::transcript::{Api, Fields, Request, Response, Transcript};
 use super::violation::{Inference, Violation};
 use crate::attribution::Component::Client;
 use crate::attribution::Mechanism;
 use crate::changing_topics;
-use crate::history::History;
 use crate::history::events::FOLLOW_LIMIT_NS;
 use crate::history::pipeline::GroupState;
+use crate::history::request_log::{Api, Fields, Request, RequestLog, Response};
+use crate::history::{History, error_code};
 
 /// The requests that need a partition's leader.
 const ROUTED: [Api; 4] = [
@@ -18,24 +18,28 @@ const ROUTED: [Api; 4] = [
     Api::ListOffsets,
     Api::OffsetForLeaderEpoch,
 ];
-/// UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH and
-/// UNKNOWN_TOPIC_ID.
-const ROUTING_ERRORS: [i16; 5] = [3, 6, 74, 75, 100];
+const ROUTING_ERRORS: [i16; 5] = [
+    error_code::UNKNOWN_TOPIC_OR_PARTITION,
+    error_code::NOT_LEADER_OR_FOLLOWER,
+    error_code::FENCED_LEADER_EPOCH,
+    error_code::UNKNOWN_LEADER_EPOCH,
+    error_code::UNKNOWN_TOPIC_ID,
+];
 
 /// Returns `None` unless `violation` is a stall that the client's metadata explains.
 pub(super) fn infer(
     history: &History,
-    transcript: &Transcript,
+    request_log: &RequestLog,
     violation: &Violation,
 ) -> Option<Inference> {
     let stall = match violation.anomaly.as_str() {
-        _ if transcript.has_gaps => None,
-        changing_topics::STUCK => Stall::of_producer(transcript, violation),
+        _ if request_log.has_gaps => None,
+        changing_topics::STUCK => Stall::of_producer(request_log, violation),
         "stuck-partition" => Stall::of_owner(history, violation),
         "unowned-partition" => Stall::of_assignee(history, violation),
         _ => None,
     }?;
-    let all = transcript.requests.iter().enumerate();
+    let all = request_log.requests.iter().enumerate();
     let own = all.filter(|(_, it)| it.client == stall.client && it.sent_ns <= stall.end_ns);
     let own = Vec::from_iter(own);
     stall
@@ -43,7 +47,7 @@ pub(super) fn infer(
         .or_else(|| stall.missing_refresh(&own))
 }
 
-/// Requests of one client, with their positions in the transcript.
+/// Requests of one client, with their positions in the request log.
 type Requests<'a> = [(usize, &'a Request)];
 
 /// A client that made no progress on a partition.
@@ -58,9 +62,9 @@ struct Stall<'a> {
 }
 
 impl<'a> Stall<'a> {
-    fn of_producer(transcript: &Transcript, violation: &'a Violation) -> Option<Self> {
+    fn of_producer(request_log: &RequestLog, violation: &'a Violation) -> Option<Self> {
         let value = violation.values.first()?;
-        let mut all = transcript.requests.iter();
+        let mut all = request_log.requests.iter();
         let last =
             all.rfind(|it| it.is_about(&violation.key) && it.fields.values.contains(value))?;
         Some(Self {
@@ -182,7 +186,10 @@ impl<'a> Stall<'a> {
 
 /// Returns whether the broker said that the metadata behind `request` was wrong.
 fn is_misrouted(request: &Request) -> bool {
-    let code = request.response.as_ref().and_then(Response::error_code);
+    let code = request
+        .response
+        .as_ref()
+        .and_then(|response| response.error);
     code.is_some_and(|it| ROUTING_ERRORS.contains(&it))
 }
 

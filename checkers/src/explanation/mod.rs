@@ -1,12 +1,11 @@
 //! Tells the violations of a run apart by their mechanisms, with the help of the clients' requests.
 //!
-//! A history has only what a client library reported. A [`Transcript`] has what it really sent and
+//! The operations show only what a client library reported. The [`RequestLog`] has what it really sent and
 //! received, which often shows whether the library or the broker is at fault. Nothing here changes
 //! whether a run is valid.
 
 mod calls;
 mod consumers;
-mod error_code;
 mod excerpt;
 mod membership;
 mod metadata;
@@ -16,7 +15,6 @@ mod stall;
 #[cfg(test)]
 mod tests;
 mod transactions;
-mod transcript;
 mod violation;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,13 +26,13 @@ pub use self::excerpt::CitedRequest;
 use self::produce::Records;
 pub use self::stall::{STALLED_CONSUMERS, STALLED_PRODUCER, scenario_stall};
 use self::transactions::Transactions;
-pub use self::transcript::{Api, Fields, Request, Response, Transcript};
 use self::violation::Inference;
 pub use self::violation::Violation;
 use crate::attribution::{Attribution, Component, Mechanism};
 use crate::checker::AnyVerdict;
 use crate::evaluated_finding::EvaluatedFinding;
 use crate::history::events::InstanceExit;
+use crate::history::request_log::RequestLog;
 use crate::history::{History, Observation};
 use crate::pipeline::{BLOCKED_COUNT, FENCED_COUNT, Facts};
 use crate::verdict::is_violation;
@@ -58,7 +56,7 @@ const DISPLACEMENTS: [&str; 8] = [
 pub struct Explanation {
     /// The violation.
     pub violation: Violation,
-    /// The requests around it. Empty if there is no transcript.
+    /// The requests around it. Empty if there is no request log.
     pub requests: Vec<CitedRequest>,
     /// The calls of its members, if they ran random programs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -68,29 +66,29 @@ pub struct Explanation {
     pub exit: Option<InstanceExit>,
 }
 
-/// A history and its transcript, indexed.
+/// A history and its request log, indexed.
 struct Analysis<'a> {
     history: &'a History,
-    transcript: &'a Transcript,
+    request_log: &'a RequestLog,
     records: Records<'a>,
     transactions: Transactions<'a>,
 }
 
 impl<'a> Analysis<'a> {
-    fn new(history: &'a History, transcript: &'a Transcript) -> Self {
+    fn new(history: &'a History, request_log: &'a RequestLog) -> Self {
         Self {
             history,
-            transcript,
-            records: Records::new(history, transcript),
-            transactions: Transactions::new(history, transcript),
+            request_log,
+            records: Records::new(history, request_log),
+            transactions: Transactions::new(history, request_log),
         }
     }
 
     fn infer(&self, violation: &Violation) -> Inference {
         self.transactions
             .infer(violation)
-            .or_else(|| metadata::infer(self.history, self.transcript, violation))
-            .or_else(|| consumers::infer(self.history, self.transcript, violation))
+            .or_else(|| metadata::infer(self.history, self.request_log, violation))
+            .or_else(|| consumers::infer(self.history, self.request_log, violation))
             .unwrap_or_else(|| self.records.infer(violation))
     }
 
@@ -122,9 +120,9 @@ impl<'a> Analysis<'a> {
     }
 }
 
-/// Attributes the violations that the history alone left open, as far as `transcript` allows.
-pub fn refine(verdict: &mut AnyVerdict, history: &History, transcript: &Transcript) {
-    let analysis = Analysis::new(history, transcript);
+/// Attributes the violations that the history alone left open, as far as `request_log` allows.
+pub fn refine(verdict: &mut AnyVerdict, history: &History, request_log: &RequestLog) {
+    let analysis = Analysis::new(history, request_log);
     match verdict {
         AnyVerdict::Log(verdict) => {
             let measures = &verdict.detail.measures;
@@ -161,7 +159,7 @@ pub fn refine(verdict: &mut AnyVerdict, history: &History, transcript: &Transcri
 pub fn explain(
     verdict: &AnyVerdict,
     history: &History,
-    transcript: Option<&Transcript>,
+    request_log: Option<&RequestLog>,
 ) -> Vec<Explanation> {
     let mut violations = match verdict {
         AnyVerdict::Log(verdict) => distinct_violations(&verdict.anomalies),
@@ -171,15 +169,15 @@ pub fn explain(
             distinct(forbidden.map(Violation::from).collect())
         }
     };
-    let analysis = transcript.map(|it| Analysis::new(history, it));
+    let analysis = request_log.map(|it| Analysis::new(history, it));
     if violations.is_empty() && verdict.counts().contains_key(BLOCKED_COUNT) {
         return Vec::from_iter(blocked_call(history, analysis.as_ref()));
     } else if violations.is_empty() && !verdict.counts().contains_key(FENCED_COUNT) {
         violations.extend(stall::find(history));
-        // Only a library has a transcript, and only in the log workload does it make the awaited writes.
-        if let (Some(transcript), AnyVerdict::Log(_)) = (transcript, verdict) {
+        // Only a library's request log is passed in, and only in the log workload does it make the awaited writes.
+        if let (Some(request_log), AnyVerdict::Log(_)) = (request_log, verdict) {
             let stall = stall::find_producer(history);
-            violations.extend(stall.or_else(|| stall::find_fatal_error(history, transcript)));
+            violations.extend(stall.or_else(|| stall::find_fatal_error(history, request_log)));
         }
     }
     let explain = |violation| {
@@ -201,7 +199,7 @@ fn cite(
     involved: Vec<usize>,
 ) -> Explanation {
     let requests =
-        analysis.map(|it| excerpt::select(it.history, it.transcript, &violation, involved));
+        analysis.map(|it| excerpt::select(it.history, it.request_log, &violation, involved));
     let last = violation.events(history).last();
     Explanation {
         requests: requests.unwrap_or_default(),

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::error_code::DUPLICATE_SEQUENCE_NUMBER;
-use super::transcript::{Api, Request, Response, Transcript};
 use super::violation::{Inference, Violation};
 use crate::anomalies::producer_order;
 use crate::attribution::Component::{Broker, Client};
 use crate::attribution::Mechanism;
 use crate::changing_topics;
+use crate::history::error_code::DUPLICATE_SEQUENCE_NUMBER;
 use crate::history::events::TopicRead;
+use crate::history::request_log::{Api, Request, RequestLog, Response};
 use crate::history::txn::TXN;
 use crate::history::{History, OpType};
 
@@ -21,7 +21,7 @@ type Slot<'a> = (&'a str, (i64, i16), i64);
 /// One record of one Produce request.
 #[derive(Clone, Copy)]
 struct Attempt<'a> {
-    /// The request's position in the transcript.
+    /// The request's position in the request log.
     position: usize,
     request: &'a Request,
     /// The record's position in the batch.
@@ -40,12 +40,8 @@ impl<'a> Attempt<'a> {
     /// Returns whether the client got a response that it may report as a success.
     fn is_acknowledged(&self) -> bool {
         // With a duplicate sequence number, the broker says that it has the batch.
-        let is_success = |response: &Response| {
-            matches!(
-                response.error_code(),
-                None | Some(DUPLICATE_SEQUENCE_NUMBER)
-            )
-        };
+        let is_success =
+            |response: &Response| matches!(response.error, None | Some(DUPLICATE_SEQUENCE_NUMBER));
         self.request.received.as_ref().is_some_and(is_success)
     }
 
@@ -78,28 +74,28 @@ pub(super) struct Records<'a> {
     topic_reads: BTreeMap<u64, TopicRead>,
     /// The producer ids and epochs that the brokers gave out more than once.
     reissued: BTreeSet<(i64, i16)>,
-    /// Whether the transcript has every Produce request.
+    /// Whether the request log has every Produce request.
     is_complete: bool,
 }
 
 impl<'a> Records<'a> {
-    pub fn new(history: &'a History, transcript: &'a Transcript) -> Self {
+    pub fn new(history: &'a History, request_log: &'a RequestLog) -> Self {
         let mut records = Self::default();
-        let requests = transcript.requests.iter().enumerate();
+        let requests = request_log.requests.iter().enumerate();
         for (position, request) in requests.filter(|(_, it)| it.api == Api::Produce) {
             records.add(position, request);
         }
         let reads = history.observations::<TopicRead>();
         records.topic_reads = reads.map(|(op, read)| (op.index, read)).collect();
         let mut issued = BTreeSet::new();
-        let all = transcript.requests.iter();
+        let all = request_log.requests.iter();
         records.reissued = all
             .filter(|it| it.api == Api::InitProducerId)
             .filter_map(|it| it.received.as_ref()?.fields.producer)
             .filter(|producer| !issued.insert(*producer))
             .collect();
         // A client with another address bypasses the proxy.
-        records.is_complete = !transcript.has_gaps && !records.attempts.is_empty();
+        records.is_complete = !request_log.has_gaps && !records.attempts.is_empty();
         for op in history.ops() {
             // The harness writes barriers and inputs itself, without the proxy.
             let producer = || history.header()?.producer_of(op.client.as_deref()?);

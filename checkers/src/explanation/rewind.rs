@@ -1,16 +1,16 @@
 //! Recognizes a client that went back in a partition although no broker gave it a reason.
 
-use super::transcript::{Api, Request, Transcript};
 use super::violation::{Inference, Violation};
 use crate::attribution::Component::Client;
+use crate::history::request_log::{Api, Request, RequestLog};
 use crate::history::{History, Op};
 
 const EVIDENCE: &str = "The client fetched records again that it had already returned. Since it fetched the last of them, no broker had sent it an error or an offset for the partition.";
 
-/// Looks for the Fetch request that repeated delivered records. `transcript` must have no gaps.
+/// Looks for the Fetch request that repeated delivered records. `request_log` must have no gaps.
 pub(super) fn unprompted(
     history: &History,
-    transcript: &Transcript,
+    request_log: &RequestLog,
     violation: &Violation,
 ) -> Option<Inference> {
     let key = violation.key.as_str();
@@ -22,7 +22,7 @@ pub(super) fn unprompted(
     let is_own = |it: &Request| {
         Some(&it.client) == poll.client.as_ref() && (it.partition.is_none() || it.is_about(key))
     };
-    let all = &transcript.requests;
+    let all = &request_log.requests;
     let last_fetch = |until_ns: u64, matches: &dyn Fn(&Request) -> bool| {
         all.iter().rposition(|it| {
             let has_arrived = it

@@ -4,8 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
-use super::error_code;
-use super::transcript::Transcript;
 use super::violation::Violation;
 use crate::attribution::{Attribution, Component, Mechanism};
 use crate::history::events::{
@@ -13,8 +11,9 @@ use crate::history::events::{
 };
 use crate::history::member::{CONNECT, Connected};
 use crate::history::pipeline::CommittedOffsets;
+use crate::history::request_log::RequestLog;
 use crate::history::txn::{EMPTY_TXN, TXN, is_planned_abort};
-use crate::history::{History, Observation, Op, OpType};
+use crate::history::{History, Observation, Op, OpType, error_code};
 
 /// The name under which such a wait is explained.
 pub const STALLED_CONSUMERS: &str = "stalled-consumers";
@@ -176,19 +175,19 @@ pub(super) fn find_producer(history: &History) -> Option<Violation> {
     Some(violation(STALLED_PRODUCER, end, message, attribution))
 }
 
-/// Returns a producer's fatal error, if `transcript` proves that no response to it justifies that.
-pub(super) fn find_fatal_error(history: &History, transcript: &Transcript) -> Option<Violation> {
+/// Returns a producer's fatal error, if `request_log` proves that no response to it justifies that.
+pub(super) fn find_fatal_error(history: &History, request_log: &RequestLog) -> Option<Violation> {
     let (op, ProducerFailed { instance, error }) =
         history.observations::<ProducerFailed>().next()?;
     // Without namespaces, the proxy cannot tell whose request it sees.
-    let is_named = transcript.requests.iter().any(|it| it.client == instance);
-    let earlier = transcript
+    let is_named = request_log.requests.iter().any(|it| it.client == instance);
+    let earlier = request_log
         .requests
         .iter()
         .filter(|it| it.sent_ns <= op.time);
     let requests = earlier.filter(|it| !is_named || it.client == instance);
-    let mut errors = requests.filter_map(|it| it.received.as_ref()?.error.as_ref());
-    if transcript.has_gaps || errors.any(|(code, _)| FATAL_ERRORS.contains(code)) {
+    let mut errors = requests.filter_map(|it| it.received.as_ref()?.error);
+    if request_log.has_gaps || errors.any(|code| FATAL_ERRORS.contains(&code)) {
         return None;
     }
     let message = format!("Producer instance \"{instance}\" gave up: {error}.");

@@ -12,6 +12,7 @@ use crate::history::member::{
     COMMIT, CONNECT, CommitMode, GroupSettings, RebalanceProtocol, commit_value,
 };
 use crate::history::pipeline::{CommittedOffsets, GroupMember, GroupState};
+use crate::history::request_log::{Api, Fields, Request, Response};
 use crate::history::txn::{EMPTY_TXN, TXN, mark_planned_abort};
 use crate::history::{Observation, Op, OpType, Process, SendMop, Value};
 
@@ -23,11 +24,11 @@ const UNKNOWN_LEADER_EPOCH: i16 = 75;
 /// How long a member must stall.
 const LIMIT_MS: u64 = 1;
 
-/// A history and its transcript. Events are 10 ns apart.
+/// A history and its request log. Events are 10 ns apart.
 #[derive(Default)]
 struct Run {
     ops: Vec<Op>,
-    transcript: Transcript,
+    request_log: RequestLog,
     now_ns: u64,
 }
 
@@ -88,13 +89,13 @@ impl Run {
         self.now_ns += 10;
         let response = code.map(|code| Response {
             time_ns: self.now_ns + 1,
-            error: (code != 0).then(|| (code, String::new())),
+            error: (code != 0).then_some(code),
             fields: Fields {
                 offset: Some(0),
                 ..Fields::default()
             },
         });
-        self.transcript.requests.push(Request {
+        self.request_log.requests.push(Request {
             sent_ns: self.now_ns,
             client: CLIENT.to_owned(),
             node: "n1".to_owned(),
@@ -102,9 +103,9 @@ impl Run {
             partition: Some(KEY.to_owned()),
             fields,
             is_forwarded: true,
-            released_ns: None,
             received: response.clone(),
             response,
+            ..Request::default()
         });
         self
     }
@@ -112,7 +113,7 @@ impl Run {
     /// Records a Metadata response that describes the partition.
     fn tell(&mut self, topic_id: &str, leader: &str, leader_epoch: i32) -> &mut Self {
         self.request(Api::Metadata, Fields::default(), Some(0));
-        let request = self.transcript.requests.last_mut().unwrap();
+        let request = self.request_log.requests.last_mut().unwrap();
         request.received.as_mut().unwrap().fields = Fields {
             topic_id: Some(topic_id.to_owned()),
             leader: Some(leader.to_owned()),
@@ -134,7 +135,7 @@ impl Run {
 
     fn fetch(&mut self, offset: i64, end_offset: i64) -> &mut Self {
         self.request(Api::Fetch, Fields::default(), Some(0));
-        let request = self.transcript.requests.last_mut().unwrap();
+        let request = self.request_log.requests.last_mut().unwrap();
         request.fields.offset = Some(offset);
         request.received.as_mut().unwrap().fields.end_offset = Some(end_offset);
         self
@@ -180,7 +181,7 @@ impl Run {
 
     fn attribute(&self, anomaly: &str, values: &[i64]) -> (Component, Option<Mechanism>) {
         let (history, found) = (self.history(), self.cite(violation(anomaly, values, None)));
-        let attribution = Analysis::new(&history, &self.transcript).attribute(found);
+        let attribution = Analysis::new(&history, &self.request_log).attribute(found);
         (attribution.component, attribution.mechanism)
     }
 }
@@ -257,18 +258,18 @@ fn a_client_did_not_reuse_a_sequence_number_if_the_broker_reused_its_producer_id
     run.produce(2, 0, Some(0));
     for expected in [(Client, Some(Mechanism::ReusedSequence)), (Unknown, None)] {
         run.request(Api::InitProducerId, Fields::default(), Some(0));
-        let init = run.transcript.requests.last_mut().unwrap();
+        let init = run.request_log.requests.last_mut().unwrap();
         init.received.as_mut().unwrap().fields.producer = Some((7, 0));
         assert_eq!(run.attribute("lost-write", &[2]), expected);
     }
 }
 
 #[test]
-fn a_transcript_with_gaps_or_without_the_producer_proves_nothing() {
+fn a_request_log_with_gaps_or_without_the_producer_proves_nothing() {
     let mut run = loss();
-    run.transcript.has_gaps = true;
+    run.request_log.has_gaps = true;
     assert_eq!(run.attribute("lost-write", &[2]), (Unknown, None));
-    run.transcript = Transcript::default();
+    run.request_log = RequestLog::default();
     assert_eq!(run.attribute("lost-write", &[2]), (Unknown, None));
 }
 
@@ -354,7 +355,7 @@ fn a_late_commit_explains_a_missing_record_only_if_the_producer_gave_up_before_i
         run.report(TXN, 2, OpType::Fail, None);
         let torn = violation("torn-transaction", &[2], Some(Mechanism::MissingFromLog));
         let history = run.history();
-        let found = Analysis::new(&history, &run.transcript).attribute(run.cite(torn));
+        let found = Analysis::new(&history, &run.request_log).attribute(run.cite(torn));
         assert_eq!(found.mechanism == Some(Mechanism::LateEndTxn), is_late);
         assert_eq!(found.evidence.contains("never asked to commit"), is_late);
     }
@@ -442,7 +443,7 @@ fn a_redelivery_is_explained_by_a_commit_that_follows_the_leave() {
         }
         let mut found = run.cite(violation("redelivery", &[], Some(unexplained)));
         found.attribution.component = Client;
-        let attribution = Analysis::new(&run.history(), &run.transcript).attribute(found);
+        let attribution = Analysis::new(&run.history(), &run.request_log).attribute(found);
         assert_eq!(
             (attribution.component, attribution.mechanism),
             (Client, Some(expected))
@@ -455,7 +456,7 @@ fn the_commits_of_a_rollback_are_examined_although_it_has_a_mechanism() {
     let mut run = Run::default();
     run.commit(8, 1).commit(4, 1);
     let history = run.history();
-    let analysis = Analysis::new(&history, &run.transcript);
+    let analysis = Analysis::new(&history, &run.request_log);
     for mechanism in [Mechanism::UnfencedCommit, Mechanism::StaleCommit] {
         let found = run.cite(violation("commit-regression", &[], Some(mechanism)));
         let inference = analysis.infer(&found);
@@ -483,7 +484,7 @@ fn a_stall_follows_a_failed_offset_fetch_only_if_the_client_went_no_further() {
     ] {
         let mut run = Run::default();
         run.request(Api::OffsetFetch, Fields::default(), Some(NOT_COORDINATOR));
-        run.transcript.requests[0].partition = None;
+        run.request_log.requests[0].partition = None;
         run.request(next, Fields::default(), Some(0)).read(&[]);
         assert_eq!(run.attribute("stuck-partition", &[]).1, Some(mechanism));
     }
@@ -501,7 +502,7 @@ fn a_stall_keeps_its_mechanism_unless_a_fetch_response_explains_it() {
             &[],
             Some(Mechanism::AfterPause),
         ));
-        let attribution = Analysis::new(&history, &run.transcript).attribute(found);
+        let attribution = Analysis::new(&history, &run.request_log).attribute(found);
         assert_eq!(attribution.mechanism, Some(mechanism));
     }
 }
@@ -538,7 +539,7 @@ fn an_owner_ignored_its_metadata_only_if_a_broker_rejects_another_epoch() {
             run.request(Api::Fetch, fields.clone(), Some(UNKNOWN_LEADER_EPOCH));
         }
         if is_injected {
-            run.transcript.requests[3].response = Some(Response::default());
+            run.request_log.requests[3].response = Some(Response::default());
         }
         let found = run.read(&[]).attribute("stuck-partition", &[]);
         assert_eq!(found, (expected.0, Some(expected.1)));
@@ -611,7 +612,7 @@ fn an_assignee_stopped_refreshing_only_if_it_still_sends_other_requests() {
         }
         let history = run.read(&[]).history();
         let found = run.cite(violation("unowned-partition", &[], Some(known)));
-        let attribution = Analysis::new(&history, &run.transcript).attribute(found);
+        let attribution = Analysis::new(&history, &run.request_log).attribute(found);
         assert_eq!(attribution.mechanism, Some(expected));
     }
 }
@@ -646,7 +647,7 @@ fn a_rewind_is_due_to_the_client_only_if_it_fetched_backward_without_a_reason() 
         let history = run.fetch(fetched, 7).read(&[(0, 1)]).history();
         let mechanism = Some(Mechanism::AfterPause);
         let found = run.cite(violation("position-rewind", &[], mechanism));
-        let attribution = Analysis::new(&history, &run.transcript).attribute(found);
+        let attribution = Analysis::new(&history, &run.request_log).attribute(found);
         assert_eq!(
             (attribution.component, attribution.mechanism),
             (component, mechanism)
@@ -669,14 +670,14 @@ fn a_stale_seek_is_a_stale_lookup_only_if_a_later_lookup_returned_the_offset() {
         run.event(OpType::Ok, "seek", Value::None);
         run.request(api, Fields::default(), Some(0))
             .read(&[(first, 1), (second, 2)]);
-        let lookup = run.transcript.requests.last_mut().unwrap();
+        let lookup = run.request_log.requests.last_mut().unwrap();
         lookup.received.as_mut().unwrap().fields.offset = Some(5);
         let found = Violation {
             attribution: Client.because("").through(Mechanism::StaleSeek),
             ..run.cite(violation("position-rewind", &[], None))
         };
         let history = run.history();
-        let attribution = Analysis::new(&history, &run.transcript).attribute(found);
+        let attribution = Analysis::new(&history, &run.request_log).attribute(found);
         assert_eq!(attribution.component, Client);
         assert_eq!(attribution.mechanism, Some(mechanism));
     }
@@ -825,13 +826,13 @@ fn a_fatal_error_is_a_finding_only_if_no_response_justifies_it() {
         (OUT_OF_ORDER_SEQUENCE_NUMBER, false, None),
     ] {
         let mut run = Run::default();
-        run.transcript.has_gaps = has_gaps;
+        run.request_log.has_gaps = has_gaps;
         run.produce(1, 4, Some(code)).observe(&ProducerFailed {
             instance: CLIENT.to_owned(),
             error: "broken".to_owned(),
         });
         let history = run.time_out(Stall::Producer).history();
-        let found = stall::find_fatal_error(&history, &run.transcript);
+        let found = stall::find_fatal_error(&history, &run.request_log);
         let found = found.map(|it| (it.attribution.component, it.attribution.mechanism));
         assert_eq!(found, expected, "{code}");
         assert!(scenario_stall(&history).is_none());
@@ -846,12 +847,12 @@ fn the_error_of_another_producer_does_not_justify_a_fatal_error() {
     for (instance, is_finding) in [(CLIENT, true), ("other", false), ("unnamed", false)] {
         let mut run = Run::default();
         run.produce(1, 4, Some(PRODUCER_FENCED));
-        run.transcript.requests[0].client = "other".to_owned();
+        run.request_log.requests[0].client = "other".to_owned();
         run.produce(2, 5, Some(TIMED_OUT)).observe(&ProducerFailed {
             instance: instance.to_owned(),
             error: "broken".to_owned(),
         });
-        let found = stall::find_fatal_error(&run.history(), &run.transcript);
+        let found = stall::find_fatal_error(&run.history(), &run.request_log);
         assert_eq!(found.is_some(), is_finding, "{instance}");
     }
 }
@@ -914,7 +915,7 @@ fn a_lost_commit_is_due_to_the_client_only_if_no_request_can_have_made_it() {
                 ops: vec![1, 3],
                 ..violation(anomaly, &[], None)
             };
-            let attribution = Analysis::new(&history, &run.transcript).attribute(found);
+            let attribution = Analysis::new(&history, &run.request_log).attribute(found);
             assert_eq!((attribution.component, attribution.mechanism), expected);
         }
     }
@@ -941,7 +942,7 @@ fn an_eviction_is_explained_only_by_a_leave_or_by_silence_after_a_heartbeat_or_s
             ops: vec![2, 1, 3],
             ..violation("spurious-eviction", &[], None)
         };
-        let attribution = Analysis::new(&history, &run.transcript).attribute(found);
+        let attribution = Analysis::new(&history, &run.request_log).attribute(found);
         assert_eq!(attribution.mechanism, mechanism);
     }
 }

@@ -1,8 +1,8 @@
 //! Compares the fate of a transaction with the requests that its producer sent.
 
-use super::transcript::{Api, Request, Transcript};
 use super::violation::{Inference, Violation};
 use crate::attribution::{Component, Mechanism};
+use crate::history::request_log::{Api, Request, RequestLog};
 use crate::history::txn::{EMPTY_TXN, TXN};
 use crate::history::{History, Op, Operation};
 
@@ -17,7 +17,7 @@ const TRANSACTIONAL: [Api; 6] = [
 
 const EARLY_COMMIT: &str = "No broker acknowledged the record, and the producer never asked to commit this transaction. Its earlier commit request may have committed the other records.";
 
-/// Requests with their positions in the transcript.
+/// Requests with their positions in the request log.
 type Requests<'a> = Vec<(usize, &'a Request)>;
 
 /// The requests of one transaction.
@@ -32,14 +32,14 @@ struct Span<'a> {
 /// The transactions of a run, in invocation order.
 pub(super) struct Transactions<'a> {
     all: Vec<Operation<'a>>,
-    transcript: &'a Transcript,
+    request_log: &'a RequestLog,
 }
 
 impl<'a> Transactions<'a> {
-    pub fn new(history: &'a History, transcript: &'a Transcript) -> Self {
+    pub fn new(history: &'a History, request_log: &'a RequestLog) -> Self {
         let is_transaction = |it: &Operation<'_>| [TXN, EMPTY_TXN].contains(&it.f());
         let all = history.operations().filter(is_transaction).collect();
-        Self { all, transcript }
+        Self { all, request_log }
     }
 
     /// Returns `None` unless `violation` is about a record of a transaction. A record that is not in the
@@ -53,7 +53,7 @@ impl<'a> Transactions<'a> {
         let span = self.span(self.all.iter().position(has_record)?);
         let is_missing = violation.attribution.mechanism == Some(Mechanism::MissingFromLog);
         let conclusion = match violation.anomaly.as_str() {
-            _ if self.transcript.has_gaps => None,
+            _ if self.request_log.has_gaps => None,
             _ if is_missing => span.early_commit(value),
             "hanging-transaction" => span.late_write(value).or_else(|| span.wrong_end()),
             // The marker is right, and the consumer ignored it.
@@ -105,7 +105,7 @@ impl<'a> Transactions<'a> {
     }
 
     fn sent(&self, member: &str, from_ns: u64, to_ns: u64) -> Requests<'a> {
-        let all = &self.transcript.requests;
+        let all = &self.request_log.requests;
         let first = all.partition_point(|it| it.sent_ns < from_ns);
         (first..)
             .zip(&all[first..])

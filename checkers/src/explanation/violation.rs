@@ -68,7 +68,7 @@ impl From<&Anomaly> for Violation {
     }
 }
 
-/// What a transcript shows about a violation.
+/// What a request log shows about a violation.
 #[derive(Debug, Default)]
 pub(super) struct Inference {
     /// The responsible component, if the requests single one out.

@@ -14,7 +14,6 @@ use super::Outcome;
 pub use super::input_description::InputDescription;
 pub use super::reference::{Output, OutputsPerInput, Reference, Shape};
 pub use super::side_topic::SideRole;
-use super::trace::Trace;
 use crate::guarantees::Delivery;
 
 /// Offsets by partition.
@@ -314,7 +313,6 @@ super::observation::observations! {
     Invariant = "invariant",
     InstanceLog = "instance-log",
     Restart = "restart",
-    Trace = "trace",
     Reference = "reference",
     TableWrite = "table-write",
     TableRead = "table-read",

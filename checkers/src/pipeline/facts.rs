@@ -13,7 +13,7 @@ use crate::history::pipeline::{
     CommittedOffsets, Consuming, Drain, EndOffsets, FEEDER, FINAL_READER, GroupState, Observation,
     PartitionRead, PipelineInfo,
 };
-use crate::history::trace::Call;
+use crate::history::request_log::Request;
 use crate::history::{Header, History, HistoryError, Op, OpType, Outcome};
 use crate::models::Anomaly;
 
@@ -205,14 +205,12 @@ impl<'h> Facts<'h> {
         self.header.app.as_ref().is_none_or(|it| it.input.is_none())
     }
 
-    /// Returns the `acks` of `call`, if it is a send to the output topic.
-    pub(super) fn output_acks(&self, call: &Call) -> Option<i16> {
-        match call {
-            Call::Produce {
-                partition, acks, ..
-            } if self.info.output.as_deref() == Some(topic_of(partition)) => Some(*acks),
-            _ => None,
+    /// Returns the `acks` of `request`, if it is a send to the output topic.
+    pub(super) fn output_acks(&self, request: &Request) -> Option<i16> {
+        if self.info.output.as_deref() != Some(topic_of(request.produced()?)) {
+            return None;
         }
+        request.fields.acks
     }
 
     pub(super) fn hits_instance(&self, fault: &FaultWindow) -> bool {

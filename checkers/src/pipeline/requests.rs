@@ -1,12 +1,20 @@
-//! Indexes the trace of an application by input and by process.
+//! Indexes the request log of an application by input and by process.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::checker::CheckError;
 use crate::history::events::{InstanceExit, InstanceStart, Settled, topic_of};
-use crate::history::trace::{Call, Exchange, Reply, Trace};
+use crate::history::request_log::{self, Api, RequestLog};
 use crate::history::{History, Op, Outcome};
 use crate::pipeline::facts::{Facts, Input, Observed};
+
+/// The requests with which an application writes outputs and records its progress.
+const WRITES: [Api; 4] = [
+    Api::Produce,
+    Api::OffsetCommit,
+    Api::TxnOffsetCommit,
+    Api::EndTxn,
+];
 
 /// One incarnation of an instance. Its memory ends with it.
 #[derive(Debug)]
@@ -25,48 +33,18 @@ impl Process {
     }
 }
 
-/// An exchange, and the index of the process that began it.
+/// An entry of the request log, and the index of the process that sent it.
 #[derive(Debug)]
 pub(super) struct Request {
     pub process: usize,
-    pub exchange: Exchange,
+    pub logged: request_log::Request,
 }
 
 impl std::ops::Deref for Request {
-    type Target = Exchange;
+    type Target = request_log::Request;
 
-    fn deref(&self) -> &Exchange {
-        &self.exchange
-    }
-}
-
-impl Request {
-    pub fn is_acknowledged(&self) -> bool {
-        self.reply == Reply::Ok
-    }
-
-    /// Returns the partition, if this is a fetch.
-    pub fn fetched(&self) -> Option<&str> {
-        match &self.call {
-            Call::Fetch { partition, .. } => Some(partition),
-            _ => None,
-        }
-    }
-
-    /// Returns the partition, if this is a send.
-    pub fn produced(&self) -> Option<&str> {
-        match &self.call {
-            Call::Produce { partition, .. } => Some(partition),
-            _ => None,
-        }
-    }
-
-    /// Returns the offset that this request commits for `partition`.
-    pub fn committed(&self, partition: &str) -> Option<i64> {
-        match &self.call {
-            Call::Commit { offsets, .. } => offsets.get(partition).copied(),
-            _ => None,
-        }
+    fn deref(&self) -> &Self::Target {
+        &self.logged
     }
 }
 
@@ -94,15 +72,19 @@ pub(super) struct Requests {
 impl Requests {
     /// Returns `None` unless the history has every request, and the process that sent it.
     pub fn read(facts: &Facts<'_>) -> Result<Option<Self>, CheckError> {
-        let entries = Observed::<Trace>::all(facts.history)?;
-        let mut exchanges = Vec::from_iter(entries.into_iter().flat_map(|it| it.value.exchanges));
-        exchanges.sort_by_key(|it| it.sent_ns);
+        let events = Observed::<RequestLog>::all(facts.history)?;
+        let mut logged = Vec::from_iter(events.into_iter().flat_map(|event| event.value.requests));
+        if logged.iter().any(hides_progress) {
+            return Ok(None);
+        }
+        logged.retain(is_relevant);
+        logged.sort_by_key(|request| request.sent_ns);
         let processes = processes(facts.history);
-        let identify = |exchange: Exchange| {
-            let process = sender(facts, &processes, &exchange)?;
-            (exchange.call != Call::Unreadable).then_some(Request { process, exchange })
+        let identify = |logged: request_log::Request| {
+            let process = sender(facts, &processes, &logged)?;
+            Some(Request { process, logged })
         };
-        let all: Option<Vec<_>> = exchanges.into_iter().map(identify).collect();
+        let all: Option<Vec<_>> = logged.into_iter().map(identify).collect();
         let Some(all) = all.filter(|it| !it.is_empty()) else {
             return Ok(None);
         };
@@ -128,12 +110,14 @@ impl Requests {
     }
 
     fn index_sends(&mut self, facts: &Facts<'_>) {
-        let read = BTreeSet::from_iter(self.all.iter().filter_map(Request::fetched).map(topic_of));
+        let fetched = self.all.iter().filter_map(|request| request.fetched());
+        let read = BTreeSet::from_iter(fetched.map(topic_of));
         for (request, index) in self.all.iter().zip(0..) {
-            let Call::Produce { partition, ids, .. } = &request.call else {
+            let Some(partition) = request.produced() else {
                 continue;
             };
-            if facts.output_acks(&request.call).is_some() {
+            let ids = &request.fields.values;
+            if facts.output_acks(request).is_some() {
                 for id in ids {
                     self.sends.entry(*id).or_default().push(index);
                 }
@@ -145,35 +129,34 @@ impl Requests {
 
     fn index_commits(&mut self) {
         for (request, index) in self.all.iter().zip(0..) {
-            let Call::Commit {
-                offsets,
-                is_transactional,
-            } = &request.call
-            else {
+            let Some(partition) = &request.partition else {
                 continue;
             };
-            if request.outcome == Outcome::Fail || (*is_transactional && self.is_aborted(index)) {
+            let Some(offset) = request.committed(partition) else {
+                continue;
+            };
+            let is_transactional = request.api == Api::TxnOffsetCommit;
+            if request.outcome() == Outcome::Fail || (is_transactional && self.is_aborted(index)) {
                 continue;
             }
-            for (partition, offset) in offsets {
-                let commits = self.commits.entry(partition.clone()).or_default();
-                let highest = commits.last().map_or(*offset, |it| it.highest.max(*offset));
-                commits.push(Commit {
-                    request: index,
-                    highest,
-                });
-            }
+            let commits = self.commits.entry(partition.clone()).or_default();
+            let highest = commits
+                .last()
+                .map_or(offset, |last| last.highest.max(offset));
+            commits.push(Commit {
+                request: index,
+                highest,
+            });
         }
     }
 
     /// Returns whether the transaction of the request at `index` did not commit.
     fn is_aborted(&self, index: usize) -> bool {
         let process = self.all[index].process;
-        let mut later = self.all[index..]
-            .iter()
-            .filter(|it| it.process == process && it.outcome != Outcome::Fail);
-        let end = later.find(|it| matches!(it.call, Call::EndTxn { .. }));
-        end.is_none_or(|it| it.call == Call::EndTxn { is_commit: false })
+        let end = self.all[index..].iter().find(|later| {
+            later.process == process && later.api == Api::EndTxn && later.outcome() != Outcome::Fail
+        });
+        end.is_none_or(|end| end.fields.is_commit == Some(false))
     }
 
     /// Returns the fetches that returned the input `id`.
@@ -188,9 +171,9 @@ impl Requests {
 
     /// Returns the `acks` of each such attempt that the application took for a success.
     pub fn trusted_acks(&self, id: i64) -> Vec<i16> {
-        let acks = |send: &Request| match send.call {
-            Call::Produce { acks, .. } => (acks == 0 || send.is_acknowledged()).then_some(acks),
-            _ => None,
+        let acks = |send: &Request| {
+            let acks = send.fields.acks?;
+            (acks == 0 || send.is_acknowledged()).then_some(acks)
         };
         self.sends(id).into_iter().filter_map(acks).collect()
     }
@@ -208,26 +191,34 @@ impl Requests {
         let mut later = commits[first..].iter().map(|it| &self.all[it.request]);
         later.find(|commit| {
             // Another delivery shows that a commit without a response had no effect.
-            let has_effect = commit.outcome == Outcome::Ok || last_fetch_ns < commit.sent_ns;
+            let has_effect = commit.outcome() == Outcome::Ok || last_fetch_ns < commit.sent_ns;
             has_effect && commit.committed(input.partition) > Some(offset)
         })
     }
 }
 
+/// Returns whether the rules would have needed the contents of a request that could not be decoded.
+fn hides_progress(request: &request_log::Request) -> bool {
+    request.is_unreadable && (request.api == Api::Fetch || WRITES.contains(&request.api))
+}
+
+fn is_relevant(request: &request_log::Request) -> bool {
+    request.fetched().is_some()
+        || WRITES.contains(&request.api)
+        || matches!(request.api, Api::JoinGroup | Api::LeaveGroup)
+}
+
 /// Returns the ids of the inputs that `request` returned, if it is a fetch.
 pub(super) fn fetched_ids(facts: &Facts<'_>, request: &Request) -> Vec<i64> {
-    let Call::Fetch {
-        partition,
-        first,
-        end,
-    } = &request.call
-    else {
+    let (Some(partition), Some(offsets)) = (request.fetched(), request.fetched_offsets()) else {
         return Vec::new();
     };
-    let stored = facts.input_log.partitions.get(partition.as_str());
+    let stored = facts.input_log.partitions.get(partition);
     let stored = stored.map_or(&[][..], Vec::as_slice);
-    let from = stored.partition_point(|it| it.offset < *first);
-    let records = stored[from..].iter().take_while(|it| it.offset < *end);
+    let from = stored.partition_point(|it| it.offset < offsets.start);
+    let records = stored[from..]
+        .iter()
+        .take_while(|it| it.offset < offsets.end);
     records.map(|it| it.id).collect()
 }
 
@@ -257,20 +248,23 @@ fn processes(history: &History) -> Vec<Process> {
     starts.map(process).collect()
 }
 
-/// Returns the index of the process that began `exchange`, if that is certain.
-fn sender(facts: &Facts<'_>, processes: &[Process], exchange: &Exchange) -> Option<usize> {
-    let mut name = &exchange.instance;
+/// Returns the index of the process that sent `request`, if that is certain.
+fn sender(
+    facts: &Facts<'_>,
+    processes: &[Process],
+    request: &request_log::Request,
+) -> Option<usize> {
+    let mut name = &request.client;
     if !facts.is_instance(name) {
         name = &processes.first()?.instance;
-        processes
-            .iter()
-            .all(|it| it.instance == *name)
-            .then_some(())?;
+        if processes.iter().any(|process| process.instance != *name) {
+            return None;
+        }
     }
     let is_own = |it: &Process| it.instance == *name;
     let latest = processes
         .iter()
-        .rposition(|it| is_own(it) && it.start_ns <= exchange.sent_ns);
+        .rposition(|it| is_own(it) && it.start_ns <= request.sent_ns);
     // On a busy machine, a start can be recorded after the first request.
     latest.or_else(|| processes.iter().position(is_own))
 }

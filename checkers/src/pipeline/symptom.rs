@@ -1,4 +1,4 @@
-//! Says which inputs a violation concerns, so that they can be followed through the trace.
+//! Says which inputs a violation concerns, so that they can be followed through the request log.
 
 /// What is wrong with some inputs, which are given by their ids.
 #[derive(Clone, Debug, PartialEq, Eq)]

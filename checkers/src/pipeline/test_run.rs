@@ -4,11 +4,12 @@ use serde_json::{Value as Json, json};
 
 use super::PipelineChecker;
 use crate::guarantees::{PermittedAnomaly, Scope};
+use crate::history::error_code::TOPIC_AUTHORIZATION_FAILED;
 use crate::history::pipeline::{
     CommittedOffsets, Consuming, Drain, FEEDER, FINAL_READER, Observation, Offsets, PartitionRead,
 };
-use crate::history::trace::{Call, Exchange, Reply, Trace};
-use crate::history::{Header, History, Op, OpType, Outcome, Process, SendMop, Value};
+use crate::history::request_log::{Api, Fields, Request, RequestLog, Response};
+use crate::history::{Header, History, Op, OpType, Process, SendMop, Value};
 use crate::models::ModelVerdict;
 use crate::{AnyVerdict, check_all};
 
@@ -177,17 +178,19 @@ impl TestRun {
                 self.push(event("dependency-refuses", value));
             }
             _ => {
-                let (call, reply, outcome) = request(verb, ids);
                 let sent_ns = id as u64 * STEP_NS;
-                let exchanges = vec![Exchange {
-                    instance: "app-1".to_owned(),
+                let request = Request {
+                    id: id as u64,
+                    client: "app-1".to_owned(),
                     sent_ns,
                     ended_ns: sent_ns + 1,
-                    call,
-                    reply,
-                    outcome,
-                }];
-                self.push(Trace { exchanges }.to_op());
+                    ..request(verb, ids)
+                };
+                let log = RequestLog {
+                    has_gaps: request.is_unreadable,
+                    requests: vec![request],
+                };
+                self.push(log.to_op());
             }
         }
     }
@@ -241,46 +244,72 @@ impl TestRun {
     }
 }
 
-fn request(verb: &str, ids: Vec<i64>) -> (Call, Reply, Outcome) {
+fn request(verb: &str, ids: Vec<i64>) -> Request {
     let (first, last) = (
         ids.first().copied().unwrap_or(0),
         ids.last().copied().unwrap_or(0),
     );
-    let partition = |usual: &str| match verb.contains("forward") {
-        true => "stage-0".to_owned(),
-        false => usual.to_owned(),
+    let forwarded = |api, usual: &str| Request {
+        api,
+        partition: Some(
+            if verb.contains("forward") {
+                "stage-0"
+            } else {
+                usual
+            }
+            .to_owned(),
+        ),
+        is_forwarded: true,
+        ..Request::default()
     };
-    let send = |acks| Call::Produce {
-        partition: partition("output-0"),
-        acks,
-        ids: ids.clone(),
+    let send = |acks| Request {
+        fields: Fields {
+            acks: Some(acks),
+            values: ids.clone(),
+            ..Fields::default()
+        },
+        ..forwarded(Api::Produce, "output-0")
     };
-    let commit = Call::Commit {
-        offsets: [("input-0".to_owned(), last)].into(),
-        is_transactional: false,
+    let discarded = Request {
+        is_forwarded: false,
+        ..send(-1)
     };
-    let fetch = Call::Fetch {
-        partition: partition("input-0"),
-        first: first - 1,
-        end: last,
+    let mut commit = forwarded(Api::OffsetCommit, "input-0");
+    commit.fields.offset = Some(last);
+    let ok = Response::default();
+    let mut records = Response::default();
+    (records.fields.offset, records.fields.end_offset) = (Some(first - 1), Some(last));
+    let rejection = Response {
+        error: Some(TOPIC_AUTHORIZATION_FAILED),
+        ..Response::default()
     };
-    let rejection = Reply::Error {
-        name: "TopicAuthorizationFailed".to_owned(),
-        is_retriable: false,
+    let unreadable = Request {
+        is_unreadable: true,
+        ..send(-1)
     };
-    match verb {
-        "fetch" | "fetch-forwarded" => (fetch, Reply::Ok, Outcome::Ok),
-        "send" | "forward" => (send(-1), Reply::Ok, Outcome::Ok),
-        "send-weak" => (send(1), Reply::Ok, Outcome::Ok),
-        "send-unanswered" => (send(-1), Reply::Missing, Outcome::Ok),
-        "reset" => (send(-1), Reply::Missing, Outcome::Fail),
-        "cancel" => (send(-1), Reply::Missing, Outcome::Info),
-        "reject" => (send(-1), rejection, Outcome::Fail),
-        "commit" => (commit, Reply::Ok, Outcome::Ok),
-        "commit-unanswered" => (commit, Reply::Missing, Outcome::Info),
-        "commit-withheld" => (commit, Reply::Missing, Outcome::Ok),
-        "join" => (Call::Join, Reply::Ok, Outcome::Ok),
-        "unreadable" => (Call::Unreadable, Reply::Missing, Outcome::Info),
+    // The broker's response, and the one that the application received.
+    let (request, response, received) = match verb {
+        "fetch" | "fetch-forwarded" => (
+            forwarded(Api::Fetch, "input-0"),
+            Some(&records),
+            Some(&records),
+        ),
+        "send" | "forward" => (send(-1), Some(&ok), Some(&ok)),
+        "send-weak" => (send(1), Some(&ok), Some(&ok)),
+        "send-unanswered" => (send(-1), Some(&ok), None),
+        "reset" => (discarded, None, None),
+        "cancel" => (send(-1), None, None),
+        "reject" => (discarded, None, Some(&rejection)),
+        "commit" => (commit, Some(&ok), Some(&ok)),
+        "commit-unanswered" => (commit, None, None),
+        "commit-withheld" => (commit, Some(&ok), None),
+        "join" => (forwarded(Api::JoinGroup, "input-0"), Some(&ok), Some(&ok)),
+        "unreadable" => (unreadable, None, None),
         _ => panic!("unknown step {verb}"),
+    };
+    Request {
+        response: response.cloned(),
+        received: received.cloned(),
+        ..request
     }
 }

@@ -47,7 +47,7 @@ impl VerdictBuilder {
         self.add_with(Symptom::Other, finding);
     }
 
-    /// Like [`Self::add`], for a finding whose inputs can be followed through a trace.
+    /// Like [`Self::add`], for a finding whose inputs can be followed through the request log.
     pub(super) fn add_with(&mut self, symptom: Symptom, mut finding: Anomaly) {
         if !finding.is_permitted() {
             finding = BrokerLoss::permit(self.broker_loss.as_ref(), finding);

@@ -1,4 +1,4 @@
-//! Fuzzes the decoders for responses from systems under test.
+//! Fuzzes the decoders for responses from systems under test, and the proxy.
 
 #![no_main]
 

@@ -10,6 +10,7 @@ mod histories;
 mod kafka_requests;
 mod kafka_responses;
 mod peers;
+mod proxy;
 mod stores;
 
 use std::sync::LazyLock;
@@ -34,9 +35,11 @@ pub const BROKER: &[Target] = &[
     disk::SEGMENT,
 ];
 
-/// Responses from systems under test.
+/// Responses from systems under test, and the requests and responses that pass the proxy.
 pub const RESPONSES: &[Target] = &[
     kafka_responses::RESPONSES,
+    proxy::REQUESTS,
+    proxy::RESPONSES,
     stores::BUILTIN,
     stores::ETCD,
     stores::REDIS,

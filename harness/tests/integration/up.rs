@@ -167,6 +167,22 @@ fn a_request_for_a_missing_feature_prevents_a_pass_and_negotiation_does_not() {
 }
 
 #[test]
+fn a_malformed_request_ends_its_connection_and_nothing_else() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut up = Up::start(&mut plimsoll_command(dir.path(), "up --nodes 1"));
+    up.ok(r#"{"topic":"a"}"#);
+    let mut bystander = up.connect();
+    // Produce, Fetch and Metadata, each with the length of the fields before its topics.
+    for (key, version, prefix_bytes) in [(0, 3, 8), (1, 4, 17), (3, 1, 0)] {
+        let body = [&vec![0; prefix_bytes][..], &i32::MAX.to_be_bytes()].concat();
+        let response = call(&mut up.connect().0, &request(key, version, &body));
+        assert!(response.is_err(), "API {key}");
+    }
+    assert!(bystander.send("a", &["x".to_owned()]));
+    assert_eq!(up.ok(r#"{"check":true}"#)["verdict"], "valid");
+}
+
+#[test]
 fn a_restarted_broker_outlives_a_check_without_namespaces() {
     let dir = tempfile::tempdir().unwrap();
     let mut up = Up::start(deny_namespaces(&mut plimsoll_command(

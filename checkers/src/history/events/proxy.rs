@@ -1,34 +1,8 @@
-//! What the harness saw of the requests of the user's own clients.
+//! What became of the records that the user's own clients sent through the proxy.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-
-/// A client has sent a Produce request through the proxy. A retry is another request.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ProduceSent {
-    /// The broker that it was sent to.
-    pub node: String,
-    /// The topics that it has records for.
-    pub topics: BTreeSet<String>,
-}
-
-/// A client has sent a Fetch request through the proxy. Its topics are unknown, because an incremental
-/// fetch omits them (KIP-227).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FetchSent {
-    /// The broker that it was sent to.
-    pub node: String,
-}
-
-/// A client has sent a request other than Produce and Fetch through the proxy.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RequestSent {
-    /// The broker that it was sent to.
-    pub node: String,
-    /// Whether any broker would have given the same response, as to Metadata.
-    pub is_discovery: bool,
-}
 
 /// The values of the records that a replica may lack by design. A history has no record keys, so the
 /// final read decides this.

@@ -139,7 +139,7 @@ impl<'h> Sample<'h> {
     /// Only then can the proxy name the instance that sent a request.
     fn has_namespaces(&self) -> bool {
         let mut requests = self.requests.iter().flat_map(|it| &it.all);
-        requests.any(|it| self.facts.is_instance(&it.instance))
+        requests.any(|it| self.facts.is_instance(&it.client))
     }
 
     fn writes_other_topics(&self) -> bool {
@@ -150,7 +150,7 @@ impl<'h> Sample<'h> {
 
     fn ignores_responses(&self) -> bool {
         let mut requests = self.requests.iter().flat_map(|it| &it.all);
-        requests.any(|it| self.facts.output_acks(&it.call) == Some(0))
+        requests.any(|it| self.facts.output_acks(it) == Some(0))
     }
 
     fn problem(&self) -> Option<String> {

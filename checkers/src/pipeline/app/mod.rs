@@ -57,7 +57,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut VerdictBuilder) -> Result<(
         }
         _ => {
             let output = (&facts.output_log, requests.as_ref());
-            end_to_end::check_traced(facts, output, &expectation, verdict);
+            end_to_end::check_with_requests(facts, output, &expectation, verdict);
             contents::check_each(facts, expectation.delivery, verdict)?;
         }
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use crate::facts::faults::FaultWindow;
-use crate::history::trace::{Call, Exchange, Reply, Trace};
+use crate::history::request_log::{Api, RequestLog};
 use crate::history::{Outcome, record_key};
 use crate::pipeline::requests::{Request, Requests, fetched_ids};
 use crate::pipeline::{Facts, Input, VerdictBuilder};
@@ -94,7 +94,7 @@ impl Work<'_> {
         } else if let Some(commit) = self.withheld_commit(target?) {
             Some(self.inputs().any(|input| {
                 let own = self.requests.commit_past(input);
-                own.is_some_and(|it| std::ptr::eq(it, commit))
+                own.is_some_and(|it| it.id == commit.id)
             }))
         } else {
             Some(self.is_in_flight(target, fault.from_ns.min(end_ns)..=end_ns))
@@ -113,10 +113,8 @@ impl Work<'_> {
     /// Returns the commit that a crash was aimed at. Only the inputs in it were at stake.
     fn withheld_commit(&self, process: usize) -> Option<&Request> {
         let mut own = self.requests.all.iter().filter(|it| it.process == process);
-        own.rfind(
-            |it| matches!(it.call, Call::Commit { is_transactional, .. } if !is_transactional),
-        )
-        .filter(|it| it.outcome == Outcome::Ok && it.reply == Reply::Missing)
+        own.rfind(|request| request.api == Api::OffsetCommit)
+            .filter(|commit| commit.outcome() == Outcome::Ok && commit.received.is_none())
     }
 
     /// Iterates over the inputs that need an output.
@@ -139,19 +137,19 @@ impl Work<'_> {
     fn is_done(&self, input: &Input<'_>, time_ns: u64) -> bool {
         let is_before = |it: &Request| it.is_acknowledged() && it.ended_ns < time_ns;
         let is_committed = self.requests.commit_past(input).is_some_and(is_before);
-        let has_traced_output =
+        let has_visible_output =
             self.facts.info.output.is_some() && self.facts.expected.may_have_ids();
         let is_sent = self.requests.sends(input.id).into_iter().any(is_before);
-        is_committed && (is_sent || !has_traced_output)
+        is_committed && (is_sent || !has_visible_output)
     }
 }
 
-/// A trace with a hole still shows the `acks` of the other requests.
+/// A request log with gaps still shows the `acks` of the other requests.
 pub(super) fn report_acks(facts: &Facts<'_>, verdict: &mut VerdictBuilder) {
-    let entries = facts.history.observations::<Trace>();
-    let exchanges = entries.flat_map(|(_, it)| it.exchanges);
-    let weak_acks = |it: Exchange| u16::try_from(facts.output_acks(&it.call)?).ok();
-    if let Some(acks) = exchanges.filter_map(weak_acks).min() {
+    let events = facts.history.observations::<RequestLog>();
+    let requests = events.flat_map(|(_, event)| event.requests);
+    let all_acks = requests.filter_map(|request| facts.output_acks(&request));
+    if let Some(acks) = all_acks.filter_map(|acks| u16::try_from(acks).ok()).min() {
         verdict.output_acks(acks);
         verdict.note(format!(
             "the application produces with acks={acks}, so a leader that fails can lose its outputs"

@@ -17,7 +17,7 @@ pub(super) struct Explainer<'f> {
     expectation: &'f Expectation,
     tally: &'f Tally<'f>,
     timeline: Timeline<'f>,
-    /// With a trace, no fault is named for being near. The diagnosis shows what happened.
+    /// With a request log, no fault is named for being near. The diagnosis shows what happened.
     requests: Option<&'f Requests>,
     /// Whether the broker may have lost outputs and commits.
     is_broker_suspect: bool,

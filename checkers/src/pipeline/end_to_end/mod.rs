@@ -51,11 +51,11 @@ pub fn check_output(
     expectation: &Expectation,
     verdict: &mut VerdictBuilder,
 ) {
-    check_traced(facts, (output, None), expectation, verdict);
+    check_with_requests(facts, (output, None), expectation, verdict);
 }
 
 /// Like [`check_output`], with the requests of an application if they are known.
-pub(super) fn check_traced(
+pub(super) fn check_with_requests(
     facts: &Facts<'_>,
     (output, requests): (&FinalRead<'_>, Option<&Requests>),
     expectation: &Expectation,

@@ -36,6 +36,8 @@ pub use effective::{Effective, random_seed};
 pub use existing::{GUARD_COMMAND, WATCH_OPTIONS, guard_heals, heal};
 pub use info::{Backup, ClusterInfo, INSTANCE_LOG_DIR};
 pub use missing_features::MissingFeatureFiles;
+#[doc(hidden)]
+pub use proxy::fuzzing as proxy_fuzzing;
 pub use proxy::{HostPorts, HostProxy, PortMirrors, Proxy};
 pub use select::{capabilities, open, resolve};
 pub use simulator::{Observer, Simulator};

@@ -20,7 +20,7 @@ use crate::cluster::Execution;
 use crate::effective::Effective;
 use crate::info::ClusterInfo;
 use crate::preflight::preflight;
-use crate::proxy::{HostProxy, PortMirrors, Proxy};
+use crate::proxy::{HostProxy, PortMirrors, Proxy, Scope};
 
 /// Real nodes, and the nemeses of the current test. Dropping it stops the nodes that it started.
 #[derive(Default)]
@@ -56,7 +56,8 @@ impl LiveNodes {
             .nodes())
     }
 
-    /// Creates the topics, reads the configuration, and starts the proxy if a fault or a trace needs it.
+    /// Creates the topics, reads the configuration, and starts the proxy if a fault or the
+    /// request log needs it.
     pub fn prepare(
         &mut self,
         info: &mut ClusterInfo,
@@ -70,7 +71,7 @@ impl LiveNodes {
             let client = info.kafka_client(&effective.options.topic);
             self.nemeses.push(Box::new(ElectionNemesis::new(client)));
         }
-        // The proxy of an earlier test on these nodes has that test's transcript.
+        // The proxy of an earlier test on these nodes has that test's request log.
         info.proxy = None;
         if effective.options.workload.is_external() {
             if info.host_proxy.is_none() {
@@ -81,8 +82,8 @@ impl LiveNodes {
             self.nemeses
                 .splice(..0, info.host_proxy.as_ref().map(HostProxy::nemesis));
         } else if effective.faults().any(FaultKind::affects_requests)
-            || effective.options.is_traced()
-            || lab.is_some() && wants_transcript(info, effective)
+            || effective.options.needs_request_log()
+            || lab.is_some() && explains_library(info, effective)
         {
             let nodes = info.layout.names();
             let namespaces = lab.into_iter().flat_map(Lab::namespaces);
@@ -91,6 +92,9 @@ impl LiveNodes {
             );
             let proxy = Proxy::start(&info.layout, info.client_port(), &clients)
                 .context("starting the proxy for request faults")?;
+            if let Some(scope) = request_log_scope(effective) {
+                proxy.record(scope);
+            }
             self.nemeses.insert(0, proxy.nemesis());
             info.proxy = Some(proxy);
         }
@@ -110,6 +114,8 @@ impl LiveNodes {
         } = execution;
         nemeses.append(&mut self.nemeses);
         let network = lab.map(|lab| client_network(workload.session.as_ref(), &info.layout, lab));
+        let proxy = info.proxy.as_ref();
+        let requests = proxy.and_then(|proxy| proxy.keep_latest_requests(execution.start));
         let mut outcome = real::run(real::Run {
             session: workload.session,
             nodes: self.nodes()?,
@@ -123,6 +129,10 @@ impl LiveNodes {
             start: execution.start,
             watcher: execution.watcher,
         })?;
+        for mut op in requests.into_iter().flat_map(|requests| requests.finish()) {
+            // The recorder raises the time to that of the last operation.
+            outcome.recorder.record(&mut op, 0);
+        }
         check_proxies(info, &mut outcome);
         Ok(outcome)
     }
@@ -144,11 +154,21 @@ fn check_proxies(info: &ClusterInfo, outcome: &mut RunOutcome) {
     }
 }
 
+/// Returns whose requests the proxy records. Those of the harness's own client are in the history anyway.
+fn request_log_scope(effective: &Effective<'_>) -> Option<Scope> {
+    let options = &effective.options;
+    if options.client.is_library() {
+        let has_consumers = options.workload.properties().runs_consumer;
+        return Some(Scope::Library { has_consumers });
+    }
+    options.needs_request_log().then_some(Scope::Application)
+}
+
 /// Returns whether the proxy should run only to explain the findings of a client library.
 ///
 /// It hides connection timeouts and adds latency. Runs that measure a library, with random faults or with
 /// its default timers, therefore do without it.
-fn wants_transcript(info: &ClusterInfo, effective: &Effective<'_>) -> bool {
+fn explains_library(info: &ClusterInfo, effective: &Effective<'_>) -> bool {
     let (options, scenario) = (&effective.options, effective.spec.scenario());
     info.speaks_kafka()
         && options.client.is_library()

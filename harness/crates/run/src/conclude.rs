@@ -1,12 +1,12 @@
 //! Finishes a run: reads the history back from the journal, checks it and writes the reports.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{BufWriter, Write};
+use std::io::Write;
 
 use anyhow::Context;
-use plimsoll_checkers::explanation::{Transcript, explain, refine};
+use plimsoll_checkers::explanation::{explain, refine};
 use plimsoll_checkers::history::History;
+use plimsoll_checkers::history::request_log::RequestLog;
 use plimsoll_checkers::{AnyVerdict, Checker, Validity, Verdict};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::journal::{read_history, replace_header};
@@ -25,9 +25,6 @@ use crate::result::Finished;
 use crate::site_map::site_map;
 use crate::streamed::check_if_large;
 use plimsoll_spec::options::{Format, Key};
-
-/// The file of a run that has the requests of its client library.
-pub const TRANSCRIPT_FILE: &str = "requests.jsonl";
 
 /// Receives a report once its files are complete.
 type Deliver<'a> = &'a dyn Fn(&History, &RunReport<'_>) -> anyhow::Result<()>;
@@ -89,9 +86,8 @@ fn publish(
     (mut verdict, meta): (AnyVerdict, RunMeta),
     deliver: Deliver<'_>,
 ) -> anyhow::Result<Exit> {
-    if let Some(transcript) = transcript(run, &verdict) {
-        refine(&mut verdict, history, &transcript);
-        write_transcript(run, &transcript).context("writing the requests")?;
+    if let Some(request_log) = library_requests(run, history, &verdict) {
+        refine(&mut verdict, history, &request_log);
     }
     let mut report = RunReport::new(history, verdict, meta);
     report.write(run.record.dir.path())?;
@@ -126,21 +122,12 @@ fn publish(
 }
 
 /// Returns the requests of the client library, if they were recorded and the run did not pass.
-fn transcript(run: Run<'_>, verdict: &AnyVerdict) -> Option<Transcript> {
-    let proxy = run.cluster.proxy.as_ref();
-    proxy
-        .filter(|_| verdict.valid() != Validity::Valid)?
-        .transcript()
-}
-
-fn write_transcript(run: Run<'_>, transcript: &Transcript) -> std::io::Result<()> {
-    let file = File::create(run.record.dir.path().join(TRANSCRIPT_FILE))?;
-    let mut out = BufWriter::new(file);
-    for request in &transcript.requests {
-        serde_json::to_writer(&mut out, request)?;
-        out.write_all(b"\n")?;
+fn library_requests(run: Run<'_>, history: &History, verdict: &AnyVerdict) -> Option<RequestLog> {
+    let is_library = run.options.client.is_library() && !run.options.workload.is_external();
+    if !is_library || verdict.valid() == Validity::Valid {
+        return None;
     }
-    out.flush()
+    RequestLog::read(history)
 }
 
 pub fn finished(
@@ -149,7 +136,7 @@ pub fn finished(
     report: &RunReport<'_>,
 ) -> anyhow::Result<Box<Finished>> {
     let has_steps = run.spec.scenario().is_some_and(|it| !it.steps.is_empty());
-    let transcript = transcript(run, report.verdict());
+    let request_log = library_requests(run, history, report.verdict());
     let upgrade = run.cluster.system.upgrade.as_ref();
     Ok(Box::new(Finished {
         verdict: serde_json::from_str(&report.json())?,
@@ -159,7 +146,7 @@ pub fn finished(
         system_version: run.cluster.system.version.clone(),
         upgrade_version: upgrade.map(|it| it.version.clone()),
         client: ClientFacts::new(run),
-        explanations: explain(report.verdict(), history, transcript.as_ref()),
+        explanations: explain(report.verdict(), history, request_log.as_ref()),
         facts: ClusterFacts::new(run),
         site_map: site_map(run, history),
         tests_application: applies(run, Key::Expect),
@@ -222,7 +209,10 @@ mod tests {
     use super::*;
 
     fn verdict(name: &str) -> Verdict {
-        let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../checkers/tests/golden");
+        let dir = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../../checkers/tests/golden"
+        );
         let text = std::fs::read(format!("{dir}/{name}.jsonl")).expect("a golden history");
         let history = formats::read(&text[..]).expect("a history");
         let guarantees = history.header().expect("a header").guarantees.clone();

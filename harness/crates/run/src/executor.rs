@@ -115,11 +115,6 @@ impl Executor<'_> {
         let run = Run::new(effective, self.cluster.info(), record);
         // The cluster has now reported its configuration.
         write_test_files(run)?;
-        if let Some(proxy) = &run.cluster.proxy
-            && run.options.client.is_library()
-        {
-            proxy.transcribe(start, run.options.workload.properties().runs_consumer);
-        }
         let workload = workload(run)?;
         let header = header(run, workload.session.as_ref());
         let recorder =

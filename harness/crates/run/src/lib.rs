@@ -39,7 +39,6 @@ mod workloads;
 pub use child::{Child, child_spec, run_tests};
 pub use client_facts::ClientFacts;
 pub use components::{Components, LogTarget};
-pub use conclude::TRANSCRIPT_FILE;
 pub use execute::{can_share_cluster, run, run_job_file};
 pub use job::{JOB_COMMAND, Job};
 pub use measure::ScenarioMeasures;

@@ -17,6 +17,7 @@ pub mod mirror;
 mod other_topics;
 mod pacing;
 pub mod pipeline;
+pub mod request_log;
 pub mod simulated;
 pub mod transport;
 pub mod txn;

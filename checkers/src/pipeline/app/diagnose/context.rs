@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use crate::facts::faults::FaultWindow;
 use crate::fault_description::FaultEffect;
-use crate::history::trace::{Call, Reply};
+use crate::history::request_log::Api;
 use crate::history::{Outcome, record_key};
 use crate::pipeline::requests::{Request, Requests, fetched_ids};
 use crate::pipeline::symptom::{Symptom, Violation};
@@ -66,15 +66,13 @@ impl<'f> Context<'f> {
             context.add_finished(id);
         }
         for request in &requests.all {
-            match &request.call {
-                Call::Fetch { partition, .. } => {
-                    context.first_fetches.entry(partition).or_insert(request);
-                }
-                Call::Produce { acks, .. } if *acks != 0 && context.has_failed(request) => {
-                    let failed = context.failed_sends.entry(request.process);
-                    failed.or_default().push(request);
-                }
-                _ => {}
+            if let Some(partition) = request.fetched() {
+                context.first_fetches.entry(partition).or_insert(request);
+            }
+            let awaits_ack = request.api == Api::Produce && request.fields.acks != Some(0);
+            if awaits_ack && context.has_failed(request) {
+                let failed = context.failed_sends.entry(request.process);
+                failed.or_default().push(request);
             }
         }
         context
@@ -83,8 +81,8 @@ impl<'f> Context<'f> {
     /// A client that closes a connection by itself, as when it cancels its work, also gets no response.
     fn has_failed(&self, send: &Request) -> bool {
         let mut faults = self.faults(send.sent_ns..=send.ended_ns);
-        let is_canceled = send.reply == Reply::Missing
-            && send.outcome == Outcome::Info
+        let is_canceled = send.received.is_none()
+            && send.outcome() == Outcome::Info
             && faults.all(|it| it.description.effect == FaultEffect::Other);
         !send.is_acknowledged() && !is_canceled
     }
@@ -173,7 +171,7 @@ impl<'f> Context<'f> {
     pub fn join(&self, process: usize, period: &Period) -> Option<&Request> {
         self.requests.all.iter().find(|it| {
             it.process == process
-                && it.call == Call::Join
+                && it.api == Api::JoinGroup
                 && overlap(&(it.sent_ns..=it.ended_ns), period)
         })
     }

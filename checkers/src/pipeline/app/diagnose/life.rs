@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use super::context::{Context, Period};
 use crate::diagnosis::{Life, LifeEvent, Step};
-use crate::history::trace::Call;
 use crate::pipeline::Input;
 use crate::pipeline::app::log::Logs;
 use crate::pipeline::requests::Request;
@@ -94,8 +93,9 @@ impl Story<'_> {
     fn add_fetches(&mut self, fetches: &[&Request]) {
         for run in fetches.chunk_by(|a, b| a.process == b.process) {
             for fetch in ends(run) {
-                if let Call::Fetch { first, end, .. } = fetch.call {
-                    self.add(fetch.ended_ns, fetch.process, Step::Fetched(first, end));
+                if let Some(offsets) = fetch.fetched_offsets() {
+                    let step = Step::Fetched(offsets.start, offsets.end);
+                    self.add(fetch.ended_ns, fetch.process, step);
                 }
             }
         }
@@ -108,17 +108,13 @@ impl Story<'_> {
                 self.add(second.sent_ns, second.process, Step::Retried(omitted));
             }
             for send in ends(run) {
-                if let Call::Produce { partition, .. } = &send.call {
+                if let Some(partition) = &send.partition {
                     self.add(
                         send.sent_ns,
                         send.process,
                         Step::Sent(id, partition.clone()),
                     );
-                    self.add(
-                        send.ended_ns,
-                        send.process,
-                        Step::Replied(send.reply.clone()),
-                    );
+                    self.add(send.ended_ns, send.process, Step::Replied(send.reply()));
                 }
             }
         }

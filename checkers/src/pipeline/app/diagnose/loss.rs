@@ -6,7 +6,7 @@
 use super::context::{Context, Period};
 use crate::diagnosis::Diagnosis;
 use crate::facts::faults::FaultWindow;
-use crate::history::trace::{Call, Reply};
+use crate::history::request_log::{Api, Reply};
 use crate::pipeline::Input;
 use crate::pipeline::requests::Request;
 
@@ -67,8 +67,7 @@ fn after_acknowledgment(context: &Context<'_>, input: &Input<'_>) -> Option<Diag
     if aborted.any(|(_, id)| *id == input.id) {
         // After a commit within the transaction, it is the redelivery that was lost.
         let commit = context.requests.commit_past(input)?;
-        let is_plain =
-            matches!(commit.call, Call::Commit { is_transactional, .. } if !is_transactional);
+        let is_plain = commit.api == Api::OffsetCommit;
         return is_plain.then_some(Diagnosis::CommittedOutsideTransaction);
     }
     Some(match acks.iter().all(|it| *it >= 0) {
@@ -105,8 +104,7 @@ fn is_passed_after_restart(context: &Context<'_>, input: &Input<'_>) -> bool {
         other.is_some_and(|it| it.sent_ns > input.op.time)
     };
     let mut later = all[all.partition_point(|it| it.sent_ns < input.op.time)..].iter();
-    let passing =
-        later.find(|it| matches!(&it.call, Call::Produce { ids, .. } if ids.iter().any(is_newer)));
+    let passing = later.find(|send| send.fields.values.iter().any(is_newer));
     passing.is_some_and(|send| {
         let start_ns = processes[send.process].start_ns;
         start_ns > input.sent_ns && processes.iter().any(|it| it.end_ns() <= start_ns)
@@ -142,13 +140,8 @@ fn holder<'f>(context: &Context<'f>, input: &Input<'_>) -> Result<Holder<'f>, Di
 
 /// Returns whether `request` fetched only later offsets of the partition of `input`.
 fn is_beyond(request: &Request, input: &Input<'_>) -> bool {
-    let Call::Fetch {
-        partition, first, ..
-    } = &request.call
-    else {
-        return false;
-    };
-    partition == input.partition && Some(*first) > input.offset
+    let first = request.fetched_offsets().map(|offsets| offsets.start);
+    request.is_about(input.partition) && first > input.offset
 }
 
 fn is_skipped_redelivery(context: &Context<'_>, input: &Input<'_>, holder: &Holder<'_>) -> bool {
@@ -195,7 +188,7 @@ fn after_failed_send(
 
 /// Returns whether the client library gave up after the attempt `last`, and so reported an error.
 fn is_given_up(context: &Context<'_>, last: &Request) -> bool {
-    match last.reply {
+    match last.reply() {
         Reply::Ok => false,
         Reply::Error { is_retriable, .. } if !is_retriable => true,
         _ => context.has_lived_on(last.process, last.ended_ns),
@@ -262,9 +255,9 @@ fn while_sends_failed(context: &Context<'_>, holder: &Holder<'_>) -> Option<Diag
     let all = context.failed_sends(holder.process, 0..=u64::MAX);
     let near = context.failed_sends(holder.process, holder.period());
     let failed = Vec::from_iter(near.chain(all.filter(is_fault)));
-    let has_lost_input = |it: &Request| match &it.call {
-        Call::Produce { ids, .. } => ids.iter().any(|id| context.lost.contains(id)),
-        _ => false,
+    let has_lost_input = |send: &Request| {
+        let mut ids = send.fields.values.iter();
+        ids.any(|id| context.lost.contains(id))
     };
     let earlier = context.failed_sends(holder.process, 0..=holder.done_ns());
     match earlier.chain(failed.iter().copied()).any(has_lost_input) {

@@ -1,6 +1,6 @@
 //! Names the bug behind each violation, from the requests that concerned its inputs.
 //!
-//! A diagnosis never changes a verdict. A rule applies only if the trace shows all that it claims.
+//! A diagnosis never changes a verdict. A rule applies only if the request log shows all that it claims.
 
 mod context;
 mod life;
@@ -60,7 +60,7 @@ fn diagnose_each(
             (Symptom::CrashLoop(_), _) => Diagnosis::CrashLoop,
             (Symptom::NewIdempotencyKey(_), _) => Diagnosis::NewIdempotencyKey,
             (Symptom::Other, _) => Diagnosis::Unknown,
-            _ if context.is_none() => Diagnosis::UnknownWithoutTrace,
+            _ if context.is_none() => Diagnosis::UnknownWithoutRequestLog,
             (Symptom::Anonymous, _) | (_, None) => Diagnosis::UnknownWithoutIds,
             (Symptom::Lost(_), Some((context, input))) => loss::diagnose(context, input),
             (Symptom::Duplicated(_), Some((context, input))) => output::duplicate(context, input),

@@ -10,7 +10,7 @@ use crate::pipeline::requests::Request;
 pub(super) fn duplicate(context: &Context<'_>, input: &Input<'_>) -> Diagnosis {
     let fetches = context.requests.fetches(input.id);
     let mut sends = context.requests.sends(input.id);
-    sends.retain(|it| it.outcome != Outcome::Fail);
+    sends.retain(|it| it.outcome() != Outcome::Fail);
     let is_fetched_between = |first: &Request, next: &Request| {
         let mut times_ns = fetches.iter().map(|it| it.ended_ns);
         times_ns.any(|it| (first.sent_ns..next.sent_ns).contains(&it))
@@ -41,13 +41,13 @@ pub(super) fn counted_twice(context: &Context<'_>) -> Diagnosis {
 /// The output of `input` follows that of the later input `by`.
 pub(super) fn reordering(context: &Context<'_>, input: &Input<'_>, by: i64) -> Diagnosis {
     let [own, later] = [input.id, by].map(|id| context.requests.sends(id));
-    let overtaking = later.iter().find(|it| it.outcome != Outcome::Fail);
+    let overtaking = later.iter().find(|it| it.outcome() != Outcome::Fail);
     let Some(overtaking) = overtaking else {
         return Diagnosis::Unknown;
     };
     let mut own = own.iter().filter(|it| it.process == overtaking.process);
     match own.next() {
-        Some(first) if first.sent_ns <= overtaking.sent_ns && first.outcome != Outcome::Ok => {
+        Some(first) if first.sent_ns <= overtaking.sent_ns && first.outcome() != Outcome::Ok => {
             Diagnosis::OvertakenRetry
         }
         // A client library can also hold back a batch that it never got to send.

@@ -1,4 +1,4 @@
-//! Each rule with a trace that meets it. The traces of a rule's neighbors are those that must not.
+//! Each rule with requests that meet it. Those of a rule's neighbors are those that must not.
 
 use serde_json::json;
 
@@ -27,7 +27,7 @@ fn diagnoses(run: &mut TestRun, outputs: &[i64]) -> Vec<Diagnosis> {
 
 #[test]
 fn each_way_to_lose_an_input_has_its_diagnosis() {
-    // In each trace, input 2 is lost, and the others are finished by what follows.
+    // In each script, input 2 is lost, and the others are finished by what follows.
     for (script, expected) in [
         ("fetch 1 2; kill; start", Skipped),
         ("fetch 2; commit 2; kill; start", CommittedBeforeWork),
@@ -266,14 +266,14 @@ fn a_permitted_duplicate_has_no_diagnosis() {
 }
 
 #[test]
-fn there_is_no_diagnosis_without_a_complete_trace() {
+fn there_is_no_diagnosis_without_a_complete_request_log() {
     for script in [
         "",
         "send 1 3 4",
         "fetch 1 2 3 4; unreadable; send 1 3 4; commit 4",
     ] {
         let found = diagnoses(&mut run("at-least-once", script), &[1, 3, 4]);
-        assert_eq!(found, [UnknownWithoutTrace], "{script}");
+        assert_eq!(found, [UnknownWithoutRequestLog], "{script}");
     }
 }
 

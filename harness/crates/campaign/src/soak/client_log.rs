@@ -133,7 +133,7 @@ fn a_password_that_no_option_names_is_hidden() {
 #[cfg(test)]
 #[test]
 fn only_the_logs_of_the_cited_clients_are_condensed() {
-    use plimsoll_checkers::explanation::Request;
+    use plimsoll_checkers::history::request_log::Request;
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("app-1.log"), "first").unwrap();
     std::fs::write(dir.path().join("app-2.log"), "second").unwrap();

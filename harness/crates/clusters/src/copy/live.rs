@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
+use plimsoll_checkers::history::error_code::{self, CLUSTER_AUTHORIZATION_FAILED};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_workloads::clients::{
-    BrokerMetadata, ConfigEntry, ConfigResource, PartitionMetadata, Request, Response, outcome,
+    BrokerMetadata, ConfigEntry, ConfigResource, PartitionMetadata, Request, Response,
 };
 use plimsoll_workloads::transport::{AclResource, Bootstrap, RemoteCluster};
 
@@ -14,7 +15,6 @@ use crate::command_config;
 use plimsoll_spec::options::config_names::suggestion;
 
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
-const CLUSTER_AUTHORIZATION_FAILED: i16 = 31;
 
 /// A live cluster and one of its topics.
 #[derive(Debug, Default)]
@@ -143,7 +143,7 @@ fn settings(
             let security = remote.context().security;
             bail!(security.missing_acl("DescribeConfigs", AclResource::Cluster))
         }
-        Some(Response::Configs { code, .. }) => outcome::name(code),
+        Some(Response::Configs { code, .. }) => error_code::name(code),
         _ => "it requires Kafka 1.1 or later".to_owned(),
     };
     let id = broker.id;

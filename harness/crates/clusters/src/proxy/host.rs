@@ -15,18 +15,17 @@ use plimsoll_engine::mutex::lock;
 use plimsoll_engine::system::Layout;
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::lab::{Netns, Stage, stage};
-use plimsoll_workloads::external::Traffic;
-use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+use plimsoll_workloads::request_log::RequestEvents;
 use tokio::sync::oneshot;
 
 use super::leaders::LeaderHistory;
 use super::nemesis::RequestNemesis;
 use super::port::PortMirrors;
-use super::recorder::Recorder;
+use super::recorder::{Recorder, Scope};
 use super::rewrite::Endpoints;
-use super::rules::{Route, Rules};
+use super::rules::{LOCAL_CLIENTS, Route, Rules};
 use super::tap::Tap;
-use super::{LOCAL_CLIENTS, serve, socket, spawn};
+use super::{serve, socket, spawn};
 
 /// Lists the descriptors of the inherited sockets.
 const VARIABLE: &str = "PLIMSOLL_LAB_LISTENERS";
@@ -87,12 +86,12 @@ impl HostPorts {
     }
 }
 
-/// A running proxy that also reports what its clients write. Dropping it closes its connections.
+/// A running proxy that also records the requests of its clients. Dropping it closes its connections.
 pub struct HostProxy {
     /// The address of each broker, by node id.
     pub addresses: BTreeMap<i32, SocketAddr>,
     /// The clients' requests in order. They wait here between two runs.
-    pub traffic: Arc<tokio::sync::Mutex<UnboundedReceiver<Traffic>>>,
+    pub requests: Arc<tokio::sync::Mutex<RequestEvents>>,
     /// The ports, which follow those of the brokers.
     pub ports: PortMirrors,
     rules: Rules,
@@ -122,19 +121,22 @@ impl HostProxy {
             .map(|(node, it)| Ok((node.id, it.local_addr()?)));
         let addresses = addresses.collect::<io::Result<BTreeMap<_, _>>>()?;
         let endpoints = Endpoints::recorded(addresses.clone()).advertised_as(layout, port);
-        let (sender, traffic) = unbounded_channel();
-        let (rules, recorder) = (Rules::default(), Recorder::new(sender));
+        let (rules, recorder) = (Rules::default(), Recorder::default());
+        let names = brokers
+            .iter()
+            .map(|(node, _)| (addresses[&node.id], node.name.clone()));
+        recorder.start(Scope::Fixture, names.collect());
+        let requests = recorder.events();
         let (mut mirrors, leaders) = (PortMirrors::default(), LeaderHistory::default());
         for (node, listener) in brokers {
             let tap = Tap {
-                tracer: Default::default(),
                 rules: rules.clone(),
                 leaders: leaders.clone(),
                 route: Route {
                     client: LOCAL_CLIENTS.to_owned(),
                     broker: node.name.clone(),
                 },
-                recorder: Some(recorder.clone()),
+                recorder: recorder.clone(),
             };
             let (broker, endpoints) = (node.socket(port), endpoints.clone());
             let serve = move |it| serve(it, broker, endpoints.clone(), tap.clone());
@@ -142,7 +144,7 @@ impl HostProxy {
         }
         Ok(Self {
             addresses,
-            traffic: Arc::new(traffic.into()),
+            requests: Arc::new(requests.into()),
             ports: mirrors,
             rules,
             _thread: spawn(runtime)?,

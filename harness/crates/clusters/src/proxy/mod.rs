@@ -1,14 +1,14 @@
-//! A Kafka-aware proxy that injects request faults, and traces the requests of the clients under test.
+//! A Kafka-aware proxy that injects request faults, and records the requests of the clients under test.
 //!
 //! Each client connection maps to one broker connection, whose messages are never reordered or
 //! repeated. The proxy runs inside the client's network namespace, so network faults apply to its
 //! broker connections, and brokers see the client's address.
 
 pub(crate) mod frame;
+pub mod fuzzing;
 mod host;
+mod latest_requests;
 mod leaders;
-mod messages;
-mod metadata_filter;
 mod nemesis;
 mod port;
 mod recorder;
@@ -22,38 +22,34 @@ pub(crate) mod socket;
 mod tap;
 #[cfg(test)]
 mod tests;
-mod topic_names;
-mod tracer;
-mod transcriber;
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use plimsoll_checkers::explanation::Transcript;
 use plimsoll_engine::system::Layout;
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::lab::Netns;
-use plimsoll_workloads::pipeline::SeenRequests;
+use plimsoll_workloads::request_log::RequestEvents;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 
 pub use self::host::{HostPorts, HostProxy};
+use self::latest_requests::LatestRequests;
 use self::leaders::LeaderHistory;
 use self::nemesis::RequestNemesis;
 pub use self::port::PortMirrors;
+use self::recorder::Recorder;
+pub(crate) use self::recorder::Scope;
 use self::rewrite::Endpoints;
-use self::rules::{Route, Rules};
+use self::rules::{LOCAL_CLIENTS, Route, Rules};
 use self::tap::Tap;
-use self::tracer::Tracer;
 
 /// The address that stands in for the first node.
 const FIRST_ADDR: Ipv4Addr = Ipv4Addr::new(127, 10, 0, 1);
 /// Kafka's default `socket.connection.setup.timeout.ms`.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// The name of all clients outside a lab, where they cannot be told apart.
-const LOCAL_CLIENTS: &str = "local";
 
 /// A running proxy, with one thread per namespace. Dropping it closes its connections.
 pub struct Proxy {
@@ -61,7 +57,7 @@ pub struct Proxy {
     port: u16,
     rules: Rules,
     leaders: LeaderHistory,
-    tracer: Tracer,
+    recorder: Recorder,
     /// The ports of all namespaces.
     pub(crate) ports: PortMirrors,
     /// A thread ends when its sender is dropped.
@@ -86,7 +82,7 @@ impl Proxy {
             port: 0,
             rules: Rules::default(),
             leaders: LeaderHistory::default(),
-            tracer: Tracer::default(),
+            recorder: Recorder::default(),
             ports: PortMirrors::default(),
             threads: Vec::new(),
         };
@@ -114,21 +110,23 @@ impl Proxy {
         Box::new(RequestNemesis::new(self.rules.clone()))
     }
 
-    /// Starts to trace the requests of new connections. Only the first call returns a receiver.
-    pub fn trace(&self) -> Option<SeenRequests> {
-        self.tracer.start()
+    /// Starts to record the requests of new connections.
+    pub(crate) fn record(&self, scope: Scope) {
+        let nodes = self.layout.nodes.iter();
+        let names = nodes.map(|node| (node.socket(self.port), node.name.clone()));
+        self.recorder.start(scope, names.collect());
     }
 
-    /// Starts a transcript of the requests of new connections, whose times count from `origin`.
-    ///
-    /// Without `has_consumers` it omits reads, which are then those of the harness.
-    pub fn transcribe(&self, origin: Instant, has_consumers: bool) {
-        self.tracer.transcribe(origin, has_consumers, &self.layout);
+    /// Returns the later events of the request log, for a workload that acts on them.
+    pub fn request_events(&self) -> RequestEvents {
+        self.recorder.events()
     }
 
-    /// Returns the transcript so far, if one was started.
-    pub fn transcript(&self) -> Option<Transcript> {
-        self.tracer.transcript()
+    /// Starts to keep the log of a client library, in a run that began at `origin`. Returns `None` for
+    /// other clients, whose workload writes their log.
+    pub(crate) fn keep_latest_requests(&self, origin: Instant) -> Option<LatestRequests> {
+        let is_library = matches!(self.recorder.scope(), Some(Scope::Library { .. }));
+        is_library.then(|| LatestRequests::follow(&self.recorder, origin))
     }
 
     /// Serves `client` on a new thread, which inherits the namespace of the calling thread.
@@ -144,8 +142,7 @@ impl Proxy {
             let tap = Tap {
                 rules: self.rules.clone(),
                 leaders: self.leaders.clone(),
-                recorder: None,
-                tracer: self.tracer.clone(),
+                recorder: self.recorder.clone(),
                 route: Route {
                     client: client.to_owned(),
                     broker: node.name.clone(),

@@ -13,12 +13,11 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 use super::frame::{FrameReader, decode, write_frame};
-use super::recorder::OpenRequest;
+use super::recorder::{ConnectionRecorder, Recording};
 use super::rejection::RejectedWrite;
 use super::request::Request;
 use super::rewrite::Endpoints;
 use super::tap::{Interruption, Tap};
-use super::tracer::{ConnectionTracer, OpenCalls};
 
 /// Limit on tracked requests. Requests with acks=0 get no response, so the oldest are evicted.
 const PENDING_MAX: usize = 1 << 16;
@@ -35,14 +34,9 @@ pub async fn relay(
     let (from_client, to_client) = client.split();
     let (from_broker, mut to_broker) = tokio::io::split(broker);
     let mut from_broker = FrameReader::new(from_broker);
-    let connection = Connection {
-        endpoints,
-        tap,
-        tracer: tap.and_then(|it| it.tracer.connect(&it.route)),
-        pending: Mutex::default(),
-    };
+    let connection = Connection::new(endpoints, tap);
     let interruption = tokio::select! {
-        end = connection.copy_requests(FrameReader::new(from_client), &mut to_broker) => end?,
+        end = connection.copy_requests(from_client, &mut to_broker) => end?,
         end = connection.copy_responses(&mut from_broker, to_client) => end?,
     };
     // The client's later requests are discarded, so none can overtake a held request.
@@ -55,10 +49,11 @@ pub async fn relay(
     Ok(())
 }
 
-struct Connection<'a> {
+/// The two directions of one connection.
+pub(super) struct Connection<'a> {
     endpoints: &'a Endpoints,
     tap: Option<&'a Tap>,
-    tracer: Option<ConnectionTracer>,
+    recorder: Option<ConnectionRecorder>,
     pending: Mutex<VecDeque<Pending>>,
 }
 
@@ -67,56 +62,77 @@ struct Pending {
     rejection: Option<RejectedWrite>,
     /// The request, if it is a read that a fault may yet reject.
     read: Option<Bytes>,
-    recorded: Option<OpenRequest>,
-    traced: Option<OpenCalls>,
+    recording: Option<Recording>,
 }
 
-impl Connection<'_> {
-    async fn copy_requests(
+impl<'a> Connection<'a> {
+    pub fn new(endpoints: &'a Endpoints, tap: Option<&'a Tap>) -> Self {
+        Self {
+            endpoints,
+            tap,
+            recorder: tap.and_then(|tap| tap.recorder.connect(&tap.route)),
+            pending: Mutex::default(),
+        }
+    }
+
+    pub async fn copy_requests(
         &self,
-        mut from: FrameReader<impl AsyncRead + Unpin>,
+        from: impl AsyncRead + Unpin,
         mut to: impl AsyncWrite + Unpin,
     ) -> io::Result<Interruption> {
+        let mut from = FrameReader::new(from);
         loop {
             let frame = from.read().await?;
             let mut request = Request::parse(&frame)?;
-            let record = |tap: &Tap| {
-                tap.recorder
-                    .as_ref()?
-                    .record(&tap.route.broker, &request, &frame)
+            let mut recording = match &self.recorder {
+                Some(recorder) => recorder.record(&request, &frame)?,
+                None => None,
             };
-            let recorded = self.tap.and_then(record);
-            let mut traced = self.tracer.as_ref().map(|it| it.open(&request, &frame));
             if let Some(tap) = self.active_tap()
                 && let Some(mut interruption) = tap.on_request(&mut request, &frame).await
             {
                 if let Interruption::Hold(held) = &mut interruption {
-                    traced.iter_mut().for_each(OpenCalls::forwarded);
-                    held.entries = traced.and_then(OpenCalls::into_entries);
+                    recording.iter_mut().for_each(Recording::held);
+                    held.recording = recording;
                 }
                 return Ok(interruption);
             }
-            let is_read = request.fault_api().is_some_and(Api::is_read);
-            let tap = self.active_tap();
-            let rejection = tap
-                .filter(|_| !is_read)
-                .and_then(|tap| tap.reject_write(&request, &frame, traced.as_ref()));
-            if rejection.as_ref().is_none_or(RejectedWrite::is_partial) {
-                traced.iter_mut().for_each(OpenCalls::forwarded);
-            }
-            let frame = rejection.as_ref().map_or(frame, |it| it.substitute.clone());
-            self.remember(Pending {
-                request,
-                rejection,
-                read: (is_read && tap.is_some()).then(|| frame.clone()),
-                recorded,
-                traced,
-            });
+            let frame = self.admit(request, frame, recording);
             write_frame(&mut to, &frame).await?;
         }
     }
 
-    async fn copy_responses(
+    /// Prepares for the response to a request, and returns what the broker gets.
+    fn admit(&self, request: Request, frame: Bytes, mut recording: Option<Recording>) -> Bytes {
+        let is_read = request.fault_api().is_some_and(Api::is_read);
+        let (mut read, mut rejection) = (None, None);
+        match self.active_tap() {
+            Some(_) if is_read => read = Some(frame.clone()),
+            Some(tap) => rejection = tap.reject_write(&request, &frame, recording.as_ref()),
+            None => {}
+        }
+        if let Some(recording) = &mut recording {
+            match &rejection {
+                None => recording.forwarded(),
+                Some(rejection) if rejection.is_partial() => {
+                    recording.partly_forwarded(&request, &rejection.errors);
+                }
+                Some(_) => {}
+            }
+        }
+        let frame = rejection
+            .as_ref()
+            .map_or(frame, |rejection| rejection.substitute.clone());
+        self.remember(Pending {
+            request,
+            rejection,
+            read,
+            recording: recording.filter(Recording::awaits_response),
+        });
+        frame
+    }
+
+    pub async fn copy_responses(
         &self,
         from: &mut FrameReader<impl AsyncRead + Unpin>,
         mut to: impl AsyncWrite + Unpin,
@@ -132,33 +148,26 @@ impl Connection<'_> {
 
     /// Returns the response for the client, or `None` to reset the connection instead. The previous
     /// response was passed on at `idle_since`.
-    async fn transform(&self, frame: Bytes, idle_since: Instant) -> Option<Bytes> {
+    async fn transform(&self, mut frame: Bytes, idle_since: Instant) -> Option<Bytes> {
         let mut requests = std::iter::from_fn(|| lock(&self.pending).pop_front());
         // A malformed response is passed on, so that the client reports what the broker sent.
         let Some(pending) = requests.find(|it| it.request.has_response(&frame)) else {
             return Some(frame);
         };
         let (request, rejection) = (&pending.request, pending.rejection.as_ref());
-        let frame = match rejection {
+        let mut recording = pending.recording;
+        // Otherwise it is the response to a substitute of another API.
+        if rejection.is_none_or(RejectedWrite::is_partial) {
+            frame = self.endpoints.rewrite(request, &frame).unwrap_or(frame);
+            self.learn_metadata(request, &frame);
+            if let Some(recording) = &mut recording {
+                recording.responded(request, &frame);
+            }
+        }
+        let mut response = match rejection {
             Some(rejection) => rejection.response(request, &frame)?,
             None => frame,
         };
-        let frame = self.endpoints.rewrite(request, &frame).unwrap_or(frame);
-        if let Some(tap) = self.tap
-            && request.is(Api::Metadata)
-            && let Some(metadata) = decode::<MetadataResponse>(&frame, request.version)
-        {
-            if let Some(tracer) = &self.tracer {
-                tracer.topic_names.learn(&metadata);
-            }
-            tap.leaders.observe(metadata);
-        }
-        let mut traced = self.tracer.as_ref().zip(pending.traced);
-        let was_forwarded = rejection.is_none_or(RejectedWrite::is_partial);
-        if let Some((tracer, open)) = traced.as_mut().filter(|_| was_forwarded) {
-            tracer.applied(open, request, &frame);
-        }
-        let mut response = frame;
         if let Some(tap) = self.active_tap() {
             let queued = idle_since.saturating_duration_since(request.received);
             tap.transit(request, queued).await?;
@@ -169,13 +178,22 @@ impl Connection<'_> {
                 None => tap.on_response(request, response).await?,
             };
         }
-        if let Some(recorded) = pending.recorded {
-            recorded.complete(request, &response);
-        }
-        if let Some((tracer, open)) = traced {
-            tracer.replied(open, request, &response);
+        if let Some(recording) = recording {
+            recording.received(request, &response);
         }
         Some(response)
+    }
+
+    fn learn_metadata(&self, request: &Request, frame: &Bytes) {
+        if let Some(tap) = self.tap
+            && request.is(Api::Metadata)
+            && let Some(metadata) = decode::<MetadataResponse>(frame, request.version)
+        {
+            if let Some(recorder) = &self.recorder {
+                recorder.learn(&metadata);
+            }
+            tap.leaders.observe(metadata);
+        }
     }
 
     fn active_tap(&self) -> Option<&Tap> {

@@ -8,6 +8,8 @@ use kafka_protocol::messages::{ApiKey, EndTxnRequest, ProduceRequest, RequestHea
 use kafka_protocol::protocol::{self, Decodable, Encodable, HeaderVersion};
 use plimsoll_nemesis::faults::Api;
 
+use super::frame::Untrusted;
+
 #[derive(Clone, Copy)]
 pub struct Request {
     pub api_key: i16,
@@ -71,7 +73,7 @@ impl Request {
     }
 
     pub fn body<R: Decodable + HeaderVersion>(&self, frame: &Bytes) -> Option<R> {
-        let mut rest = frame.clone();
+        let mut rest = Untrusted::new(frame);
         RequestHeader::decode(&mut rest, R::header_version(self.version)).ok()?;
         R::decode(&mut rest, self.version).ok()
     }

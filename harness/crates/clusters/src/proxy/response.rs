@@ -3,12 +3,12 @@
 use std::fmt;
 
 use bytes::Bytes;
-use kafka_protocol::ResponseError;
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, ApiKey, EndTxnResponse, FetchResponse,
     HeartbeatResponse, OffsetCommitResponse, ProduceResponse, TxnOffsetCommitResponse,
 };
+use plimsoll_checkers::history::error_code;
 use plimsoll_nemesis::faults::ErrorCode;
 
 use super::frame::edit;
@@ -31,11 +31,8 @@ impl Outcome {
     }
 
     /// Returns the first error in the response.
-    pub fn error(&self) -> Option<ResponseError> {
-        self.codes
-            .iter()
-            .copied()
-            .find_map(ResponseError::try_from_code)
+    pub fn error(&self) -> Option<i16> {
+        self.codes.iter().copied().find(|code| *code != 0)
     }
 
     /// Returns whether the response was decoded and has no error.
@@ -120,7 +117,7 @@ pub fn with_error(request: &Request, response: &Bytes, error: ErrorCode) -> Opti
 impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.error() {
-            Some(error) => return write!(f, "the broker responded with {error}"),
+            Some(code) => return write!(f, "the broker responded with {}", error_code::name(code)),
             None if self.codes.is_empty() => return f.write_str("the broker responded"),
             None => f.write_str("the broker accepted it")?,
         }

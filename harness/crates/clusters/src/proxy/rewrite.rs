@@ -6,8 +6,7 @@ use std::net::SocketAddr;
 use bytes::Bytes;
 use kafka_protocol::messages::{
     ApiKey, ApiVersionsResponse, BrokerId, DescribeClusterResponse, FetchResponse,
-    FindCoordinatorResponse, InitProducerIdRequest, MetadataResponse, OffsetCommitRequest,
-    OffsetFetchRequest, ProduceResponse,
+    FindCoordinatorResponse, InitProducerIdRequest, MetadataResponse, ProduceResponse,
 };
 use kafka_protocol::protocol::{Message, StrBytes};
 use plimsoll_engine::system::Layout;
@@ -128,9 +127,10 @@ fn decodable_version(key: i16) -> Option<i16> {
     let api = ApiKey::try_from(key).ok()?;
     let is_decoded = api == ApiKey::DescribeCluster || Api::ALL.iter().any(|it| *it as i16 == key);
     is_decoded.then(|| match api {
-        // The library knows a newer version of their responses than of their requests.
-        ApiKey::OffsetCommit => OffsetCommitRequest::VERSIONS.max,
-        ApiKey::OffsetFetch => OffsetFetchRequest::VERSIONS.max,
+        // Later versions have only the topics' ids, and rejections name the topics.
+        ApiKey::OffsetCommit | ApiKey::OffsetFetch => 9,
+        ApiKey::TxnOffsetCommit => 5,
+        // The library knows a newer version of its response than of its request.
         ApiKey::InitProducerId => InitProducerIdRequest::VERSIONS.max,
         _ => api.valid_versions().max,
     })

@@ -10,9 +10,10 @@ use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::{oneshot, watch};
 
-use super::LOCAL_CLIENTS;
 use super::request::Request;
 
+/// The name of all clients outside a lab, where they cannot be told apart.
+pub const LOCAL_CLIENTS: &str = "local";
 /// The most hits of one fault that the history describes.
 const EVIDENCE_MAX: usize = 100;
 

@@ -11,13 +11,11 @@ use tokio::sync::oneshot;
 
 use super::frame::{FrameReader, write_frame};
 use super::leaders::LeaderHistory;
-use super::recorder::Recorder;
+use super::recorder::{Recorder, Recording};
 use super::rejection::{RejectedWrite, reject_read};
 use super::request::Request;
 use super::response::{Outcome, with_error};
 use super::rules::{Delay, Release, Route, Rule, Rules};
-use super::tracer::{OpenCalls, Tracer};
-use super::transcriber::OpenEntries;
 
 /// How long to wait for the response to a released request. The broker may be unreachable.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -27,8 +25,7 @@ pub struct Tap {
     pub rules: Rules,
     pub route: Route,
     pub leaders: LeaderHistory,
-    pub recorder: Option<Recorder>,
-    pub tracer: Tracer,
+    pub recorder: Recorder,
 }
 
 /// The reason to reset the client's side of a connection.
@@ -56,10 +53,10 @@ impl Tap {
         &self,
         request: &Request,
         frame: &Bytes,
-        traced: Option<&OpenCalls>,
+        recording: Option<&Recording>,
     ) -> Option<RejectedWrite> {
         self.reject(request, |fault, error| {
-            if error.denies_append() && traced.is_some_and(OpenCalls::is_retry) {
+            if error.denies_append() && recording.is_some_and(Recording::is_retry) {
                 return None;
             }
             RejectedWrite::new(request, frame, fault, error)
@@ -206,7 +203,7 @@ impl Tap {
                         trigger,
                         result: "never released".to_owned(),
                         is_applied_late: false,
-                        entries: None,
+                        recording: None,
                     })))
                 }
                 _ => None,
@@ -265,8 +262,8 @@ pub struct HeldRequest {
     result: String,
     /// Whether the broker accepted it after its planned release.
     is_applied_late: bool,
-    /// Its entries in the transcript, if there is one.
-    pub entries: Option<OpenEntries>,
+    /// Its entries in the request log, if there is one.
+    pub recording: Option<Recording>,
 }
 
 impl HeldRequest {
@@ -277,9 +274,12 @@ impl HeldRequest {
         to: impl AsyncWrite + Unpin,
     ) {
         let (is_planned, _release) = self.released().await;
-        self.entries.iter().for_each(OpenEntries::released);
+        // The heal waits only for the hold, so the request must be in the log before that ends.
+        if let Some(mut recording) = self.recording.take() {
+            recording.released();
+        }
         let held_ms = self.request.received.elapsed().as_millis();
-        let outcome = match tokio::time::timeout(DELIVERY_TIMEOUT, self.exchange(from, to)).await {
+        let outcome = match tokio::time::timeout(DELIVERY_TIMEOUT, self.send(from, to)).await {
             Ok(Ok(outcome)) => {
                 self.is_applied_late = is_planned && outcome.is_accepted();
                 outcome.to_string()
@@ -307,7 +307,7 @@ impl HeldRequest {
         (self.delay.wait().await, release)
     }
 
-    async fn exchange(
+    async fn send(
         &self,
         mut from: FrameReader<impl AsyncRead + Unpin>,
         mut to: impl AsyncWrite + Unpin,

@@ -12,6 +12,9 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 use kafka_protocol::protocol::{Encodable, HeaderVersion, Request};
+use plimsoll_checkers::history::error_code::{self, CONCURRENT_TRANSACTIONS};
+use plimsoll_checkers::history::request_log::{Reply, Request as Entry, RequestLog};
+use plimsoll_checkers::history::{History, Outcome};
 use plimsoll_nemesis::faults::{
     Api, ClusterView, ErrorCode, Fault, RequestAction, RequestFault, TargetSelector,
 };
@@ -19,11 +22,14 @@ use plimsoll_nemesis::inject::{HealReport, Injection, Rejection, Targets};
 use plimsoll_nemesis::schedule::PlannedFault;
 use plimsoll_workloads::clients::kafka::encode_batch;
 use plimsoll_workloads::clients::{RecordFormat, Sequence};
+use plimsoll_workloads::request_log::Stage;
 
 use super::*;
 
 const VERSION: i16 = 3;
-const CONCURRENT_TRANSACTIONS: i16 = 51;
+const LIBRARY: Scope = Scope::Library {
+    has_consumers: false,
+};
 
 fn request<R: Request>(correlation: i32, body: &R) -> Bytes {
     let mut frame = BytesMut::new();
@@ -172,6 +178,26 @@ fn wait_for<T>(mut poll: impl FnMut() -> Option<T>) -> T {
     }
 }
 
+/// Returns the entries of the next request that ends.
+fn next_ended(events: &mut RequestEvents) -> Vec<Entry> {
+    let event = wait_for(|| {
+        events
+            .try_recv()
+            .ok()
+            .filter(|event| event.stage == Stage::Ended)
+    });
+    event.parts.into_iter().map(|part| part.request).collect()
+}
+
+/// Returns the log as a checker reads it from a history.
+fn read(requests: LatestRequests) -> RequestLog {
+    let mut ops = Vec::from_iter(requests.finish());
+    for (op, index) in ops.iter_mut().zip(0..) {
+        op.index = index;
+    }
+    RequestLog::read(&History::new(None, ops).unwrap()).unwrap()
+}
+
 /// A proxy with one armed fault.
 struct Fixture {
     broker: TcpListener,
@@ -214,6 +240,11 @@ impl Fixture {
             .nemesis()
             .start(&self.planned, &view, &mut Targets::new())
             .unwrap();
+    }
+
+    fn record(&self, scope: Scope) -> LatestRequests {
+        self.proxy.record(scope);
+        self.proxy.keep_latest_requests(Instant::now()).unwrap()
     }
 
     fn addr(&self) -> SocketAddr {
@@ -307,10 +338,7 @@ fn unknown_apis_and_versions_pass_unchanged_and_the_fault_is_skipped() {
 }
 
 #[test]
-fn a_trace_tells_what_the_broker_did_from_what_the_client_was_told() {
-    use plimsoll_checkers::history::Outcome;
-    use plimsoll_checkers::history::trace::{Call, Reply};
-
+fn the_log_tells_what_the_broker_did_from_what_the_client_was_told() {
     for (action, outcome, is_told) in [
         (RequestAction::ErrorResponse, Outcome::Ok, true),
         (RequestAction::DropResponse, Outcome::Ok, false),
@@ -318,31 +346,172 @@ fn a_trace_tells_what_the_broker_did_from_what_the_client_was_told() {
         (RequestAction::ResetConnection, Outcome::Fail, false),
     ] {
         let fixture = Fixture::new(action, |_| {});
-        let requests = fixture.proxy.trace().unwrap();
+        fixture.proxy.record(Scope::Application);
+        let mut events = fixture.proxy.request_events();
         let link = fixture.connect();
         link.client.send(&[&produce_to_partition(1)]);
         if link.broker.receive().is_some() {
             link.broker.send(&[&produced(1, 0)]);
         }
-        let seen = requests.recv_timeout(Duration::from_secs(30)).unwrap();
-        assert!(
-            matches!(seen.call, Call::Produce { acks: -1, .. }),
-            "{seen:?}"
-        );
-        assert_eq!(seen.outcome, outcome, "{action:?}");
+        let seen = next_ended(&mut events).remove(0);
         assert_eq!(
-            matches!(seen.reply, Reply::Error { .. }),
+            (seen.produced(), seen.fields.acks),
+            (Some("output-0"), Some(-1))
+        );
+        assert_eq!(seen.outcome(), outcome, "{action:?}");
+        assert_eq!(
+            matches!(seen.reply(), Reply::Error { .. }),
             is_told,
             "{seen:?}"
         );
-        assert_ne!(seen.reply, Reply::Ok);
+        assert_ne!(seen.reply(), Reply::Ok);
     }
 }
 
 #[test]
-fn a_transcript_has_the_sequence_number_and_both_responses() {
+fn a_leader_that_steps_down_may_have_appended_the_records() {
+    for scope in [Scope::Fixture, Scope::Application, LIBRARY] {
+        let fixture = Fixture::unarmed(RequestAction::ErrorResponse, |_| {});
+        fixture.proxy.record(scope);
+        let (mut events, link) = (fixture.proxy.request_events(), fixture.connect());
+        for (code, outcome) in [
+            (error_code::NOT_LEADER_OR_FOLLOWER, Outcome::Info),
+            (error_code::NOT_ENOUGH_REPLICAS, Outcome::Fail),
+        ] {
+            link.assert_unaffected(&produce_record(1, 33, None), &produced(1, code));
+            assert_eq!(next_ended(&mut events)[0].outcome(), outcome, "{scope:?}");
+        }
+    }
+}
+
+#[test]
+fn the_error_table_agrees_with_the_decoder_the_faults_and_the_broker() {
+    for code in -1..=200 {
+        let name = error_code::name(code);
+        let own = plimsoll_broker::core::errors::ErrorCode(code);
+        assert!(own.is_none() || own.name() == "UNKNOWN" || own.name() == name);
+        match kafka_protocol::ResponseError::try_from_code(code) {
+            None | Some(kafka_protocol::ResponseError::Unknown(_)) => {}
+            Some(error) => {
+                assert_eq!(name.replace('_', ""), error.to_string().to_uppercase());
+                assert_eq!(
+                    error_code::is_retriable(code),
+                    error.is_retriable(),
+                    "{name}"
+                );
+            }
+        }
+    }
+    for api in Api::ALL {
+        let errors = api.errors();
+        for error in [errors.after_applying, errors.recoverable, errors.fatal].concat() {
+            assert_eq!(error_code::name(error as i16), error.to_string());
+        }
+        for code in errors.after_applying.iter().map(|error| *error as i16) {
+            let outcome = match api {
+                Api::Produce => error_code::produce_outcome(code, -1),
+                _ => error_code::coordinator_outcome(code),
+            };
+            assert_eq!(outcome, Outcome::Info, "{api} {code}");
+        }
+    }
+}
+
+#[test]
+fn only_the_rejected_partition_of_a_write_is_known_to_have_failed() {
+    let fixture = Fixture::new(RequestAction::RejectRequest, |fault| {
+        fault.error = Some(ErrorCode::NotLeaderOrFollower);
+        fault.partitions = vec![1];
+    });
+    fixture.proxy.record(Scope::Application);
+    let (mut events, link) = (fixture.proxy.request_events(), fixture.connect());
+    let partitions = [0, 1].map(|index| PartitionProduceData::default().with_index(index));
+    let topic = TopicProduceData::default()
+        .with_name(StrBytes::from_static_str("output").into())
+        .with_partition_data(partitions.into());
+    let body = ProduceRequest::default().with_acks(-1);
+    link.client
+        .send(&[&request(1, &body.with_topic_data(vec![topic]))]);
+    link.broker.receive().unwrap();
+    link.broker.send(&[&produced(1, 0)]);
+    let parts = next_ended(&mut events);
+    let fates = parts
+        .iter()
+        .map(|part| (part.outcome(), part.is_acknowledged()));
+    assert_eq!(
+        Vec::from_iter(fates),
+        [(Outcome::Ok, true), (Outcome::Fail, false)]
+    );
+}
+
+#[test]
+fn an_incremental_fetch_has_the_offset_of_the_last_full_one() {
+    use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+    use kafka_protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
+    use kafka_protocol::messages::{FetchRequest, FetchResponse, TopicName};
+
+    const SESSIONS: i16 = 7;
+    let name = TopicName(StrBytes::from_static_str("input"));
+    let fetch = |topics| {
+        let header = super::request::Request::parse(&[0, 0, 0, 0, 0, 0, 0, 1]).unwrap();
+        let body = FetchRequest::default().with_topics(topics);
+        header.substitute(SESSIONS, &body).unwrap()
+    };
+    let fetched = |topics| {
+        response(
+            1,
+            SESSIONS,
+            &FetchResponse::default().with_responses(topics),
+        )
+    };
+    let asked = FetchTopic::default()
+        .with_topic(name.clone())
+        .with_partitions(vec![FetchPartition::default().with_fetch_offset(1)]);
+    let batch = plimsoll_broker::record::batch::BatchBuilder::plain(0).build(&[b"1", b"2"]);
+    let returned = FetchableTopicResponse::default()
+        .with_topic(name)
+        .with_partitions(vec![PartitionData::default().with_records(Some(batch))]);
+    // Only a fixture's log has a fetch that returns nothing.
+    for (scope, empty_entries) in [(Scope::Application, 0), (Scope::Fixture, 1)] {
+        let fixture = Fixture::unarmed(RequestAction::ErrorResponse, |_| {});
+        fixture.proxy.record(scope);
+        let (mut events, link) = (fixture.proxy.request_events(), fixture.connect());
+        link.assert_unaffected(&fetch(vec![asked.clone()]), &fetched(Vec::new()));
+        assert_eq!(next_ended(&mut events).len(), empty_entries);
+        link.assert_unaffected(&fetch(Vec::new()), &fetched(vec![returned.clone()]));
+        assert_eq!(next_ended(&mut events)[0].fetched_offsets(), Some(1..2));
+    }
+}
+
+#[test]
+fn a_malformed_write_ends_its_connection_and_leaves_no_gap() {
+    let fixture = Fixture::unarmed(RequestAction::ErrorResponse, |_| {});
+    let log = fixture.record(LIBRARY);
+    let (link, other) = (fixture.connect(), fixture.connect());
+    // The request ends with the number of its topics.
+    let mut malformed = produce(1, -1).to_vec();
+    *malformed.last_chunk_mut().unwrap() = i32::MAX.to_be_bytes();
+    link.client.send(&[&malformed.into()]);
+    assert_eq!((link.client.receive(), link.broker.receive()), (None, None));
+    other.assert_unaffected(&produce_record(2, 33, None), &produced(2, 0));
+    let log = read(log);
+    assert!(log.requests.len() == 1 && !log.has_gaps, "{log:?}");
+}
+
+#[test]
+fn a_request_that_cannot_be_decoded_is_forwarded_and_leaves_a_gap() {
+    let fixture = Fixture::unarmed(RequestAction::ErrorResponse, |_| {});
+    let log = fixture.record(LIBRARY);
+    let produce_v99 = Bytes::from_static(b"\0\0\0\x63\0\0\0\x01opaque");
+    fixture.connect().forward(&produce_v99);
+    let log = read(log);
+    assert!(log.requests[0].is_unreadable && log.has_gaps, "{log:?}");
+}
+
+#[test]
+fn the_log_has_the_sequence_number_and_both_responses() {
     let fixture = Fixture::new(RequestAction::ErrorResponse, |_| {});
-    fixture.proxy.transcribe(Instant::now(), false);
+    let log = fixture.record(LIBRARY);
     let sequence = Sequence {
         producer_id: 7,
         producer_epoch: 1,
@@ -350,20 +519,20 @@ fn a_transcript_has_the_sequence_number_and_both_responses() {
     };
     let sent = produce_record(1, 33, Some(sequence));
     fixture.connect().call(&sent, &produced(1, 0));
-    let transcript = fixture.proxy.transcript().unwrap();
-    let (seen, fields) = (&transcript.requests[0], &transcript.requests[0].fields);
+    let log = read(log);
+    let (seen, fields) = (&log.requests[0], &log.requests[0].fields);
     assert_eq!(
         (fields.producer, fields.sequence, &fields.values[..]),
         (Some((7, 1)), Some(5), &[33][..])
     );
     let [response, received] = [&seen.response, &seen.received].map(|it| it.clone().unwrap());
     assert_eq!((response.error, response.fields.offset), (None, Some(42)));
-    assert_eq!(received.error, Some((7, "REQUEST_TIMED_OUT".to_owned())));
-    assert!(!transcript.has_gaps);
+    assert_eq!(received.error, Some(error_code::REQUEST_TIMED_OUT));
+    assert!(!log.has_gaps);
 }
 
 #[test]
-fn a_transcript_has_only_the_metadata_that_is_new_to_the_client() {
+fn the_log_has_only_the_metadata_that_is_new_to_the_client() {
     use kafka_protocol::messages::metadata_response::{
         MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
     };
@@ -380,19 +549,19 @@ fn a_transcript_has_only_the_metadata_that_is_new_to_the_client() {
         response(1, VERSION, &body.with_topics(vec![topic]))
     };
     let fixture = Fixture::unarmed(RequestAction::StaleMetadata, |_| {});
-    fixture.proxy.transcribe(Instant::now(), false);
+    let log = fixture.record(LIBRARY);
     let (link, lookup) = (fixture.connect(), request(1, &MetadataRequest::default()));
     for code in [0, 0, 3, 3, 0] {
         link.call(&lookup, &described(code));
     }
-    let transcript = fixture.proxy.transcript().unwrap();
-    let changes = transcript.requests.iter().filter_map(|it| {
+    let log = read(log);
+    let changes = log.requests.iter().filter_map(|it| {
         let leader = it.received.as_ref()?.fields.leader.as_deref();
         Some((it.partition.as_deref()?, leader))
     });
     let led = ("log-0", Some("n1"));
     assert_eq!(Vec::from_iter(changes), [led, ("log", None), led]);
-    assert!(transcript.requests[0].partition.is_none() && !transcript.has_gaps);
+    assert!(log.requests[0].partition.is_none() && !log.has_gaps);
 }
 
 #[test]
@@ -492,7 +661,7 @@ fn a_retry_is_rejected_only_with_an_error_that_leaves_its_first_attempt_open() {
         (ErrorCode::NotLeaderOrFollower, 33, true),
     ] {
         let fixture = Fixture::unarmed(RequestAction::RejectRequest, |it| it.error = Some(error));
-        fixture.proxy.transcribe(Instant::now(), false);
+        fixture.proxy.record(LIBRARY);
         let link = fixture.connect();
         link.forward(&produce_record(1, 33, None));
         fixture.arm();
@@ -576,21 +745,22 @@ fn a_held_abort_arrives_inside_the_next_transaction() {
 }
 
 #[test]
-fn a_transcript_says_when_a_held_request_was_released() {
+fn the_log_says_when_a_held_request_was_released() {
     let fixture = Fixture::new(RequestAction::HoldRequest, |_| {});
-    fixture.proxy.transcribe(Instant::now(), false);
+    let log = fixture.record(LIBRARY);
+    let before_release = fixture.record(LIBRARY);
     let (link, sent) = (fixture.connect(), produce_record(1, 33, None));
     link.client.send(&[&sent]);
     assert_eq!(link.client.receive(), None);
-    let held = || fixture.proxy.transcript().unwrap().requests.remove(0);
-    assert_eq!(held().released_ns, None);
+    assert_eq!(read(before_release).requests[0].released_ns, None);
     let broker = std::thread::spawn(move || {
         assert_eq!(link.broker.receive(), Some(sent));
         link.broker.send(&[&produced(1, 0)]);
     });
     fixture.heal_report();
     broker.join().unwrap();
-    assert!(held().released_ns > Some(held().sent_ns));
+    let held = read(log).requests.remove(0);
+    assert!(held.released_ns > Some(held.sent_ns));
 }
 
 #[test]

@@ -5,7 +5,7 @@
 
 use maud::{Markup, html};
 use plimsoll_checkers::diagnosis::{Life, LifeEvent, Step};
-use plimsoll_checkers::history::trace::Reply;
+use plimsoll_checkers::history::request_log::Reply;
 
 use super::wording;
 use crate::numbers::seconds;

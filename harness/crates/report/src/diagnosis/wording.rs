@@ -1,7 +1,7 @@
 //! The sentences for a diagnosis and for the steps in the life of an input.
 
 use plimsoll_checkers::diagnosis::{Diagnosis, Step};
-use plimsoll_checkers::history::trace::Reply;
+use plimsoll_checkers::history::request_log::Reply;
 
 use crate::numbers::counted;
 
@@ -134,9 +134,9 @@ fn texts(diagnosis: Diagnosis) -> (&'static str, &'static str) {
             "the cause is unknown, because the outputs do not name their inputs",
             "Add --output-id, so that each input can be followed.",
         ),
-        Diagnosis::UnknownWithoutTrace => (
+        Diagnosis::UnknownWithoutRequestLog => (
             "there is no diagnosis, because the application's requests could not be read",
-            "A trace needs --app, plaintext connections to KAFKA_BOOTSTRAP_SERVERS, and namespaces if there are several instances.",
+            "The request log needs --app, plaintext connections to KAFKA_BOOTSTRAP_SERVERS, and namespaces if there are several instances.",
         ),
     }
 }

@@ -37,7 +37,7 @@ pub struct RunLog {
     /// The verdict of that check.
     pub verdict: Option<Validity>,
     /// Whether a client has done more than consume.
-    pub has_traffic: bool,
+    pub has_writes: bool,
     /// Whether it has ended without a record, a check, a missing feature or a step that injects a fault.
     pub is_idle: bool,
     pub faults: Vec<FaultKind>,

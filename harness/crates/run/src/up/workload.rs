@@ -1,11 +1,11 @@
-//! One run of `plimsoll up`: records the clients' traffic and executes requests, until one ends the run.
+//! One run of `plimsoll up`: records the clients' requests and executes the console's, until one ends the run.
 
 use std::rc::Rc;
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
 use plimsoll_checkers::history::events::MissingFeature;
-use plimsoll_checkers::history::{FaultGoal, Header, Observation, OpType, Outcome, Requirement};
+use plimsoll_checkers::history::{FaultGoal, Header, OpType, Outcome, Requirement};
 use plimsoll_checkers::{Checker, LogChecker};
 use plimsoll_clusters::{BoundWorkload, Effective, MissingFeatureFiles, PortMirrors};
 use plimsoll_engine::session::{Cluster, Phase};
@@ -17,11 +17,11 @@ use plimsoll_spec::options::config_names::{MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELEC
 use plimsoll_spec::options::{Acks, Flush};
 use plimsoll_workloads::clients::NewTopic;
 use plimsoll_workloads::clients::groups::CoordinatorKey;
-use plimsoll_workloads::external::{Topics, Traffic, final_read};
+use plimsoll_workloads::external::{Ledger, Topics, final_read};
+use plimsoll_workloads::request_log::{RequestBuffer, RequestEvent, RequestEvents};
 use plimsoll_workloads::transport::KafkaClient;
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
-use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::console::Console;
 use super::protocol::{self, Ending, Request, TopicRequest};
@@ -32,7 +32,7 @@ use crate::workloads::{bind_async, session_settings};
 struct Server {
     console: Rc<Console>,
     client: KafkaClient,
-    traffic: Arc<Mutex<UnboundedReceiver<Traffic>>>,
+    client_requests: Arc<Mutex<RequestEvents>>,
     ports: PortMirrors,
     /// The first line of the output.
     greeting: Value,
@@ -53,7 +53,7 @@ pub fn bind(run: Run<'_>, console: Rc<Console>) -> anyhow::Result<BoundWorkload>
     let server = Server {
         console,
         client: cluster.kafka_client(&run.options.topic),
-        traffic: Arc::clone(&proxy.traffic),
+        client_requests: Arc::clone(&proxy.requests),
         ports: proxy.ports.clone(),
         greeting: json!({
             "bootstrap_servers": Vec::from_iter(proxy.addresses.values().map(ToString::to_string)).join(","),
@@ -128,22 +128,24 @@ impl Server {
             .begin_run()
             .into_iter()
             .for_each(|op| cx.record(op));
-        let mut traffic = self.traffic.lock().await;
+        let mut events = self.client_requests.lock().await;
+        let mut request_log = RequestBuffer::default();
         let mut serving = std::pin::pin!(self.serve(topics));
         let is_healthy = loop {
             tokio::select! {
                 result = &mut serving => break result?,
-                Some(event) = traffic.recv() => self.record(event, cx),
+                Some(event) = events.recv() => self.record(event, &mut request_log, cx),
             }
         };
         // Anything later belongs to the next run.
-        for event in (0..traffic.len()).map_while(|_| traffic.try_recv().ok()) {
-            self.record(event, cx);
+        for event in (0..events.len()).map_while(|_| events.try_recv().ok()) {
+            self.record(event, &mut request_log, cx);
         }
+        request_log.finish(cx.now_ns()).for_each(|op| cx.record(op));
         let mut run = console.run.take();
         run.is_idle = is_healthy
             && run.ending != Ending::Check
-            && !run.has_traffic
+            && !run.has_writes
             && run.faults.is_empty()
             && self.supported().is_ok();
         // Only the session knows whether it injected a random fault.
@@ -163,23 +165,24 @@ impl Server {
             let kept = console.initial_topics.borrow().clone();
             topics.delete_except(&kept).await?;
             // What a leftover producer wrote meanwhile was deleted, and not lost.
-            (0..traffic.len()).for_each(|_| _ = traffic.try_recv());
+            (0..events.len()).for_each(|_| _ = events.try_recv());
         }
         console.run.replace(run);
         Ok(())
     }
 
-    fn record(&self, event: Traffic, cx: &TaskContext) {
-        self.console.run.borrow_mut().has_traffic |=
-            !matches!(event, Traffic::Fetch(_) | Traffic::Other(_));
-        if let Some(request) = event.produce_sent() {
-            cx.record(request.to_op());
-        }
-        for op in self.console.ledger.borrow_mut().observe(event, cx.now_ns()) {
+    fn record(&self, event: RequestEvent, request_log: &mut RequestBuffer, cx: &TaskContext) {
+        self.console.run.borrow_mut().has_writes |= Ledger::is_affected_by(&event);
+        let now_ns = cx.now_ns();
+        for op in self.console.ledger.borrow_mut().observe(&event, now_ns) {
             if op.kind == OpType::Ok {
                 cx.count_send(Outcome::Ok);
             }
             cx.record(op);
+        }
+        request_log.push(event, now_ns);
+        if request_log.has_full_event() {
+            request_log.take_ended().for_each(|op| cx.record(op));
         }
     }
 

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use anyhow::Context;
-use plimsoll_clusters::{BoundWorkload, Proxy};
+use plimsoll_clusters::BoundWorkload;
 use plimsoll_workloads::PipelineKind;
 use plimsoll_workloads::app::App;
 use plimsoll_workloads::group::{CallsSubject, GroupConfig, GroupSubject, TopicRights};
@@ -47,17 +47,16 @@ pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkloa
         }),
         PipelineKind::Txn => Rc::new(transactions(run)?),
     };
-    let proxy = run
-        .cluster
-        .proxy
-        .as_ref()
-        .filter(|_| run.options.is_traced());
+    let requests = match &run.cluster.proxy {
+        Some(proxy) if run.options.needs_request_log() => Some(proxy.request_events()),
+        _ => None,
+    };
     let workload = PipelineWorkload {
         config: Rc::new(config),
         subject,
         instances: run.cluster.instances.clone(),
         client: run.cluster.kafka_client(&run.options.topic),
-        requests: proxy.and_then(Proxy::trace).map(Rc::new),
+        requests: requests.map(|events| Rc::new(events.into())),
     };
     Ok(bind_async(run, Rc::new(workload), settings))
 }

@@ -15,8 +15,8 @@ impl Options {
         self.workload.pipeline() == Some(PipelineKind::App)
     }
 
-    /// Returns whether a proxy records the subject's requests. A compose service bypasses it.
-    pub fn is_traced(&self) -> bool {
+    /// Returns whether the workload reads the subject's requests. A compose service bypasses the proxy.
+    pub fn needs_request_log(&self) -> bool {
         // Only its requests show whether a member with a rack fetches from followers.
         let has_rack = self.client_config.rack().is_some();
         self.is_app() && self.app_service.is_none()

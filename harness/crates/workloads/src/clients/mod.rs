@@ -7,7 +7,7 @@ pub mod bulk;
 pub mod groups;
 pub mod kafka;
 pub mod library;
-pub mod outcome;
+pub(crate) mod outcome;
 mod placement;
 mod record_format;
 pub mod records;
@@ -285,7 +285,7 @@ pub struct Fetched {
     pub preferred_replica: Option<i32>,
 }
 
-/// A node's response to a [`Request`]. The [`outcome`] module interprets the error codes.
+/// A node's response to a [`Request`]. [`plimsoll_checkers::history::error_code`] interprets its codes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Response {
     /// The response to [`Request::Metadata`].

@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use plimsoll_checkers::history::events::{LogEnd, ReplicaUnread, Settled, Unchecked};
-use plimsoll_checkers::history::{Observation, Op, OpType, Process, ReadInfo, Value};
+use plimsoll_checkers::history::{Observation, Op, OpType, Process, ReadInfo, Value, error_code};
 use plimsoll_engine::session::{Cluster, NodeIndex, NodeInfo, key};
 use tokio::time::{Instant, sleep};
 
 use super::removal::FinalLogs;
 use super::topics::POLL_INTERVAL;
-use super::traffic::{Fingerprint, Partition, fingerprints};
 use super::{Ledger, Topics};
-use crate::clients::{ConfigResource, Fetch, Request, Response, outcome};
+use crate::clients::{ConfigResource, Fetch, Request, Response};
+use crate::request_log::fingerprint::{Fingerprint, Partition, fingerprints};
 
 const RECORDS_PER_POLL: usize = 1000;
 /// The longest wait for what may never come: a record with `acks=0`, or a follower's high watermark.
@@ -240,7 +240,7 @@ async fn read_replica(
         else {
             bail!("unexpected response type");
         };
-        ensure!(slice.code == 0, outcome::name(slice.code));
+        ensure!(slice.code == 0, error_code::name(slice.code));
         if slice.high_watermark < end {
             return Ok(None);
         }

@@ -5,19 +5,21 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
-use plimsoll_checkers::history::events::{FetchSent, TopicDeleted};
+use plimsoll_checkers::history::events::TopicDeleted;
+use plimsoll_checkers::history::request_log::{Api, Request, Response};
 use plimsoll_checkers::history::{
-    Attempt, Observation, Op, OpType, Outcome, Process, SendMop, Value,
+    Attempt, Observation, Op, OpType, Outcome, Process, SendMop, Value, error_code,
 };
 use plimsoll_engine::session::key;
 
 use super::removal::Written;
-use super::traffic::{Batch, Fingerprint, Partition, Traffic};
-use crate::clients::outcome;
+use crate::request_log::fingerprint::{Batch, Fingerprint, Partition};
+use crate::request_log::{Records, RequestEvent, RequestPart, Stage};
 
 /// Lower process numbers are for the final read.
 const FIRST_PROCESS: u64 = 1;
 const NO_RESPONSE: &str = "no response reached the client";
+const UNCLEAN_ELECTIONS: &str = "unclean.leader.election.enable";
 
 struct Record {
     partition: Partition,
@@ -103,42 +105,63 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// Returns the history entries for `traffic`, which was seen at `now_ns`.
-    pub fn observe(&mut self, traffic: Traffic, now_ns: u64) -> Vec<Op> {
+    /// Returns whether `event` is a write, or changes what a check expects of a topic.
+    pub fn is_affected_by(event: &RequestEvent) -> bool {
+        let mut requests = event.parts.iter().map(|part| &part.request);
+        requests.any(|request| {
+            request.api == Api::Produce
+                || switches_elections(request)
+                || deleted_topic(request).is_some()
+        })
+    }
+
+    /// Returns the operations that follow from `event`, which was seen at `now_ns`.
+    pub fn observe(&mut self, event: &RequestEvent, now_ns: u64) -> Vec<Op> {
         let mut ops = Vec::new();
-        match traffic {
-            Traffic::Request {
-                id,
-                node,
-                acks,
-                batches,
-            } => {
-                let attempt = Attempt {
-                    node,
-                    outcome: Outcome::Info,
-                    error: Some(NO_RESPONSE.to_owned()),
-                    time: now_ns,
-                };
-                let sent = batches
-                    .iter()
-                    .flat_map(|it| self.send(it, acks, &attempt, &mut ops));
-                let sent = sent.collect();
-                self.requests.insert(id, sent);
+        for request in event.parts.iter().map(|part| &part.request) {
+            self.has_undecodable |= request.api == Api::Produce && request.is_unreadable;
+            if switches_elections(request) {
+                self.election_switches.insert(request.partition.clone());
             }
-            Traffic::Response { id, results } => {
-                let sent = self.requests.remove(&id).unwrap_or_default();
-                ops.extend(sent.iter().filter_map(|it| self.complete(it, &results)));
-            }
-            Traffic::Undecodable => self.has_undecodable = true,
-            Traffic::Fetch(node) => ops.push(FetchSent { node }.to_op()),
-            Traffic::Other(request) => ops.push(request.to_op()),
-            Traffic::ElectionSwitch(topic) => _ = self.election_switches.insert(topic),
-            Traffic::Deletion(topic) => {
-                self.forget_topic(&topic);
+            if let Some(topic) = deleted_topic(request) {
+                self.forget_topic(topic);
+                let topic = topic.to_owned();
                 ops.push(TopicDeleted { topic }.to_op());
             }
         }
+        match event.stage {
+            Stage::Sent => self.begin_request(event, now_ns, &mut ops),
+            Stage::Ended => self.end_request(event, &mut ops),
+        }
         ops
+    }
+
+    fn begin_request(&mut self, event: &RequestEvent, now_ns: u64, ops: &mut Vec<Op>) {
+        for (request, batch) in event.parts.iter().filter_map(produced) {
+            let attempt = Attempt {
+                node: request.node.clone(),
+                outcome: Outcome::Info,
+                error: Some(NO_RESPONSE.to_owned()),
+                time: now_ns,
+            };
+            let sent = self.send(batch, request.fields.acks.unwrap_or(-1), &attempt, ops);
+            self.requests.entry(event.id).or_default().extend(sent);
+        }
+    }
+
+    fn end_request(&mut self, event: &RequestEvent, ops: &mut Vec<Op>) {
+        let mut received = BTreeMap::new();
+        for (request, batch) in event.parts.iter().filter_map(produced) {
+            received.extend(
+                request
+                    .received
+                    .as_ref()
+                    .map(|response| (&batch.partition, response)),
+            );
+        }
+        for sent in self.requests.remove(&event.id).unwrap_or_default() {
+            ops.extend(self.complete(&sent, &received));
+        }
     }
 
     /// Forgets the records of a deleted topic. A later retry of one of them is a new record.
@@ -201,21 +224,26 @@ impl Ledger {
     fn complete(
         &mut self,
         sent: &InFlight,
-        results: &BTreeMap<Partition, (i16, i64)>,
+        received: &BTreeMap<&Partition, &Response>,
     ) -> Option<Op> {
         let record = self.records.get_mut(&sent.number)?;
         let attempt = record.attempts.get_mut(sent.attempt)?;
-        let unconfirmed = (record.acks == 0).then_some(&(0, -1));
-        let result = results.get(&record.partition).or(unconfirmed);
-        if let Some((code, _)) = result {
-            attempt.outcome = outcome::produce_outcome(*code, record.acks);
-            attempt.error = (*code != 0).then(|| outcome::name(*code));
+        let response = received.get(&record.partition);
+        // With acks=0, a client takes a record for written as soon as it is sent.
+        let unconfirmed = (record.acks == 0).then_some(0);
+        let code = response
+            .map(|response| response.error.unwrap_or(0))
+            .or(unconfirmed);
+        if let Some(code) = code {
+            attempt.outcome = error_code::produce_outcome(code, record.acks);
+            attempt.error = (code != 0).then(|| error_code::name(code));
         }
-        match result {
-            Some((0, base)) if !record.is_done => {
+        match code {
+            Some(0) if !record.is_done => {
                 record.is_done = true;
                 record.fingerprint = record.sent[sent.attempt];
-                record.offset = base.checked_add(sent.index_in_batch).filter(|_| *base >= 0);
+                let base = response.and_then(|response| response.fields.offset);
+                record.offset = base.and_then(|base| base.checked_add(sent.index_in_batch));
                 return Some(record.op(sent.number, OpType::Ok));
             }
             _ if record.is_idempotent => {}
@@ -382,4 +410,29 @@ impl Ledger {
             };
         log.iter().filter_map(identify).collect()
     }
+}
+
+/// Returns the entry and the records of `part`, if it is one of a Produce request.
+fn produced(part: &RequestPart) -> Option<(&Request, &Batch)> {
+    match &part.records {
+        Records::Hashed(batch) => Some((&part.request, batch)),
+        Records::None | Records::Encoded(_) => None,
+    }
+}
+
+fn switches_elections(request: &Request) -> bool {
+    request
+        .fields
+        .settings
+        .iter()
+        .any(|name| name == UNCLEAN_ELECTIONS)
+}
+
+/// Returns the topic whose deletion the cluster has confirmed. Only the monitor can tell what became of
+/// any other.
+fn deleted_topic(request: &Request) -> Option<&str> {
+    if request.api != Api::DeleteTopics || !request.is_acknowledged() {
+        return None;
+    }
+    request.partition.as_deref()
 }

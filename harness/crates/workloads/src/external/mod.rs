@@ -1,6 +1,6 @@
-//! Turns the traffic of the user's own clients into a history for the log checker.
+//! Turns the requests of the user's own clients into a history for the log checker.
 //!
-//! A proxy reports each Produce request, and the response that its client received. The [`Ledger`] numbers
+//! The proxy reports each Produce request, and the response that its client received. The [`Ledger`] numbers
 //! the records and keeps only a hash of each. The final read finds them again by offset and hash, and
 //! writes nothing to the user's topics.
 
@@ -10,9 +10,7 @@ mod removal;
 #[cfg(test)]
 mod tests;
 mod topics;
-mod traffic;
 
 pub use self::final_read::{TopicSettings, final_read};
 pub use self::ledger::{Ledger, ProducerSettings};
 pub use self::topics::Topics;
-pub use self::traffic::{Batch, Partition, Traffic};

@@ -1,9 +1,14 @@
 //! The ledger tells retries from equal records, and finds each in a log.
 
-use plimsoll_checkers::history::OpType;
+use std::sync::Arc;
+use std::time::Instant;
 
-use super::traffic::Fingerprint;
+use plimsoll_checkers::history::request_log::{Api, Request, Response};
+use plimsoll_checkers::history::{Op, OpType};
+
 use super::*;
+use crate::request_log::fingerprint::{Batch, Fingerprint, Partition};
+use crate::request_log::{Records, RequestEvent, RequestPart, Stage};
 
 fn partition() -> Partition {
     ("orders".to_owned(), 0)
@@ -23,30 +28,64 @@ fn identify(ledger: &Ledger, log: &[(i64, u64)]) -> Vec<(i64, i64)> {
     ledger.identify(&partition(), &log)
 }
 
-/// Sends records with these fingerprints, and returns the types of the history entries.
+fn event(stage: Stage, request: Request, records: Records) -> RequestEvent {
+    RequestEvent {
+        id: 1,
+        stage,
+        sent: Instant::now(),
+        parts: vec![RequestPart { request, records }],
+    }
+}
+
+/// Sends records with these fingerprints, and returns the history entries. `result` has the error code
+/// and the base offset of the response.
+fn produce_with_acks(
+    ledger: &mut Ledger,
+    acks: i16,
+    is_idempotent: bool,
+    records: &[u64],
+    result: Option<(i16, i64)>,
+) -> Vec<Op> {
+    let records = Records::Hashed(Arc::new(Batch {
+        partition: partition(),
+        is_idempotent,
+        records: records.iter().copied().map(fingerprint).collect(),
+    }));
+    let mut request = Request::default();
+    request.fields.acks = Some(acks);
+    let mut ops = ledger.observe(&event(Stage::Sent, request.clone(), records.clone()), 0);
+    if let Some((code, offset)) = result {
+        let response = request.received.insert(Response::default());
+        response.error = (code != 0).then_some(code);
+        response.fields.offset = (offset >= 0).then_some(offset);
+    }
+    ops.extend(ledger.observe(&event(Stage::Ended, request, records), 0));
+    ops
+}
+
+/// Like [`produce_with_acks`] with acks=1, and returns the types of the entries.
 fn produce(
     ledger: &mut Ledger,
     is_idempotent: bool,
     records: &[u64],
     result: Option<(i16, i64)>,
 ) -> Vec<OpType> {
-    let batches = vec![Batch {
-        partition: partition(),
-        is_idempotent,
-        records: records.iter().copied().map(fingerprint).collect(),
-    }];
-    let mut ops = ledger.observe(
-        Traffic::Request {
-            id: 1,
-            node: "n1".into(),
-            acks: 1,
-            batches,
-        },
-        0,
-    );
-    let results = result.map(|it| (partition(), it)).into_iter().collect();
-    ops.extend(ledger.observe(Traffic::Response { id: 1, results }, 0));
+    let ops = produce_with_acks(ledger, 1, is_idempotent, records, result);
     ops.iter().map(|op| op.kind).collect()
+}
+
+/// Completes a request that deletes `topic`, or switches its unclean elections.
+fn administer(ledger: &mut Ledger, api: Api, topic: Option<String>) {
+    let mut request = Request {
+        api,
+        partition: topic,
+        received: Some(Response::default()),
+        ..Request::default()
+    };
+    if api == Api::AlterConfigs {
+        request.fields.settings = vec!["unclean.leader.election.enable".to_owned()];
+    }
+    ledger.observe(&event(Stage::Ended, request, Records::None), 0);
 }
 
 #[test]
@@ -108,20 +147,7 @@ fn a_send_fails_only_if_every_attempt_did() {
 fn an_equal_record_with_other_acks_is_no_retry() {
     let mut ledger = Ledger::default();
     produce(&mut ledger, false, &[70], None);
-    let batches = vec![Batch {
-        partition: partition(),
-        is_idempotent: false,
-        records: vec![fingerprint(70)],
-    }];
-    let ops = ledger.observe(
-        Traffic::Request {
-            id: 2,
-            node: "n1".into(),
-            acks: -1,
-            batches,
-        },
-        0,
-    );
+    let ops = produce_with_acks(&mut ledger, -1, false, &[70], None);
     assert_eq!(ops[0].acks, Some(-1));
 }
 
@@ -138,7 +164,7 @@ fn a_copy_that_no_client_sent_is_a_duplicate_only_with_a_sequence_number() {
 fn a_retry_after_the_deletion_of_its_topic_is_a_new_record() {
     let mut ledger = Ledger::default();
     produce(&mut ledger, true, &[70], Some((0, 0)));
-    ledger.observe(Traffic::Deletion(partition().0), 0);
+    administer(&mut ledger, Api::DeleteTopics, Some(partition().0));
     assert!(ledger.begin_run().is_empty());
     produce(&mut ledger, true, &[70], Some((0, 0)));
     assert_eq!(identify(&ledger, &[(0, 70)]), [(0, 2)]);
@@ -148,35 +174,20 @@ fn a_retry_after_the_deletion_of_its_topic_is_a_new_record() {
 fn the_settings_of_a_topic_ignore_those_of_the_others() {
     let mut ledger = Ledger::default();
     produce(&mut ledger, false, &[70], Some((0, 0)));
-    ledger.observe(Traffic::ElectionSwitch(Some(partition().0)), 0);
+    administer(&mut ledger, Api::AlterConfigs, Some(partition().0));
     for (topic, is_affected) in [("orders", true), ("payments", false)] {
         let is_checked = |it: &str| it == topic;
         assert_eq!(ledger.producer_settings(&is_checked).is_some(), is_affected);
         assert_eq!(ledger.has_switched_elections(&is_checked), is_affected);
     }
-    ledger.observe(Traffic::ElectionSwitch(None), 0);
+    administer(&mut ledger, Api::AlterConfigs, None);
     assert!(ledger.has_switched_elections(&|it| it == "payments"));
 }
 
 #[test]
 fn a_record_without_acks_has_arrived_once_a_log_has_it() {
     let mut ledger = Ledger::default();
-    let batches = vec![Batch {
-        partition: partition(),
-        is_idempotent: false,
-        records: vec![fingerprint(70)],
-    }];
-    let (id, node, results) = (1, "n1".into(), Default::default());
-    ledger.observe(
-        Traffic::Request {
-            id,
-            node,
-            acks: 0,
-            batches,
-        },
-        0,
-    );
-    ledger.observe(Traffic::Response { id, results }, 0);
+    produce_with_acks(&mut ledger, 0, false, &[70], None);
     assert!(!ledger.has_arrived(&partition(), &[&[(0, fingerprint(80))]]));
     assert!(ledger.has_arrived(&partition(), &[&[(0, fingerprint(70))]]));
 }

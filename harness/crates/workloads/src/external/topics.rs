@@ -4,22 +4,22 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use plimsoll_checkers::history::error_code::{
+    self, COORDINATOR_NOT_AVAILABLE, NOT_CONTROLLER, TOPIC_ALREADY_EXISTS,
+    UNKNOWN_TOPIC_OR_PARTITION,
+};
 use plimsoll_engine::Client;
 use plimsoll_engine::session::{Cluster, NodeIndex, PartitionState};
 use plimsoll_engine::tasks::TaskContext;
 use tokio::time::{Instant, sleep};
 
 use crate::clients::groups::{CoordinatorKey, GroupRequest, GroupResponse};
-use crate::clients::{NewTopic, Request, Response, outcome};
+use crate::clients::{NewTopic, Request, Response};
 use crate::transport::KafkaClient;
 
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const TIMEOUT: Duration = Duration::from_secs(10);
 const DELETION_TIMEOUT: Duration = Duration::from_secs(5);
-const UNKNOWN_TOPIC: i16 = 3;
-const COORDINATOR_NOT_AVAILABLE: i16 = 15;
-const TOPIC_ALREADY_EXISTS: i16 = 36;
-const NOT_CONTROLLER: i16 = 41;
 
 /// Access to all topics of a cluster, over connections that faults do not affect.
 pub struct Topics {
@@ -91,7 +91,7 @@ impl Topics {
         {
             (0, _) => usize::try_from(topic.partitions).unwrap_or(1),
             (TOPIC_ALREADY_EXISTS, _) => 1,
-            (code, message) => bail!("{}: {message}", outcome::name(code)),
+            (code, message) => bail!("{}: {message}", error_code::name(code)),
         };
         let led = move |cluster: &Cluster| {
             let states = states(cluster, &topic.name);
@@ -120,9 +120,9 @@ impl Topics {
         for name in &doomed {
             let (code, _) = self.ask_controller(name, Request::DeleteTopic).await?;
             ensure!(
-                matches!(code, 0 | UNKNOWN_TOPIC),
+                matches!(code, 0 | UNKNOWN_TOPIC_OR_PARTITION),
                 "cannot delete {name}: {}",
-                outcome::name(code)
+                error_code::name(code)
             );
         }
         let gone = self.observe(move |it| names(it).is_disjoint(&doomed).then_some(()));
@@ -141,7 +141,7 @@ impl Topics {
             Response::Group(GroupResponse::Coordinator(broker)) => Some(Ok(broker.id)),
             // The first request makes Kafka create its internal topic.
             Response::Group(GroupResponse::Error(code)) if code != COORDINATOR_NOT_AVAILABLE => {
-                Some(Err(anyhow!("{}", outcome::name(code))))
+                Some(Err(anyhow!("{}", error_code::name(code))))
             }
             _ => None,
         };

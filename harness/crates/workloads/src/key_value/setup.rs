@@ -2,13 +2,13 @@
 
 use std::collections::VecDeque;
 
+use plimsoll_checkers::history::error_code::{self, TOPIC_ALREADY_EXISTS};
 use plimsoll_engine::session::{ClientId, NodeIndex, Phase, SessionSettings, TimerKind};
 
 use super::{Cx, KeyValueConfig, KeyValueWorkload, MS, Reply};
+use crate::clients::Response;
 use crate::clients::registers::{ReadLevel, RegisterOp, RegisterRequest, RegisterResponse};
-use crate::clients::{Response, outcome};
 use crate::key_value::generator::Generator;
-use crate::log::TOPIC_ALREADY_EXISTS;
 
 const RETRY_NS: u64 = 20 * MS;
 const TIMEOUT_MS: u64 = 3_000;
@@ -125,7 +125,9 @@ pub fn topic_creation_result(response: Response) -> RegisterResponse {
         } => {
             return RegisterResponse::written(None);
         }
-        Response::TopicCreated { code, message } => format!("{}: {message}", outcome::name(code)),
+        Response::TopicCreated { code, message } => {
+            format!("{}: {message}", error_code::name(code))
+        }
         _ => "unexpected response type".to_owned(),
     };
     RegisterResponse::error(false, reason)

@@ -4,6 +4,9 @@
 //! Recreating the topic lets the final read complete, so that the missing records are reported as lost.
 
 use plimsoll_checkers::history::Observation;
+use plimsoll_checkers::history::error_code::{
+    INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR,
+};
 use plimsoll_checkers::history::events::TopicGone;
 use plimsoll_engine::session::Phase;
 
@@ -13,10 +16,6 @@ use crate::clients::{Request, Response};
 /// How long the topic must be missing. A restarted broker needs time to load its replicas.
 const MISSING_NS: u64 = 3_000_000_000;
 const TIMEOUT_MS: u64 = 3000;
-/// A controller's response to CreateTopics for a new topic while too few brokers are registered.
-const INVALID_REPLICATION_FACTOR: i16 = 38;
-/// The same, if the request assigns the replicas.
-const INVALID_REPLICA_ASSIGNMENT: i16 = 39;
 
 impl LogWorkload {
     /// Sends CreateTopics if the topic has been missing for long enough.
@@ -53,6 +52,7 @@ impl LogWorkload {
         let was_absent = matches!(
             result,
             Ok(Response::TopicCreated {
+                // A controller refuses a new topic while too few brokers are registered.
                 code: 0 | INVALID_REPLICATION_FACTOR | INVALID_REPLICA_ASSIGNMENT,
                 ..
             })

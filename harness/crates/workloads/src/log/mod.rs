@@ -39,8 +39,7 @@ use plimsoll_engine::{ClientError, Workload};
 pub use polls::READ_TIMEOUT_MS;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
-pub(crate) use seek::OFFSET_OUT_OF_RANGE;
-pub use topic_creation::{CreationError, TOPIC_ALREADY_EXISTS, TopicCreation};
+pub use topic_creation::{CreationError, TopicCreation};
 
 use self::embedded::Embedding;
 use self::final_phases::FinalPhases;

@@ -6,9 +6,10 @@
 use std::ops::ControlFlow;
 
 use plimsoll_checkers::history::ReadInfo;
+use plimsoll_checkers::history::error_code::OFFSET_OUT_OF_RANGE;
 use plimsoll_engine::session::NodeIndex;
 
-use super::seek::{OFFSET_OUT_OF_RANGE, SeekingFetch, into_fetched};
+use super::seek::{SeekingFetch, into_fetched};
 use super::worker::{PollOp, WorkerState};
 use super::{Cx, LogWorkload, Reply, SendMode, record};
 use crate::clients::{Fetch, Fetched, Request, Response};

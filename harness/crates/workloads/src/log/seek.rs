@@ -7,11 +7,12 @@
 
 use std::ops::ControlFlow::{self, Break, Continue};
 
+use plimsoll_checkers::history::error_code::{self, OFFSET_OUT_OF_RANGE};
+
 use super::Reply;
 use crate::clients::records::Isolation;
-use crate::clients::{Fetch, Fetched, Request, Response, outcome};
+use crate::clients::{Fetch, Fetched, Request, Response};
 
-pub const OFFSET_OUT_OF_RANGE: i16 = 1;
 /// Retention can overtake a read again between two requests.
 const SEEKS_MAX: u8 = 3;
 
@@ -114,7 +115,7 @@ fn out_of_range() -> ControlFlow<Reply, Request> {
 pub fn into_fetched(reply: Reply) -> Result<Fetched, String> {
     match reply {
         Ok(Response::Fetched { code: 0, fetched }) => Ok(fetched),
-        Ok(Response::Fetched { code, .. }) => Err(outcome::name(code)),
+        Ok(Response::Fetched { code, .. }) => Err(error_code::name(code)),
         Ok(_) => Err("unexpected response type".to_owned()),
         Err(error) => Err(error.message().to_owned()),
     }

@@ -2,14 +2,14 @@
 //!
 //! The [`outcome`] module classifies errors. Retries are recorded as attempts of the operation.
 
-use plimsoll_checkers::history::{Attempt, Op, OpType, Outcome, SendMop};
+use plimsoll_checkers::history::{Attempt, Op, OpType, Outcome, SendMop, error_code};
 use plimsoll_engine::ClientError;
 use plimsoll_engine::session::{NodeIndex, TimerKind};
 use rand::RngExt;
 
 use super::worker::{Identity, SendOp, WorkerState};
 use super::{Cx, LogWorkload, Reply, SendMode, record};
-use crate::clients::{Produce, Request, Response, outcome};
+use crate::clients::{Produce, Request, Response};
 
 /// The pause after an unsuccessful operation, before up to 50% of jitter is added.
 const PAUSE_NS: u64 = 60_000_000;
@@ -242,10 +242,10 @@ fn classify(result: Reply, acks: i16) -> AttemptResult {
         Ok(Response::Produced { code: 0, offset }) => with(Outcome::Ok, Some(offset), None, false),
         Ok(Response::Produced { code, .. }) => {
             let (outcome, retry) = (
-                outcome::produce_outcome(code, acks),
-                outcome::is_retriable(code),
+                error_code::produce_outcome(code, acks),
+                !error_code::is_bad_batch(code),
             );
-            with(outcome, None, Some(outcome::name(code)), retry)
+            with(outcome, None, Some(error_code::name(code)), retry)
         }
         Ok(_) => with(
             Outcome::Info,

@@ -1,9 +1,10 @@
 //! Setup: creates the topic and waits until every side knows the partition leaders.
 
+use plimsoll_checkers::history::error_code;
 use plimsoll_engine::session::{ClientId, NodeIndex, Phase, TimerKind, key};
 
 use super::{CreationError, Cx, LogWorkload, MS, Reply, TopicCreation};
-use crate::clients::{Metadata, Request, Response, outcome};
+use crate::clients::{Metadata, Request, Response};
 
 const RETRY_NS: u64 = 15 * MS;
 const TIMEOUT_MS: u64 = 3000;
@@ -72,12 +73,12 @@ impl LogWorkload {
             _ if metadata.partitions.is_empty() => {
                 format!(
                     "it has no partition of {topic} ({})",
-                    outcome::name(metadata.code)
+                    error_code::name(metadata.code)
                 )
             }
             Some(partition) => {
                 let key = key(topic, partition.partition);
-                format!("{key} has no leader ({})", outcome::name(partition.code))
+                format!("{key} has no leader ({})", error_code::name(partition.code))
             }
             None => format!(
                 "it reports leaders for {} partitions",

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::history::error_code::OFFSET_OUT_OF_RANGE;
 use plimsoll_checkers::history::{History, Observation, Op, OpType, Process, Value};
 use plimsoll_engine::session::{
     Command, Driver, Event, FaultStep, NodeInfo, NodeReport, Placement, ReplicaReport, Session,
@@ -121,7 +122,7 @@ impl FakeCluster {
                 Response::Fetched { code: 6, fetched }
             }
             Request::Fetch(read) if read.offset > self.log_end(read.partition) => {
-                let (code, fetched) = (seek::OFFSET_OUT_OF_RANGE, Fetched::default());
+                let (code, fetched) = (OFFSET_OUT_OF_RANGE, Fetched::default());
                 Response::Fetched { code, fetched }
             }
             Request::ConsumerEnds(partitions, _) => {
@@ -456,7 +457,7 @@ fn the_leader_serves_a_consumer_whose_follower_is_missing_or_behind() {
         (None, None),
         (Some(1), None),
         (Some(9), None),
-        (Some(3), Some(seek::OFFSET_OUT_OF_RANGE)),
+        (Some(3), Some(OFFSET_OUT_OF_RANGE)),
         (Some(3), Some(OFFSET_NOT_AVAILABLE)),
     ] {
         let counted = read_with_rack(preferred_replica, follower_error);

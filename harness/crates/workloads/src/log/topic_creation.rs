@@ -1,18 +1,28 @@
 //! Decides what to do after each attempt to create the run's topic.
 
+use plimsoll_checkers::history::error_code::{self, TOPIC_ALREADY_EXISTS};
 use plimsoll_engine::ClientError;
 
-use crate::clients::{Response, outcome};
+use crate::clients::Response;
 
-/// The code with which a client reports that the topic exists.
-pub const TOPIC_ALREADY_EXISTS: i16 = 36;
-/// INVALID_REPLICATION_FACTOR and INVALID_REPLICA_ASSIGNMENT (brokers are still registering), and
-/// NOT_CONTROLLER.
-const NOT_READY: [i16; 3] = [38, 39, 41];
-/// INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS, INVALID_CONFIG and POLICY_VIOLATION.
-const INVALID_OPTIONS: [i16; 4] = [17, 37, 40, 44];
-/// The two authorization errors, UNSUPPORTED_VERSION and INVALID_REQUEST.
-const PERMANENT: [i16; 4] = [29, 31, 35, 42];
+/// Brokers are still registering, or the controller has moved.
+const NOT_READY: [i16; 3] = [
+    error_code::INVALID_REPLICATION_FACTOR,
+    error_code::INVALID_REPLICA_ASSIGNMENT,
+    error_code::NOT_CONTROLLER,
+];
+const INVALID_OPTIONS: [i16; 4] = [
+    error_code::INVALID_TOPIC_EXCEPTION,
+    error_code::INVALID_PARTITIONS,
+    error_code::INVALID_CONFIG,
+    error_code::POLICY_VIOLATION,
+];
+const PERMANENT: [i16; 4] = [
+    error_code::TOPIC_AUTHORIZATION_FAILED,
+    error_code::CLUSTER_AUTHORIZATION_FAILED,
+    error_code::UNSUPPORTED_VERSION,
+    error_code::INVALID_REQUEST,
+];
 
 /// Why an attempt did not create the topic.
 #[derive(Debug, PartialEq, Eq)]
@@ -64,7 +74,7 @@ impl TopicCreation {
                 return Err(CreationError::Retriable(error.message().to_owned()));
             }
         };
-        let error = format!("{}: {message}", outcome::name(code));
+        let error = format!("{}: {message}", error_code::name(code));
         let rejected = format!("the cluster rejected CreateTopics for {topic} with {error}");
         match code {
             0 => Ok(()),

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use plimsoll_checkers::history::Observation;
+use plimsoll_checkers::history::error_code::OFFSET_OUT_OF_RANGE;
 use plimsoll_checkers::history::mirror::{BackupRead, BackupRecords, KeysChanged, RemoteReplica};
 use plimsoll_engine::session::{NodeIndex, NodeInfo, key};
 
@@ -13,7 +14,6 @@ use super::arrivals::Arrivals;
 use super::{Call, Cx, Reply, fetch};
 use crate::clients::records::{LogEntry, LogSlice};
 use crate::clients::{PartitionMetadata, RecordFormat, Request, Response, identify};
-use crate::log::OFFSET_OUT_OF_RANGE;
 
 /// A topic and the number of a partition.
 type Partition = (String, i32);

@@ -19,7 +19,7 @@ mod translation;
 use std::collections::VecDeque;
 
 use plimsoll_checkers::Checker;
-use plimsoll_checkers::history::{Header, Model};
+use plimsoll_checkers::history::{Header, Model, error_code};
 use plimsoll_checkers::mirror::MirrorChecker;
 use plimsoll_engine::session::{
     self, ClientId, NodeIndex, NodeInfo, Phase, SessionSettings, Side, TimerKind,
@@ -33,7 +33,7 @@ pub use self::simulated::{MirrorRoute, SimulatedMirror};
 use self::tasks::{Ending, Task};
 use self::translation::Translation;
 use crate::clients::groups::GroupResponse;
-use crate::clients::{Fetch, NewTopic, RecordFormat, Request, Response, outcome};
+use crate::clients::{Fetch, NewTopic, RecordFormat, Request, Response};
 use crate::log::{LogConfig, LogWorkload};
 
 const MS: u64 = 1_000_000;
@@ -314,8 +314,8 @@ fn describe_error(reply: &Reply) -> String {
             | Response::TopicDeleted { code }
             | Response::RecordsDeleted { code, .. }
             | Response::Group(GroupResponse::Error(code)),
-        ) => outcome::name(*code),
-        Ok(Response::Log(slice)) => outcome::name(slice.code),
+        ) => error_code::name(*code),
+        Ok(Response::Log(slice)) => error_code::name(slice.code),
         Ok(_) => "unexpected response type".to_owned(),
         Err(error) => error.message().to_owned(),
     }

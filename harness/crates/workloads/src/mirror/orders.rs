@@ -1,6 +1,9 @@
 //! The tasks that are one request. Each is repeated until it succeeds.
 
 use plimsoll_checkers::history::Observation;
+use plimsoll_checkers::history::error_code::{
+    OFFSET_OUT_OF_RANGE, TOPIC_ALREADY_EXISTS, UNKNOWN_TOPIC_OR_PARTITION,
+};
 use plimsoll_checkers::history::mirror::BackupWrite;
 use plimsoll_engine::ClientError;
 use plimsoll_engine::session::key;
@@ -9,9 +12,7 @@ use super::{Call, Cx, MirrorWorkload, PRODUCE_TIMEOUT_MS, Reply, describe_error,
 use crate::clients::groups::{GroupRequest, GroupResponse};
 use crate::clients::records::{ProduceBatch, Record};
 use crate::clients::{Compression, Produce, Request, Response};
-use crate::log::{OFFSET_OUT_OF_RANGE, TOPIC_ALREADY_EXISTS};
 
-const UNKNOWN_TOPIC: i16 = 3;
 const ACKS_ALL: i16 = -1;
 /// The offset that stands for the high watermark in DeleteRecords.
 const HIGH_WATERMARK: i64 = -1;
@@ -150,7 +151,7 @@ impl MirrorWorkload {
         match (order, response) {
             (Order::CreateSource { may_exist: true }, Response::TopicCreated { code: TOPIC_ALREADY_EXISTS, .. })
             | (Order::CreateSource { .. }, Response::TopicCreated { code: 0, .. })
-            | (Order::DeleteSource, Response::TopicDeleted { code: 0 | UNKNOWN_TOPIC })
+            | (Order::DeleteSource, Response::TopicDeleted { code: 0 | UNKNOWN_TOPIC_OR_PARTITION })
             | (Order::Pad(_) | Order::Probe(_) | Order::WriteUnprocessed { .. }, Response::Produced { code: 0, .. })
             | (Order::Trim(..), Response::RecordsDeleted { code: 0, .. })
             // The checker reports an offset beyond the end.

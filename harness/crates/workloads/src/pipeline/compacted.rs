@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use plimsoll_checkers::history::Outcome;
+use plimsoll_checkers::history::error_code::{self, TOPIC_ALREADY_EXISTS};
 use plimsoll_checkers::history::pipeline::TableRead;
 use plimsoll_engine::session::NodeIndex;
 use tokio::time::{Instant, sleep};
@@ -26,7 +27,6 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 const BACKOFF: Duration = Duration::from_millis(500);
 /// How long the replicas get to catch up, and to end their transactions.
 const READ_LIMIT: Duration = Duration::from_secs(30);
-const TOPIC_ALREADY_EXISTS: i16 = 36;
 
 /// The topic. Its keys and values are decimal numbers.
 pub(crate) struct CompactedTopic {
@@ -58,7 +58,7 @@ impl CompactedTopic {
                     return Ok(Self { cx, topic });
                 }
                 Ok(Response::TopicCreated { code, message }) => {
-                    format!("{} {message}", outcome::name(code))
+                    format!("{} {message}", error_code::name(code))
                 }
                 _ => "no response".to_owned(),
             };

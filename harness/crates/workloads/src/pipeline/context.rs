@@ -14,8 +14,9 @@ use plimsoll_nemesis::schedule::script::Feed;
 use super::input::PipelineInput;
 use super::output::OutputReader;
 use super::topic::Topic;
-use super::{PipelineConfig, PipelineWorkload, SeenRequests, Subject};
+use super::{PipelineConfig, PipelineWorkload, Subject};
 use crate::clients::groups::CoordinatorKey;
+use crate::request_log::{RequestBuffer, RequestEvent, RequestEvents};
 
 /// The latest observations.
 #[derive(Default)]
@@ -69,7 +70,8 @@ pub struct PipelineContext {
     /// That topic, and then any other input.
     pub(super) inputs: Rc<[Rc<Topic>]>,
     pub(super) output: Option<Rc<Topic>>,
-    pub(super) requests: Option<Rc<SeenRequests>>,
+    pub(super) requests: Option<Rc<RefCell<RequestEvents>>>,
+    pub(super) request_buffer: Rc<RefCell<RequestBuffer>>,
     pub(super) observed: Rc<RefCell<Observed>>,
 }
 
@@ -91,6 +93,7 @@ impl PipelineContext {
             inputs,
             output: workload.config.output.as_ref().map(topic),
             requests: workload.requests.clone(),
+            request_buffer: Rc::default(),
             observed: Rc::new(RefCell::new(observed)),
             tasks,
         }
@@ -101,7 +104,12 @@ impl PipelineContext {
         self.observed.borrow().committed.clone()
     }
 
-    /// Returns whether a trace shows that an instance has fetched an input.
+    /// Takes the next event that the proxy has reported, if there is one.
+    pub(super) fn next_request_event(&self) -> Option<RequestEvent> {
+        self.requests.as_ref()?.borrow_mut().try_recv().ok()
+    }
+
+    /// Returns whether the request log shows that an instance has fetched an input.
     pub(super) fn has_fetched(&self) -> bool {
         self.observed
             .borrow()
@@ -128,7 +136,7 @@ impl PipelineContext {
         }
     }
 
-    /// Returns whether a backlog is still being sent, or a trace shows that none of it was fetched.
+    /// Returns whether a backlog is still being sent, or the request log shows that none of it was fetched.
     pub(super) fn awaits_backlog(&self) -> bool {
         let observed = self.observed.borrow();
         let is_fetched = |(key, start)| observed.fetched.get(key) > Some(start);

@@ -4,6 +4,9 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use plimsoll_checkers::history::calls::{EXTRA_FEEDER, TopicResize};
+use plimsoll_checkers::history::error_code::{
+    self, INVALID_PARTITIONS, REQUEST_TIMED_OUT, TOPIC_ALREADY_EXISTS, UNKNOWN_TOPIC_OR_PARTITION,
+};
 use plimsoll_checkers::history::{Observation, Outcome, SendMop, Value};
 use plimsoll_engine::tasks::ClientProcess;
 use tokio::time::sleep;
@@ -17,12 +20,13 @@ use crate::clients::{Compression, NewTopic, Request, Response, is_cleanup_settin
 
 const ADMIN_TIMEOUT: Duration = Duration::from_secs(6);
 const REPLICATION_TIMEOUT_MS: i32 = 2000;
-const UNKNOWN_TOPIC: i16 = 3;
-const REQUEST_TIMED_OUT: i16 = 7;
-const TOPIC_ALREADY_EXISTS: i16 = 36;
-const INVALID_PARTITIONS: i16 = 37;
 /// Errors that no retry resolves: missing permissions, a policy, and `delete.topic.enable=false`.
-const REFUSALS: [i16; 4] = [29, 31, 44, 73];
+const REFUSALS: [i16; 4] = [
+    error_code::TOPIC_AUTHORIZATION_FAILED,
+    error_code::CLUSTER_AUTHORIZATION_FAILED,
+    error_code::POLICY_VIOLATION,
+    error_code::TOPIC_DELETION_DISABLED,
+];
 
 pub(crate) struct ExtraTopic {
     cx: PipelineContext,
@@ -60,7 +64,7 @@ impl ExtraTopic {
     pub async fn resize(&mut self, partitions: i32) -> Result<()> {
         let name = self.topic.name.clone();
         let (request, done) = match (self.partitions, partitions) {
-            (_, 0) => (Request::DeleteTopic, UNKNOWN_TOPIC),
+            (_, 0) => (Request::DeleteTopic, UNKNOWN_TOPIC_OR_PARTITION),
             (0, _) => (self.creation(partitions), TOPIC_ALREADY_EXISTS),
             _ => (Request::CreatePartitions(partitions), INVALID_PARTITIONS),
         };
@@ -76,7 +80,7 @@ impl ExtraTopic {
                 ) => match code {
                     _ if code == 0 || code == done => break,
                     _ if REFUSALS.contains(&code) => {
-                        bail!("cannot change topic {name}: {}", outcome::name(code))
+                        bail!("cannot change topic {name}: {}", error_code::name(code))
                     }
                     _ => self.has_stray_request |= code == REQUEST_TIMED_OUT,
                 },

@@ -7,7 +7,6 @@ use std::rc::Rc;
 use plimsoll_checkers::history::Observation;
 use plimsoll_checkers::history::events::FollowerReads;
 use plimsoll_checkers::history::pipeline::FollowerFetch;
-use plimsoll_checkers::history::trace::Call;
 
 use super::PipelineContext;
 use super::pacing::POLL_INTERVAL;
@@ -50,7 +49,7 @@ impl FetchCounter {
     }
 }
 
-/// Starts to count, if the members' requests are traced.
+/// Starts to count, if the members' requests are recorded.
 pub(super) fn spawn(cx: &PipelineContext) -> Option<Rc<RefCell<FetchCounter>>> {
     cx.requests.as_ref()?;
     let counter = Rc::new(RefCell::new(FetchCounter::default()));
@@ -62,17 +61,21 @@ pub(super) fn spawn(cx: &PipelineContext) -> Option<Rc<RefCell<FetchCounter>>> {
 }
 
 fn observe(cx: &PipelineContext, counter: &mut FetchCounter) {
-    for seen in cx.requests.iter().flat_map(|it| it.try_iter()) {
-        let Call::Fetch { partition, .. } = seen.call else {
+    let events = std::iter::from_fn(|| cx.next_request_event());
+    for request in events
+        .flat_map(|event| event.parts)
+        .map(|part| part.request)
+    {
+        let Some(partition) = request.fetched().map(str::to_owned) else {
             continue;
         };
         let Some(index) = (0..cx.input.partitions).find(|it| cx.input.key(*it) == partition) else {
             continue;
         };
         let leader = cx.input.leader(index);
-        let is_from_follower = leader.is_some_and(|it| cx.node_name(it) != seen.broker);
+        let is_from_follower = leader.is_some_and(|it| cx.node_name(it) != request.node);
         if counter.count(&partition, is_from_follower) == FETCHES_MIN {
-            let node = seen.broker;
+            let node = request.node;
             cx.tasks.record(FollowerFetch { partition, node }.to_op());
         }
     }

@@ -17,6 +17,7 @@ mod other_topics;
 mod output;
 mod pacing;
 mod reference;
+mod requests;
 mod restart;
 mod routing;
 pub(crate) mod shell;
@@ -25,9 +26,9 @@ mod subject;
 mod supervision;
 mod topic;
 mod topic_reader;
-mod trace;
 mod visibility;
 
+use std::cell::RefCell;
 use std::rc::Rc;
 
 use plimsoll_checkers::Checker;
@@ -47,9 +48,9 @@ pub use self::input::{InputChoice, InputProperties, REQUEST_TIMEOUT};
 pub use self::other_topics::Declared;
 pub use self::output::{OutputChoice, OutputProperties};
 pub use self::subject::Subject;
-pub use self::trace::{SeenRequest, SeenRequests};
 pub use crate::clients::records::Record;
 use crate::clients::{NewTopic, RecordFormat};
+use crate::request_log::RequestEvents;
 use crate::transport::KafkaClient;
 use crate::{PipelineKind, WorkloadChoice};
 
@@ -103,8 +104,8 @@ pub struct PipelineWorkload {
     pub instances: Instances,
     /// The client for the workload's own requests.
     pub client: KafkaClient,
-    /// The requests of the instances, if a proxy traces them.
-    pub requests: Option<Rc<SeenRequests>>,
+    /// The requests of the instances, if the workload needs them.
+    pub requests: Option<Rc<RefCell<RequestEvents>>>,
 }
 
 impl PipelineWorkload {
@@ -116,7 +117,7 @@ impl PipelineWorkload {
         let mut fetches = None;
         if self.config.kind == PipelineKind::App {
             supervision::spawn(cx);
-            trace::spawn(cx);
+            requests::spawn(cx);
             reference::record(cx);
             other_topics::exclude_existing(cx).await?;
         } else {
@@ -158,7 +159,7 @@ impl PipelineWorkload {
         cx.tasks.begin_final_read();
         final_read::run(cx, &feeder).await?;
         if self.config.kind == PipelineKind::App {
-            trace::record(cx);
+            requests::record(cx);
         }
         self.subject.final_read(cx).await
     }

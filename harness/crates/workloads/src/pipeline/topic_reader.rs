@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use plimsoll_checkers::history::error_code;
 use plimsoll_checkers::history::pipeline::PartitionRead;
 use plimsoll_engine::session::NodeIndex;
 use tokio::time::{Instant, sleep};
@@ -13,7 +14,7 @@ use super::pacing::SLOW_INTERVAL;
 use super::topic::Topic;
 use super::visibility::{Classifier, IdExtractor, PartitionLog};
 use crate::clients::records::{Isolation, LogSlice};
-use crate::clients::{Fetch, Request, Response, outcome};
+use crate::clients::{Fetch, Request, Response};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -134,6 +135,6 @@ async fn fetch(topic: &Topic, node: NodeIndex, partition: i32, offset: i64) -> R
     let Response::Log(slice) = response.map_err(|error| anyhow!("{}", error.message()))? else {
         bail!("unexpected response type");
     };
-    ensure!(slice.code == 0, outcome::name(slice.code));
+    ensure!(slice.code == 0, error_code::name(slice.code));
     Ok(slice)
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use plimsoll_checkers::history::error_code::UNKNOWN_TOPIC_OR_PARTITION;
 use plimsoll_engine::ClientError;
 use plimsoll_engine::exit::Interrupted;
 use plimsoll_engine::session::NodeIndex;
@@ -24,7 +25,6 @@ const OPTIONAL_ATTEMPTS: usize = 3;
 const UNANSWERED_MAX: usize = 6;
 /// How long a new topic or broker may take to appear in a broker's metadata.
 const PROPAGATION_LIMIT: Duration = Duration::from_secs(10);
-const UNKNOWN_TOPIC: i16 = 3;
 
 /// Why the cluster could not be prepared.
 #[derive(Debug, thiserror::Error)]
@@ -132,7 +132,7 @@ impl<'a> Admin<'a> {
             match self.call_optional(node, &Request::DescribeConfigs(resource))? {
                 Some(Response::Configs { code: 0, entries }) => return Ok(entries),
                 Some(Response::Configs {
-                    code: UNKNOWN_TOPIC,
+                    code: UNKNOWN_TOPIC_OR_PARTITION,
                     ..
                 }) if resource == ConfigResource::Topic
                     && started.elapsed() < PROPAGATION_LIMIT =>
@@ -199,7 +199,7 @@ impl<'a> Admin<'a> {
     /// If the cluster rejects the topic, or does not create it within the start limit.
     pub fn create_topic(&mut self, topic: &NewTopic, brokers: usize) -> Result<(), AdminError> {
         let mut creation = match self.call_optional(0, &Request::Metadata)? {
-            Some(Response::Metadata(metadata)) if metadata.code == UNKNOWN_TOPIC => {
+            Some(Response::Metadata(metadata)) if metadata.code == UNKNOWN_TOPIC_OR_PARTITION => {
                 TopicCreation::of_absent_topic()
             }
             _ => TopicCreation::default(),

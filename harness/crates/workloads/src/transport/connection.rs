@@ -7,6 +7,7 @@ use std::net::{SocketAddr, TcpStream as StdStream};
 use std::sync::Arc;
 use std::time::Duration;
 
+use plimsoll_checkers::history::error_code::NOT_LEADER_OR_FOLLOWER;
 use plimsoll_engine::ClientError;
 use plimsoll_engine::session::{ClientId, NodeIndex};
 use plimsoll_nemesis::lab::Netns;
@@ -25,7 +26,6 @@ use crate::clients::kafka::{
 };
 use crate::clients::{Request, Response};
 
-const NOT_LEADER_OR_FOLLOWER: i16 = 6;
 /// The time limit of a request to an existing cluster, including name resolution, TLS and SASL.
 pub(super) const REMOTE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The client id in every request.

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use plimsoll_checkers::history::error_code;
 use plimsoll_nemesis::faults::{ClusterView, FaultKind};
 use plimsoll_nemesis::inject::{
     HealReport, InjectError, Injection, Nemesis, Targets, VerifiedFault,
@@ -9,7 +10,7 @@ use plimsoll_nemesis::inject::{
 use plimsoll_nemesis::schedule::PlannedFault;
 
 use super::{KafkaClient, TransportError};
-use crate::clients::{Request, Response, outcome};
+use crate::clients::{Request, Response};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_BACKOFF: Duration = Duration::from_millis(50);
@@ -39,7 +40,7 @@ impl ElectionNemesis {
             let mut connection = self.client.connection(node);
             error = match connection.call(&request, REQUEST_TIMEOUT).await {
                 Ok(Response::Elected { code: 0 }) => return Ok(()),
-                Ok(Response::Elected { code }) => outcome::name(code),
+                Ok(Response::Elected { code }) => error_code::name(code),
                 Ok(_) => return Err("unexpected response type".to_owned()),
                 Err(error @ TransportError::Connection(_)) => error.to_string(),
                 Err(error) => return Err(error.to_string()),

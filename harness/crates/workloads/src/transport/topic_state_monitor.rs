@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use plimsoll_checkers::history::error_code::UNKNOWN_TOPIC_OR_PARTITION;
 use plimsoll_checkers::history::events::{TopicConfig, TopicState};
 use plimsoll_engine::runner::real::{Message, Messages};
 use plimsoll_engine::session::{Event, NodeIndex, TopicReport};
@@ -19,7 +20,6 @@ use crate::clients::{Request, Response};
 const INTERVAL: Duration = Duration::from_millis(500);
 /// An existing cluster has other users.
 const REMOTE_INTERVAL: Duration = Duration::from_secs(1);
-const UNKNOWN_TOPIC: i16 = 3;
 
 /// The monitor of one broker's view.
 pub(super) struct TopicStateMonitor {
@@ -95,7 +95,7 @@ impl TopicStateMonitor {
                 let own = state(metadata.topic_id, metadata.partitions.len());
                 match metadata.code {
                     0 => Some(TopicReport::from([(self.shared.topic.clone(), own)])),
-                    UNKNOWN_TOPIC => Some(TopicReport::new()),
+                    UNKNOWN_TOPIC_OR_PARTITION => Some(TopicReport::new()),
                     _ => None,
                 }
             }

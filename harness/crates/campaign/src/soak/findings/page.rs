@@ -8,7 +8,7 @@ use plimsoll_report::document::{Block, Cell, Document, Fact, Headline, Section};
 use plimsoll_report::numbers::{NOT_MEASURED, count, counted};
 use plimsoll_report::render;
 use plimsoll_report::text::{join, text_if};
-use plimsoll_run::{TRANSCRIPT_FILE, setting_label};
+use plimsoll_run::setting_label;
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Setting, shell_quote};
 use plimsoll_spec::scenario::Scenario;
@@ -277,7 +277,7 @@ impl Page<'_> {
             [] => text_if(self.finding.suspects_client(), "No request was recorded near the violation."),
             _ => "As a proxy between the client and the brokers saw them in the first run. Those in bold took part in the violation. A record is named by the number in its value.".to_owned(),
         };
-        let all = self.link("All requests", TRANSCRIPT_FILE);
+        let all = self.link("History with the request log", "history.jsonl.zst");
         vec![
             Block::Note(note),
             wording::requests(cited).into(),

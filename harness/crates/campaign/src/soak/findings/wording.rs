@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers::explanation::{
-    Api, BLOCKED_CLIENT, CitedCall, CitedRequest, Fields, Request, Response, STALLED_CONSUMERS,
-    STALLED_PRODUCER,
+    BLOCKED_CLIENT, CitedCall, CitedRequest, STALLED_CONSUMERS, STALLED_PRODUCER,
 };
+use plimsoll_checkers::history::error_code;
+use plimsoll_checkers::history::request_log::{Api, Fields, Request, Response};
 use plimsoll_nemesis::faults::{Fault, RequestAction, TargetRole};
 use plimsoll_nemesis::lab::UNPINNED_NETNS;
 use plimsoll_nemesis::schedule::script::{Action, Step};
@@ -215,8 +216,8 @@ fn time(ns: u64) -> String {
 
 /// Returns what the broker responded, and what the client received.
 fn responses(request: &Request) -> (String, String) {
-    let describe = |it: &Response| match &it.error {
-        Some((_, name)) => name.clone(),
+    let describe = |it: &Response| match it.error {
+        Some(code) => error_code::name(code),
         None if request.api == Api::Produce => join(
             ["OK", &fields(request.api, &it.fields, "base offset")],
             ", ",

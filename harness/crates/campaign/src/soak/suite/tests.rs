@@ -15,7 +15,11 @@ fn cells(suite: &Suite) -> Vec<String> {
 
 #[test]
 fn the_nightly_suite_has_real_and_simulated_cells_and_canaries() {
-    let suite = Suite::parse("nightly", include_str!("../../../../../suites/nightly.toml")).unwrap();
+    let suite = Suite::parse(
+        "nightly",
+        include_str!("../../../../../suites/nightly.toml"),
+    )
+    .unwrap();
     assert_eq!(suite.cells.len(), 41);
     let mut bugs: Vec<&str> = suite.canaries.iter().map(|c| c.bug.as_str()).collect();
     bugs.sort_unstable();

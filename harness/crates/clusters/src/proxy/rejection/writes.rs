@@ -4,7 +4,6 @@
 //! the rejection, so that the client receives its responses in order.
 
 use bytes::Bytes;
-use kafka_protocol::ResponseError;
 use kafka_protocol::messages::add_partitions_to_txn_response::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnTopicResult,
 };
@@ -25,6 +24,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 use plimsoll_broker::record::batch::batches;
+use plimsoll_checkers::history::error_code::OPERATION_NOT_ATTEMPTED;
 use plimsoll_nemesis::faults::{Api, ErrorCode, RequestFault};
 
 use crate::proxy::frame::{decode, edit, encode};
@@ -36,7 +36,7 @@ pub struct RejectedWrite {
     pub substitute: Bytes,
     purpose: Purpose,
     /// The response for the rejected partitions, or for the whole request.
-    errors: Bytes,
+    pub errors: Bytes,
 }
 
 /// What a substitute does.
@@ -266,7 +266,7 @@ fn failed_addition(
             .with_partition_index(*index)
             .with_partition_error_code(match is_rejected(*index) {
                 true => code,
-                false => ResponseError::OperationNotAttempted.code(),
+                false => OPERATION_NOT_ATTEMPTED,
             })
     };
     let results = topics.iter().map(|topic| {

@@ -9,6 +9,7 @@ mod topic_monitor;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use plimsoll_checkers::history::error_code::{self, UNKNOWN_TOPIC_OR_PARTITION};
 use plimsoll_engine::runner::real::Monitor;
 use plimsoll_engine::system::{Layout, NodeSpec};
 
@@ -18,15 +19,17 @@ use super::directory::{Broker, Directory};
 use super::endpoint::{Bootstrap, Endpoint};
 use super::error::{lost, not_sent};
 use super::{AdminError, Connection, ConnectionContext, KnownNodes, TransportError};
-use crate::clients::{BrokerMetadata, ClusterMetadata, Metadata, Request, Response, outcome};
+use crate::clients::{BrokerMetadata, ClusterMetadata, Metadata, Request, Response};
 
 /// The metadata of all topics can be large.
 const ALL_TOPICS_TIMEOUT: Duration = Duration::from_secs(15);
 const DELETE_LIMIT: Duration = Duration::from_secs(30);
 const DELETE_BACKOFF: Duration = Duration::from_millis(500);
-const UNKNOWN_TOPIC: i16 = 3;
-/// The two authorization errors and TOPIC_DELETION_DISABLED.
-const NEVER_DELETED: [i16; 3] = [29, 31, 73];
+const NEVER_DELETED: [i16; 3] = [
+    error_code::TOPIC_AUTHORIZATION_FAILED,
+    error_code::CLUSTER_AUTHORIZATION_FAILED,
+    error_code::TOPIC_DELETION_DISABLED,
+];
 
 /// Returns the name that the broker with this ID has in histories and reports.
 pub fn broker_name(id: i32) -> String {
@@ -214,12 +217,12 @@ impl RemoteCluster {
             loop {
                 let error = match self.call_any(&endpoints, &Request::DeleteTopic, name).await {
                     Ok(Response::TopicDeleted {
-                        code: 0 | UNKNOWN_TOPIC,
+                        code: 0 | UNKNOWN_TOPIC_OR_PARTITION,
                     }) => return Ok(()),
                     Ok(Response::TopicDeleted { code }) if NEVER_DELETED.contains(&code) => {
-                        return Err(outcome::name(code));
+                        return Err(error_code::name(code));
                     }
-                    Ok(Response::TopicDeleted { code }) => outcome::name(code),
+                    Ok(Response::TopicDeleted { code }) => error_code::name(code),
                     Ok(_) => return Err("unexpected response type".to_owned()),
                     Err(error @ TransportError::Connection(_)) => error.to_string(),
                     Err(error) => return Err(error.to_string()),

@@ -1,12 +1,12 @@
 //! Turns an authorization error into the ACL that is missing and the command that grants it.
 
+use plimsoll_checkers::history::error_code::{
+    CLUSTER_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED,
+};
+
 use super::{Security, certificate};
 use crate::clients::groups::{CoordinatorKey, GroupRequest, GroupResponse};
 use crate::clients::{ConfigResource, Request, Response};
-
-const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
-const GROUP_AUTHORIZATION_FAILED: i16 = 30;
-const CLUSTER_AUTHORIZATION_FAILED: i16 = 31;
 
 /// What an ACL applies to.
 #[derive(Clone, Copy, Debug)]

@@ -6,6 +6,7 @@
 use std::io;
 use std::time::Duration;
 
+use plimsoll_checkers::history::error_code::{ILLEGAL_SASL_STATE, UNSUPPORTED_SASL_MECHANISM};
 use plimsoll_engine::ClientError;
 use tokio::io::AsyncWriteExt;
 use tokio::time::{Instant, timeout_at};
@@ -22,8 +23,6 @@ use crate::transport::stream::{Io, Stream};
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(4);
 /// The part of a session's lifetime after which its connection is replaced (KIP-368).
 const RENEWAL_FACTOR: f64 = 0.8;
-const UNSUPPORTED_SASL_MECHANISM: i16 = 33;
-const ILLEGAL_SASL_STATE: i16 = 34;
 /// The correlation ID of all handshake requests. Each is answered before the next is sent.
 const CORRELATION: i32 = 0;
 

@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
 use kafka_protocol::protocol::Encodable;
+use plimsoll_checkers::history::error_code::UNSUPPORTED_VERSION;
 
 use super::{Api, Requirement, Versions};
 use crate::clients::kafka::framing::framed;
 use crate::clients::kafka::reader::{Malformed, Reader};
 
 const VERSION: i16 = 0;
-/// A response with this error code still lists supported versions.
-const UNSUPPORTED_VERSION: i16 = 35;
 
 /// The API versions that a node supports.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -102,6 +101,7 @@ pub fn encode(correlation: i32, client: &str) -> Result<Bytes, String> {
 pub fn decode(correlation: i32, frame: &[u8]) -> Result<NodeApiVersions, Malformed> {
     let mut reader = Reader::for_response(frame, correlation)?;
     let code = reader.i16()?;
+    // A response with this error still lists the supported versions.
     if code != 0 && code != UNSUPPORTED_VERSION {
         return Err(Malformed(format!("ApiVersions returned error {code}")));
     }

@@ -2,6 +2,7 @@
 
 use kafka_protocol::messages::ElectLeadersRequest;
 use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
+use plimsoll_checkers::history::error_code::ELECTION_NOT_NEEDED;
 
 use super::{Versions, topic_name};
 use crate::clients::Response;
@@ -10,7 +11,6 @@ use crate::clients::kafka::reader::{Malformed, Reader};
 /// Version 0 has only preferred elections.
 pub const VERSIONS: Versions = (1, 1);
 const UNCLEAN: i8 = 1;
-const ELECTION_NOT_NEEDED: i16 = 84;
 
 pub fn request(partitions: &[i32], topic: &str) -> ElectLeadersRequest {
     let topic = TopicPartitions::default()

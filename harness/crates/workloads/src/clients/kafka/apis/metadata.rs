@@ -3,6 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use kafka_protocol::messages::metadata_request::{MetadataRequest, MetadataRequestTopic};
+use plimsoll_checkers::history::error_code::UNKNOWN_TOPIC_OR_PARTITION;
 
 use super::{Versions, topic_name};
 use crate::clients::kafka::reader::{Malformed, Reader};
@@ -12,7 +13,6 @@ pub const VERSIONS: Versions = (1, WITH_TOPIC_IDS);
 
 /// The first version with `allow_auto_topic_creation`.
 const WITH_AUTO_CREATION_FLAG: i16 = 4;
-const UNKNOWN_TOPIC: i16 = 3;
 pub const WITH_LEADER_EPOCHS: i16 = 7;
 /// The first version with compact strings and arrays, and tagged fields (KIP-482).
 const FLEXIBLE: i16 = 9;
@@ -40,7 +40,7 @@ pub fn response(reader: &mut Reader<'_>, topic: &str, version: i16) -> Result<Re
     let mut metadata = Metadata {
         brokers: cluster.brokers,
         controller,
-        code: UNKNOWN_TOPIC,
+        code: UNKNOWN_TOPIC_OR_PARTITION,
         ..Metadata::default()
     };
     let mut topics = decoder.topics()?.into_iter();

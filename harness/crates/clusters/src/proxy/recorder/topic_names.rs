@@ -24,11 +24,16 @@ impl TopicNames {
         lock(&self.0).get(id).cloned()
     }
 
-    /// Returns the name of a partition whose topic is given by `name`, or else by `id`.
-    pub fn partition(&self, name: &str, id: &[u8; 16], index: i32) -> Option<String> {
+    /// Returns the name of a topic that is given by `name`, or else by `id`.
+    pub fn resolve(&self, name: &str, id: &[u8; 16]) -> Option<String> {
         match name {
-            "" => Some(key(lock(&self.0).get(id)?, index)),
-            name => Some(key(name, index)),
+            "" => self.topic(id),
+            name => Some(name.to_owned()),
         }
+    }
+
+    /// Like [`Self::resolve`], for a partition of that topic.
+    pub fn partition(&self, name: &str, id: &[u8; 16], index: i32) -> Option<String> {
+        Some(key(&self.resolve(name, id)?, index))
     }
 }

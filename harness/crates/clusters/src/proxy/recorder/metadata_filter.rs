@@ -1,12 +1,12 @@
-//! Chooses the Metadata that a transcript keeps. Most responses only repeat the previous one.
+//! Chooses the Metadata that the request log keeps. Most responses only repeat the previous one.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use kafka_protocol::messages::{BrokerId, MetadataResponse};
 use plimsoll_engine::session::key;
-use plimsoll_engine::system::Layout;
 
 use super::messages::Part;
 use super::topic_names::TopicNames;
@@ -15,8 +15,8 @@ use super::topic_names::TopicNames;
 const REQUEST_INTERVAL: Duration = Duration::from_secs(1);
 
 pub struct MetadataFilter {
-    /// The names of the nodes, by the host at which clients reach them.
-    nodes: BTreeMap<String, String>,
+    /// The names of the nodes, by the address at which clients reach them.
+    nodes: BTreeMap<SocketAddr, String>,
     names: TopicNames,
     /// The last kept request of each client.
     requested: BTreeMap<String, Instant>,
@@ -25,12 +25,9 @@ pub struct MetadataFilter {
 }
 
 impl MetadataFilter {
-    pub fn new(layout: &Layout, names: TopicNames) -> Self {
-        let nodes = layout.nodes.iter();
+    pub fn new(nodes: BTreeMap<SocketAddr, String>, names: TopicNames) -> Self {
         Self {
-            nodes: nodes
-                .map(|it| (it.addr.to_string(), it.name.clone()))
-                .collect(),
+            nodes,
             names,
             requested: BTreeMap::new(),
             described: BTreeMap::new(),
@@ -103,6 +100,7 @@ impl MetadataFilter {
     /// Goes by the address, because a broker may ignore its configured id.
     fn node(&self, response: &MetadataResponse, id: BrokerId) -> Option<String> {
         let broker = response.brokers.iter().find(|it| it.node_id == id)?;
-        self.nodes.get(broker.host.as_str()).cloned()
+        let address = SocketAddr::new(broker.host.parse().ok()?, broker.port.try_into().ok()?);
+        self.nodes.get(&address).cloned()
     }
 }

@@ -1,22 +1,30 @@
-//! Reads the fields that a transcript keeps from requests and responses. A trace uses some of them.
+//! Reads the fields that the request log keeps from requests and responses.
+
+use std::sync::Arc;
 
 use bytes::Bytes;
 use kafka_protocol::messages::{
-    ApiKey, ConsumerGroupHeartbeatResponse, EndTxnRequest, FetchRequest, FetchResponse,
+    AlterConfigsRequest, ApiKey, ConsumerGroupHeartbeatResponse, DeleteTopicsResponse,
+    EndTxnRequest, FetchRequest, FetchResponse, IncrementalAlterConfigsRequest,
     InitProducerIdResponse, JoinGroupResponse, LeaveGroupResponse, ListOffsetsRequest,
-    ListOffsetsResponse, MetadataResponse, OffsetCommitRequest, OffsetFetchResponse,
-    OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, ProduceRequest, ProduceResponse,
-    SyncGroupResponse, TxnOffsetCommitRequest,
+    ListOffsetsResponse, MetadataResponse, OffsetCommitRequest, OffsetCommitResponse,
+    OffsetFetchResponse, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, ProduceRequest,
+    ProduceResponse, SyncGroupResponse, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
 use plimsoll_broker::record::batch::batches;
-use plimsoll_checkers::explanation::{Api, Fields};
+use plimsoll_checkers::history::request_log::{Api, Fields};
 use plimsoll_engine::session::key;
 use plimsoll_workloads::clients::kafka::read_batches;
+use plimsoll_workloads::request_log::{Batch, Records};
 
-use super::frame::decode;
-use super::request::Request;
-use super::response::Outcome;
+use super::scope::Scope;
 use super::topic_names::TopicNames;
+use crate::proxy::frame::decode;
+use crate::proxy::request::Request;
+use crate::proxy::response::Outcome;
+
+/// The `resource_type` of a topic in a request that alters configurations.
+const TOPIC_RESOURCE: i8 = 2;
 
 /// A message, or its part for one partition.
 #[derive(Clone, Default, PartialEq)]
@@ -25,6 +33,12 @@ pub struct Part {
     /// The error code of a response.
     pub code: i16,
     pub fields: Fields,
+}
+
+/// A part of a request, with its records.
+pub struct AskedPart {
+    pub part: Part,
+    pub records: Records,
 }
 
 impl Part {
@@ -36,9 +50,14 @@ impl Part {
         }
     }
 
+    fn result(partition: String, code: i16) -> Self {
+        Self::at(partition, code, -1)
+    }
+
+    /// A negative `offset` means that there is none.
     fn at(partition: String, code: i16, offset: i64) -> Self {
         let fields = Fields {
-            offset: Some(offset),
+            offset: (offset >= 0).then_some(offset),
             ..Fields::default()
         };
         Self {
@@ -62,7 +81,7 @@ impl Part {
     }
 }
 
-/// Returns the API of `request`, if a transcript has it.
+/// Returns the API of `request`, unless its key is unknown.
 pub fn api(request: &Request) -> Option<Api> {
     Some(match request.api()? {
         ApiKey::Produce => Api::Produce,
@@ -82,7 +101,11 @@ pub fn api(request: &Request) -> Option<Api> {
         ApiKey::AddOffsetsToTxn => Api::AddOffsetsToTxn,
         ApiKey::TxnOffsetCommit => Api::TxnOffsetCommit,
         ApiKey::EndTxn => Api::EndTxn,
-        _ => return None,
+        ApiKey::DeleteTopics => Api::DeleteTopics,
+        ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs => Api::AlterConfigs,
+        ApiKey::ApiVersions => Api::ApiVersions,
+        ApiKey::FindCoordinator => Api::FindCoordinator,
+        _ => Api::Other,
     })
 }
 
@@ -92,17 +115,37 @@ pub fn request_parts(
     request: &Request,
     frame: &Bytes,
     names: &TopicNames,
+    scope: Scope,
+) -> Option<Vec<AskedPart>> {
+    if api == Api::Produce {
+        return produce(request.body(frame)?, names, scope);
+    }
+    let without_records = |part| AskedPart {
+        part,
+        records: Records::None,
+    };
+    let parts = other_request_parts(api, request, frame, names)?;
+    Some(parts.into_iter().map(without_records).collect())
+}
+
+fn other_request_parts(
+    api: Api,
+    request: &Request,
+    frame: &Bytes,
+    names: &TopicNames,
 ) -> Option<Vec<Part>> {
     let mut parts = Vec::new();
     match api {
-        Api::Produce => return produce(request.body(frame)?, names),
+        Api::AlterConfigs => return altered(request, frame),
+        // A request can name its topics by id. The response has their names.
+        Api::DeleteTopics => {}
         Api::Fetch => {
             for topic in request.body::<FetchRequest>(frame)?.topics {
                 for it in &topic.partitions {
                     let name =
                         names.partition(&topic.topic, topic.topic_id.as_bytes(), it.partition)?;
                     let mut part = Part::in_epoch(name, it.current_leader_epoch);
-                    part.fields.offset = Some(it.fetch_offset);
+                    part.fields.offset = (it.fetch_offset >= 0).then_some(it.fetch_offset);
                     parts.push(part);
                 }
             }
@@ -161,31 +204,80 @@ pub fn request_parts(
     Some(parts)
 }
 
-fn produce(request: ProduceRequest, names: &TopicNames) -> Option<Vec<Part>> {
+fn produce(request: ProduceRequest, names: &TopicNames, scope: Scope) -> Option<Vec<AskedPart>> {
     let mut parts = Vec::new();
     for topic in request.topic_data {
+        let name = names.resolve(&topic.name, topic.topic_id.as_bytes())?;
         for data in topic.partition_data {
-            let name = names.partition(&topic.name, topic.topic_id.as_bytes(), data.index)?;
-            let read = read_batches(&data.records?, i64::MIN).ok()?;
-            // A request has one batch per partition.
-            let numbered = read.batches.first().filter(|it| it.producer_id >= 0);
-            let fields = Fields {
-                producer: numbered.map(|it| (it.producer_id, it.producer_epoch)),
-                sequence: numbered.map(|it| it.base_sequence),
-                values: read.records.iter().map(|(_, value)| *value).collect(),
-                acks: Some(request.acks),
-                ..Fields::default()
+            let encoded = data.records.unwrap_or_default();
+            let mut part = Part::result(key(&name, data.index), 0);
+            part.fields = producer_fields(&encoded);
+            part.fields.acks = Some(request.acks);
+            let records = match scope {
+                Scope::Fixture => {
+                    let batch = Batch::new((name.clone(), data.index), &encoded)?;
+                    Records::Hashed(Arc::new(batch))
+                }
+                Scope::Application => Records::Encoded(encoded),
+                Scope::Library { .. } => {
+                    part.fields.values = numbers(&encoded)?;
+                    Records::None
+                }
             };
-            // The record that an unreadable value stands for would seem not to have been sent.
-            (!fields.values.contains(&i64::MIN)).then_some(())?;
-            parts.push(Part {
-                partition: Some(name),
-                code: 0,
-                fields,
-            });
+            parts.push(AskedPart { part, records });
         }
     }
     Some(parts)
+}
+
+/// A request has one batch per partition, so the first one tells the producer and the sequence number.
+fn producer_fields(records: &Bytes) -> Fields {
+    match batches(records).next() {
+        Some(Ok((header, _))) if header.producer_id >= 0 => Fields {
+            producer: Some((header.producer_id, header.producer_epoch)),
+            sequence: Some(header.base_sequence),
+            ..Fields::default()
+        },
+        _ => Fields::default(),
+    }
+}
+
+/// Returns the number in each of the harness's own `records`.
+fn numbers(records: &Bytes) -> Option<Vec<i64>> {
+    let read = read_batches(records, i64::MIN).ok()?;
+    let numbers = Vec::from_iter(read.records.iter().map(|(_, number)| *number));
+    // The record that an unreadable value stands for would seem not to have been sent.
+    if numbers.contains(&i64::MIN) {
+        return None;
+    }
+    Some(numbers)
+}
+
+/// Returns a part for each resource whose settings change. Only a topic is named.
+fn altered(request: &Request, frame: &Bytes) -> Option<Vec<Part>> {
+    // The two request types have the same structure, but share no trait.
+    macro_rules! parts {
+        ($Request:ty) => {{
+            let mut parts = Vec::new();
+            for resource in request.body::<$Request>(frame)?.resources {
+                let mut part = Part::default();
+                if resource.resource_type == TOPIC_RESOURCE {
+                    part.partition = Some(resource.resource_name.to_string());
+                }
+                let names = resource
+                    .configs
+                    .iter()
+                    .map(|config| config.name.to_string());
+                part.fields.settings = names.collect();
+                parts.push(part);
+            }
+            Some(parts)
+        }};
+    }
+    match request.api()? {
+        ApiKey::AlterConfigs => parts!(AlterConfigsRequest),
+        _ => parts!(IncrementalAlterConfigsRequest),
+    }
 }
 
 /// Returns the parts of a response, unless it cannot be decoded.
@@ -223,6 +315,29 @@ pub fn response_parts(
                 }
             }
         }
+        Api::OffsetCommit => {
+            for topic in decode::<OffsetCommitResponse>(frame, version)?.topics {
+                for result in &topic.partitions {
+                    let id = topic.topic_id.as_bytes();
+                    let name = names.partition(&topic.name, id, result.partition_index)?;
+                    parts.push(Part::result(name, result.error_code));
+                }
+            }
+        }
+        Api::TxnOffsetCommit => {
+            for topic in decode::<TxnOffsetCommitResponse>(frame, version)?.topics {
+                for result in &topic.partitions {
+                    let name = key(&topic.name, result.partition_index);
+                    parts.push(Part::result(name, result.error_code));
+                }
+            }
+        }
+        Api::DeleteTopics => {
+            for result in decode::<DeleteTopicsResponse>(frame, version)?.responses {
+                let name = result.name.map(|name| name.to_string());
+                parts.extend(name.map(|name| Part::result(name, result.error_code)));
+            }
+        }
         _ => parts.push(whole_response(api, request, frame)?),
     }
     Some(parts)
@@ -251,7 +366,7 @@ fn whole_response(api: Api, request: &Request, frame: &Bytes) -> Option<Part> {
         Api::LeaveGroup => decode::<LeaveGroupResponse>(frame, version)?.error_code,
         _ => match Outcome::read(request, frame) {
             outcome if outcome.is_accepted() => 0,
-            outcome => outcome.error()?.code(),
+            outcome => outcome.error()?,
         },
     };
     Some(Part::whole(
@@ -305,7 +420,7 @@ fn failure(code: i16) -> Option<Part> {
 }
 
 /// Returns the first offset of the complete batches in `records`, and the offset after the last.
-pub fn offset_range(records: &Bytes) -> Option<(i64, i64)> {
+fn offset_range(records: &Bytes) -> Option<(i64, i64)> {
     let mut headers = batches(records).map_while(|it| Some(it.ok()?.0));
     let first = headers.next()?;
     let last = headers

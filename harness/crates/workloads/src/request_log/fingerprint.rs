@@ -1,19 +1,18 @@
-//! What a proxy sees of the clients' requests.
+//! Hashes the records of the user's own clients, so that a log can be searched for them without a payload
+//! being kept.
 
-use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use bytes::Bytes;
 use plimsoll_broker::record::batch::batches;
 use plimsoll_broker::record::compression::DecompressedBatch;
-use plimsoll_checkers::history::events::{ProduceSent, RequestSent};
 
 /// A topic and a partition index.
-pub type Partition = (String, i32);
+pub(crate) type Partition = (String, i32);
 
 /// What is kept of one copy of a record, to find it in a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Fingerprint {
+pub(crate) struct Fingerprint {
     /// A hash of its key, value, headers and sequence number. A retry has the same one.
     pub contents: u64,
     /// Tells equal records apart if they have no sequence number. KafkaJS and kafka-go give a retry a
@@ -25,58 +24,12 @@ pub(super) struct Fingerprint {
     pub needs_no_successor: bool,
 }
 
-/// One observation of the proxy.
-#[derive(Debug)]
-pub enum Traffic {
-    /// A client has sent a Produce request.
-    Request {
-        /// Identifies the request among all connections.
-        id: u64,
-        /// The broker's name.
-        node: String,
-        /// 0, 1, or -1 for all in-sync replicas.
-        acks: i16,
-        /// The records.
-        batches: Vec<Batch>,
-    },
-    /// The response is about to reach the client, or never will.
-    Response {
-        /// The id of the request.
-        id: u64,
-        /// The error code and base offset of each partition. Empty without a response.
-        results: BTreeMap<Partition, (i16, i64)>,
-    },
-    /// A Produce request could not be decoded.
-    Undecodable,
-    /// A client has sent a Fetch request to the broker with this name.
-    Fetch(String),
-    /// A client has sent any other request.
-    Other(RequestSent),
-    /// A client has asked to change `unclean.leader.election.enable` of this topic, or else of brokers.
-    ElectionSwitch(Option<String>),
-    /// The cluster has confirmed to a client that it deleted the topic with this name.
-    Deletion(String),
-}
-
-impl Traffic {
-    /// Returns the observation of a Produce request.
-    pub fn produce_sent(&self) -> Option<ProduceSent> {
-        let Self::Request { node, batches, .. } = self else {
-            return None;
-        };
-        Some(ProduceSent {
-            node: node.clone(),
-            topics: batches.iter().map(|it| it.partition.0.clone()).collect(),
-        })
-    }
-}
-
 /// The records that a request has for one partition.
 #[derive(Debug)]
 pub struct Batch {
-    pub(super) partition: Partition,
-    pub(super) is_idempotent: bool,
-    pub(super) records: Vec<Fingerprint>,
+    pub(crate) partition: Partition,
+    pub(crate) is_idempotent: bool,
+    pub(crate) records: Vec<Fingerprint>,
 }
 
 impl Batch {
@@ -92,7 +45,7 @@ impl Batch {
 }
 
 /// Returns the offset and fingerprint of each record, including control records.
-pub(super) fn fingerprints(bytes: &Bytes) -> Option<Vec<(i64, Fingerprint)>> {
+pub(crate) fn fingerprints(bytes: &Bytes) -> Option<Vec<(i64, Fingerprint)>> {
     let mut found = Vec::new();
     for batch in batches(bytes) {
         let (header, batch) = batch.ok()?;

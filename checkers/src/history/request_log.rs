@@ -1,0 +1,362 @@
+//! The request log: what the proxy saw of the clients' requests, and of the responses to them.
+//!
+//! Fixtures, applications and client libraries all get this one record. It has offsets and record
+//! numbers, but no payloads. A history holds it in `request-log` events, each with the requests that
+//! have ended since the previous one, so the time of such an event says nothing about its requests.
+
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+
+use super::events::topic_of;
+use super::observation::observations;
+use super::op::Outcome;
+use super::{History, error_code};
+
+/// The requests of all clients of a run, or those of one event.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RequestLog {
+    /// [`Self::read`] puts them in the order in which they were sent.
+    pub requests: Vec<Request>,
+    /// Whether some were dropped or could not be decoded, so that an absence proves nothing.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_gaps: bool,
+}
+
+observations! {
+    RequestLog = "request-log",
+}
+
+impl RequestLog {
+    /// Joins the events of `history`. Returns `None` if it has none.
+    pub fn read(history: &History) -> Option<Self> {
+        let mut events = history.observations::<Self>().map(|(_, event)| event);
+        let mut log = events.next()?;
+        for event in events {
+            log.requests.extend(event.requests);
+            log.has_gaps |= event.has_gaps;
+        }
+        log.requests.sort_by_key(|request| request.sent_ns);
+        Some(log)
+    }
+}
+
+/// The API of a request, under Kafka's name.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the protocol guide defines them")]
+pub enum Api {
+    #[default]
+    Produce,
+    Fetch,
+    ListOffsets,
+    Metadata,
+    OffsetForLeaderEpoch,
+    OffsetCommit,
+    OffsetFetch,
+    JoinGroup,
+    SyncGroup,
+    Heartbeat,
+    LeaveGroup,
+    ConsumerGroupHeartbeat,
+    InitProducerId,
+    AddPartitionsToTxn,
+    AddOffsetsToTxn,
+    TxnOffsetCommit,
+    EndTxn,
+    /// Only the log of `plimsoll up` has this API and the following ones.
+    DeleteTopics,
+    /// Also IncrementalAlterConfigs. The responses to this API and the following ones are not recorded.
+    AlterConfigs,
+    ApiVersions,
+    FindCoordinator,
+    Other,
+}
+
+/// A request, or its part for one partition. Times are in nanoseconds since the start of the run.
+///
+/// A read appears only for the partitions in its response, and a Fetch only for those with records or
+/// an error. In Metadata, a partition appears only when the client is told something new about it, and
+/// a client's requests appear at most once a second. The log of `plimsoll up` omits no request: one
+/// that would not appear has an entry without a partition.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Request {
+    /// The same for all parts of one request.
+    pub id: u64,
+    /// When it reached the proxy.
+    pub sent_ns: u64,
+    /// When the response left the proxy, or the client could no longer get one. For a request that was
+    /// still open, it is the end of the log.
+    pub ended_ns: u64,
+    /// The name of the client's network namespace, which is also that of its log. Without namespaces,
+    /// all clients share one name.
+    pub client: String,
+    /// The broker that it was sent to.
+    pub node: String,
+    /// The API.
+    pub api: Api,
+    /// The partition, such as `log-0`. It is a topic instead if that was altered or deleted, or if
+    /// Metadata had an error for it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub partition: Option<String>,
+    /// Its other contents.
+    #[serde(skip_serializing_if = "is_default")]
+    pub fields: Fields,
+    /// Whether it, its records or its response could not be decoded.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_unreadable: bool,
+    /// Whether it may have reached the broker.
+    pub is_forwarded: bool,
+    /// When the proxy sent it on, if a fault had held it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub released_ns: Option<u64>,
+    /// The broker's response, if the proxy saw one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub response: Option<Response>,
+    /// The response that the client got, which a fault may have changed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub received: Option<Response>,
+}
+
+/// A response, or its part for one partition.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Response {
+    /// When it passed the proxy, in nanoseconds since the start of the run.
+    pub time_ns: u64,
+    /// Kafka's [error code](error_code), unless it reports success. A history has its name.
+    #[serde(skip_serializing_if = "Option::is_none", with = "error_name")]
+    pub error: Option<i16>,
+    /// Its other contents.
+    #[serde(skip_serializing_if = "is_default")]
+    pub fields: Fields,
+}
+
+/// The fields that matter of a request or response. Each API has only some of them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Fields {
+    /// The producer id and epoch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub producer: Option<(i64, i16)>,
+    /// The sequence number of the first record.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sequence: Option<i32>,
+    /// The numbers of the produced records, in order. For an application, they are the ids of the
+    /// inputs that the records stand for. `plimsoll up` records none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub values: Vec<i64>,
+    /// The base offset, the fetch offset or the committed offset.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub offset: Option<i64>,
+    /// The offset after the last fetched record.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub end_offset: Option<i64>,
+    /// The group's generation, or the member epoch (KIP-848).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub generation: Option<i32>,
+    /// Whether EndTxn commits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub is_commit: Option<bool>,
+    /// The `acks` of a Produce request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub acks: Option<i16>,
+    /// The topic's id in a Metadata response (KIP-516).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub topic_id: Option<String>,
+    /// The node that a Metadata response names as the leader.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader: Option<String>,
+    /// The leader epoch in a Metadata response, or the one that a read takes to be current (KIP-320).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader_epoch: Option<i32>,
+    /// The names of the settings that AlterConfigs changes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub settings: Vec<String>,
+}
+
+/// What a client was told about a request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Reply {
+    /// The request succeeded.
+    Ok,
+    /// The request failed.
+    Error {
+        /// The name of the error code, such as `TOPIC_AUTHORIZATION_FAILED`.
+        name: String,
+        /// Whether a client library repeats the request by itself.
+        is_retriable: bool,
+    },
+    /// The connection was closed first, or the request had acks=0.
+    Missing,
+}
+
+impl Request {
+    /// Returns whether the broker applied this write. A fault can make that differ from the reply.
+    pub fn outcome(&self) -> Outcome {
+        if !self.is_forwarded {
+            return Outcome::Fail;
+        }
+        let Some(response) = &self.response else {
+            return Outcome::Info;
+        };
+        let code = response.error.unwrap_or(0);
+        match self.api {
+            Api::Produce => error_code::produce_outcome(code, self.fields.acks.unwrap_or(-1)),
+            _ => error_code::coordinator_outcome(code),
+        }
+    }
+
+    /// Returns what the client was told.
+    pub fn reply(&self) -> Reply {
+        match self.received.as_ref().map(|response| response.error) {
+            None => Reply::Missing,
+            Some(None) => Reply::Ok,
+            Some(Some(code)) => Reply::Error {
+                name: error_code::name(code),
+                is_retriable: error_code::is_retriable(code),
+            },
+        }
+    }
+
+    /// Returns whether the client got a response without an error.
+    pub fn is_acknowledged(&self) -> bool {
+        let received = self.received.as_ref();
+        received.is_some_and(|response| response.error.is_none())
+    }
+
+    /// Returns the offsets that reached the client library, if this is a Fetch that returned records.
+    /// The library may buffer them, or discard them after a seek.
+    pub fn fetched_offsets(&self) -> Option<Range<i64>> {
+        if self.api != Api::Fetch {
+            return None;
+        }
+        let received = &self.received.as_ref()?.fields;
+        // The first batch can begin below the requested offset, and the client skips that part.
+        let first = received.offset.max(self.fields.offset)?;
+        Some(first..received.end_offset?)
+    }
+
+    /// Returns the partition, if this is a Fetch that returned records.
+    pub fn fetched(&self) -> Option<&str> {
+        self.fetched_offsets().and(self.partition.as_deref())
+    }
+
+    /// Returns the partition, if this is a Produce request.
+    pub fn produced(&self) -> Option<&str> {
+        match self.api {
+            Api::Produce => self.partition.as_deref(),
+            _ => None,
+        }
+    }
+
+    /// Returns the offset that this request commits for `partition`, in a transaction or not.
+    pub fn committed(&self, partition: &str) -> Option<i64> {
+        match self.api {
+            Api::OffsetCommit | Api::TxnOffsetCommit if self.is_about(partition) => {
+                self.fields.offset
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether the broker responded without an error.
+    pub fn is_accepted(&self) -> bool {
+        let response = self.response.as_ref();
+        response.is_some_and(|response| response.error.is_none())
+    }
+
+    /// Returns whether the broker may have received it, but was not seen to respond.
+    pub fn is_unanswered(&self) -> bool {
+        self.is_forwarded && self.response.is_none()
+    }
+
+    /// Returns whether it concerns the partition `key`.
+    pub fn is_about(&self, key: &str) -> bool {
+        self.partition.as_deref() == Some(key)
+    }
+
+    /// Returns whether it is the Metadata of the partition `key`, or the error of its topic.
+    pub fn describes(&self, key: &str) -> bool {
+        self.api == Api::Metadata && (self.is_about(key) || self.is_about(topic_of(key)))
+    }
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+/// Stores an error code as its name, which a reader can search for.
+mod error_name {
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use super::error_code;
+
+    pub fn serialize<S: Serializer>(code: &Option<i16>, to: S) -> Result<S::Ok, S::Error> {
+        code.map(error_code::name).serialize(to)
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i16>, D::Error> {
+        let name = String::deserialize(from)?;
+        match error_code::from_name(&name) {
+            Some(code) => Ok(Some(code)),
+            None => Err(D::Error::custom(format!("{name} is not a Kafka error"))),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::Observation;
+
+    fn fetch(asked: Option<i64>, returned: Range<i64>) -> Request {
+        let mut response = Response::default();
+        response.fields.offset = Some(returned.start);
+        response.fields.end_offset = Some(returned.end);
+        let mut request = Request {
+            api: Api::Fetch,
+            received: Some(response),
+            ..Request::default()
+        };
+        request.fields.offset = asked;
+        request
+    }
+
+    #[test]
+    fn a_fetch_does_not_return_the_records_below_its_offset() {
+        assert_eq!(fetch(Some(7), 5..10).fetched_offsets(), Some(7..10));
+        assert_eq!(fetch(Some(3), 5..10).fetched_offsets(), Some(5..10));
+        assert_eq!(fetch(None, 5..10).fetched_offsets(), Some(5..10));
+    }
+
+    #[test]
+    fn events_are_joined_in_the_order_in_which_the_requests_were_sent() {
+        let failed = |sent_ns| Request {
+            sent_ns,
+            response: Some(Response {
+                error: Some(error_code::REQUEST_TIMED_OUT),
+                ..Response::default()
+            }),
+            ..Request::default()
+        };
+        let ops = [(0, 20, false), (1, 10, true)].map(|(index, sent_ns, has_gaps)| {
+            let requests = vec![failed(sent_ns)];
+            let mut op = RequestLog { requests, has_gaps }.to_op();
+            op.index = index;
+            op
+        });
+        assert!(
+            ops[0]
+                .value
+                .to_json()
+                .to_string()
+                .contains("REQUEST_TIMED_OUT")
+        );
+        let log = RequestLog::read(&History::new(None, ops.into()).unwrap()).unwrap();
+        assert_eq!(log.requests, [failed(10), failed(20)]);
+        assert!(log.has_gaps);
+    }
+}

@@ -1,0 +1,73 @@
+//! Records an application's request log, with the ids of its inputs in place of payloads.
+
+use bytes::Bytes;
+use plimsoll_checkers::history::events::topic_of;
+
+use super::pacing::POLL_INTERVAL;
+use super::{PipelineContext, Record};
+use crate::clients::kafka::batch::read_entries;
+use crate::clients::records::LogEntry;
+use crate::request_log::{Records, RequestPart, Stage};
+
+pub(super) fn spawn(cx: &PipelineContext) {
+    if cx.requests.is_some() {
+        cx.repeat(POLL_INTERVAL, async |cx| record(cx));
+    }
+}
+
+/// Records the requests that have ended since the last call.
+pub(super) fn record(cx: &PipelineContext) {
+    let mut buffer = cx.request_buffer.borrow_mut();
+    while let Some(mut event) = cx.next_request_event() {
+        if event.stage == Stage::Ended {
+            for part in &mut event.parts {
+                note_fetch(cx, part);
+                identify_records(cx, part);
+            }
+        }
+        let sent_ns = cx.tasks.time_ns(event.sent);
+        buffer.push(event, sent_ns);
+    }
+    buffer.take_ended().for_each(|op| cx.tasks.record(op));
+}
+
+fn note_fetch(cx: &PipelineContext, part: &RequestPart) {
+    let request = &part.request;
+    if let (Some(partition), Some(offsets)) = (&request.partition, request.fetched_offsets()) {
+        let fetched = &mut cx.observed.borrow_mut().fetched;
+        let highest = fetched.entry(partition.clone()).or_default();
+        *highest = offsets.end.max(*highest);
+    }
+}
+
+fn identify_records(cx: &PipelineContext, part: &mut RequestPart) {
+    let (Some(partition), Records::Encoded(batches)) = (&part.request.partition, &part.records)
+    else {
+        return;
+    };
+    match input_ids(cx, topic_of(partition), batches) {
+        Some(ids) => part.request.fields.values = ids,
+        None => part.request.is_unreadable = true,
+    }
+}
+
+/// Returns the inputs that some batches for `topic` stand for, unless they cannot be read.
+fn input_ids(cx: &PipelineContext, topic: &str, batches: &Bytes) -> Option<Vec<i64>> {
+    let is_output = cx
+        .output
+        .as_ref()
+        .is_some_and(|output| output.name == topic);
+    let ids = |record: &Record| {
+        if is_output {
+            cx.subject.output_ids(record)
+        } else {
+            cx.subject.diverted_ids(record)
+        }
+    };
+    let entries = read_entries(batches, i64::MIN).ok()?.entries;
+    let found = entries.iter().flat_map(|(_, entry)| match entry {
+        LogEntry::Record { record, .. } => ids(record),
+        LogEntry::Marker { .. } => Vec::new(),
+    });
+    Some(found.collect())
+}
