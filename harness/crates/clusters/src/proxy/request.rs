@@ -7,8 +7,7 @@ use bytes::{Buf, Bytes, BytesMut};
 use kafka_protocol::messages::{ApiKey, EndTxnRequest, ProduceRequest, RequestHeader};
 use kafka_protocol::protocol::{self, Decodable, Encodable, HeaderVersion};
 use plimsoll_nemesis::faults::Api;
-
-use super::frame::Untrusted;
+use plimsoll_workloads::clients::kafka::Untrusted;
 
 #[derive(Clone, Copy)]
 pub struct Request {

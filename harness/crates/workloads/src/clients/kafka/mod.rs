@@ -1,14 +1,19 @@
 //! The client side of the Kafka wire protocol.
 //!
-//! API versions are negotiated per node, and the `kafka-protocol` crate encodes requests. Responses
-//! are decoded here because a faulty broker can send anything: every count is checked against the
-//! remaining bytes before memory is allocated.
+//! API versions are negotiated per node. The `kafka-protocol` crate encodes requests, and decodes most
+//! responses. These are read by hand instead:
+//!
+//! - Produce and Fetch, which are the hot path.
+//! - The descriptions of groups and settings. For their nested arrays, the crate would reserve more
+//!   memory than the fuzz target allows.
+//! - The handshake of ApiVersions and SASL.
 
 mod apis;
 pub(crate) mod batch;
 mod checkpoint;
 mod framing;
 mod reader;
+mod untrusted;
 
 pub use apis::api_versions::{self, NodeApiVersions};
 pub(crate) use apis::sasl;
@@ -18,6 +23,7 @@ use bytes::Bytes;
 pub(crate) use checkpoint::Checkpoint;
 pub use framing::RequestContext;
 pub use reader::{Malformed, Reader};
+pub use untrusted::Untrusted;
 
 use super::{Request, Response};
 
@@ -52,7 +58,7 @@ pub fn decode(
     frame: &[u8],
 ) -> Result<Response, Malformed> {
     let mut reader = Reader::for_response(frame, correlation)?;
-    apis::decode(request, topic, version, &mut reader)
+    apis::decode(request, topic, version, frame, &mut reader)
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! A bounds-checked reader for untrusted Kafka responses.
+//! A bounds-checked reader for the untrusted Kafka responses that are decoded by hand.
 
 /// An error that describes why a response cannot be decoded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -131,23 +131,14 @@ impl<'a> Reader<'a> {
         Ok(count)
     }
 
-    /// Skips all tagged fields.
+    /// Skips all tagged fields (KIP-482).
     pub(super) fn tags(&mut self) -> Result<(), Malformed> {
-        self.tagged(0).map(drop)
-    }
-
-    /// Consumes all tagged fields (KIP-482) and returns the one with the tag `wanted`.
-    pub(super) fn tagged(&mut self, wanted: u32) -> Result<Option<Reader<'a>>, Malformed> {
-        let mut found = None;
         for _ in 0..self.varint()? {
-            let tag = self.varint()?;
+            let _tag = self.varint()?;
             let length = usize::try_from(self.varint()?).unwrap_or(usize::MAX);
-            let bytes = self.take(length)?;
-            if tag == wanted {
-                found = Some(Reader { bytes });
-            }
+            self.take(length)?;
         }
-        Ok(found)
+        Ok(())
     }
 
     fn varint(&mut self) -> Result<u32, Malformed> {

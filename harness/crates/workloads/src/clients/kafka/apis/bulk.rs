@@ -9,7 +9,8 @@ use super::{
 };
 use crate::clients::bulk::{BulkRequest, BulkResponse};
 use crate::clients::kafka::DEBUGGING_REPLICA_ID;
-use crate::clients::kafka::reader::{Malformed, Reader};
+use crate::clients::kafka::reader::Malformed;
+use crate::clients::kafka::untrusted::message;
 
 pub fn api(request: &BulkRequest) -> Api {
     match request {
@@ -46,34 +47,37 @@ pub fn encode(request: &BulkRequest, out: &mut BytesMut, version: i16) -> anyhow
             describe_topic_partitions::request(topics).encode(out, version)
         }
         BulkRequest::StoredTopics => {
-            describe_log_dirs::all_topics_request().encode(out, describe_log_dirs::ENCODER_VERSION)
+            describe_log_dirs::all_topics_request().encode(out, describe_log_dirs::CODEC_VERSION)
         }
     }
 }
 
 pub fn decode(
     request: &BulkRequest,
-    reader: &mut Reader<'_>,
+    frame: &[u8],
     version: i16,
 ) -> Result<BulkResponse, Malformed> {
     Ok(match request {
         BulkRequest::HighWatermarks(_) | BulkRequest::LogStarts(_) | BulkRequest::LogEnds(_) => {
-            BulkResponse::Offsets(list_offsets::by_partition(reader, version)?)
+            BulkResponse::Offsets(list_offsets::by_partition(&message(frame, version)?))
         }
         BulkRequest::EpochEnds(_) => {
-            BulkResponse::EpochEnds(offset_for_leader_epoch::response(reader)?)
+            BulkResponse::EpochEnds(offset_for_leader_epoch::response(&message(frame, version)?))
         }
-        BulkRequest::Commits(_) => BulkResponse::Commits(offset_fetch::batched_response(reader)?),
+        BulkRequest::Commits(_) => {
+            BulkResponse::Commits(offset_fetch::batched_response(&message(frame, version)?))
+        }
         BulkRequest::GroupCommits(group) => {
-            let (code, offsets) = offset_fetch::response(reader, version)?;
-            let commits = (code == 0).then(|| (group.clone(), offsets));
+            let offsets = offset_fetch::response(&message(frame, version)?).ok();
+            let commits = offsets.map(|offsets| (group.clone(), offsets));
             BulkResponse::Commits(commits.into_iter().collect())
         }
-        BulkRequest::EligibleLeaders(_) => {
-            BulkResponse::EligibleLeaders(describe_topic_partitions::response(reader)?)
-        }
+        BulkRequest::EligibleLeaders(_) => BulkResponse::EligibleLeaders(
+            describe_topic_partitions::response(message(frame, version)?),
+        ),
         BulkRequest::StoredTopics => {
-            BulkResponse::StoredTopics(describe_log_dirs::topic_names(reader)?)
+            let response = message(frame, describe_log_dirs::CODEC_VERSION)?;
+            BulkResponse::StoredTopics(describe_log_dirs::topic_names(&response))
         }
     })
 }

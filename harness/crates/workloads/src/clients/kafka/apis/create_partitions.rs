@@ -1,12 +1,13 @@
 //! CreatePartitions: adds partitions to a single topic (KIP-195).
 
+use kafka_protocol::messages::CreatePartitionsResponse;
 use kafka_protocol::messages::create_partitions_request::{
     CreatePartitionsRequest, CreatePartitionsTopic,
 };
 
-use super::{Versions, topic_name};
+use super::{Versions, first, topic_name};
 use crate::clients::Response;
-use crate::clients::kafka::reader::{Malformed, Reader};
+use crate::clients::kafka::reader::Malformed;
 
 pub const VERSIONS: Versions = (0, 1);
 
@@ -20,11 +21,12 @@ pub fn request(topic: &str, count: i32) -> CreatePartitionsRequest {
         .with_timeout_ms(2000)
 }
 
-pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
-    let _throttle_ms = reader.i32()?;
-    reader.non_empty(6, "the CreatePartitions response has no topic")?;
-    reader.string()?;
+pub fn response(response: CreatePartitionsResponse) -> Result<Response, Malformed> {
+    let topic = first(
+        response.results,
+        "the CreatePartitions response has no topic",
+    )?;
     Ok(Response::PartitionsCreated {
-        code: reader.i16()?,
+        code: topic.error_code,
     })
 }

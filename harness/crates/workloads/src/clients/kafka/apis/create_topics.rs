@@ -1,13 +1,13 @@
 //! CreateTopics: creates a single topic (KIP-4).
 
-use kafka_protocol::messages::BrokerId;
 use kafka_protocol::messages::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
 };
+use kafka_protocol::messages::{BrokerId, CreateTopicsResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use super::{Versions, topic_name};
-use crate::clients::kafka::reader::{Malformed, Reader};
+use super::{Versions, first, topic_name};
+use crate::clients::kafka::reader::Malformed;
 use crate::clients::{NewTopic, Response};
 
 pub const VERSIONS: Versions = (2, 4);
@@ -43,13 +43,10 @@ pub fn request(new: &NewTopic) -> CreateTopicsRequest {
         .with_timeout_ms(2000)
 }
 
-pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
-    let _throttle_ms = reader.i32()?;
-    reader.non_empty(6, "the CreateTopics response has no topic")?;
-    reader.string()?;
-    let code = reader.i16()?;
+pub fn response(response: CreateTopicsResponse) -> Result<Response, Malformed> {
+    let topic = first(response.topics, "the CreateTopics response has no topic")?;
     Ok(Response::TopicCreated {
-        code,
-        message: reader.string()?.to_owned(),
+        code: topic.error_code,
+        message: topic.error_message.unwrap_or_default().to_string(),
     })
 }

@@ -1,12 +1,13 @@
 //! DeleteRecords: raises the log start offset of a single partition (KIP-107).
 
+use kafka_protocol::messages::DeleteRecordsResponse;
 use kafka_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
 };
 
-use super::{Versions, topic_name};
+use super::{Versions, first, topic_name};
 use crate::clients::Response;
-use crate::clients::kafka::reader::{Malformed, Reader};
+use crate::clients::kafka::reader::Malformed;
 
 pub const VERSIONS: Versions = (0, 1);
 
@@ -22,15 +23,11 @@ pub fn request(topic: &str, partition: i32, offset: i64) -> DeleteRecordsRequest
         .with_timeout_ms(4000)
 }
 
-pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
+pub fn response(response: DeleteRecordsResponse) -> Result<Response, Malformed> {
     let missing = "the DeleteRecords response has no partition";
-    let _throttle_ms = reader.i32()?;
-    reader.non_empty(6, missing)?;
-    reader.string()?;
-    reader.non_empty(14, missing)?;
-    let (_partition, log_start) = (reader.i32()?, reader.i64()?);
+    let partition = first(first(response.topics, missing)?.partitions, missing)?;
     Ok(Response::RecordsDeleted {
-        code: reader.i16()?,
-        log_start,
+        code: partition.error_code,
+        log_start: partition.low_watermark,
     })
 }

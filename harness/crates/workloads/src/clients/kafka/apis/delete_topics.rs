@@ -1,10 +1,10 @@
 //! DeleteTopics: deletes a single topic (KIP-4).
 
-use kafka_protocol::messages::DeleteTopicsRequest;
+use kafka_protocol::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
 
-use super::{Versions, topic_name};
+use super::{Versions, first, topic_name};
 use crate::clients::Response;
-use crate::clients::kafka::reader::{Malformed, Reader};
+use crate::clients::kafka::reader::Malformed;
 
 pub const VERSIONS: Versions = (1, 3);
 
@@ -14,11 +14,9 @@ pub fn request(topic: &str) -> DeleteTopicsRequest {
         .with_timeout_ms(4000)
 }
 
-pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
-    let _throttle_ms = reader.i32()?;
-    reader.non_empty(4, "the DeleteTopics response has no topic")?;
-    reader.string()?;
+pub fn response(response: DeleteTopicsResponse) -> Result<Response, Malformed> {
+    let topic = first(response.responses, "the DeleteTopics response has no topic")?;
     Ok(Response::TopicDeleted {
-        code: reader.i16()?,
+        code: topic.error_code,
     })
 }

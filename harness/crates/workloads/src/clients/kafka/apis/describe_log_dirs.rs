@@ -2,18 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use kafka_protocol::messages::DescribeLogDirsResponse;
 use kafka_protocol::messages::describe_log_dirs_request::{
     DescribableLogDirTopic, DescribeLogDirsRequest,
 };
 
 use super::{Versions, topic_name};
-use crate::clients::kafka::reader::{Malformed, Reader};
 use crate::clients::{LogDirs, Response};
 
 pub const VERSIONS: Versions = (0, 1);
-/// `kafka-protocol` cannot encode version 0, which has the same layout as version 1.
-pub const ENCODER_VERSION: i16 = 1;
-const PARTITION_BYTES: usize = 21;
+/// `kafka-protocol` does not have version 0, which has the same layout as version 1.
+pub const CODEC_VERSION: i16 = 1;
 
 pub fn request(partitions: &[i32], topic: &str) -> DescribeLogDirsRequest {
     let topic = DescribableLogDirTopic::default()
@@ -27,44 +26,29 @@ pub fn all_topics_request() -> DescribeLogDirsRequest {
 }
 
 /// Returns the names of the topics. A client that may not describe the cluster gets no directory.
-pub fn topic_names(reader: &mut Reader<'_>) -> Result<Option<BTreeSet<String>>, Malformed> {
-    let _throttle_ms = reader.i32()?;
-    let (dirs, mut names) = (reader.count(8)?, BTreeSet::new());
-    for _ in 0..dirs {
-        let (_code, _path) = (reader.i16()?, reader.string()?);
-        for _ in 0..reader.count(6)? {
-            let (name, partitions) = (reader.string()?, reader.count(PARTITION_BYTES)?);
-            reader.take(partitions * PARTITION_BYTES)?;
-            if partitions > 0 {
-                names.insert(name.to_owned());
-            }
-        }
+pub fn topic_names(response: &DescribeLogDirsResponse) -> Option<BTreeSet<String>> {
+    if response.results.is_empty() {
+        return None;
     }
-    Ok((dirs > 0).then_some(names))
+    let topics = response.results.iter().flat_map(|dir| &dir.topics);
+    let stored = topics.filter(|topic| !topic.partitions.is_empty());
+    Some(stored.map(|topic| topic.name.to_string()).collect())
 }
 
-/// Decodes the response, ignoring future replicas that are being moved between directories.
-pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
-    let _throttle_ms = reader.i32()?;
+/// Ignores future replicas, which are being moved between directories.
+pub fn response(response: &DescribeLogDirsResponse) -> Response {
     let mut dirs = LogDirs::default();
-    for _ in 0..reader.count(8)? {
-        let code = reader.i16()?;
-        let path = reader.string()?;
-        if code != 0 {
-            dirs.failed.push(path.to_owned());
+    for dir in &response.results {
+        if dir.error_code != 0 {
+            dirs.failed.push(dir.log_dir.to_string());
+            continue;
         }
-        for _ in 0..reader.count(6)? {
-            reader.string()?;
-            for _ in 0..reader.count(PARTITION_BYTES)? {
-                let partition = reader.i32()?;
-                let bytes = reader.i64()?;
-                let _offset_lag = reader.i64()?;
-                let is_future = reader.i8()? != 0;
-                if !is_future && code == 0 {
-                    dirs.bytes.push((partition, bytes));
-                }
+        for partition in dir.topics.iter().flat_map(|topic| &topic.partitions) {
+            if !partition.is_future_key {
+                dirs.bytes
+                    .push((partition.partition_index, partition.partition_size));
             }
         }
     }
-    Ok(Response::LogDirs(dirs))
+    Response::LogDirs(dirs)
 }

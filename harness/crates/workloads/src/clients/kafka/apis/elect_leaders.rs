@@ -1,12 +1,12 @@
 //! ElectLeaders: requests unclean elections (KIP-460).
 
-use kafka_protocol::messages::ElectLeadersRequest;
 use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
+use kafka_protocol::messages::{ElectLeadersRequest, ElectLeadersResponse};
 use plimsoll_checkers::history::error_code::ELECTION_NOT_NEEDED;
 
-use super::{Versions, topic_name};
+use super::{Versions, first, topic_name};
 use crate::clients::Response;
-use crate::clients::kafka::reader::{Malformed, Reader};
+use crate::clients::kafka::reader::Malformed;
 
 /// Version 0 has only preferred elections.
 pub const VERSIONS: Versions = (1, 1);
@@ -22,18 +22,22 @@ pub fn request(partitions: &[i32], topic: &str) -> ElectLeadersRequest {
         .with_timeout_ms(4000)
 }
 
-pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
-    let _throttle_ms = reader.i32()?;
-    let mut code = reader.i16()?;
-    if code == 0 {
-        reader.non_empty(6, "the ElectLeaders response has no topic")?;
-        reader.string()?;
-        for _ in 0..reader.count(8)? {
-            let (_partition, result, _message) = (reader.i32()?, reader.i16()?, reader.string()?);
-            if !matches!(result, 0 | ELECTION_NOT_NEEDED) {
-                code = result;
-            }
-        }
+pub fn response(response: ElectLeadersResponse) -> Result<Response, Malformed> {
+    if response.error_code != 0 {
+        return Ok(Response::Elected {
+            code: response.error_code,
+        });
     }
-    Ok(Response::Elected { code })
+    let topic = first(
+        response.replica_election_results,
+        "the ElectLeaders response has no topic",
+    )?;
+    let mut codes = topic
+        .partition_result
+        .iter()
+        .map(|partition| partition.error_code);
+    let error = codes.rfind(|code| !matches!(*code, 0 | ELECTION_NOT_NEEDED));
+    Ok(Response::Elected {
+        code: error.unwrap_or(0),
+    })
 }

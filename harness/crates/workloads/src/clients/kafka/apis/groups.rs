@@ -4,8 +4,9 @@
 use bytes::BytesMut;
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{
-    ConsumerGroupDescribeRequest, DescribeGroupsRequest, FindCoordinatorRequest, GroupId,
-    LeaveGroupRequest, ListGroupsRequest,
+    ConsumerGroupDescribeRequest, DescribeGroupsRequest, FindCoordinatorRequest,
+    FindCoordinatorResponse, GroupId, LeaveGroupRequest, LeaveGroupResponse, ListGroupsRequest,
+    ListGroupsResponse,
 };
 use kafka_protocol::protocol::{Encodable, StrBytes};
 use plimsoll_engine::session::key;
@@ -16,6 +17,7 @@ use crate::clients::groups::{
     CoordinatorKey, GroupDescription, GroupRequest, GroupResponse, MemberDescription,
 };
 use crate::clients::kafka::reader::{Malformed, Reader};
+use crate::clients::kafka::untrusted::message;
 
 pub const LIST_VERSIONS: Versions = (1, 2);
 pub const FIND_VERSIONS: Versions = (1, 2);
@@ -81,32 +83,32 @@ pub fn encode(
     }
 }
 
-pub fn decode(request: &GroupRequest, reader: &mut Reader<'_>, version: i16) -> Decoded {
-    let is_flexible = match request {
-        GroupRequest::Offsets { .. } => version >= offset_fetch::FLEXIBLE,
-        GroupRequest::DescribeConsumer(_) => true,
-        _ => false,
-    };
-    if is_flexible {
-        // The response header of a flexible version ends with tagged fields.
-        reader.tags()?;
-    }
-    let _throttle_ms = reader.i32()?;
+/// `reader` is at the end of the correlation id in `frame`.
+pub fn decode(
+    request: &GroupRequest,
+    frame: &[u8],
+    reader: &mut Reader<'_>,
+    version: i16,
+) -> Decoded {
     match request {
-        GroupRequest::Commit { .. } => offset_commit::response(reader),
-        GroupRequest::List => unless_error(reader, groups),
-        GroupRequest::Evict { .. } => unless_error(reader, |_| Ok(GroupResponse::Evicted)),
-        GroupRequest::FindCoordinator(_) => unless_error(reader, coordinator),
+        GroupRequest::Commit { .. } => offset_commit::response(message(frame, version)?),
+        GroupRequest::List => Ok(groups(&message(frame, version)?)),
+        GroupRequest::Evict { .. } => Ok(evicted(&message(frame, version)?)),
+        GroupRequest::FindCoordinator(_) => Ok(coordinator(&message(frame, version)?)),
         GroupRequest::Offsets { .. } => {
-            let offsets = of_one_topic(offset_fetch::group_offsets(reader, version)?);
-            unless_error(reader, |_| Ok(GroupResponse::Offsets(offsets)))
+            Ok(match offset_fetch::response(&message(frame, version)?) {
+                Ok(offsets) => GroupResponse::Offsets(of_one_topic(offsets)),
+                Err(code) => GroupResponse::Error(code),
+            })
         }
         GroupRequest::DescribeClassic(_) => {
-            let _one_group = reader.count(1)?;
+            let (_throttle_ms, _one_group) = (reader.i32()?, reader.count(1)?);
             unless_error(reader, |reader| classic_group(reader, version))
         }
         GroupRequest::DescribeConsumer(_) => {
-            let _one_group = reader.compact_count(1)?;
+            // The response header of a flexible version ends with tagged fields.
+            reader.tags()?;
+            let (_throttle_ms, _one_group) = (reader.i32()?, reader.compact_count(1)?);
             unless_error(reader, consumer_group)
         }
     }
@@ -120,22 +122,33 @@ fn unless_error(reader: &mut Reader<'_>, rest: impl FnOnce(&mut Reader<'_>) -> D
     }
 }
 
-fn groups(reader: &mut Reader<'_>) -> Decoded {
-    let mut groups = Vec::new();
-    for _ in 0..reader.count(4)? {
-        groups.push(reader.string()?.to_owned());
-        let _protocol_type = reader.string()?;
+fn groups(response: &ListGroupsResponse) -> GroupResponse {
+    let names = response
+        .groups
+        .iter()
+        .map(|group| group.group_id.to_string());
+    match response.error_code {
+        0 => GroupResponse::Groups(names.collect()),
+        code => GroupResponse::Error(code),
     }
-    Ok(GroupResponse::Groups(groups))
 }
 
-fn coordinator(reader: &mut Reader<'_>) -> Decoded {
-    let _message = reader.string()?;
-    Ok(GroupResponse::Coordinator(BrokerMetadata {
-        id: reader.i32()?,
-        host: reader.string()?.to_owned(),
-        port: reader.i32()?,
-    }))
+fn evicted(response: &LeaveGroupResponse) -> GroupResponse {
+    match response.error_code {
+        0 => GroupResponse::Evicted,
+        code => GroupResponse::Error(code),
+    }
+}
+
+fn coordinator(response: &FindCoordinatorResponse) -> GroupResponse {
+    match response.error_code {
+        0 => GroupResponse::Coordinator(BrokerMetadata {
+            id: response.node_id.0,
+            host: response.host.to_string(),
+            port: response.port,
+        }),
+        code => GroupResponse::Error(code),
+    }
 }
 
 fn classic_group(reader: &mut Reader<'_>, version: i16) -> Decoded {

@@ -1,10 +1,10 @@
 //! InitProducerId for an idempotent, non-transactional producer (KIP-98).
 
+use kafka_protocol::messages::InitProducerIdResponse;
 use kafka_protocol::messages::init_producer_id_request::InitProducerIdRequest;
 
 use super::Versions;
 use crate::clients::Response;
-use crate::clients::kafka::reader::{Malformed, Reader};
 
 pub const VERSIONS: Versions = (0, 1);
 
@@ -14,12 +14,10 @@ pub fn request() -> InitProducerIdRequest {
         .with_transaction_timeout_ms(60_000)
 }
 
-pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
-    let _throttle_ms = reader.i32()?;
-    let code = reader.i16()?;
-    Ok(Response::ProducerId {
-        code,
-        producer_id: reader.i64()?,
-        producer_epoch: reader.i16()?,
-    })
+pub fn response(response: &InitProducerIdResponse) -> Response {
+    Response::ProducerId {
+        code: response.error_code,
+        producer_id: response.producer_id.0,
+        producer_epoch: response.producer_epoch,
+    }
 }

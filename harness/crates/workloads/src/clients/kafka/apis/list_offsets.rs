@@ -1,17 +1,14 @@
 //! ListOffsets: the log start or log end offsets of a leader or follower.
 
-use std::collections::BTreeMap;
-
-use kafka_protocol::messages::BrokerId;
 use kafka_protocol::messages::list_offsets_request::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
+use kafka_protocol::messages::{BrokerId, ListOffsetsResponse};
 
 use super::{Versions, add_topic, of_one_topic, topic_name};
 use crate::clients::Response;
 use crate::clients::bulk::ByPartition;
 use crate::clients::kafka::DEBUGGING_REPLICA_ID;
-use crate::clients::kafka::reader::{Malformed, Reader};
 use crate::clients::records::Isolation;
 
 pub const VERSIONS: Versions = (1, 5);
@@ -63,33 +60,20 @@ pub fn fenced_request(epochs: &ByPartition<i32>, timestamp: i64) -> ListOffsetsR
         .with_topics(topics.collect())
 }
 
-pub fn response(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malformed> {
-    Ok(Response::Offsets(of_one_topic(by_partition(
-        reader, version,
-    )?)))
+pub fn response(response: &ListOffsetsResponse) -> Response {
+    Response::Offsets(of_one_topic(by_partition(response)))
 }
 
 /// Returns the offsets of the partitions without an error.
-pub fn by_partition(reader: &mut Reader<'_>, version: i16) -> Result<ByPartition<i64>, Malformed> {
-    if version >= 2 {
-        let _throttle_ms = reader.i32()?;
-    }
+pub fn by_partition(response: &ListOffsetsResponse) -> ByPartition<i64> {
     let mut topics = ByPartition::new();
-    for _ in 0..reader.count(6)? {
-        let (topic, mut offsets) = (reader.string()?, BTreeMap::new());
-        for _ in 0..reader.count(22)? {
-            let partition = reader.i32()?;
-            let code = reader.i16()?;
-            let _timestamp = reader.i64()?;
-            let offset = reader.i64()?;
-            if version >= 4 {
-                let _leader_epoch = reader.i32()?;
-            }
-            if code == 0 {
-                offsets.insert(partition, offset);
-            }
-        }
-        add_topic(&mut topics, topic, offsets);
+    for topic in &response.topics {
+        let found = topic
+            .partitions
+            .iter()
+            .filter(|partition| partition.error_code == 0);
+        let offsets = found.map(|partition| (partition.partition_index, partition.offset));
+        add_topic(&mut topics, &topic.name, offsets.collect());
     }
-    Ok(topics)
+    topics
 }

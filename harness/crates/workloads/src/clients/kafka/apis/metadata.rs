@@ -3,10 +3,10 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use kafka_protocol::messages::metadata_request::{MetadataRequest, MetadataRequestTopic};
+use kafka_protocol::messages::metadata_response::{MetadataResponse, MetadataResponseTopic};
 use plimsoll_checkers::history::error_code::UNKNOWN_TOPIC_OR_PARTITION;
 
-use super::{Versions, topic_name};
-use crate::clients::kafka::reader::{Malformed, Reader};
+use super::{Versions, broker_ids, topic_name};
 use crate::clients::{BrokerMetadata, ClusterMetadata, Metadata, PartitionMetadata, Response};
 
 pub const VERSIONS: Versions = (1, WITH_TOPIC_IDS);
@@ -14,8 +14,6 @@ pub const VERSIONS: Versions = (1, WITH_TOPIC_IDS);
 /// The first version with `allow_auto_topic_creation`.
 const WITH_AUTO_CREATION_FLAG: i16 = 4;
 pub const WITH_LEADER_EPOCHS: i16 = 7;
-/// The first version with compact strings and arrays, and tagged fields (KIP-482).
-const FLEXIBLE: i16 = 9;
 const WITH_TOPIC_IDS: i16 = 10;
 
 /// Requests `topic`, or all topics in versions where naming it could auto-create it.
@@ -34,144 +32,73 @@ pub fn cluster_request(topics: bool) -> MetadataRequest {
     MetadataRequest::default().with_topics((!topics).then(Vec::new))
 }
 
-pub fn response(reader: &mut Reader<'_>, topic: &str, version: i16) -> Result<Response, Malformed> {
-    let mut decoder = Decoder { reader, version };
-    let (cluster, controller) = decoder.brokers()?;
+pub fn response(response: &MetadataResponse, topic: &str) -> Response {
     let mut metadata = Metadata {
-        brokers: cluster.brokers,
-        controller,
+        brokers: brokers(response),
+        controller: Some(response.controller_id.0).filter(|id| *id >= 0),
         code: UNKNOWN_TOPIC_OR_PARTITION,
         ..Metadata::default()
     };
-    let mut topics = decoder.topics()?.into_iter();
-    if let Some(own) = topics.find(|it| it.name == topic) {
-        (metadata.code, metadata.topic_id) = (own.code, own.id);
-        metadata.partitions = own.partitions;
+    if let Some(own) = response.topics.iter().find(|listed| name(listed) == topic) {
+        (metadata.code, metadata.topic_id) = (own.error_code, id(own));
+        metadata.partitions = partitions(own);
     }
-    Ok(Response::Metadata(metadata))
+    Response::Metadata(metadata)
 }
 
-pub fn cluster_response(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malformed> {
-    let mut decoder = Decoder { reader, version };
-    let (mut cluster, _) = decoder.brokers()?;
-    for topic in decoder.topics()? {
-        let id = topic.id.map(|id| (topic.name.clone(), id));
-        cluster.topic_ids.extend(id);
-        cluster.topics.insert(topic.name, topic.partitions);
+pub fn cluster_response(response: &MetadataResponse) -> Response {
+    let mut cluster = ClusterMetadata {
+        brokers: brokers(response),
+        id: non_empty(response.cluster_id.as_deref()),
+        ..ClusterMetadata::default()
+    };
+    for broker in &response.brokers {
+        let rack = non_empty(broker.rack.as_deref());
+        cluster
+            .racks
+            .extend(rack.map(|rack| (broker.node_id.0, rack)));
     }
-    Ok(Response::Cluster(cluster))
+    for topic in &response.topics {
+        let name = name(topic);
+        cluster
+            .topic_ids
+            .extend(id(topic).map(|id| (name.to_owned(), id)));
+        cluster.topics.insert(name.to_owned(), partitions(topic));
+    }
+    Response::Cluster(cluster)
 }
 
-struct Topic {
-    code: i16,
-    name: String,
-    id: Option<String>,
-    partitions: Vec<PartitionMetadata>,
+fn non_empty(text: Option<&str>) -> Option<String> {
+    text.filter(|text| !text.is_empty()).map(str::to_owned)
 }
 
-/// Reads a response in the encoding of its version.
-struct Decoder<'r, 'a> {
-    reader: &'r mut Reader<'a>,
-    version: i16,
+fn brokers(response: &MetadataResponse) -> Vec<BrokerMetadata> {
+    let brokers = response.brokers.iter().map(|broker| BrokerMetadata {
+        id: broker.node_id.0,
+        host: broker.host.to_string(),
+        port: broker.port,
+    });
+    brokers.collect()
 }
 
-impl Decoder<'_, '_> {
-    /// Reads everything before the topics. Also returns the controller's ID.
-    fn brokers(&mut self) -> Result<(ClusterMetadata, Option<i32>), Malformed> {
-        // The header's tagged fields.
-        self.tags()?;
-        if self.version >= 3 {
-            let _throttle_ms = self.reader.i32()?;
-        }
-        let non_empty = |text: String| (!text.is_empty()).then_some(text);
-        let mut cluster = ClusterMetadata::default();
-        for _ in 0..self.count(11)? {
-            let (id, host, port) = (self.reader.i32()?, self.string()?, self.reader.i32()?);
-            cluster.brokers.push(BrokerMetadata { id, host, port });
-            let rack = non_empty(self.string()?);
-            cluster.racks.extend(rack.map(|rack| (id, rack)));
-            self.tags()?;
-        }
-        if self.version >= 2 {
-            cluster.id = non_empty(self.string()?);
-        }
-        Ok((cluster, Some(self.reader.i32()?).filter(|id| *id >= 0)))
-    }
+fn name(topic: &MetadataResponseTopic) -> &str {
+    topic.name.as_ref().map_or("", |name| name.as_str())
+}
 
-    fn topics(&mut self) -> Result<Vec<Topic>, Malformed> {
-        (0..self.count(9)?).map(|_| self.topic()).collect()
-    }
+/// Returns the id as Kafka prints it. A topic without an id has one of zeros.
+fn id(topic: &MetadataResponseTopic) -> Option<String> {
+    let id = topic.topic_id;
+    (!id.is_nil()).then(|| URL_SAFE_NO_PAD.encode(id.as_bytes()))
+}
 
-    fn topic(&mut self) -> Result<Topic, Malformed> {
-        let (code, name) = (self.reader.i16()?, self.string()?);
-        let id: &[u8] = match self.version >= WITH_TOPIC_IDS {
-            true => self.reader.take(16)?,
-            false => &[],
-        };
-        let _is_internal = self.reader.i8()?;
-        let partitions = (0..self.count(18)?).map(|_| self.partition());
-        let partitions = partitions.collect::<Result<_, _>>()?;
-        if self.version >= 8 {
-            let _authorized_operations = self.reader.i32()?;
-        }
-        self.tags()?;
-        // A topic without an id has one of zeros.
-        let has_id = id.iter().any(|byte| *byte != 0);
-        Ok(Topic {
-            code,
-            name,
-            id: has_id.then(|| URL_SAFE_NO_PAD.encode(id)),
-            partitions,
-        })
-    }
-
-    fn partition(&mut self) -> Result<PartitionMetadata, Malformed> {
-        let code = self.reader.i16()?;
-        let partition = self.reader.i32()?;
-        let leader = self.reader.i32()?;
-        let leader_epoch = if self.version >= WITH_LEADER_EPOCHS {
-            self.reader.i32()?
-        } else {
-            -1
-        };
-        let (replicas, isr) = (self.broker_ids()?, self.broker_ids()?);
-        if self.version >= 5 {
-            let _offline_replicas = self.broker_ids()?;
-        }
-        self.tags()?;
-        Ok(PartitionMetadata {
-            code,
-            partition,
-            leader,
-            leader_epoch,
-            replicas,
-            isr,
-        })
-    }
-
-    fn broker_ids(&mut self) -> Result<Vec<i32>, Malformed> {
-        (0..self.count(4)?).map(|_| self.reader.i32()).collect()
-    }
-
-    fn count(&mut self, element_bytes_min: usize) -> Result<usize, Malformed> {
-        match self.version >= FLEXIBLE {
-            true => self.reader.compact_count(element_bytes_min),
-            false => self.reader.count(element_bytes_min),
-        }
-    }
-
-    fn string(&mut self) -> Result<String, Malformed> {
-        let text = match self.version >= FLEXIBLE {
-            true => self.reader.compact_string(),
-            false => self.reader.string(),
-        };
-        text.map(str::to_owned)
-    }
-
-    fn tags(&mut self) -> Result<(), Malformed> {
-        match self.version >= FLEXIBLE {
-            true => self.reader.tags(),
-            false => Ok(()),
-        }
-    }
+fn partitions(topic: &MetadataResponseTopic) -> Vec<PartitionMetadata> {
+    let partitions = topic.partitions.iter().map(|partition| PartitionMetadata {
+        code: partition.error_code,
+        partition: partition.partition_index,
+        leader: partition.leader_id.0,
+        leader_epoch: partition.leader_epoch,
+        replicas: broker_ids(&partition.replica_nodes),
+        isr: broker_ids(&partition.isr_nodes),
+    });
+    partitions.collect()
 }

@@ -28,11 +28,12 @@ pub(crate) mod sasl;
 use std::collections::BTreeMap;
 
 use bytes::BytesMut;
-use kafka_protocol::messages::{ApiKey, TopicName};
+use kafka_protocol::messages::{ApiKey, BrokerId, TopicName};
 use kafka_protocol::protocol::{Encodable, StrBytes};
 
 use super::framing::RequestContext;
 use super::reader::{Malformed, Reader};
+use super::untrusted::message;
 use crate::clients::bulk::ByPartition;
 use crate::clients::{Request, Response};
 
@@ -304,43 +305,60 @@ pub(super) fn encode(
             encode(request, RequestContext { topic, ..context }, out, version)
         }
         Request::LogDirs(partitions) => describe_log_dirs::request(partitions, topic)
-            .encode(out, describe_log_dirs::ENCODER_VERSION),
+            .encode(out, describe_log_dirs::CODEC_VERSION),
     }
 }
 
-/// Decodes the body of the response to `request`.
+/// Decodes the response to `request`. `reader` is at the end of the correlation id in `frame`.
 pub(super) fn decode(
     request: &Request,
     topic: &str,
     version: i16,
+    frame: &[u8],
     reader: &mut Reader<'_>,
 ) -> Result<Response, Malformed> {
-    match request {
-        Request::Metadata => metadata::response(reader, topic, version),
-        Request::Cluster { .. } => metadata::cluster_response(reader, version),
-        Request::CreatePartitions(_) => create_partitions::response(reader),
-        Request::DeleteTopic => delete_topics::response(reader),
-        Request::DeleteRecords(..) => delete_records::response(reader),
-        Request::ForceElection(_) => elect_leaders::response(reader),
-        Request::CreateTopic(_) => create_topics::response(reader),
-        Request::InitProducerId => init_producer_id::response(reader),
-        Request::Produce(_) | Request::ProduceBatch(_) => produce::response(reader),
-        Request::Fetch(query) => fetch::response(reader, query, version),
-        Request::HighWatermarks(_) => fetch::high_watermarks(reader, version),
+    Ok(match request {
+        Request::Metadata => metadata::response(&message(frame, version)?, topic),
+        Request::Cluster { .. } => metadata::cluster_response(&message(frame, version)?),
+        Request::CreatePartitions(_) => create_partitions::response(message(frame, version)?)?,
+        Request::DeleteTopic => delete_topics::response(message(frame, version)?)?,
+        Request::DeleteRecords(..) => delete_records::response(message(frame, version)?)?,
+        Request::ForceElection(_) => elect_leaders::response(message(frame, version)?)?,
+        Request::CreateTopic(_) => create_topics::response(message(frame, version)?)?,
+        Request::InitProducerId => init_producer_id::response(&message(frame, version)?),
+        Request::Produce(_) | Request::ProduceBatch(_) => produce::response(reader)?,
+        Request::Fetch(query) => fetch::response(reader, query, version)?,
+        Request::HighWatermarks(_) => fetch::high_watermarks(reader, version)?,
         Request::LogEnds(_) | Request::LogStart(_) | Request::ConsumerEnds(..) => {
-            list_offsets::response(reader, version)
+            list_offsets::response(&message(frame, version)?)
         }
-        Request::DescribeQuorum => describe_quorum::response(reader),
-        Request::LogDirs(_) => describe_log_dirs::response(reader),
-        Request::DescribeConfigs(_) => describe_configs::response(reader, version),
-        Request::TopicConfigs(_) => describe_configs::topics_response(reader, version),
-        Request::Features => features::response(reader, features::FINALIZED_TAG),
-        Request::SupportedFeatures => features::response(reader, features::SUPPORTED_TAG),
-        Request::FetchLog(query) => fetch::log_response(reader, query, version),
-        Request::Group(request) => groups::decode(request, reader, version).map(Response::Group),
-        Request::Bulk(request) => bulk::decode(request, reader, version).map(Response::Bulk),
-        Request::OnTopic(topic, request) => decode(request, topic, version, reader),
-    }
+        Request::DescribeQuorum => describe_quorum::response(&message(frame, version)?),
+        Request::LogDirs(_) => {
+            describe_log_dirs::response(&message(frame, describe_log_dirs::CODEC_VERSION)?)
+        }
+        Request::DescribeConfigs(_) => describe_configs::response(reader, version)?,
+        Request::TopicConfigs(_) => describe_configs::topics_response(reader, version)?,
+        Request::Features => features::finalized(&features::decode(frame, version)?),
+        Request::SupportedFeatures => features::supported(&features::decode(frame, version)?),
+        Request::FetchLog(query) => fetch::log_response(reader, query, version)?,
+        Request::Group(request) => {
+            Response::Group(groups::decode(request, frame, reader, version)?)
+        }
+        Request::Bulk(request) => Response::Bulk(bulk::decode(request, frame, version)?),
+        Request::OnTopic(topic, request) => decode(request, topic, version, frame, reader)?,
+    })
+}
+
+/// Returns the first of some `results`. `error` describes a response that has none.
+fn first<T>(results: Vec<T>, error: &str) -> Result<T, Malformed> {
+    results
+        .into_iter()
+        .next()
+        .ok_or_else(|| Malformed(error.to_owned()))
+}
+
+fn broker_ids(ids: &[BrokerId]) -> Vec<i32> {
+    ids.iter().map(|id| id.0).collect()
 }
 
 /// Adds decoded partitions to `topics`. A response may list a topic more than once.

@@ -1,14 +1,14 @@
 //! OffsetCommit: the offsets of one topic, from a client that has not joined the group.
 
-use kafka_protocol::messages::GroupId;
 use kafka_protocol::messages::offset_commit_request::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
+use kafka_protocol::messages::{GroupId, OffsetCommitResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use super::{Versions, topic_name};
+use super::{Versions, first, topic_name};
 use crate::clients::groups::GroupResponse;
-use crate::clients::kafka::reader::{Malformed, Reader};
+use crate::clients::kafka::reader::Malformed;
 
 pub const VERSIONS: Versions = (3, 7);
 
@@ -26,15 +26,15 @@ pub fn request(group: &str, topic: &str, offsets: &[(i32, i64)]) -> OffsetCommit
         .with_topics(vec![topic])
 }
 
-/// Decodes what follows the throttle time. The first error stands for all.
-pub fn response(reader: &mut Reader<'_>) -> Result<GroupResponse, Malformed> {
-    reader.non_empty(6, "the OffsetCommit response has no topic")?;
-    reader.string()?;
-    for _ in 0..reader.count(6)? {
-        let (_partition, code) = (reader.i32()?, reader.i16()?);
-        if code != 0 {
-            return Ok(GroupResponse::Error(code));
-        }
-    }
-    Ok(GroupResponse::Committed)
+/// The first error stands for all.
+pub fn response(response: OffsetCommitResponse) -> Result<GroupResponse, Malformed> {
+    let topic = first(response.topics, "the OffsetCommit response has no topic")?;
+    let failed = topic
+        .partitions
+        .iter()
+        .find(|partition| partition.error_code != 0);
+    Ok(match failed {
+        Some(partition) => GroupResponse::Error(partition.error_code),
+        None => GroupResponse::Committed,
+    })
 }

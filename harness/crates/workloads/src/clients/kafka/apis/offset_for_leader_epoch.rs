@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use kafka_protocol::messages::BrokerId;
 use kafka_protocol::messages::offset_for_leader_epoch_request::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
+use kafka_protocol::messages::{BrokerId, OffsetForLeaderEpochResponse};
 
 use super::{Versions, topic_name};
 use crate::clients::bulk::{ByPartition, EpochQuery};
-use crate::clients::kafka::reader::{Malformed, Reader};
 
 pub const VERSIONS: Versions = (2, 3);
 
@@ -31,19 +30,16 @@ pub fn request(queries: &ByPartition<EpochQuery>) -> OffsetForLeaderEpochRequest
 }
 
 /// Omits the partitions that returned an error, or whose log does not know the epoch.
-pub fn response(reader: &mut Reader<'_>) -> Result<ByPartition<(i32, i64)>, Malformed> {
-    let _throttle_ms = reader.i32()?;
+pub fn response(response: &OffsetForLeaderEpochResponse) -> ByPartition<(i32, i64)> {
     let mut topics = ByPartition::new();
-    for _ in 0..reader.count(6)? {
-        let (topic, mut ends) = (reader.string()?, BTreeMap::new());
-        for _ in 0..reader.count(18)? {
-            let (code, partition) = (reader.i16()?, reader.i32()?);
-            let (epoch, end) = (reader.i32()?, reader.i64()?);
-            if code == 0 && end >= 0 {
-                ends.insert(partition, (epoch, end));
+    for topic in &response.topics {
+        let mut ends = BTreeMap::new();
+        for end in &topic.partitions {
+            if end.error_code == 0 && end.end_offset >= 0 {
+                ends.insert(end.partition, (end.leader_epoch, end.end_offset));
             }
         }
-        super::add_topic(&mut topics, topic, ends);
+        super::add_topic(&mut topics, &topic.topic, ends);
     }
-    Ok(topics)
+    topics
 }
